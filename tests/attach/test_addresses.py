@@ -1,21 +1,17 @@
 """Pasted addresses: a listener records the bytes that each command and the web UI send, and no password may be among them."""
 import contextlib
-import os
+import re
 import socket
 import ssl
-import sys
-import tempfile
 import threading
 
-from playwright.sync_api import sync_playwright
+import pytest
+from playwright.sync_api import expect
 
 from attach.servers import Redis, onceoverd
-
-from kit.broker import Broker
-from kit.certificates import authority
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.certificates import authority
 from kit.mcp import Mcp
-from kit.scenes import CHROMIUM, FLAGS, Stage
 
 SECRET = "s3cret"
 TLS_HANDSHAKE = b"\x16\x03"
@@ -49,11 +45,19 @@ class Listener:
         self.at = f"127.0.0.1:{self.port}"
         threading.Thread(target=self.accept, daemon=True).start()
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.socket.shutdown(socket.SHUT_RDWR)
+        self.socket.close()
+
     def accept(self):
-        while True:
-            with self.socket.accept()[0] as connection, contextlib.suppress(OSError):
-                connection.settimeout(PATIENCE_S)
-                self.serve(connection)
+        with contextlib.suppress(OSError):
+            while True:
+                with self.socket.accept()[0] as connection, contextlib.suppress(OSError):
+                    connection.settimeout(PATIENCE_S)
+                    self.serve(connection)
 
     def serve(self, connection):
         self.received.append(connection.recv(65536))
@@ -61,8 +65,7 @@ class Listener:
     def expect_tls(self, what):
         """Checks that a connection arrived and that each one began with a TLS handshake."""
         until(f"{what} connects", lambda: self.received)
-        received, self.received = self.received, []
-        assert all(data.startswith(TLS_HANDSHAKE) for data in received), f"{what}: {received}"
+        assert all(data.startswith(TLS_HANDSHAKE) for data in self.received), f"{what}: {self.received}"
 
 
 class Directory(Listener):
@@ -84,42 +87,52 @@ class Directory(Listener):
                 secure.sendall(self.answers.get(lines[1], "+OK\r\n").encode())
 
 
-def test_commands_use_tls():
+@pytest.fixture
+def listener():
+    with Listener() as listening:
+        yield listening
+
+
+@pytest.mark.parametrize("form", WITH_TLS)
+def test_commands_use_tls(listener, form):
     """every way of asking for TLS starts a handshake"""
-    listener = Listener()
-    for form in WITH_TLS:
-        code, out, said = onceoverd("keys", form.format(listener.at))
-        same((form, code, SECRET in out + said), (form, 1, False))
-        listener.expect_tls(form)
+    code, out, said = onceoverd("keys", form.format(listener.at))
+    same((code, SECRET in out + said), (1, False))
+    listener.expect_tls(form)
+
+
+def test_password_variable_uses_tls(listener):
+    """a password from REDISCLI_AUTH is also sent only over TLS"""
     onceoverd("keys", f"{listener.at}?tls=true", REDISCLI_AUTH=SECRET)
     listener.expect_tls("REDISCLI_AUTH")
+
+
+def test_mcp_uses_tls(listener):
+    """the MCP server also starts a handshake"""
     with Mcp("mcp", f"redis://:{SECRET}@{listener.at}?ssl=true", env={}) as mcp:
         same(mcp.call("list_queues")[0], False)
     listener.expect_tls("mcp")
 
 
-def test_commands_reject():
+def test_commands_reject(listener, broker):
     """an address that is not understood is rejected without a connection, and the error omits the password"""
-    listener = Listener()
-    with Broker() as broker:
-        for form in REJECTED:
-            for words in (["keys"], ["mcp"], ["move", "--data", broker.data]):
-                code, out, said = onceoverd(*words, form.format(listener.at))
-                same((form, words, code != 0, SECRET in out + said, listener.received), (form, words, True, False, []))
-        code, out, said = onceoverd("release", f"redis://:{SECRET}@{listener.at}", "--queue", "mail", "--port", str(broker.port))
-        same((code, SECRET in out + said), (2, False))
+    for form in REJECTED:
+        for words in (["keys"], ["mcp"], ["move", "--data", broker.data]):
+            code, out, said = onceoverd(*words, form.format(listener.at))
+            same((form, words, code != 0, SECRET in out + said, listener.received), (form, words, True, False, []))
+    code, out, said = onceoverd("release", f"redis://:{SECRET}@{listener.at}", "--queue", "mail", "--port", str(broker.port))
+    same((code, SECRET in out + said), (2, False))
 
 
-def test_redirects_use_tls():
+@pytest.mark.parametrize("mode", ["sentinel", "cluster"])
+def test_redirects_use_tls(listener, tmp_path, mode):
     """the primary that a Sentinel or a cluster names is also reached over TLS"""
-    primary = Listener()
-    with tempfile.TemporaryDirectory() as folder:
-        ca, certificate, key = authority(folder, "redis")
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(certificate, key)
-        for mode in ("sentinel", "cluster"):
-            onceoverd("keys", f"redis://:{SECRET}@{Directory(context, mode, primary.port).at}?tls=true", SSL_CERT_FILE=ca)
-            primary.expect_tls(mode)
+    ca, certificate, key = authority(tmp_path, "redis")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate, key)
+    with Directory(context, mode, listener.port) as directory:
+        onceoverd("keys", f"redis://:{SECRET}@{directory.at}?tls=true", SSL_CERT_FILE=ca)
+    listener.expect_tls(mode)
 
 
 def test_same_database():
@@ -131,32 +144,31 @@ def test_same_database():
             contains(said, "database 2")
 
 
-def test_web_ui():
+def test_web_ui(stage):
     """the connection form uses TLS, hides a pasted password, and never carries it over to another address"""
-    listener = Listener()
-    with Broker() as broker, sync_playwright() as playwright:
-        stage = Stage(playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS), broker, (1280, 800), "dark")
-        stage.go("connect")
+    stage.go("connect")
+    field = stage.at("connect.address")
 
-        def connect(address):
-            stage.at("connect.address").fill(address)
-            stage.at("connect.error").wait_for(state="detached")
-            stage.press("Enter")
-            stage.see("connect.error")
-            stage.page.locator('[data-testid="connect.look"][aria-disabled="false"]').wait_for()
-            assert SECRET not in stage.page.evaluate("document.body.innerText + JSON.stringify(localStorage) + location.href")
+    def connect(address):
+        field.fill(address)
+        stage.press("Enter")
+        # Enter disables the button at once, until the attempt has ended.
+        expect(stage.at("connect.look")).to_have_attribute("aria-disabled", "false")
+        stage.see("connect.error")
+        assert SECRET not in stage.page.evaluate("document.body.innerText + JSON.stringify(localStorage) + location.href")
 
+    with contextlib.ExitStack() as stack:
+        # Each address has its own listener, so that no connection is counted for another address.
+        listeners = {form: stack.enter_context(Listener()) for form in REJECTED + WITH_TLS}
         for form in REJECTED:
-            connect(form.format(listener.at))
-            same((form, listener.received), (form, []))
+            connect(form.format(listeners[form].at))
         for form in WITH_TLS:
-            connect(form.format(listener.at))
-            listener.expect_tls(form)
-            until("the password is hidden", lambda: SECRET not in stage.at("connect.address").input_value())
-            contains(stage.at("connect.address").input_value(), "bunqueues://" if "bunqueue" in form else "rediss://")
-        connect(f"redis://{listener.at}")
-        assert listener.received and SECRET.encode() not in b"".join(listener.received), listener.received
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())
+            connect(form.format(listeners[form].at))
+            listeners[form].expect_tls(form)
+            expect(field).to_have_value(re.compile("bunqueues://" if "bunqueue" in form else "rediss://"))
+            expect(field).not_to_have_value(re.compile(SECRET))
+        received = listeners[WITH_TLS[-1]].received
+        connect(f"redis://{listeners[WITH_TLS[-1]].at}")
+        until("a connection without TLS arrives", lambda: not all(data.startswith(TLS_HANDSHAKE) for data in received))
+        assert SECRET.encode() not in b"".join(received), received
+        same([form for form in REJECTED if listeners[form].received], [])

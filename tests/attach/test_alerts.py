@@ -1,8 +1,5 @@
 """The alerts, mutes and recorded history of a BullMQ connection."""
-import sys
-
-from attach.servers import Program, Redis, make  # isort: skip
-from kit.broker import Broker
+from attach.servers import make
 from kit.assertions import contains, same, until
 
 STUCK = "at-stray-owner-lost"
@@ -28,7 +25,7 @@ def fail_jobs(program, queue, count):
     return ids
 
 
-def test_stuck_key(broker, redis, _):
+def test_stuck_key(broker, redis):
     """a stuck key is muted while read-only, stays the same alert across kill -9, and is resolved by its fix"""
     make(redis, "stray-owner-lost")
     request = connect(broker, redis)
@@ -49,11 +46,10 @@ def test_stuck_key(broker, redis, _):
     same((view["active"], [(past["startedAt"], past["end"]) for past in view["resolved"]]), ([], [(alert["startedAt"], "resolved")]))
 
 
-def test_retried_jobs(broker, redis, program):
+def test_retried_jobs(broker, redis, bullmq):
     """failed jobs stay in the chart after they are retried here or elsewhere, also across a restart"""
-    earlier = fail_jobs(program, "payments", 4)
-    broker.stop()
-    request = connect(broker.start(), redis)
+    earlier = fail_jobs(bullmq, "payments", 4)
+    request = connect(broker, redis)
 
     def failed_now():
         return [row["failed"] for row in request("queues")["rows"] if row["name"] == "payments"]
@@ -66,7 +62,7 @@ def test_retried_jobs(broker, redis, program):
     same(request("bulkJobs", action="remove", jobs={"by": "ids", "ids": [f"payments/{job}" for job in earlier[:3]]})["ok"], True)
     same([chart(period)["total"]["failed"] for period in ("hour", "month")], [4, 4])
 
-    program.ask("retry", "bullmq5", "bull", "payments", id=earlier[3], state="failed")
+    bullmq.ask("retry", "bullmq5", "bull", "payments", id=earlier[3], state="failed")
     until("a check has seen the waiting job", lambda: chart("hour")["depthNow"] == 1)
     broker.stop()
     request = connect(broker.start(), redis)
@@ -75,18 +71,13 @@ def test_retried_jobs(broker, redis, program):
     same((view["total"]["failed"], view["total"]["depth"], view["points"][0]["gap"]), (4, 1, True))
 
 
-def test_counted_jobs(broker, redis, program):
+def test_counted_jobs(broker, redis, bullmq):
     """jobs that failed while the connection was open are charted, even if they were removed before the chart was opened"""
-    program.ask("send", "bullmq5", "bull", "refunds", options={"delay": 3_600_000})
+    bullmq.ask("send", "bullmq5", "bull", "refunds", options={"delay": 3_600_000})
     request = connect(broker, redis)
     until("the queue is known", lambda: "refunds" in [row["name"] for row in request("queues")["rows"]])
     request("alerts")
-    fail_jobs(program, "refunds", 5)
+    fail_jobs(bullmq, "refunds", 5)
     until("the failures raise an alert", lambda: 'High failure rate on queue "refunds"' in [alert["title"] for alert in request("alerts")["active"]])
-    program.ask("clean", "bullmq5", "bull", "refunds", state="failed", limit=100)
+    bullmq.ask("clean", "bullmq5", "bull", "refunds", state="failed", limit=100)
     same(request("history", queue="refunds", period="day")["total"]["failed"], 5)
-
-
-if __name__ == "__main__":
-    with Redis() as server, Broker() as local:
-        sys.exit(checks.run(local, server, Program(server)))

@@ -1,28 +1,41 @@
 """Saved connections in Chromium: every type of server goes through the same steps, from connecting to reading the activity log."""
 import contextlib
 import json
-import sys
-import tempfile
 from pathlib import Path
 from urllib.parse import quote
 
-from playwright.sync_api import expect, sync_playwright
+import pytest
+from playwright.sync_api import expect
 
+from attach.servers import Redis
 from conformance.driver_bull import Bull
 from conformance.drivers import BullMq, Bunqueue, Onceover, OnceoverLink
-from attach.servers import Redis
-
+from kit.assertions import contains, same, until
 from kit.axe import grave
 from kit.broker import Broker, closed_port
-from kit.ports import reserve_port
 from kit.certificates import authority
-from kit.assertions import PATIENCE_S, contains, same, until
 from kit.connections import connect
 from kit.controls import choose
-from kit.scenes import CHROMIUM, FLAGS, Stage
+from kit.ports import reserve_port
+from kit.scenes import Stage
 
-expect.set_options(timeout=PATIENCE_S * 1000)
 QUEUE = "orders"
+
+
+@pytest.fixture
+def stage(broker, browser):
+    return Stage(browser, broker, (1280, 800), "light")
+
+
+@pytest.fixture
+def stack():
+    with contextlib.ExitStack() as servers:
+        yield servers
+
+
+def expect_header(stage, **texts):
+    for part, text in texts.items():
+        expect(stage.at(f"header.{part}")).to_have_text(text)
 
 
 def saved(stage):
@@ -103,8 +116,12 @@ def read_activity(stage, name):
     stage.click("header.alerts")
     stage.click("alerts.tab.activity")
     expect(stage.at("activity.row", action="edit")).to_contain_text(name)
-    rows = stage.page.get_by_test_id("activity.row").evaluate_all("rows => rows.map(row => `${row.dataset.action} ${row.dataset.outcome}`)")
-    same(rows[::-1], ["pause readOnly", *(f"{action} done" for action in ("allow-changes", "pause", "resume", "clean", "add", "edit"))])
+    expected = [("pause", "readOnly"), *((action, "done") for action in ("allow-changes", "pause", "resume", "clean", "add", "edit"))]
+    rows = stage.at("activity.row")
+    expect(rows).to_have_count(len(expected))
+    for index, (action, outcome) in enumerate(reversed(expected)):
+        expect(rows.nth(index)).to_have_attribute("data-action", action)
+        expect(rows.nth(index)).to_have_attribute("data-outcome", outcome)
     stage.click("alerts.close")
 
 
@@ -113,7 +130,7 @@ def walk_through(stage, server, label):
     completed = [server.add_in_state(QUEUE, "completed") for _ in range(2)]
     failed = server.add_in_state(QUEUE, "failed")
     connect(stage, server.address(), name=name)
-    same((stage.at("header.place").inner_text(), stage.at("header.environment").inner_text()), (name, "Production"))
+    expect_header(stage, place=name, environment="Production")
     same(saved(stage)[name]["label"], label)
     stage.click("nav.queues")
     is_refused(stage, server, name)
@@ -152,10 +169,13 @@ def test_onceover_address(stage, stack):
 def test_onceover_link(stage, stack):
     """Onceover by its link: the same steps, and no local screen or command is offered"""
     walk_through(stage, OnceoverLink(stack), "Onceover")
-    same([screen for screen in ("start", "clients", "whatif") if stage.at(f"nav.{screen}").count()], [])
+    stage.see("nav.queues")
+    for screen in ("start", "clients", "whatif"):
+        expect(stage.at(f"nav.{screen}")).to_have_count(0)
     stage.press("Control+k")
     stage.see("palette.item", key="home")
-    same([key for key in ("start", "clients", "whatif", "copy") if stage.at("palette.item", key=key).count()], [])
+    for key in ("start", "clients", "whatif", "copy"):
+        expect(stage.at("palette.item", key=key)).to_have_count(0)
     stage.at("palette.input").fill("Rules")
     expect(stage.at("palette.unavailable", key="whatif")).to_contain_text("local broker")
     stage.press("Escape")
@@ -163,10 +183,9 @@ def test_onceover_link(stage, stack):
     expect(stage.at("screen.unavailable")).to_contain_text("local broker")
 
 
-def test_test_connection(stage, stack):
+def test_test_connection(stage, stack, tmp_path):
     """Test connection names what is wrong, host:port is detected, and the current connection stays open meanwhile"""
-    folder = stack.enter_context(tempfile.TemporaryDirectory())
-    ca, certificate, key = authority(folder, "redis")
+    ca, certificate, key = authority(tmp_path, "redis")
     tls_port = reserve_port()
     tls = {"tls_port": tls_port, "tls_cert_file": certificate, "tls_key_file": key, "tls_auth_clients": "no"}
     redis = stack.enter_context(Redis(requirepass="s3cret", **tls))
@@ -176,9 +195,10 @@ def test_test_connection(stage, stack):
     route = stage.page.url
     stage.press("Control+o")
 
-    def fails(field, *words):
+    def fails(field, word):
         stage.click("connect.test")
-        contains(stage.at("connect.error", field=field).inner_text(), *words)
+        expect(stage.at("connect.test")).to_have_attribute("aria-disabled", "false")
+        expect(stage.at("connect.error", field=field)).to_contain_text(word, ignore_case=True)
 
     stage.at("connect.address").fill("redis+tls://shop")
     fails("url", "scheme")
@@ -196,7 +216,9 @@ def test_test_connection(stage, stack):
     stage.click("connect.test")
     expect(stage.at("connect.success")).to_contain_text("1 BullMQ queue")
     stage.click("connect.cancel")
-    same((stage.page.url, stage.at("header.place").inner_text()), (route, f"127.0.0.1:{redis.port}"))
+    expect(stage.at("connect.dialog")).to_have_count(0)
+    expect(stage.page).to_have_url(route)
+    expect_header(stage, place=f"127.0.0.1:{redis.port}")
 
 
 def test_edit_restart_delete(stage, stack):
@@ -209,8 +231,10 @@ def test_edit_restart_delete(stage, stack):
     stage.click("connect.environment.staging")
     stage.click("connect.save")
     expect(stage.at("header.environment")).to_have_text("Staging")
-    same(stage.page.title(), "Mailer staging · Onceover")
+    expect(stage.page).to_have_title("Mailer staging · Onceover")
 
+    # The page must not poll a port that another test's server can get.
+    stage.page.goto("about:blank")
     stage.broker.stop()
     stage.broker.start()
     stage.page.goto(f"{stage.broker.url}/#token={stage.broker.token}")
@@ -223,7 +247,7 @@ def test_edit_restart_delete(stage, stack):
     stage.at("password.input").fill("s3cret")
     stage.press("Enter")
     stage.see("queues.empty")
-    same((stage.at("header.place").inner_text(), stage.at("header.changes").inner_text().strip()), ("Mailer staging", "Read-only"))
+    expect_header(stage, place="Mailer staging", changes="Read-only")
 
     stage.click("header.places")
     stage.click("places.manage")
@@ -234,9 +258,8 @@ def test_edit_restart_delete(stage, stack):
     same("Mailer staging" in saved(stage), False)
 
 
-def test_migration(stage, stack):
+def test_migration(stage, redis):
     """the browser's old list becomes saved connections, without passwords, and an unsaved link needs a click"""
-    redis = stack.enter_context(Redis())
     old = [
         {"address": f"{redis.url}/1", "title": "Redis 7", "production": False},
         {"address": f"{redis.url}/2?password=s3cret", "title": "Redis 7", "production": True},
@@ -247,7 +270,7 @@ def test_migration(stage, stack):
     stage.see("connect.recent", address=f"{redis.url}/3")
     environments = {one["address"]: one["environment"] for one in saved(stage).values()}
     same([environments[f"{redis.url}/{database}"] == "production" for database in (1, 2, 3)], [False, True, True])
-    same(stage.page.evaluate("localStorage.getItem('onceover.places')"), None)
+    until("the old list is removed", lambda: stage.page.evaluate("localStorage.getItem('onceover.places')") is None)
 
     before = redis("INFO", "stats").split("total_connections_received:")[1].split()[0]
     stage.go(f"at/{quote(f'{redis.url}/4', safe='')}/queues")
@@ -255,14 +278,4 @@ def test_migration(stage, stack):
     contains(redis("INFO", "stats"), f"total_connections_received:{before}\r")
     stage.click("closed.connect")
     stage.see("queues.empty")
-    same(stage.at("header.environment").inner_text(), "Production")
-
-
-def main():
-    with Broker() as broker, sync_playwright() as playwright, contextlib.ExitStack() as stack:
-        stage = Stage(playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS), broker, (1280, 800), "light")
-        return broker.judge(checks.run(stage, stack))
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    expect_header(stage, environment="Production")

@@ -1,7 +1,5 @@
 """History, flows and alarms of BullMQ's queues, as the window is told them."""
-import sys
-
-from attach.servers import Program, Redis, make
+from attach.servers import make
 from kit.broker import Broker
 from kit.assertions import contains, same, until
 
@@ -18,10 +16,10 @@ def opened(broker, redis, *queues):
     return ask
 
 
-def test_metrics(redis, program):
+def test_metrics(redis, bullmq):
     """jobs that are gone count in the minute in which they ended where workers have `metrics`; where not, that is said"""
     versions = ["bullmq5", "bullmq6"]
-    ended = {version: program.ask("counted", version, "bull", version, minutes=[[2_500, 4], [30, 7], [29, 1], [2, 3]]) for version in versions}
+    ended = {version: bullmq.ask("counted", version, "bull", version, minutes=[[2_500, 4], [30, 7], [29, 1], [2, 3]]) for version in versions}
     make(redis, "window-completed")
     with Broker() as broker:
         ask = opened(broker, redis, *versions, "at-window-completed")
@@ -38,13 +36,13 @@ def test_metrics(redis, program):
              "does not report how many adds it rejected")
 
 
-def test_flow_and_alarm(redis, program):
+def test_flow_and_alarm(redis, bullmq):
     """a child leads to its whole tree, with the job that holds it up; stuck keys raise an alarm"""
     options = {"cover": {"ignoreDependencyOnFailure": True}, "index": {}, "text": {}}
     children = [{"name": name, "queueName": "parts", "opts": {"jobId": name, **more}} for name, more in options.items()]
-    program.ask("flow", "bullmq6", "bull", "books", tree={"name": "book", "queueName": "books", "children": children})
+    bullmq.ask("flow", "bullmq6", "bull", "books", tree={"name": "book", "queueName": "books", "children": children})
     for _ in range(2):
-        program.ask("fail", "bullmq6", "bull", "parts", id=program.ask("take", "bullmq6", "bull", "parts"))
+        bullmq.ask("fail", "bullmq6", "bull", "parts", id=bullmq.ask("take", "bullmq6", "bull", "parts"))
     make(redis, "stray-owner-lost")
     with Broker() as broker:
         ask = opened(broker, redis, "parts")
@@ -54,8 +52,3 @@ def test_flow_and_alarm(redis, program):
         same([span["text"] for span in ask("job", id="parts/index")["life"]], ["Waited for a worker", "Failed: `no stock`"])
         stuck = until("the alarm is raised", lambda: ask("overview")["alarms"][0]["queues"])
         same([one["queue"] for one in stuck], ["at-stray-owner-lost"])
-
-
-if __name__ == "__main__":
-    with Redis() as server:
-        sys.exit(checks.run(server, Program(server)))

@@ -1,17 +1,12 @@
 """In Chromium: a dialog, popover, palette action or undo changes only the server that it was opened for."""
-import os
-import sys
 import urllib.error
 from urllib.parse import quote
 
-from playwright.sync_api import sync_playwright
+import pytest
+from playwright.sync_api import expect
 
-from attach.servers import Redis
-
-from kit.broker import Broker
 from kit.assertions import contains, same, until
 from kit.connections import connect
-from kit.scenes import CHROMIUM, FLAGS, Stage
 
 KEY = "bull:mail:de:order-1"
 
@@ -19,17 +14,14 @@ KEY = "bull:mail:de:order-1"
 class Servers:
     """A local broker and a Redis server that hold the same key, and a page that has been connected to both."""
 
-    def __init__(self, stage, redis):
-        self.stage, self.redis, self.wire = stage, redis, stage.broker.connect()
+    def __init__(self, stage, redis, wire):
+        self.stage, self.redis, self.wire = stage, redis, wire
         self.remote = f"#/at/{quote(redis.url, safe='')}/"
         redis("HSET", "bull:mail:meta", "version", "bullmq:5.0.0")
         redis("SET", "bull:mail:id", "1")
-        self.reset()
+        redis("SET", KEY, "1")
+        wire.call("PUSH", queue="mail", data={}, uniqueKey="order-1", dedup={"ttl": 3_600_000})
         connect(stage, redis.url)
-
-    def reset(self):
-        self.redis("SET", KEY, "1")
-        self.wire.call("PUSH", queue="mail", data={}, uniqueKey="order-1", dedup={"ttl": 600_000})
 
     def open(self, prefix, screen):
         """Loads a screen in a fresh page."""
@@ -44,14 +36,20 @@ class Servers:
         return self.wire.call("GetDeduplicationJobId", queue="mail", deduplicationId="order-1")["data"]["jobId"]
 
 
+@pytest.fixture
+def both(redis, stage):
+    with stage.broker.connect() as wire:
+        yield Servers(stage, redis, wire)
+
+
 def test_settings(both):
     """Settings of a remote connection only links to the local broker's, and the server refuses local requests addressed to it"""
     stage = both.stage
     both.open(both.remote, "settings")
     stage.see("settings.theme.dark")
     stage.see("footer.place")
-    stage.settle()
-    same(stage.at("settings.data.empty").count(), 0)
+    stage.see("settings.local")
+    expect(stage.at("settings.data.empty")).to_have_count(0)
     for request in ({"type": "changeSetting", "change": {"setting": "empty"}}, {"type": "settings"}, {"type": "obliterateQueue", "queue": "mail"}):
         try:
             stage.broker.rpc({**request, "at": both.redis.url})
@@ -100,7 +98,7 @@ def test_switch_closes(both):
             for prefix in (end, start):
                 both.switch(prefix, "keys")
                 stage.see("keys.row")
-                same((opener.__name__, stage.page.locator('[role="dialog"], .popup.ask').count()), (opener.__name__, 0))
+                expect(stage.page.locator('[role="dialog"], .popup.ask'), opener.__name__).to_have_count(0)
     stage.click("nav.jobs")
     same((bool(both.local_key()), both.redis("EXISTS", KEY)), (True, 1))
 
@@ -111,6 +109,7 @@ def test_switch_while_confirming(both):
     both.open(both.remote, "keys")
     stage.click("keys.row")
     stage.click("keys.release")
+    stage.see("keys.release.preview")
 
     def hold_permission(route):
         sent.append(route.request.post_data_json["type"])
@@ -118,13 +117,13 @@ def test_switch_while_confirming(both):
 
     stage.page.route("**/rpc", hold_permission)
     stage.click("keys.release.confirm")
-    until("the permission is requested", lambda: stage.page.wait_for_timeout(10) or held)
+    # Playwright runs route handlers only during a call into the page.
+    until("the permission is requested", lambda: stage.page.evaluate("null") or held)
     both.switch("#/", "keys")
     held[0].continue_()
-    stage.see("toast")
+    expect(stage.at("toast")).to_contain_text("Canceled")
     stage.page.unroute("**/rpc")
     same("releaseKey" in sent, False)
-    contains(stage.at("toast").inner_text(), "Canceled")
 
 
 def test_undo_keeps_its_server(both):
@@ -133,20 +132,12 @@ def test_undo_keeps_its_server(both):
     both.open("#/", "keys")
     stage.click("keys.row")
     stage.click("keys.release")
+    stage.see("keys.release.preview")
     stage.click("keys.release.confirm")
     # The pointer keeps the toast open.
     stage.at("toast.offer").hover()
+    same(both.local_key(), None)
     both.switch(both.remote, "keys")
-    contains(stage.at("toast").inner_text(), "Local broker")
+    expect(stage.at("toast")).to_contain_text("Local broker")
     stage.click("toast.offer")
     until("the local key is back", both.local_key)
-
-
-def main():
-    with Redis() as redis, Broker() as broker, sync_playwright() as playwright:
-        stage = Stage(playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS), broker, (1280, 800), "dark")
-        return broker.judge(checks.run(Servers(stage, redis)))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,23 +1,32 @@
 """Checks the activity log across the web UI, the command line and MCP."""
-import contextlib
 import csv
 import io
 import json
-import os
 import re
 import subprocess
-import sys
-import tempfile
 import urllib.error
 import urllib.request
 from pathlib import Path
 
-from kit.broker import Broker, closed_port, program
+import pytest
+
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import Broker, closed_port, program
 from kit.mcp import Mcp
 from kit.proxy import Proxy
 
 SECRET = "hunter2"
+
+
+@pytest.fixture
+def local(broker):
+    return broker
+
+
+@pytest.fixture
+def remote():
+    with Broker(env={"AUTH_TOKENS": SECRET}) as started:
+        yield started
 
 
 def run(env, *args, code=0):
@@ -54,7 +63,7 @@ def read_only_rpc(broker, **request):
         return json.load(error)["code"]
 
 
-def test_front_ends(local, remote, folder):
+def test_front_ends(local, tmp_path):
     """every front end records its changes, and nothing else, under the broker that they were made on"""
     env, port = local.activity_env, ("--port", local.port)
     for name in ("a", "b"):
@@ -69,7 +78,7 @@ def test_front_ends(local, remote, folder):
     run(env, "rule", "mail", "--all", *port)
     run(env, "rule", *port)
     run(env, "remove", "--queue", "mail", "nothing", "--yes", *port, code=3)
-    run(env, "backup", folder / "copy.db", "--data", local.data)
+    run(env, "backup", tmp_path / "copy.db", "--data", local.data)
     for flags in ([], ["--allow-changes"]):
         with Mcp("mcp", "--port", str(local.port), *flags, env=env) as mcp:
             same((mcp.call("promote_job", queue="mail", id="a")[0], mcp.call("list_queues")[0]), (bool(flags), True))
@@ -77,7 +86,7 @@ def test_front_ends(local, remote, folder):
     expected = [
         ("web", "done", "Added job `c` to `mail`"), ("web", "failed", "Add a job to `mail`"), ("web", "readOnly", "Pause queue `mail`"),
         ("cli", "done", "Paused queue `mail`"), ("cli", "done", "Set a deduplication rule on `mail`"),
-        ("cli", "failed", "Remove job `nothing` in `mail`"), ("cli", "done", f"Backed up the database to `{folder}/copy.db`"),
+        ("cli", "failed", "Remove job `nothing` in `mail`"), ("cli", "done", f"Backed up the database to `{tmp_path}/copy.db`"),
         ("mcp", "readOnly", "Promote job `a` in `mail`"), ("mcp", "done", "Promoted job `a` in `mail`"), ("web", "partial", "Promoted 1 job"),
     ]
     same(brief(entries(env)), expected)
@@ -86,9 +95,10 @@ def test_front_ends(local, remote, folder):
     assert SECRET not in Path(*env.values()).read_text()
 
 
-def test_servers(local, remote, folder):
+def test_servers(local, remote):
     """entries are listed by server and exported without secrets, and a read-only link sees no other server"""
     env, address = local.activity_env, f"bunqueue://{SECRET}@localhost:{remote.port}"
+    local.rpc({"type": "sendAdd", "queue": "mail", "jobId": "a"})
     push(remote, "sheet", jobId="=cmd()")
     at = local.rpc({"type": "openPlace", "address": address})["address"]
     local.rpc({"type": "allowChanges", "at": at, "allowed": True, "forMs": 900_000})
@@ -96,6 +106,7 @@ def test_servers(local, remote, folder):
     expected = [("web", "done", "Allowed changes for 15m"), ("cli", "done", "Removed job `=cmd()` in `sheet`")]
     same((brief(local.rpc({"type": "activity", "at": at})["rows"][::-1]), brief(entries(env, address))), (expected, expected))
     own = local.rpc({"type": "activity"})["rows"]
+    same(brief(own), [("web", "done", "Added job `a` to `mail`")])
     same(local.rpc({"type": "activity", "all": True})["rows"][2:], own)
     same(read_only_rpc(local, type="activity")["rows"], own)
     for request in ({"type": "activity", "all": True}, {"type": "activity", "at": at}, {"type": "exportActivity", "all": True, "format": "csv"}):
@@ -106,9 +117,9 @@ def test_servers(local, remote, folder):
     assert SECRET not in lines
 
 
-def test_interrupted(local, remote, folder):
+def test_interrupted(local, tmp_path):
     """a command that is killed during its change leaves an unconfirmed entry, and one that cannot connect a failed one"""
-    env = {"ONCEOVER_ACTIVITY_LOG": str(folder / "killed.jsonl")}
+    env = {"ONCEOVER_ACTIVITY_LOG": str(tmp_path / "killed.jsonl")}
     push(local, "killed")
     with Proxy(local.port) as proxy:
         command = [program(), "pause", f"bunqueue://127.0.0.1:{proxy.port}", "killed"]
@@ -120,30 +131,19 @@ def test_interrupted(local, remote, folder):
     same(brief(entries(env)), [("cli", "unconfirmed", "Pause queue `killed`"), ("cli", "failed", "Resume queue `killed`")])
 
 
-def test_storage(local, remote, folder):
+def test_storage(local, tmp_path):
     """the log is in the user's folder or else the data folder, and an unwritable one is reported without failing the change"""
     add = ("add", "stored", "--data", "{}", "--yes", "--port", local.port)
-    home = {"HOME": str(folder / "home")}
-    for env, file in ((home, folder / "home/.local/share/onceover/activity.jsonl"), ({}, Path(local.data, "activity.jsonl"))):
+    home = {"HOME": str(tmp_path / "home")}
+    for env, file in ((home, tmp_path / "home/.local/share/onceover/activity.jsonl"), ({}, Path(local.data, "activity.jsonl"))):
         run(env, *add)
         same((len(entries(env, "--data", local.data)), file.stat().st_mode & 0o777), (1, 0o600))
     same(run(home | {"ONCEOVER_ACTIVITY_LOG": "off"}, *add).stderr.count("activity log"), 0)
     same(len(entries(home)), 1)
-    (folder / "file").touch()
-    broken = {"ONCEOVER_ACTIVITY_LOG": str(folder / "file" / "activity.jsonl")}
+    (tmp_path / "file").touch()
+    broken = {"ONCEOVER_ACTIVITY_LOG": str(tmp_path / "file" / "activity.jsonl")}
     same(run(broken, *add).stderr.count("Cannot write the activity log"), 1)
     with Broker(env=broken) as broker:
         same(broker.rpc({"type": "sendAdd", "queue": "stored"})["ok"], True)
         contains(broker.rpc({"type": "activity"})["notice"], "Cannot write the activity log")
         until("the broker warns", lambda: "Cannot write the activity log" in broker.tail())
-
-
-def main():
-    with contextlib.ExitStack() as stack:
-        local, remote = stack.enter_context(Broker()), stack.enter_context(Broker(env={"AUTH_TOKENS": SECRET}))
-        folder = Path(os.path.realpath(stack.enter_context(tempfile.TemporaryDirectory(prefix="onceover-test-"))))
-        return checks.run(local, remote, folder)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,15 +1,19 @@
 """The MCP server as an assistant uses it: before its broker starts, with imprecise arguments, and with large results."""
-import contextlib
 import json
 import re
-import sys
-from pathlib import Path
 
-from conformance.drivers import Onceover
+import pytest
 
-from kit.broker import Broker
 from kit.assertions import contains, same
+from kit.broker import Broker
 from kit.mcp import Mcp
+from kit.ports import reserve_port
+
+
+@pytest.fixture
+def mcp(onceover_server):
+    with Mcp("mcp", onceover_server.address(), "--allow-changes", env={}) as client:
+        yield client
 
 
 def succeeds(mcp, tool, **arguments):
@@ -24,18 +28,18 @@ def fails(mcp, tool, **arguments):
     return text
 
 
-def test_starts_first(*_):
+def test_starts_first():
     """the server lists its tools while the broker is down, reports the outage, and connects once the broker runs"""
-    broker = Broker()
-    with Mcp("mcp", "--port", str(broker.port), env={}) as mcp:
+    port = reserve_port()
+    with Mcp("mcp", "--port", str(port), env={}) as mcp:
         assert "explain_key" in mcp.tools()
-        contains(fails(mcp, "list_queues"), str(broker.port))
-        with broker:
+        contains(fails(mcp, "list_queues"), str(port))
+        with Broker(port=port):
             succeeds(mcp, "list_queues")
     same(mcp.process.returncode, 0)
 
 
-def test_schemas(_, mcp):
+def test_schemas(mcp):
     """each argument has one type and no format, and each tool has a title of its own"""
     for name, tool in mcp.tools().items():
         assert tool["title"].lower().replace(" ", "_") != name, name
@@ -43,19 +47,19 @@ def test_schemas(_, mcp):
             assert isinstance(argument["type"], str) and "format" not in argument, (name, argument)
 
 
-def test_arguments(server, mcp):
+def test_arguments(onceover_server, mcp):
     """numbers, strings, null and objects are accepted where their meaning is clear"""
-    server.add("7", jobId="42")
+    onceover_server.add("7", jobId="42")
     contains(succeeds(mcp, "show_job", queue=7, id=42), "ship")
     contains(succeeds(mcp, "list_jobs", queue="7", limit="10", state=None, words=None, offset=0.0), "42 ship")
     succeeds(mcp, "list_keys", stuck=None, limit="")
     contains(succeeds(mcp, "list_keys", stuck="true"), "None found")
-    job = server.add("replayed")
+    job = onceover_server.add("replayed")
     succeeds(mcp, "replay_add", queue="replayed", id=job, data={"to": "zoe"})
     same(len(succeeds(mcp, "list_jobs", queue="replayed", words="zoe").splitlines()), 1)
 
 
-def test_invalid_arguments(_, mcp):
+def test_invalid_arguments(mcp):
     """unknown, missing and invalid arguments are named"""
     contains(fails(mcp, "list_jobs", status="failed"), 'Unknown argument "status"', "state", "words")
     contains(fails(mcp, "list_jobs", state="faild"), "waiting", "Did you mean failed?")
@@ -64,11 +68,11 @@ def test_invalid_arguments(_, mcp):
     contains(fails(mcp, "show_job", queue="q", id=2.0**70), "id must be a string")
 
 
-def test_size(server, mcp):
+def test_size(onceover_server, mcp):
     """results stay under 50,000 characters, say what was cut, and lists continue at an offset"""
-    jobs = {server.add("large", name=str(number), key=f"{number}" + '"' * 400, data={"text": '"' * 9_000}) for number in range(60)}
+    jobs = {onceover_server.add("large", name=str(number), key=f"{number}" + '"' * 400, data={"text": '"' * 9_000}) for number in range(60)}
     for _ in range(30):
-        server.log("large", min(jobs), '"' * 1_500)
+        onceover_server.log("large", min(jobs), '"' * 1_500)
     seen, offset = [], "0"
     while offset:
         text = succeeds(mcp, "list_adds", queue="large", limit=500, offset=offset)
@@ -80,13 +84,3 @@ def test_size(server, mcp):
     for is_ok, text in (mcp.call("show_job", queue="large", id=min(jobs)), mcp.call("show_job", queue="large", id="x" * 60_000)):
         assert len(json.dumps(text, ensure_ascii=False)) < 49_000, (is_ok, len(text))
     contains(succeeds(mcp, "show_job", queue="large", id=min(jobs)), "characters were cut", "onceoverd jobs")
-
-
-def main():
-    with contextlib.ExitStack() as stack:
-        server = Onceover(stack)
-        return checks.run(server, stack.enter_context(Mcp("mcp", server.address(), "--allow-changes", env={})))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

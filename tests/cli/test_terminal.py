@@ -7,19 +7,18 @@ import pty
 import re
 import struct
 import subprocess
-import sys
 import tempfile
 import termios
 import threading
 import unicodedata
-from pathlib import Path
 
-from conformance.drivers import TOKEN, BullMq, Onceover
+import pytest
 
-from kit.broker import Broker, closed_port, program
-from kit.ports import reserve_port
-from kit.certificates import authority
+from conformance.drivers import TOKEN, BullMq
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import Broker, closed_port, program
+from kit.certificates import authority
+from kit.ports import reserve_port
 
 RAW = "\x1b]0;title\x07\x9b2J\u202e\u2066"
 COLOR = re.compile(r"\x1b\[\d+m")
@@ -45,7 +44,10 @@ class Terminal:
 
     def finish(self):
         """Waits for the program to exit, and returns all its output."""
-        self.process.wait(PATIENCE_S)
+        try:
+            self.process.wait(PATIENCE_S)
+        finally:
+            self.process.kill()
         self.thread.join(PATIENCE_S)
         return self.data.decode().replace("\r\n", "\n")
 
@@ -64,9 +66,19 @@ def width(line):
     return sum(2 if unicodedata.east_asian_width(character) == "W" else 1 for character in line)
 
 
-def test_color(_, bullmq):
+@pytest.fixture(scope="module")
+def mail_server():
+    """BullMQ with a failed job and a key in the queue `mail`. Tests only read it."""
+    with contextlib.ExitStack() as stack:
+        server = BullMq(stack, "bullmq5")
+        server.add_in_state("mail", "failed")
+        server.add("mail", key="order")
+        yield server
+
+
+def test_color(mail_server):
     """a terminal gets color, unless NO_COLOR is set or it is dumb, and a pipe gets none"""
-    for args in (["jobs", bullmq.address()], ["keys", bullmq.address()], ["--help"], ["kyes"]):
+    for args in (["jobs", mail_server.address()], ["keys", mail_server.address()], ["--help"], ["kyes"]):
         assert COLOR.search(Terminal(*args).finish()), args
         assert not COLOR.search(Terminal(*args, NO_COLOR="1").finish()), args
         assert "\x1b" not in Terminal(*args, TERM="dumb").finish(), args
@@ -74,21 +86,21 @@ def test_color(_, bullmq):
         assert "\x1b" not in piped.stdout + piped.stderr, args
 
 
-def test_tables(local, _):
+def test_tables(onceover_server):
     """tables fit the terminal, keep job IDs whole, and are not shortened in a pipe"""
     key = "注文-" * 30
-    job = local.add("notifications", name="send-welcome-email", key=key, data={"text": "word " * 40})
+    job = onceover_server.add("notifications", name="send-welcome-email", key=key, data={"text": "word " * 40})
     for command in ("keys", "jobs", "adds", "queues"):
         for columns in (40, 80, 120):
-            lines = visible_lines(Terminal(command, local.address(), columns=columns).finish())
+            lines = visible_lines(Terminal(command, onceover_server.address(), columns=columns).finish())
             assert 0 < max(map(width, lines)) <= columns, (columns, lines)
-    contains(Terminal("jobs", local.address()).finish(), job)
-    contains(run("keys", local.address(), COLUMNS="40").stdout, key)
+    contains(Terminal("jobs", onceover_server.address()).finish(), job)
+    contains(run("keys", onceover_server.address(), COLUMNS="40").stdout, key)
 
 
-def test_hints(local, bullmq):
+def test_hints(onceover_server, mail_server):
     """common mistakes get a hint, and previews and details are readable"""
-    address, job = local.address(), local.add("hints", name="send", data={"to": "ada"})
+    address, job = onceover_server.address(), onceover_server.add("hints", name="send", data={"to": "ada"})
     # A name this long fails to resolve without a DNS query.
     contains(run("jobs", "x" * 70).stderr, "Cannot resolve host", "--queue")
     for args in (["jobs", "--id", f"…{job[-6:]}"], ["remove", job[-6:]], ["replay", f"...{job[-6:]}"]):
@@ -103,22 +115,22 @@ def test_hints(local, bullmq):
         contains(message, "invalid characters. Use only A-Z")
         assert "will create" not in message, message
     contains(run("queues", address).stderr, "No worker has registered")
-    same(run("queues", bullmq.address()).stderr, "")
+    same(run("queues", mail_server.address()).stderr, "")
     contains(run("remove", address, "--queue", "hints", job).stderr, 'send: {"to":"ada"}')
     details = run("jobs", address, "--queue", "hints", "--id", job).stdout
     assert '"maxAttempts":' in details and "null" not in details, details
 
 
-def test_progress(_, bullmq):
+def test_progress(mail_server):
     """scans show progress on a terminal and erase it"""
     for command in ("keys", "jobs", "adds"):
-        output = Terminal(command, bullmq.address()).finish()
+        output = Terminal(command, mail_server.address()).finish()
         assert re.search(re.escape(ERASE) + r"[^\r\n]*\d[^\r\n]*" + re.escape(ERASE), output), (command, output)
 
 
-def test_write_errors(_, bullmq):
+def test_write_errors(mail_server):
     """a full disk is an error, and a closed pipe is not"""
-    address = bullmq.address()
+    address = mail_server.address()
     lines = [[command, address, *json_flag] for command in ("keys", "adds", "jobs", "queues") for json_flag in ([], ["--json"])]
     for args in [*lines, ["jobs", address, "--queue", "mail", "--id", "1"], ["--help"], ["--version"]]:
         with open("/dev/full", "wb") as full:
@@ -132,11 +144,11 @@ def test_write_errors(_, bullmq):
         same((args, done.returncode, "cannot write" in done.stderr), (args, 0, False))
 
 
-def test_escaping(_, bullmq):
+def test_escaping(bullmq_server):
     """text from a server is escaped in tables, prompts and errors, and --json has one equal object per line"""
-    queue, address = f"raw{RAW}", bullmq.address()
-    job = bullmq.add(queue, name=RAW, key=RAW, data={"text": RAW})
-    bullmq.redis("HSET", f"bull:{queue}:{job}", "data", json.dumps({"text": RAW}, indent=2, ensure_ascii=False))
+    queue, address = f"raw{RAW}", bullmq_server.address()
+    job = bullmq_server.add(queue, name=RAW, key=RAW, data={"text": RAW})
+    bullmq_server.redis("HSET", f"bull:{queue}:{job}", "data", json.dumps({"text": RAW}, indent=2, ensure_ascii=False))
     for args in (["keys"], ["adds"], ["jobs"], ["jobs", "--id", job], ["remove", job], ["release", RAW], ["retry", RAW]):
         for json_flag in ([], ["--json"]):
             done = run(args[0], address, "--queue", queue, *args[1:], *json_flag)
@@ -148,7 +160,7 @@ def test_escaping(_, bullmq):
     same((json.loads(line)["queue"], json.loads(line)["data"]), (queue, {"text": RAW}))
 
 
-def test_banner(*_):
+def test_banner():
     """on a terminal the broker prints its addresses and no log lines, unless RUST_LOG is set"""
     def start(**env):
         with tempfile.TemporaryDirectory(prefix="onceover-test-") as data:
@@ -167,9 +179,9 @@ def test_banner(*_):
     contains(start(RUST_LOG="info"), " INFO stopping")
 
 
-def test_health(local, _):
+def test_health(onceover_server):
     """health checks the broker that is named, including one with TLS, tokens and no HTTP API"""
-    http = local.broker.url.rsplit(":", 1)[1]
+    http = onceover_server.broker.url.rsplit(":", 1)[1]
     with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder, closed_port() as closed:
         cert, key = authority(folder, "test")[1:]
         flags = ["--no-ui", "--tls-cert", cert, "--tls-key", key]
@@ -179,17 +191,5 @@ def test_health(local, _):
                 same((done.args, done.returncode, done.stderr), (done.args, 0, ""))
                 same((json.loads(done.stdout)["status"], "queues" in json.loads(done.stdout)), ("healthy", True))
         for flags in (["--port", closed], ["--ui-port", closed], ["--data", folder], ["--port", reserve_port(), "--ui-port", http]):
-            done = run("health", *flags, HTTP_PORT=http, TCP_PORT=str(local.port))
+            done = run("health", *flags, HTTP_PORT=http, TCP_PORT=str(onceover_server.port))
             same((flags, done.returncode, done.stdout), (flags, 1, ""))
-
-
-def main():
-    with contextlib.ExitStack() as stack:
-        local, bullmq = Onceover(stack), BullMq(stack, "bullmq5")
-        bullmq.add_in_state("mail", "failed")
-        bullmq.add("mail", key="order")
-        return checks.run(local, bullmq)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

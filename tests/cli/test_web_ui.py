@@ -4,21 +4,29 @@ import json
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import urllib.error
 import urllib.request
-from pathlib import Path
 
-from playwright.sync_api import sync_playwright
+import pytest
+from playwright.sync_api import expect
 
-from conformance.drivers import BullMq, OnceoverLink
-
+from conformance.drivers import OnceoverLink
+from kit.assertions import PATIENCE_S, same
 from kit.broker import closed_port, program
-from kit.assertions import PATIENCE_S, contains, same
-from kit.scenes import CHROMIUM, FLAGS
 
 REVERSED_QUEUE = "in\u202evoices"
+
+
+@pytest.fixture
+def page(browser):
+    """A blank page. Each test starts the server that it opens."""
+    return browser.new_context().new_page()
+
+
+@pytest.fixture
+def other(stack):
+    return OnceoverLink(stack)
 
 
 @contextlib.contextmanager
@@ -54,25 +62,25 @@ def rpc(link, **request):
 def open_keys(page, link):
     page.goto("about:blank")
     page.goto(link)
-    page.get_by_test_id("keys.row").first.wait_for()
+    page.get_by_test_id("keys.row").wait_for()
 
 
-def test_opens_connected(page, bullmq, other):
+def test_opens_connected(page, bullmq_server, other):
     """both links open on the server beside a running broker, show no password, and neutralize a reversed queue name"""
-    bullmq.add(REVERSED_QUEUE, key="order")
+    bullmq_server.add(REVERSED_QUEUE, key="order")
     running = {"TCP_PORT": str(other.broker.port), "HTTP_PORT": str(other.port), "DATA_PATH": f"{other.broker.data}/onceover.db"}
-    with serve(bullmq.address(), **running) as (link, read_only_link, output):
+    with serve(bullmq_server.address(), **running) as (link, read_only_link, output):
         for one in (read_only_link, link):
             open_keys(page, one)
-            contains(page.get_by_test_id("header.place").inner_text(), str(bullmq.port))
+            expect(page.get_by_test_id("header.place")).to_contain_text(str(bullmq_server.port))
             assert not re.search("a(%20| )token", output + page.evaluate("location.href + JSON.stringify(localStorage)")), output
         for screen in ("keys", "jobs"):
             page.evaluate("screen => location.hash = location.hash.replace(/[a-z]+(\\?.*)?$/, screen)", screen)
-            page.get_by_test_id(f"{screen}.row").first.click()
-            page.get_by_test_id(f"{screen}.drawer").get_by_role("link", name="in□voices").first.wait_for()
+            page.get_by_test_id(f"{screen}.row").click()
+            page.get_by_test_id(f"{screen}.drawer").get_by_role("link", name="in□voices").wait_for()
             assert "\u202e" not in page.evaluate("document.body.textContent + [...document.querySelectorAll('[title]')].map((one) => one.title)")
         page.reload()
-        page.get_by_test_id("jobs.row").first.wait_for()
+        page.get_by_test_id("jobs.row").wait_for()
 
         at = rpc(read_only_link, type="places")["asked"]
         assert "revision" in rpc(read_only_link, type="look", at=at)
@@ -80,7 +88,7 @@ def test_opens_connected(page, bullmq, other):
         same(rpc(read_only_link, type="openPlace", address=f"bunqueue://127.0.0.1:{other.broker.port}", password=None), 403)
 
 
-def test_link_as_address(page, _, other):
+def test_link_as_address(page, other):
     """the address can be the link of another Onceover"""
     other.add("mail", key="order")
     with serve(other.address()) as (link, _, output):
@@ -88,20 +96,9 @@ def test_link_as_address(page, _, other):
         assert other.secret not in output, output
 
 
-def test_fails_at_once(_, bullmq, __):
+def test_fails_at_once(bullmq_server):
     """a wrong password or port exits with code 1, without repeating the password"""
     with closed_port() as closed:
-        for address in (bullmq.address(secret="s3cret"), bullmq.address(port=closed, secret="s3cret")):
+        for address in (bullmq_server.address(secret="s3cret"), bullmq_server.address(port=closed, secret="s3cret")):
             done = subprocess.run([program(), address], env={}, capture_output=True, text=True, timeout=PATIENCE_S)
             same((done.returncode, done.stdout, "s3cret" in done.stderr), (1, "", False))
-
-
-def main():
-    with contextlib.ExitStack() as stack:
-        page = stack.enter_context(sync_playwright()).chromium.launch(executable_path=CHROMIUM, args=FLAGS).new_page()
-        page.set_default_timeout(PATIENCE_S * 1000)
-        return checks.run(page, BullMq(stack, "bullmq5"), OnceoverLink(stack))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -2,8 +2,8 @@
 import json
 import subprocess
 
-from .broker import program
 from .assertions import PATIENCE_S
+from .broker import program
 
 
 class Mcp:
@@ -21,7 +21,10 @@ class Mcp:
         return self
 
     def __exit__(self, *_):
-        self.process.communicate(timeout=PATIENCE_S)
+        try:
+            self.process.communicate(timeout=PATIENCE_S)
+        finally:
+            self.process.kill()
 
     def _send(self, **message):
         print(json.dumps({"jsonrpc": "2.0", **message}), file=self.process.stdin, flush=True)

@@ -8,20 +8,33 @@ import signal
 import socket
 import stat
 import subprocess
-import sys
 import tempfile
 import threading
 from pathlib import Path
 
-TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-from attach.bunqueue_servers import TOKEN, Server
+import pytest
 
+from attach.bunqueue_servers import TOKEN, Server
+from kit.assertions import PATIENCE_S, contains, same, until
 from kit.broker import NAMES, Broker, closed_port, program
 from kit.certificates import authority
-from kit.assertions import PATIENCE_S, contains, same, until
 from kit.proxy import Proxy
 
 USAGE, DATA_NOT_USABLE, INTERRUPTED = 2, 5, 130
+
+
+@pytest.fixture(autouse=True)
+def interruptible_commands():
+    """A background job ignores SIGINT, and so would the commands that it starts. A handler is not inherited."""
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    yield
+    signal.signal(signal.SIGINT, previous)
+
+
+@pytest.fixture
+def server():
+    with Server() as bunqueue:
+        yield bunqueue
 
 
 class Home:
@@ -80,6 +93,10 @@ class Gate(Proxy):
         super().__init__(port, self._hold)
         self.url, self.reached, self.opened = f"bunqueue://127.0.0.1:{self.port}", threading.Event(), threading.Event()
 
+    def __exit__(self, *_):
+        super().__exit__()
+        self.opened.set()
+
     def _hold(self, chunk):
         if b"PUSHB" in chunk:
             self.reached.set()
@@ -93,22 +110,40 @@ class Terminal:
         self.text, (reader, self.fd) = "", pty.openpty()
         threading.Thread(target=self._read, args=(reader,), daemon=True).start()
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        os.close(self.fd)
+
     def _read(self, reader):
-        while True:
-            self.text += os.read(reader, 4096).decode()
+        # Linux reports the end of a terminal's output as an error.
+        with contextlib.suppress(OSError), open(reader, "rb", buffering=0) as stream:
+            while chunk := stream.read(4096):
+                self.text += chunk.decode()
 
     def shows(self, text):
         until(f"the terminal shows {text!r}", lambda: text in self.text)
 
 
-def start_move(home, broker, server, queue, **options):
+def start_move(home, broker, gate, queue, **options):
     """Starts a move of 3,000 jobs, and returns once its first batch is held at the gate."""
     add(broker, queue, 3_000)
-    gate = Gate(server.port)
     move = home.start("move", gate.url, "--port", broker.port, "--yes", env={"AUTH_TOKENS": TOKEN}, **options)
     until("the first batch is sent", lambda: gate.reached.is_set() or move.poll() is not None)
     assert move.poll() is None, move.stdout.read()
-    return move, gate
+    return move
+
+
+def suspend(broker):
+    broker.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, broker.process.pid, os.WSTOPPED)
+
+
+def has_caller(broker):
+    """Returns whether a command has connected to the maintenance socket. Linux lists the name once more for each connection."""
+    name = json.loads(Path(broker.data, "onceover.db.control").read_text())["socket"]
+    return Path("/proc/net/unix").read_bytes().count(f"@{name}".encode()) > 1
 
 
 class Control:
@@ -128,42 +163,42 @@ class Control:
         self.socket.sendall(json.dumps(message).encode() + b"\n")
 
 
-def test_relative_paths(server):
+@pytest.mark.parametrize("is_running", [True, False], ids=["running", "stopped"])
+def test_relative_paths(server, is_running):
     """bare, relative and ~ paths name the same file as in a shell, with and without a running broker"""
     same(server.wire.call("PUSH", queue="theirs", data={}, durable=True)["ok"], True)
-    for is_running in (True, False):
-        with Home() as home, Broker(data=home.default_data) as broker:
-            for suffix in ("", "-wal"):
-                shutil.copy(server.file + suffix, home.cwd / f"bunq.db{suffix}")
-            (home.cwd / "a b").mkdir()
-            add(broker, "mine")
-            if not is_running:
-                broker.stop()
-            for name in ("jobs.db", "./dot.db", "a b/100%?.db", "../up.db", "~/home.db"):
-                home.run("backup", name)
-                assert (home.cwd / name.replace("~", "..")).is_file(), name
-                home.run("reset")
-                home.run("restore", name)
-            missing = f"the folder {home.cwd / 'new'} does not exist"
-            for name, error in (("new/jobs.db", missing), ("new/", "names a folder"), ("a b", "names a folder"), ("jobs.db", "already exists")):
-                contains(home.run("backup", name, code=DATA_NOT_USABLE), error)
-            not_restored = 1 if is_running else DATA_NOT_USABLE
-            for command, name, code, error in (
-                ("backup", "jobs.db/a.db", DATA_NOT_USABLE, "jobs.db is not a folder"),
-                ("restore", "a b", not_restored, "names a folder"),
-                ("restore", "jobs.db/", not_restored, "names a folder"),
-                ("restore", "jobs.db/a.db", not_restored, "the file is missing"),
-                ("import", "a b", 1, "names a folder"),
-                ("import", "bunq.db/a.db", 1, "does not exist"),
-            ):
-                contains(home.run(command, name, code=code), error)
-            home.run("import", "bunq.db")
-            if not is_running:
-                broker.start()
-            same(queues(broker), ["mine", "theirs"])
+    with Home() as home, Broker(data=home.default_data) as broker:
+        for suffix in ("", "-wal"):
+            shutil.copy(server.file + suffix, home.cwd / f"bunq.db{suffix}")
+        (home.cwd / "a b").mkdir()
+        add(broker, "mine")
+        if not is_running:
+            broker.stop()
+        for name in ("jobs.db", "./dot.db", "a b/100%?.db", "../up.db", "~/home.db"):
+            home.run("backup", name)
+            assert (home.cwd / name.replace("~", "..")).is_file(), name
+            home.run("reset")
+            home.run("restore", name)
+        missing = f"the folder {home.cwd / 'new'} does not exist"
+        for name, error in (("new/jobs.db", missing), ("new/", "names a folder"), ("a b", "names a folder"), ("jobs.db", "already exists")):
+            contains(home.run("backup", name, code=DATA_NOT_USABLE), error)
+        not_restored = 1 if is_running else DATA_NOT_USABLE
+        for command, name, code, error in (
+            ("backup", "jobs.db/a.db", DATA_NOT_USABLE, "jobs.db is not a folder"),
+            ("restore", "a b", not_restored, "names a folder"),
+            ("restore", "jobs.db/", not_restored, "names a folder"),
+            ("restore", "jobs.db/a.db", not_restored, "the file is missing"),
+            ("import", "a b", 1, "names a folder"),
+            ("import", "bunq.db/a.db", 1, "does not exist"),
+        ):
+            contains(home.run(command, name, code=code), error)
+        home.run("import", "bunq.db")
+        if not is_running:
+            broker.start()
+        same(queues(broker), ["mine", "theirs"])
 
 
-def test_relative_is_not_absolute(_):
+def test_relative_is_not_absolute():
     """a relative path is not confused with the absolute path that has the same components"""
     with Home() as home, Broker(data=home.default_data) as broker:
         absolute = home.path / "backup.db"
@@ -177,7 +212,7 @@ def test_relative_is_not_absolute(_):
         same(queues(broker.start()), ["meant"])
 
 
-def test_port_selects(_):
+def test_port_selects():
     """--port and TCP_PORT select the broker on that port, in both programs, and leave the default one alone"""
     with Home() as home, Broker(data=home.default_data) as own, Broker() as other:
         add(own, "mine")
@@ -193,7 +228,7 @@ def test_port_selects(_):
             (home.cwd / "other.db").unlink()
 
 
-def test_port_with_tls(_):
+def test_port_with_tls():
     """--port finds a broker that requires TLS and a token, and has no HTTP port"""
     with Home() as home:
         _, cert, key = authority(home.path, "test")
@@ -226,7 +261,7 @@ def test_ambiguous_target(server):
         same(queues(own.start()), [])
 
 
-def test_copied_data_folder(_):
+def test_copied_data_folder():
     """a copy of a running broker's data folder does not lead to that broker"""
     with Home() as home, Broker() as broker:
         add(broker, "mine")
@@ -235,7 +270,7 @@ def test_copied_data_folder(_):
         same(queues(broker), ["mine"])
 
 
-def test_owner_only(_):
+def test_owner_only():
     """the socket needs the secret from a file that only the owner can read, and that file comes and goes with the broker"""
     with Home() as home, Broker() as broker:
         control = Path(broker.data, "onceover.db.control")
@@ -247,14 +282,13 @@ def test_owner_only(_):
         same(control.exists(), False)
 
 
-def test_abandoned_before_restart(_):
+def test_abandoned_before_restart():
     """a reset that was interrupted while the broker hung does not run at the next start"""
     with Home() as home, Broker() as broker:
         add(broker, "mine")
-        broker.process.send_signal(signal.SIGSTOP)
+        suspend(broker)
         reset = home.start("reset", "--data", broker.data)
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            reset.wait(1)
+        until("the reset connects", lambda: has_caller(broker))
         reset.send_signal(signal.SIGINT)
         finish(reset, -signal.SIGINT)
         broker.kill()
@@ -266,13 +300,12 @@ def test_abandoned_before_restart(_):
         same(queues(broker), ["mine"])
 
 
-def test_abandoned_while_suspended(_):
+def test_abandoned_while_suspended():
     """a reset whose caller died after sending it does not run when the broker resumes"""
     with Home() as home, Broker() as broker:
         add(broker, "mine")
         control = Control(broker)
-        broker.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, broker.process.pid, os.WSTOPPED)
+        suspend(broker)
         control.send("reset")
         control.socket.close()
         broker.process.send_signal(signal.SIGCONT)
@@ -281,7 +314,7 @@ def test_abandoned_while_suspended(_):
         same(queues(broker), ["mine"])
 
 
-def test_named_pipe(_):
+def test_named_pipe():
     """a named pipe is refused, and does not block later commands"""
     with Home() as home, Broker(data=home.default_data):
         os.mkfifo(home.cwd / "pipe")
@@ -290,7 +323,7 @@ def test_named_pipe(_):
         home.run("reset")
 
 
-def test_damaged_backup(_):
+def test_damaged_backup():
     """a damaged backup is named as such, without advice to reset the healthy database"""
     with Home() as home, Broker(data=home.default_data) as broker:
         add(broker, "mine", 500)
@@ -307,7 +340,7 @@ def test_damaged_backup(_):
         same(("reset" in output, "data folder" in output, waiting(broker, "mine")), (False, False, 500))
 
 
-def test_concurrent_commands(_):
+def test_concurrent_commands():
     """commands that are started together each get their own response"""
     with Home() as home, Broker(data=home.default_data) as broker:
         home.run("backup", "good.db")
@@ -325,9 +358,8 @@ def test_concurrent_commands(_):
 
 def test_interrupted_move(server):
     """Ctrl-C stops a move with a report, and drops a reset that waits behind it; repeating the move completes it"""
-    with Home() as home, Broker() as broker:
-        terminal, other_terminal = Terminal(), Terminal()
-        move, gate = start_move(home, broker, server, "interrupted", stderr=terminal.fd)
+    with Home() as home, Broker() as broker, Gate(server.port) as gate, Terminal() as terminal, Terminal() as other_terminal:
+        move = start_move(home, broker, gate, "interrupted", stderr=terminal.fd)
         terminal.shows("0/3000 jobs")
         reset = home.start("reset", "--port", broker.port, stderr=other_terminal.fd)
         other_terminal.shows("Waiting for another")
@@ -347,8 +379,8 @@ def test_interrupted_move(server):
 
 def test_killed_caller(server):
     """a move stops when its caller is killed, and the next command gets its own response"""
-    with Home() as home, Broker() as broker:
-        move, gate = start_move(home, broker, server, "killed")
+    with Home() as home, Broker() as broker, Gate(server.port) as gate:
+        move = start_move(home, broker, gate, "killed")
         move.kill()
         until("the broker cancels the move", lambda: "move is being canceled" in "".join(broker.output))
         restore = home.start("restore", "missing.db", "--data", broker.data)
@@ -356,11 +388,3 @@ def test_killed_caller(server):
         contains(finish(restore, 1), "missing.db")
         left = waiting(broker, "killed")
         assert left > 0 and left + server.wire.call("Count", queue="killed")["count"] == 3_000, left
-
-
-if __name__ == "__main__":
-    # A background job ignores SIGINT, and so would the commands that it starts. A handler is not inherited.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    with Server() as bunqueue:
-        code = checks.run(bunqueue)
-    sys.exit(code)
