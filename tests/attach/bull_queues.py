@@ -1,6 +1,5 @@
 """Bull queues for tests, driven by the real library."""
 from attach.servers import onceoverd, rows
-
 from kit.assertions import same, until
 
 VERSIONS = ("bull3", "bull4")

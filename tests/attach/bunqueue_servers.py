@@ -5,8 +5,9 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
+import types
+import uuid
 
 from kit.broker import NAMES, ROOT, program
 from kit.ports import reserve_port
@@ -24,7 +25,7 @@ class Postgres:
     def __enter__(self):
         self.folder, port = tempfile.TemporaryDirectory(prefix="onceover-postgres-"), str(reserve_port())
         self.url = f"postgres://ada@127.0.0.1:{port}/postgres"
-        programs = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb")))
+        self.programs = programs = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb")))
         options = {"cwd": self.folder.name, **SILENT}
         # It refuses to run as root.
         if os.geteuid() == 0:
@@ -32,13 +33,27 @@ class Postgres:
             shutil.chown(self.folder.name, "nobody")
         subprocess.run([f"{programs}/initdb", "-D", ".", "-U", "ada", "-E", "UTF8", "--no-locale", "--no-sync"], check=True, **options)
         self.process = subprocess.Popen([f"{programs}/postgres", "-D", ".", "-h", "127.0.0.1", "-p", port, "-k", "", "-F"], **options)
-        until("PostgreSQL answers", lambda: subprocess.call([f"{programs}/pg_isready", "-d", self.url], **SILENT) == 0)
+        try:
+            until("PostgreSQL answers", self._is_ready)
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
     def __exit__(self, *_):
         self.process.send_signal(signal.SIGQUIT)
         self.process.wait(PATIENCE_S)
         self.folder.cleanup()
+
+    def _is_ready(self):
+        assert self.process.poll() is None, f"PostgreSQL exited with {self.process.returncode}"
+        return subprocess.call([f"{self.programs}/pg_isready", "-d", self.url], **SILENT) == 0
+
+    def create_database(self):
+        """Returns another empty database, to pass to `Server`."""
+        name = f"test_{uuid.uuid4().hex}"
+        subprocess.run([f"{self.programs}/createdb", "--maintenance-db", self.url, name], check=True, timeout=PATIENCE_S)
+        return types.SimpleNamespace(url=f"{self.url.rpartition('/')[0]}/{name}")
 
 
 class Server:
@@ -61,8 +76,12 @@ class Server:
         env = {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(reserve_port()), "AUTH_TOKENS": TOKEN}
         command = [os.path.join(MODULES, ".bin", "bun"), os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js"), "start"]
         self.process = subprocess.Popen(command, env={**clean, **env, **self.storage}, **SILENT)
-        self.wire = until("bunqueue listens", self._connect)
-        same(self.wire.call("Auth", token=TOKEN)["ok"], True)
+        try:
+            self.wire = until("bunqueue listens", self._connect)
+            same(self.wire.call("Auth", token=TOKEN)["ok"], True)
+        except BaseException:
+            self.process.kill()
+            raise
         return self
 
     def kill(self):

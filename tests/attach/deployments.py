@@ -2,9 +2,8 @@
 import contextlib
 
 from attach.servers import Redis, Refused
-
-from kit.ports import reserve_port
 from kit.assertions import until
+from kit.ports import reserve_port
 
 SLOT_COUNT = 16384
 

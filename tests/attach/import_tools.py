@@ -5,9 +5,8 @@ import sqlite3
 import subprocess
 
 from attach.bunqueue_servers import MODULES
-
-from kit.broker import program
 from kit.assertions import PATIENCE_S, same
+from kit.broker import program
 
 EMBEDDED = """import { Queue, shutdownManager } from 'bunqueue/client';
 const queue = (name) => new Queue(name, { embedded: true, dataPath: process.env.DATABASE });

@@ -84,7 +84,7 @@ const SCENARIOS = {
   // The owner has ended, the key's time has not: nothing is wrong, and it ends by itself.
   'window-completed': async b => { await b.add({ ttl: HOUR }); await b.complete(); },
   'window-owner-removed': async b => { await b.add({ ttl: HOUR }, { removeOnComplete: true }); await b.complete(); },
-  'window-extended': async b => { await b.add({ ttl: 60_000, extend: true }); await b.complete(); await b.add({ ttl: HOUR, extend: true }); },
+  'window-extended': async b => { await b.add({ ttl: HOUR / 2, extend: true }); await b.complete(); await b.add({ ttl: HOUR, extend: true }); },
 
   // Nothing will ever end the key.
   'stray-owner-lost': async b => { await b.add(); await b.take(); await lose(b, '1'); }, // by hand: what an eviction does

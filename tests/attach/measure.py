@@ -9,9 +9,10 @@ import sys
 import threading
 import time
 
-from attach.servers import Program, Redis
-from attach.idle import Ui, idle_cost, make_queues
-from kit.broker import Broker
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from attach.servers import Program, Redis  # noqa: E402
+from attach.idle import Ui, idle_cost, make_queues  # noqa: E402
+from kit.broker import Broker  # noqa: E402
 
 JOBS, KEYS, SECONDS = 100_000, 20_000, 10
 IDLE_POLLS, MANY_QUEUES, MANY_ADDS, MANY_KEYS, BATCH = 60, 5_000, 600_000, 500_000, 5_000

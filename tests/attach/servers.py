@@ -4,16 +4,17 @@ import json
 import os
 import re
 import shutil
+import signal
 import socket
 import subprocess
-import sys
 import tempfile
+import threading
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+from kit.assertions import PATIENCE_S, until
 from kit.broker import NAMES, program
 from kit.ports import reserve_port
-from kit.assertions import PATIENCE_S, until
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 # Set REDIS_SERVER to test another version, or Valkey.
 EXECUTABLE = os.environ.get("REDIS_SERVER", "redis-server")
 
@@ -32,8 +33,14 @@ class Redis:
         self.disabled, self.sentinel = disabled, sentinel
         self.port, self.folder = options.get("port") or reserve_port(), tempfile.mkdtemp(prefix="onceover-redis-")
         self.options, self.process, self.reader = options, None, None
+        # Proxy hooks send commands from other threads.
+        self.lock = threading.Lock()
         atexit.register(self.remove)
-        self.start()
+        try:
+            self.start()
+        except BaseException:
+            self.remove()
+            raise
 
     def __enter__(self):
         return self
@@ -57,14 +64,16 @@ class Redis:
         self.process = subprocess.Popen([EXECUTABLE, *words], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
         self.reconnect()
 
-    def stop(self):
+    def stop(self, how=signal.SIGTERM):
         if self.process and self.process.poll() is None:
-            self.process.terminate()
+            self.process.send_signal(how)
             self.process.wait(PATIENCE_S)
         self.reader = None
 
     def remove(self):
-        self.stop()
+        atexit.unregister(self.remove)
+        # Redis delays SIGTERM until its next timer tick, and until its replicas have caught up.
+        self.stop(signal.SIGKILL)
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def reconnect(self):
@@ -83,12 +92,17 @@ class Redis:
 
     def __call__(self, *words):
         """The answer to one command: texts as str, binary ones as bytes."""
-        if self.reader is None:
-            self.reader = socket.create_connection(("127.0.0.1", self.port), PATIENCE_S).makefile("rwb")
         parts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
-        self.reader.write(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
-        self.reader.flush()
-        return self._read()
+        with self.lock:
+            if self.reader is None:
+                self.reader = socket.create_connection(("127.0.0.1", self.port), PATIENCE_S).makefile("rwb")
+            self.reader.write(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
+            self.reader.flush()
+            return self._read()
+
+    def wait_for_sync(self):
+        """Waits until this replica has loaded its primary's data. While it loads, it refuses reads."""
+        until("the replica is in sync", lambda: "master_link_status:up" in self("INFO", "replication"))
 
     def _read(self):
         line = self.reader.readline()
@@ -116,7 +130,7 @@ class Redis:
         names = [name for name in self("KEYS", "*") if name.startswith(beginning)]
         found = {name: (self("DUMP", name), self("PTTL", name)) for name in sorted(names)}
         # One may have come to its end meanwhile.
-        return {name: (value, ttl) for name, (value, ttl) in found.items() if value is not None}
+        return {name: (value, ttl) for name, (value, ttl) in found.items() if value is not None and ttl not in (-2, 0)}
 
     def exact(self, beginning):
         """What stands there to the last byte; but the fields of a hash have no order, and two dumps of the same one can differ."""
@@ -172,7 +186,14 @@ class Program:
     def __init__(self, redis, *flags):
         command = ["node", os.path.join(HERE, "program.js"), redis.url, *flags]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.redis = redis
         atexit.register(self.end)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.end()
 
     def ask(self, do, bullmq, prefix, queue, **more):
         self.process.stdin.write(json.dumps({"do": do, "bullmq": bullmq, "prefix": prefix, "queue": queue, **more}) + "\n")
@@ -182,9 +203,13 @@ class Program:
         return json.loads(line)
 
     def end(self):
+        atexit.unregister(self.end)
         if self.process.poll() is None:
-            self.process.stdin.close()
-            self.process.wait(PATIENCE_S)
+            try:
+                self.process.stdin.close()
+                self.process.wait(PATIENCE_S)
+            finally:
+                self.process.kill()
 
 
 def documented_rules(level):

@@ -2,55 +2,31 @@
 
 `ADDS=10000` tries more random adds than a thousand, `SEED=2` others.
 """
-import json
 import os
-import re
-import subprocess
-import sys
-import threading
 
-from attach.servers import Program, Redis, keys, make, onceoverd, rows
-from kit.broker import Broker, program
-from kit.assertions import PATIENCE_S, contains, same, until
+import pytest
+
+from attach.follower import Follower, wait_until_followed
+from attach.servers import Program, keys, make, onceoverd, rows
+from kit.assertions import contains, same
 
 PART = 500
 # What an add of the past can be told apart by: the rest shows only while it happens.
 SEEN_LATER = {"extended": {"existing.key"}, "next.held": {"existing.key", "next.held"}, "next.updated": {"existing.key", "next.held"}}
 
 
-class Follower:
-    """`onceoverd adds --follow`, whose lines are kept."""
-
-    def __init__(self, *words):
-        self.process = subprocess.Popen([program(), "adds", *words, "--follow", "--json"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        self.rows, self.said = [], []
-        threading.Thread(target=lambda: self.rows.extend(json.loads(line) for line in self.process.stdout), daemon=True).start()
-        threading.Thread(target=lambda: self.said.extend(self.process.stderr), daemon=True).start()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.terminate()
-        self.process.wait(PATIENCE_S)
-
-    def newest(self, count):
-        until(f"{count} adds are told", lambda: len(self.rows) >= count)
-        same(len(self.rows), count)
-        return self.rows[-1]
-
-
-def test_random_adds(redis, bullmq):
+@pytest.mark.parametrize("part", range(int(os.environ.get("ADDS", "1000")) // PART))
+def test_random_adds(shared_bullmq, part):
     """each of many random adds has the right decision, job and key, and those without an event are counted"""
     seed = int(os.environ.get("SEED", "1"))
-    for part in range(int(os.environ.get("ADDS", "1000")) // PART):
-        queue = f"random-{part}"
-        truth = bullmq.ask("random", "bullmq5", "bull", queue, seed=seed + part, count=PART)
-        # The stream is read in pages from its end. Unrelated events move the page boundaries, which must not change the result.
-        for events in (0, 82, 33, 33, 29):
-            for _ in range(events):
-                redis("XADD", f"bull:{queue}:events", "*", "event", "drained")
-            _compare(rows("adds", redis.url, "--queue", queue), truth, seed + part)
+    redis, bullmq = shared_bullmq.redis, shared_bullmq
+    queue = f"random-{part}"
+    truth = bullmq.ask("random", "bullmq5", "bull", queue, seed=seed + part, count=PART)
+    # The stream is read in pages from its end. Unrelated events move the page boundaries, which must not change the result.
+    for events in (0, 82, 33, 33, 29):
+        for _ in range(events):
+            redis("XADD", f"bull:{queue}:events", "*", "event", "drained")
+        _compare(rows("adds", redis.url, "--queue", queue), truth, seed + part)
 
 
 def _compare(told, truth, seed):
@@ -71,7 +47,7 @@ def test_live(redis, bullmq):
     bullmq.ask("open", *at)
     redis("CONFIG", "RESETSTAT")
     with Follower(redis.url, "--queue", "live") as follower:
-        until("it looks", lambda: _is_watched(redis))
+        wait_until_followed(redis)
         adds = [
             ({}, "created"),
             ({"ttl": 3_600_000, "extend": True}, "created"),
@@ -90,28 +66,20 @@ def test_live(redis, bullmq):
                 pass
 
 
-def _is_watched(redis):
-    """The follower reads the counters a few times before its start time, and then with every poll."""
-    calls = re.findall(r"cmdstat_m?get:calls=(\d+)", redis("INFO", "commandstats"))
-    return sum(map(int, calls)) >= 8
-
-
-def test_goes_on(_, __):
+def test_goes_on(redis):
     """a server that was stopped and started again is followed further"""
-    with Redis() as redis:
-        make(redis, "waiting")
-        redis("CONFIG", "RESETSTAT")
-        with Follower(redis.url) as follower:
-            until("it looks", lambda: _is_watched(redis))
-            redis("SAVE")
-            redis.stop()
-            until("the stop is told", lambda: "connection refused" in "".join(follower.said))
-            redis.start()
-            until("the start is told", lambda: "Reconnected." in "".join(follower.said))
-            bullmq = Program(redis)
+    make(redis, "waiting")
+    redis("CONFIG", "RESETSTAT")
+    with Follower(redis.url) as follower:
+        wait_until_followed(redis)
+        redis("SAVE")
+        redis.stop()
+        follower.wait_for_message("connection refused")
+        redis.start()
+        follower.wait_for_message("Reconnected.")
+        with Program(redis) as bullmq:
             bullmq.ask("send", "bullmq5", "bull", "at-waiting", options={})
-            same((follower.newest(1)["decision"], follower.rows[0]["job"]), ("created", "2"))
-            bullmq.end()
+        same((follower.newest(1)["decision"], follower.rows[0]["job"]), ("created", "2"))
 
 
 def test_sentences(redis, bullmq):
@@ -126,37 +94,21 @@ def test_sentences(redis, bullmq):
     contains(said, "does not record which client sent an add")
 
 
-def test_stuck(redis, _):
+def test_stuck(redis):
     """an add that a stuck key absorbed says so, and such keys are found although the queue has many others"""
-    with Redis() as other:
-        make(other, "stray-completed")
-        contains(onceoverd("adds", other.url)[1], "the key is stuck")
-        same(keys(other.url)[0]["verdict"], "stray")
+    make(redis, "stray-completed")
+    contains(onceoverd("adds", redis.url)[1], "the key is stuck")
+    same(keys(redis.url)[0]["verdict"], "stray")
 
 
-def test_own_broker(_, __):
+def test_own_broker(broker):
     """without an address it is the log of the local broker, with who sent each add"""
-    with Broker() as broker:
-        port = ("--port", str(broker.port))
-        same(rows("adds", *port), [])
-        with broker.connect() as wire:
-            for _ in range(2):
-                made = wire.call("PUSH", queue="emails", name="welcome", data={"user": 42}, uniqueKey="welcome-42")
-        first, second = rows("adds", *port)
-        same([first["decision"], second["decision"]], ["created", "existing.key"])
-        same((second["job"], second["key"], second["name"], second["data"]), (made["id"], "welcome-42", "welcome", {"user": 42}))
-        assert first["client"], first
-
-
-def main():
-    with Redis() as redis:
-        bullmq = Program(redis)
-        try:
-            return checks.run(redis, bullmq)
-        finally:
-            bullmq.end()
-
-
-if __name__ == "__main__":
-    os.environ.pop("REDISCLI_AUTH", None)
-    sys.exit(main())
+    port = ("--port", str(broker.port))
+    same(rows("adds", *port), [])
+    with broker.connect() as wire:
+        for _ in range(2):
+            made = wire.call("PUSH", queue="emails", name="welcome", data={"user": 42}, uniqueKey="welcome-42")
+    first, second = rows("adds", *port)
+    same([first["decision"], second["decision"]], ["created", "existing.key"])
+    same((second["job"], second["key"], second["name"], second["data"]), (made["id"], "welcome-42", "welcome", {"user": 42}))
+    assert first["client"], first

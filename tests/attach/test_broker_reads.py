@@ -1,13 +1,13 @@
 """Reads of a bunqueue server and of a remote Onceover are bounded in bytes. A proxy counts what the servers send."""
 import contextlib
-import sys
 import urllib.parse
+
+import pytest
 
 from attach.bunqueue_servers import TOKEN, Server
 from attach.servers import onceoverd, rows
-
-from kit.broker import Broker
 from kit.assertions import same, until
+from kit.broker import Broker
 from kit.proxy import Proxy
 
 MB = 1_000_000
@@ -52,6 +52,23 @@ class Remote:
         assert self.proxy.largest < limit, f"one response had {self.proxy.largest} bytes"
 
 
+@pytest.fixture(params=["bunqueue", "onceover", "link"])
+def remote(request):
+    with contextlib.ExitStack() as stack:
+        if request.param == "bunqueue":
+            server = stack.enter_context(Server())
+            # 70 jobs of 1 MB exceed the largest page (50 jobs), the job cache (32 MiB) and the largest frame (64 MiB).
+            wire, large_jobs = server.wire, 70
+        else:
+            server = stack.enter_context(Broker(env={"AUTH_TOKENS": TOKEN}))
+            wire, large_jobs = stack.enter_context(server.connect()), 4
+            wire.call("Auth", token=TOKEN)
+        is_link = request.param == "link"
+        proxy = stack.enter_context(Proxy(urllib.parse.urlsplit(server.url).port if is_link else server.port))
+        address = f"http://127.0.0.1:{proxy.port}/#token={server.token}" if is_link else f"bunqueue://127.0.0.1:{proxy.port}"
+        yield Remote(request.param, wire, proxy, address, large_jobs)
+
+
 @contextlib.contextmanager
 def window(remote):
     """Yields a function that sends a request of the UI about the remote server."""
@@ -70,7 +87,6 @@ def test_long_list(remote):
     assert remote.proxy.total < 2 * ONE_JOB, remote.proxy.total
     assert [row["data"] for row in remote.rows("jobs", "long", "--limit", "2")] == [LARGE] * 2, "--json lacks the payloads"
     remote.assert_bounded()
-    remote.call("Obliterate", queue=f"{remote.name}-long")
 
 
 def test_keys(remote):
@@ -147,10 +163,7 @@ def test_refresh(remote):
         jobs.append(delayed)
         # Reading the list now takes several requests of the UI, and must not start over with each of them.
         remote.proxy.latency = 0.1
-        try:
-            assert_refreshed(downloads=6)
-        finally:
-            remote.proxy.latency = 0
+        assert_refreshed(downloads=6)
 
 
 def test_adds(remote):
@@ -158,10 +171,11 @@ def test_adds(remote):
     if not remote.is_bunqueue:
         jobs = [remote.push("followed", MEDIUM) for _ in range(15)]
         same(sorted(row["job"] for row in remote.rows("adds", "followed")), sorted(jobs))
-        return remote.assert_bounded()
+        remote.assert_bounded()
+        return
     remote.push("followed", 0)
     with window(remote) as ask:
-        ask(type="look")
+        until("the first read is complete", lambda: ask(type="look")["againMs"] >= 1000)
         # The results exceed the socket buffers, and the UI requests nothing meanwhile.
         jobs = []
         for number in range(3):
@@ -169,26 +183,11 @@ def test_adds(remote):
             remote.proxy.reset()
             remote.finish("followed", "ACK", result=LARGE * 9)
             until("the event is read", lambda: remote.proxy.total > 9 * MB)
-        ask(type="look")
-        shown = ask(type="adds", queue=f"{remote.name}-followed", filter="", limit=50)["rows"]
+
+        def all_adds():
+            ask(type="look")
+            adds = ask(type="adds", queue=f"{remote.name}-followed", filter="", limit=50)["rows"]
+            return len(adds) >= len(jobs) and adds
+
+        shown = until("the adds are listed", all_adds)
         same(sorted(row["jobId"].split("/")[-1] for row in shown), sorted(jobs))
-
-
-def run(name, wire, port, address, large_jobs):
-    checks.area = f"bounded reads, {name}"
-    with Proxy(port) as proxy:
-        return checks.run(Remote(name, wire, proxy, address.format(f"127.0.0.1:{proxy.port}"), large_jobs))
-
-
-def main():
-    with Server() as server:
-        # 70 jobs of 1 MB exceed the largest page (50 jobs), the job cache (32 MiB) and the largest frame (64 MiB).
-        failed = run("bunqueue", server.wire, server.port, "bunqueue://{}", 70)
-    with Broker(env={"AUTH_TOKENS": TOKEN}) as broker, broker.connect() as wire:
-        wire.call("Auth", token=TOKEN)
-        failed |= run("onceover", wire, broker.port, "bunqueue://{}", 4)
-        return failed | run("link", wire, urllib.parse.urlsplit(broker.url).port, f"http://{{}}/#token={broker.token}", 4)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

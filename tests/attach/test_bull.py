@@ -1,15 +1,13 @@
 """Reading the queues of the real Bull 3 and 4: detection, job IDs, duplicates and clusters. tests/conformance has the shared cases."""
 import contextlib
 import json
-import subprocess
-import sys
-import threading
+
+import pytest
 
 from attach.bull_queues import HOUR, VERSIONS, BullQueue
 from attach.deployments import Cluster
-from attach.servers import Program, Redis, keys, onceoverd, rows
-
-from kit.broker import program as executable
+from attach.follower import Follower
+from attach.servers import Program, keys, onceoverd, rows
 from kit.assertions import contains, same, until
 from kit.mcp import Mcp
 
@@ -18,17 +16,16 @@ def listed_queues(redis):
     return {row["queue"]: row for row in rows("queues", redis.url)}
 
 
-def test_detection(redis, program):
+def test_detection(redis, bullmq):
     """Bull queues are found beside BullMQ's under any prefix, and other applications' `NAME:id` keys are not queues"""
-    redis("FLUSHALL")
-    BullQueue(redis, program, "bull3", "three").add()
-    BullQueue(redis, program, "bull4", "mail:de", "shop").add_finished("fail")
-    BullQueue(redis, program, "bull4", "paused", "shop").do("pause")
-    BullQueue(redis, program, "bull4", "empty").add_finished("complete", removeOnComplete=True)
-    BullQueue(redis, program, "bull4", "opened").add(debounce={"id": "user:id"})
-    program.ask("open", "bullmq6", "bull", "opened")
+    BullQueue(redis, bullmq, "bull3", "three").add()
+    BullQueue(redis, bullmq, "bull4", "mail:de", "shop").add_finished("fail")
+    BullQueue(redis, bullmq, "bull4", "paused", "shop").do("pause")
+    BullQueue(redis, bullmq, "bull4", "empty").add_finished("complete", removeOnComplete=True)
+    BullQueue(redis, bullmq, "bull4", "opened").add(debounce={"id": "user:id"})
+    bullmq.ask("open", "bullmq6", "bull", "opened")
     for queue in ("modern", "trimmed"):
-        program.ask("add", "bullmq5", "bull", queue, key="user:id")
+        bullmq.ask("add", "bullmq5", "bull", queue, key="user:id")
     redis("DEL", "bull:trimmed:events")
     for command in (("SET", "app:users:id", 7), ("SET", "app:users:de:hello", "Hallo"), ("HSET", "app:users:7", "name", "Ada"),
                     ("SET", "bq:bee:id", 1), ("LPUSH", "bq:bee:active", 1), ("SADD", "bq:bee:failed", 1), ("SET", "bull:text:id", "Halo"),
@@ -42,34 +39,32 @@ def test_detection(redis, program):
          [(queue, "user:id", "rightful") for queue in ("modern", "opened", "trimmed")])
 
 
-def test_jobs_and_workers(redis, program):
+@pytest.mark.parametrize("version", VERSIONS)
+def test_jobs_and_workers(redis, bullmq, version):
     """counts, workers and job details match Bull's, also in a paused queue and with colons in names"""
-    for version in VERSIONS:
-        redis("FLUSHALL")
-        queue = BullQueue(redis, program, version, f"email:{version}")
-        job = queue.add_active(jobId="order:7", attempts=2)
-        queue.do("progress", id=job, value=40)
-        queue.do("log", id=job, line="checking the warehouse")
-        queue.do("fail", id=job)
-        queue.do("complete", id=queue.do("take"))
-        queue.add(priority=2)
-        queue.do("pause")
-        queue.add(jobId="0:not-a-marker")
-        queue.do("work")
-        row = until("the worker is counted", lambda: next((row for row in listed_queues(redis).values() if row["workers"]), None))
-        queue.do("stop")
-        same((row["paused"], row["workers"], row["counts"]["waiting"], row["counts"]["completed"]), (True, 1, 2, 1))
-        (detail,) = rows("jobs", redis.url, "--queue", queue.name, "--id", job)
-        same((detail["state"], detail["attempts"], detail["data"], detail["result"]), ("completed", 2, {"order": 42}, "done"))
-        contains(json.dumps(detail), "checking the warehouse", "no stock", '"progress": 40', '"jobId": "order:7"')
-        same([found["id"] for found in queue.rows("jobs", "--find", job)], [job])
-        same(queue.rows("jobs", "--state", "waiting")[1]["id"], "0:not-a-marker")
+    queue = BullQueue(redis, bullmq, version, f"email:{version}")
+    job = queue.add_active(jobId="order:7", attempts=2)
+    queue.do("progress", id=job, value=40)
+    queue.do("log", id=job, line="checking the warehouse")
+    queue.do("fail", id=job)
+    queue.do("complete", id=queue.do("take"))
+    queue.add(priority=2)
+    queue.do("pause")
+    queue.add(jobId="0:not-a-marker")
+    queue.do("work")
+    row = until("the worker is counted", lambda: next((row for row in listed_queues(redis).values() if row["workers"]), None))
+    queue.do("stop")
+    same((row["paused"], row["workers"], row["counts"]["waiting"], row["counts"]["completed"]), (True, 1, 2, 1))
+    (detail,) = rows("jobs", redis.url, "--queue", queue.name, "--id", job)
+    same((detail["state"], detail["attempts"], detail["data"], detail["result"]), ("completed", 2, {"order": 42}, "done"))
+    contains(json.dumps(detail), "checking the warehouse", "no stock", '"progress": 40', '"jobId": "order:7"')
+    same([found["id"] for found in queue.rows("jobs", "--find", job)], [job])
+    same(queue.rows("jobs", "--state", "waiting")[1]["id"], "0:not-a-marker")
 
 
-def test_stuck_keys_and_ids(redis, program):
+def test_stuck_keys_and_ids(redis, bullmq):
     """keys that `empty` leaves behind and the IDs of failed jobs are stuck, and after the fix an add creates a job"""
-    redis("FLUSHALL")
-    queue = BullQueue(redis, program, "bull4", "mail")
+    queue = BullQueue(redis, bullmq, "bull4", "mail")
     for job_id in ("account-8", 2):
         queue.add_finished("fail", jobId=job_id)
     queue.add_finished("fail")
@@ -78,7 +73,7 @@ def test_stuck_keys_and_ids(redis, program):
     queue.add(debounce={"id": "delayed"}, delay=HOUR)
     queue.do("empty")
     # Opening the queue with a BullMQ that frees such keys by itself does not make Bull do so.
-    program.ask("open", "bullmq6", "bull", "mail")
+    bullmq.ask("open", "bullmq6", "bull", "mail")
     expected = {"account-8": ("job-id", "failed", True), "2": ("job-id", "failed", True), "timed": ("key", "completed", False),
                 "waited": ("key", "gone", True), "delayed": ("key", "in-no-list", True)}
     for found in (keys(redis.url), queue.rows("keys")):
@@ -93,10 +88,9 @@ def test_stuck_keys_and_ids(redis, program):
     same(queue.do("state", id=queue.add(jobId="account-8")), "waiting")
 
 
-def test_many_failed_jobs(redis, program):
+def test_many_failed_jobs(redis, bullmq):
     """a custom ID is found among thousands of failed jobs without reading them, and a list that reaches its limit says so"""
-    redis("FLUSHALL")
-    queue = BullQueue(redis, program, "bull3", "many", "shop")
+    queue = BullQueue(redis, bullmq, "bull3", "many", "shop")
     queue.add_finished("fail", jobId="account-8")
     clone = """local job = redis.call('DUMP', KEYS[1] .. ARGV[1])
                for n = 1, ARGV[3] do
@@ -115,13 +109,12 @@ def test_many_failed_jobs(redis, program):
     contains(err, "incomplete", "newest 1000")
 
 
-def test_past_adds(redis, program):
+def test_past_adds(redis, bullmq):
     """past adds of Bull queues are reported once as unknown, and those of a BullMQ queue beside them are listed"""
-    redis("FLUSHALL")
     for version in VERSIONS:
         for _ in range(2):
-            BullQueue(redis, program, version, version).add(jobId="same")
-    job = program.ask("send", "bullmq6", "bull", "modern")
+            BullQueue(redis, bullmq, version, version).add(jobId="same")
+    job = bullmq.ask("send", "bullmq6", "bull", "modern")
     code, out, err = onceoverd("adds", redis.url, "--json")
     same((code, [json.loads(line)["job"] for line in out.splitlines()], err.count("Bull does not record adds")), (1, [job], 1))
     same(onceoverd("adds", redis.url, "--queue", "modern")[0], 0)
@@ -131,41 +124,33 @@ def test_past_adds(redis, program):
         contains(mcp.call("list_adds", queue="bull4")[1], "Bull does not record adds")
 
 
-def test_live_duplicates(redis, program):
+def test_live_duplicates(redis, bullmq):
     """duplicates are followed with their key or job ID, also after the subscription is cut, but not those of another database"""
-    redis("FLUSHALL")
-    queue = BullQueue(redis, program, "bull4", "live")
+    queue = BullQueue(redis, bullmq, "bull4", "live")
     queue.add_finished("complete", jobId="done-once")
-    owner, adds = queue.add(debounce={"id": "order"}), []
+    owner = queue.add(debounce={"id": "order"})
     redis("SELECT", 1)
     redis("SET", "bull:live:id", 1)
     redis("SELECT", 0)
-    command = [executable(), "adds", redis.url, "--follow", "--json"]
-    with subprocess.Popen(command, env={}, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as follower:
-        reader = threading.Thread(target=lambda: adds.extend(map(json.loads, follower.stdout)))
-        reader.start()
-        try:
-            for count in (2, 4):
-                until("Onceover subscribes", lambda: "psub=2" in redis("CLIENT", "LIST"))
-                redis("PUBLISH", "bull:live:duplicated@token", "only-in-database-1")
-                queue.add(debounce={"id": "order"})
-                queue.add()
-                queue.add(jobId="done-once")
-                until("the duplicates are printed", lambda count=count: len(adds) >= count)
-                redis("CLIENT", "KILL", "TYPE", "pubsub")
-        finally:
-            follower.terminate()
-            reader.join()
-    same([(add["decision"], add["job"], add["key"]) for add in adds], [("existing.key", owner, "order"), ("existing.job_id", "done-once", None)] * 2)
+    with Follower(redis.url) as follower:
+        for count in (2, 4):
+            until("Onceover subscribes", lambda: "psub=2" in redis("CLIENT", "LIST"))
+            redis("PUBLISH", "bull:live:duplicated@token", "only-in-database-1")
+            queue.add(debounce={"id": "order"})
+            queue.add()
+            queue.add(jobId="done-once")
+            until("the duplicates are printed", lambda count=count: len(follower.rows) >= count)
+            redis("CLIENT", "KILL", "TYPE", "pubsub")
+    adds = [(add["decision"], add["job"], add["key"]) for add in follower.rows]
+    same(adds, [("existing.key", owner, "order"), ("existing.job_id", "done-once", None)] * 2)
 
 
-def test_cluster(_redis, _program):
+def test_cluster():
     """a queue with a hash tag is read and changed through another node of a cluster"""
     with contextlib.ExitStack() as stack:
         nodes = Cluster(stack, shards=2).nodes
         home = 2 * nodes[0]("CLUSTER", "KEYSLOT", "{bull}") // 16384
-        program, seed = Program(nodes[home]), nodes[1 - home]
-        stack.callback(program.end)
+        program, seed = stack.enter_context(Program(nodes[home])), nodes[1 - home]
         seed("SET", next(f"app:{n}:id" for n in range(99) if 2 * seed("CLUSTER", "KEYSLOT", f"app:{n}:id") // 16384 != home), 1)
         queue = BullQueue(seed, program, "bull4", "mail", "{bull}")
         queue.add_finished("fail", jobId="account-8")
@@ -174,16 +159,3 @@ def test_cluster(_redis, _program):
         for command in (("release", "order"), ("pause",), ("retry", "account-8"), ("promote", delayed), ("resume",)):
             queue.rows(*command, "--yes")
         same(queue.work_until(["account-8", delayed]), [delayed, "account-8"])
-
-
-def main():
-    with Redis() as redis:
-        program = Program(redis)
-        try:
-            return checks.run(redis, program)
-        finally:
-            program.end()
-
-
-if __name__ == "__main__":
-    sys.exit(main())

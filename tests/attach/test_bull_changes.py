@@ -1,10 +1,10 @@
 """Changes in Bull queues leave the same data and publish the same events as the methods of the real Bull 3 and 4."""
 import copy
-import sys
+
+import pytest
 
 from attach.bull_queues import HOUR, VERSIONS, BullQueue
-from attach.servers import Program, Redis, onceoverd
-
+from attach.servers import onceoverd
 from kit.assertions import contains, same, until
 
 OPTIONS = ({}, {"priority": 3}, {"lifo": True})
@@ -69,64 +69,61 @@ def add(*flags, **options):
     return ("add", "--name", "ship", "--data", '{"order":42}', *flags), [("send", {"options": options})]
 
 
-def queues(redis, program, name):
-    """Yields a queue of each version with whether to pause it, and the version that defines the result."""
-    for version, is_paused in ((version, is_paused) for version in VERSIONS for is_paused in (False, True)):
-        queue = BullQueue(redis, program, version, f"{name}-{version}-{is_paused}")
-        # Bull 3 puts a retried job into the `wait` list of a paused queue, where a resume deletes it.
-        yield queue, is_paused, BullQueue(redis, program, "bull4" if is_paused else version, queue.name)
-
-
-def test_jobs(redis, program):
+@pytest.mark.parametrize("is_paused", [False, True], ids=["running", "paused"])
+@pytest.mark.parametrize("version", VERSIONS)
+def test_jobs(shared_bullmq, version, is_paused):
     """retry, promote, replay and remove match Bull with priorities, LIFO, logs and a paused queue, and a worker then runs the jobs"""
-    for queue, is_paused, reference in queues(redis, program, "jobs"):
-        failed = [queue.add_finished("fail", **options) for options in OPTIONS]
-        completed, kept = queue.add_finished("complete"), queue.add_finished("fail", jobId="order:7")
-        waiting = [queue.add(**options) for options in ({"priority": 1}, {"priority": 3}, {"priority": 5}, {})]
-        delayed = [queue.add(delay=HOUR, **options) for options in OPTIONS]
-        if is_paused:
-            queue.do("pause")
-        compare(queue, [
-            *(replay(job, **options) for job, options in zip(failed, OPTIONS, strict=True)), replay(delayed[1], delay=HOUR, priority=3),
-            replay(kept, jobId="order:7"), *(on_job("promote", job) for job in delayed[:2]), *(on_job("retry", job) for job in failed),
-            *(on_job("remove", job) for job in (completed, kept, waiting[1], delayed[2])),
-        ], reference)
-        if is_paused:
-            compare(queue, [(("resume",), [("resume", {})])])
-        ready = redis("LRANGE", f"{queue.base}:wait", 0, -1)
-        assert {*failed, *delayed[:2]} <= set(ready), ready
-        same(queue.work_until(ready), ready[::-1])
+    redis = shared_bullmq.redis
+    queue = BullQueue(redis, shared_bullmq, version, f"jobs-{version}-{is_paused}")
+    # Bull 3 puts a retried job into the `wait` list of a paused queue, where a resume deletes it.
+    reference = BullQueue(redis, shared_bullmq, "bull4" if is_paused else version, queue.name)
+    failed = [queue.add_finished("fail", **options) for options in OPTIONS]
+    completed, kept = queue.add_finished("complete"), queue.add_finished("fail", jobId="order:7")
+    waiting = [queue.add(**options) for options in ({"priority": 1}, {"priority": 3}, {"priority": 5}, {})]
+    delayed = [queue.add(delay=HOUR, **options) for options in OPTIONS]
+    if is_paused:
+        queue.do("pause")
+    compare(queue, [
+        *(replay(job, **options) for job, options in zip(failed, OPTIONS, strict=True)), replay(delayed[1], delay=HOUR, priority=3),
+        replay(kept, jobId="order:7"), *(on_job("promote", job) for job in delayed[:2]), *(on_job("retry", job) for job in failed),
+        *(on_job("remove", job) for job in (completed, kept, waiting[1], delayed[2])),
+    ], reference)
+    if is_paused:
+        compare(queue, [(("resume",), [("resume", {})])])
+    ready = redis("LRANGE", f"{queue.base}:wait", 0, -1)
+    assert {*failed, *delayed[:2]} <= set(ready), ready
+    same(queue.work_until(ready), ready[::-1])
 
 
-def test_adds(redis, program):
+@pytest.mark.parametrize("version", VERSIONS)
+def test_adds(shared_bullmq, version):
     """add, pause and resume match Bull, for new jobs and for duplicates"""
-    for version in VERSIONS:
-        queue = BullQueue(redis, program, version, f"adds-{version}")
-        queue.add()
-        pause, resume = (((name,), [(name, {})]) for name in ("pause", "resume"))
-        steps = [add(), add("--delay", "1h", delay=HOUR), pause, *[add("--job-id", "7:a", jobId="7:a")] * 2, resume]
-        if version == "bull4":
-            steps += [add("--key", "a", debounce={"id": "a"})] * 2 + [add("--key", "b", "--ttl", "1h", debounce={"id": "b", "ttl": HOUR})]
-        compare(queue, steps)
+    queue = BullQueue(shared_bullmq.redis, shared_bullmq, version, f"adds-{version}")
+    queue.add()
+    pause, resume = (((name,), [(name, {})]) for name in ("pause", "resume"))
+    steps = [add(), add("--delay", "1h", delay=HOUR), pause, *[add("--job-id", "7:a", jobId="7:a")] * 2, resume]
+    if version == "bull4":
+        steps += [add("--key", "a", debounce={"id": "a"})] * 2 + [add("--key", "b", "--ttl", "1h", debounce={"id": "b", "ttl": HOUR})]
+    compare(queue, steps)
 
 
-def test_first_add(redis, program):
+def test_first_add(redis, bullmq):
     """the first add to a queue is Bull's if a Bull worker waits on it, and is refused if the queue's library is unknown"""
-    queue = BullQueue(redis, program, "bull4", "first")
+    queue = BullQueue(redis, bullmq, "bull4", "first")
     queue.do("work")
     until("the worker subscribes", lambda: redis("PUBSUB", "NUMSUB", f"{queue.base}:delayed")[1])
     (added,) = queue.rows("add", "--data", "{}", "--yes")
     until("the worker runs the job", lambda: queue.do("ran") == [added["job"]])
     queue.do("stop")
     same((redis("HGET", f"{queue.base}:{added['job']}", "name"), redis("EXISTS", f"{queue.base}:events")), ("__default__", 0))
-    idle = BullQueue(redis, program, "bull4", "idle", "shop")
+    idle = BullQueue(redis, bullmq, "bull4", "idle", "shop")
     idle.add_finished("complete", removeOnComplete=True)
     refused(idle, "whether it belongs to Bull", "add", "--data", "{}")
 
 
-def test_keys(redis, program):
+def test_keys(redis, bullmq):
     """release, replay and remove treat debounce keys and the rate limiter's index as Bull 4 does"""
-    queue = BullQueue(redis, program, "bull4", "keys")
+    queue = BullQueue(redis, bullmq, "bull4", "keys")
     older = queue.add_finished("fail", debounce={"id": "shared"})
     owners = {key: queue.add(debounce={"id": key}) for key in ("running", "limited", "shared", "removed", "released")}
     timed = queue.add(debounce={"id": "timed", "ttl": HOUR})
@@ -139,20 +136,20 @@ def test_keys(redis, program):
     ])
 
 
-def test_clean(redis, program):
+@pytest.mark.parametrize("version", VERSIONS)
+def test_clean(shared_bullmq, version):
     """clean removes the same jobs and keys as Bull, in more than one step"""
-    for version in VERSIONS:
-        queue = BullQueue(redis, program, version, f"clean-{version}")
-        for state, action in (("completed", "complete"), ("failed", "fail")):
-            queue.add_finished(action, debounce={"id": state, "ttl": HOUR})
-        queue.add_active()
-        for number in range(120):
-            queue.add(priority=number % 3, debounce={"id": f"key-{number}"})
-        queue.add(delay=HOUR, debounce={"id": "delayed"})
-        names = {"completed": "completed", "failed": "failed", "delayed": "delayed", "waiting": "wait"}
-        compare(queue, [(("clean", "--state", "waiting", "--older-than", "1h"), [("clean", {"state": "wait", "grace": HOUR})])])
-        compare(queue, [(("clean", "--state", state, "--older-than", "0s"), [("clean", {"state": name})]) for state, name in names.items()])
-        same([job["state"] for job in queue.rows("jobs")], ["active"])
+    queue = BullQueue(shared_bullmq.redis, shared_bullmq, version, f"clean-{version}")
+    for state, action in (("completed", "complete"), ("failed", "fail")):
+        queue.add_finished(action, debounce={"id": state, "ttl": HOUR})
+    queue.add_active()
+    for number in range(120):
+        queue.add(priority=number % 3, debounce={"id": f"key-{number}"})
+    queue.add(delay=HOUR, debounce={"id": "delayed"})
+    names = {"completed": "completed", "failed": "failed", "delayed": "delayed", "waiting": "wait"}
+    compare(queue, [(("clean", "--state", "waiting", "--older-than", "1h"), [("clean", {"state": "wait", "grace": HOUR})])])
+    compare(queue, [(("clean", "--state", state, "--older-than", "0s"), [("clean", {"state": name})]) for state, name in names.items()])
+    same([job["state"] for job in queue.rows("jobs")], ["active"])
 
 
 def refused(queue, reason, *command):
@@ -163,9 +160,9 @@ def refused(queue, reason, *command):
     same(queue.redis.exact(f"{queue.base}:"), before)
 
 
-def test_refusals(redis, program):
+def test_refusals(redis, bullmq):
     """a change that Bull refuses, or that would lose a job or stop a schedule, is refused with the reason"""
-    queue = BullQueue(redis, program, "bull3", "refusals")
+    queue = BullQueue(redis, bullmq, "bull3", "refusals")
     completed, locked, failed, active = queue.add_finished("complete"), queue.add_finished("fail"), queue.add_finished("fail"), queue.add_active()
     redis("SET", f"{queue.base}:{locked}:lock", "a worker")
     scheduled = queue.do("schedule", repeat={"pattern": "0 3 1 7 *"})
@@ -185,9 +182,9 @@ def test_refusals(redis, program):
     refused(queue, "would lose", "resume")
 
 
-def test_missing_permission(redis, program):
+def test_missing_permission(redis, bullmq):
     """a user who lacks one of a change's commands changes nothing, and one without channels can still make it"""
-    queue = BullQueue(redis, program, "bull4", "permissions")
+    queue = BullQueue(redis, bullmq, "bull4", "permissions")
     queue.add(priority=1)
     job = queue.add(priority=2, delay=HOUR)
     redis("ACL", "SETUSER", "limited", "on", ">secret", "~*", "resetchannels", "+@all", "-linsert")
@@ -198,16 +195,3 @@ def test_missing_permission(redis, program):
     same(redis.exact(f"{queue.base}:"), before)
     redis("ACL", "SETUSER", "limited", "+linsert")
     same((onceoverd(*command)[0], queue.do("state", id=job)), (0, "waiting"))
-
-
-def main():
-    with Redis() as redis:
-        program = Program(redis)
-        try:
-            return checks.run(redis, program)
-        finally:
-            program.end()
-
-
-if __name__ == "__main__":
-    sys.exit(main())

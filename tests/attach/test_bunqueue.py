@@ -1,13 +1,36 @@
 """`onceoverd` looks into a real bunqueue server, and changes what it is told to: keys of live jobs, jobs, releases, retries, replays."""
-import json
-import os
-import subprocess
-import sys
-import threading
+import pytest
 
 from attach.bunqueue_servers import TOKEN, Postgres, Server
-from kit.broker import Broker, program
-from kit.assertions import PATIENCE_S, contains, same, until
+from attach.follower import Follower
+from kit.assertions import contains, same, until
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    with Postgres() as started:
+        yield started
+
+
+@pytest.fixture(params=["sqlite", "postgres"])
+def database(request):
+    return request.getfixturevalue("postgres").create_database() if request.param == "postgres" else None
+
+
+@pytest.fixture
+def server(database):
+    with Server(database) as started:
+        yield started
+
+
+@pytest.fixture
+def push(server, database):
+    """Sends a program's commands. On PostgreSQL, they go to another broker of the fleet than the one that Onceover connects to."""
+    if database is None:
+        yield server.wire.call
+    else:
+        with Server(database) as other:
+            yield other.wire.call
 
 
 def test_looked_into_and_changed(server, push):
@@ -36,39 +59,37 @@ def test_looked_into_and_changed(server, push):
 
 def test_adds_as_they_come(server, push):
     """adds are told while somebody listens: the job that was made or returned, with its key"""
-    told = []
-    command = [program(), "adds", f"bunqueue://127.0.0.1:{server.port}", "--queue", "heard", "--follow", "--json"]
-    follower = subprocess.Popen(command, env={**os.environ, "AUTH_TOKENS": TOKEN}, stdout=subprocess.PIPE, text=True)
-    try:
-        threading.Thread(target=lambda: told.extend(json.loads(line) for line in follower.stdout), daemon=True).start()
+    with Follower(server.url, "--queue", "heard", AUTH_TOKENS=TOKEN) as follower:
+        told = follower.rows
         # Before it listens nothing is told.
         until("it listens", lambda: push("PUSH", queue="heard", name="first", data={"n": 1})["ok"] and told)
+        # Only the first adds of a page get their key and payload, so the adds above must not share a page with those below.
+        last = push("PUSH", queue="heard", name="last", data={"n": 1})["id"]
+        until("the earlier adds are printed", lambda: any(row["job"] == last for row in told))
         push("PUSH", queue="heard", name="held", data={"n": 2}, uniqueKey="key-2")
         push("PUSH", queue="heard", name="again", data={"n": 3}, uniqueKey="key-2")
         found = until("both are told", lambda: len(rows := [row for row in list(told) if row["key"] == "key-2"]) == 2 and rows)
         same([(row["decision"], row["name"], row["data"]) for row in found], [("created", "held", {"n": 2}), ("existing.key", None, None)])
         same(found[0]["job"], found[1]["job"])
-    finally:
-        follower.terminate()
 
 
-def test_history(server, push):
+def test_history(server, push, broker):
     """the window counts the jobs that have ended there, and groups their errors"""
     for end in ("ACK", "FAIL", "FAIL"):
         id_ = push("PUSH", queue="past", name="n", data={}, maxAttempts=1)["id"]
         push(end, id=id_, token=push("PULL", queue="past").get("token"), error=f"no {id_}")
-    with Broker() as broker:
-        until("the server knows them", lambda: len(server.ask("jobs", "--queue", "past", "--state", "failed")[0]) == 2)
-        at = broker.rpc({"type": "openPlace", "address": server.url, "password": TOKEN})["address"]
+    until("the server knows the queue", lambda: "past" in server.wire.call("ListQueues")["queues"])
+    until("the server knows them", lambda: len(server.ask("jobs", "--queue", "past", "--state", "failed")[0]) == 2)
+    at = broker.rpc({"type": "openPlace", "address": server.url, "password": TOKEN})["address"]
 
-        def ended():
-            broker.rpc({"type": "look", "at": at})
-            total = broker.rpc({"type": "history", "at": at, "queue": "past", "period": "hour"})["total"]
-            return total["completed"], total["failed"]
+    def ended():
+        broker.rpc({"type": "look", "at": at})
+        total = broker.rpc({"type": "history", "at": at, "queue": "past", "period": "hour"})["total"]
+        return total["completed"], total["failed"]
 
-        until("they are counted", lambda: ended() == (1, 2))
-        errors = broker.rpc({"type": "hotspots", "at": at, "queue": "past", "from": 0, "to": 2**50})["errors"]
-        same([(error["parts"], error["jobs"]) for error in errors], [(["no ", ""], 2)])
+    until("they are counted", lambda: ended() == (1, 2))
+    errors = broker.rpc({"type": "hotspots", "at": at, "queue": "past", "from": 0, "to": 2**50})["errors"]
+    same([(error["parts"], error["jobs"]) for error in errors], [(["no ", ""], 2)])
 
 
 def test_too_many_to_follow(server, push):
@@ -76,24 +97,6 @@ def test_too_many_to_follow(server, push):
     for number in range(51):
         push("PUSH", queue=f"many-{number:02}", name="n", data={})
     until("the server knows them", lambda: sum(queue.startswith("many-") for queue in server.wire.call("ListQueues")["queues"]) == 51)
-    command = [program(), "adds", server.url, "--follow", "--json"]
-    with subprocess.Popen(command, env={"AUTH_TOKENS": TOKEN}, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as follower:
-        watchdog = threading.Timer(PATIENCE_S, follower.kill)
-        watchdog.start()
-        note = next((line for line in follower.stderr if "incomplete" in line), "")
-        watchdog.cancel()
-        follower.terminate()
+    with Follower(server.url, AUTH_TOKENS=TOKEN) as follower:
+        note = follower.wait_for_message("incomplete")
     contains(note, "Skipped queue many-", "only 50 queues are followed")
-
-
-def main():
-    with Server() as server:
-        failed = checks.run(server, server.wire.call)
-    # Programs use one broker of a fleet, and we look at another.
-    checks.area = "bunqueue on PostgreSQL"
-    with Postgres() as postgres, Server(postgres) as server, Server(postgres) as other:
-        return checks.run(server, other.wire.call) or failed
-
-
-if __name__ == "__main__":
-    sys.exit(main())

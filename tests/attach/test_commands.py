@@ -1,10 +1,9 @@
 """The commands that change a BullMQ queue leave what BullMQ's own methods leave, also with few permissions or little memory."""
-import itertools
-import sys
 
-from attach.servers import Program, Redis, onceoverd, rows
-from attach.test_changes import HOUR, KEY, OWNERS, VERSIONS, Bench, failed
+import pytest
 
+from attach.bullmq_queues import HOUR, KEY, OWNERS, VERSIONS, Bench, failed
+from attach.servers import onceoverd, rows
 from kit.assertions import contains, same
 
 ADDS = [
@@ -38,13 +37,13 @@ def add_flow(bench, **child_options):
     return parent
 
 
-def test_add(redis, bullmq):
+@pytest.mark.parametrize("state", ["free", "delayed"])
+@pytest.mark.parametrize("version", VERSIONS)
+def test_add(bench, state):
     """add leaves what BullMQ's `add` leaves, and rejects the job IDs that BullMQ rejects"""
-    for version, state in itertools.product(VERSIONS, ("free", "delayed")):
-        bench = Bench(redis, bullmq, version, f"add-{version}-{state}")
-        OWNERS[state](bench)
-        for flags, options in ADDS:
-            compare(bench, "send", {"options": options}, "add", "--name=ship", '--data={"order":42}', *flags.split())
+    OWNERS[state](bench)
+    for flags, options in ADDS:
+        compare(bench, "send", {"options": options}, "add", "--name=ship", '--data={"order":42}', *flags.split())
     for job_id in ("42", "a:b", "wait"):
         contains(command(bench, "add", "--data={}", "--job-id", job_id)[2], "does not allow a job ID")
 
@@ -59,75 +58,91 @@ def test_add_to_new_queue(redis, bullmq):
         same(onceoverd("replay", redis.url, "--queue", "new", row["job"], "--yes")[0], code)
 
 
-def test_pause_and_resume(redis, bullmq):
-    """pause and resume leave what BullMQ's own methods leave, and lose no job if both versions have added to a paused queue"""
-    for version, options in itertools.product(VERSIONS, ({}, {"delay": HOUR}, {"priority": 1})):
-        bench = Bench(redis, bullmq, version, f"pause-{version}-{''.join(options)}")
-        bench.send(**options)
-        for name in ("pause", "resume"):
-            compare(bench, name, {}, name)
-            bench.do(name)
-    old, new = (Bench(redis, bullmq, version, "mixed") for version in VERSIONS)
+@pytest.mark.parametrize("options", [{}, {"delay": HOUR}, {"priority": 1}], ids=["waiting", "delayed", "prioritized"])
+@pytest.mark.parametrize("version", VERSIONS)
+def test_pause_and_resume(bench, options):
+    """pause and resume leave what BullMQ's own methods leave"""
+    bench.send(**options)
+    for name in ("pause", "resume"):
+        compare(bench, name, {}, name)
+        bench.do(name)
+
+
+def test_resume_mixed_versions(shared_bullmq):
+    """resume loses no job if both versions have added to a paused queue"""
+    old, new = (Bench(shared_bullmq.redis, shared_bullmq, version, "mixed") for version in VERSIONS)
     old.do("pause")
     jobs = [old.send(), new.send()]
     same(command(new, "resume")[0], 0)
     same([new.do("take"), new.do("take")], jobs)
 
 
-def test_clean(redis, bullmq):
-    """clean leaves what BullMQ's `clean` leaves, and keeps the jobs that a flow or a schedule needs"""
-    for version in VERSIONS:
-        bench = Bench(redis, bullmq, version, f"clean-{version}")
-        bench.do("log", id=completed(bench, deduplication={"id": KEY, "ttl": HOUR}), line="shipped")
-        failed(bench)
-        bench.do("schedule", id="nightly", repeat={"pattern": "0 3 1 1 *"})
-        bench.do("many", count=2, options=[{}, {"delay": HOUR}, {"priority": 1}])
-        for state, limit in (("completed", 0), ("failed", 0), ("delayed", 0), ("prioritized", 0), ("waiting", 0), ("prioritized", 1)):
-            flags = ["--state", state, *(["--limit", str(limit)] if limit else [])]
-            compare(bench, "clean", {"state": state, "limit": limit}, "clean", *flags)
-    # More jobs than one script checks, in the list of a paused queue.
-    bench = Bench(redis, bullmq, "bullmq5", "clean-many")
+@pytest.mark.parametrize("version", VERSIONS)
+def test_clean(bench):
+    """clean leaves what BullMQ's `clean` leaves, and keeps the job that a schedule needs"""
+    bench.do("log", id=completed(bench, deduplication={"id": KEY, "ttl": HOUR}), line="shipped")
+    failed(bench)
+    bench.do("schedule", id="nightly", repeat={"pattern": "0 3 1 1 *"})
+    bench.do("many", count=2, options=[{}, {"delay": HOUR}, {"priority": 1}])
+    for state, limit in (("completed", 0), ("failed", 0), ("delayed", 0), ("prioritized", 0), ("waiting", 0), ("prioritized", 1)):
+        flags = ["--state", state, *(["--limit", str(limit)] if limit else [])]
+        compare(bench, "clean", {"state": state, "limit": limit}, "clean", *flags)
+
+
+def test_clean_many(bench):
+    """clean removes more jobs than one script checks from the list of a paused queue"""
+    redis = bench.redis
     bench.do("many", count=250, options=[{}])
     bench.do("pause")
     same(rows("clean", redis.url, bench.queue, "--state=waiting", "--limit=249", "--yes")[0]["removed"], 249)
-    same((redis("LRANGE", "bull:clean-many:paused", 0, -1), redis("EXISTS", "bull:clean-many:249")), (["250"], 0))
-    bench = Bench(redis, bullmq, "bullmq5", "clean-flow")
+    same((redis("LRANGE", f"bull:{bench.queue}:paused", 0, -1), redis("EXISTS", f"bull:{bench.queue}:249")), (["250"], 0))
+
+
+def test_clean_flow(bench):
+    """clean keeps the jobs that a flow needs"""
     parent = add_flow(bench)
     bench.do("fail", id="first")
-    [row] = rows("clean", redis.url, bench.queue, "--state", "failed", "--yes")
+    [row] = rows("clean", bench.redis.url, bench.queue, "--state", "failed", "--yes")
     same((row["removed"], row["kept"], bench.do("state", id=parent)), (0, 1, "waiting-children"))
 
 
-def test_retry_finished(redis, bullmq):
+@pytest.mark.parametrize("finish, state, options", [
+    pytest.param("complete", "completed", {}, id="completed"),
+    pytest.param("fail", "failed", {}, id="failed"),
+    pytest.param("fail", "failed", {"ignoreDependencyOnFailure": True}, id="ignored"),
+    pytest.param("fail", "failed", {"failParentOnFailure": True}, id="fails-parent"),
+])
+@pytest.mark.parametrize("version", VERSIONS)
+def test_retry_finished(bench, finish, state, options):
     """a completed job and the child of a flow are retried as by BullMQ's `retry`"""
-    outcomes = [("complete", "completed", {}), ("fail", "failed", {}), ("fail", "failed", {"ignoreDependencyOnFailure": True}),
-                ("fail", "failed", {"failParentOnFailure": True})]
-    for version, (number, (finish, state, options)) in itertools.product(VERSIONS, enumerate(outcomes)):
-        bench = Bench(redis, bullmq, version, f"child-{version}-{number}")
-        add_flow(bench, **options)
-        bench.do(finish, id="first")
-        compare(bench, "retry", {"id": "first", "state": state}, "retry", "first", "--state", state)
-    bench = Bench(redis, bullmq, "bullmq6", "priority")
+    add_flow(bench, **options)
+    bench.do(finish, id="first")
+    compare(bench, "retry", {"id": "first", "state": state}, "retry", "first", "--state", state)
+
+
+@pytest.mark.parametrize("version", ["bullmq6"])
+def test_retry_prioritized(bench):
+    """a job with a priority is retried into the waiting list of a BullMQ 6.2 queue"""
     job = failed(bench, priority=3)
-    redis("HSET", "bull:priority:meta", "version", "bullmq:6.2.0")
+    bench.redis("HSET", f"bull:{bench.queue}:meta", "version", "bullmq:6.2.0")
     same((command(bench, "retry", job)[0], bench.do("state", id=job)), (0, "waiting"))
 
 
-def test_damaged_jobs(redis, bullmq):
+def test_damaged_jobs(bench):
     """a job in no list and an active job without a lock can be removed"""
-    bench = Bench(redis, bullmq, "bullmq5", "damaged")
+    redis, prefix = bench.redis, f"bull:{bench.queue}"
     abandoned, unlisted = bench.send(), bench.send()
     same(bench.do("take"), abandoned)
-    redis("DEL", f"bull:damaged:{abandoned}:lock", "bull:damaged:wait")
+    redis("DEL", f"{prefix}:{abandoned}:lock", f"{prefix}:wait")
     same([command(bench, "remove", job)[0] for job in (abandoned, unlisted)], [0, 0])
-    same([redis("EXISTS", f"bull:damaged:{name}") for name in ("active", abandoned, unlisted)], [0] * 3)
+    same([redis("EXISTS", f"{prefix}:{name}") for name in ("active", abandoned, unlisted)], [0] * 3)
 
 
-def test_promote_all(redis, bullmq):
+@pytest.mark.parametrize("version", ["bullmq6"])
+def test_promote_all(bench):
     """promote --all leaves out the next run of a schedule"""
-    bench = Bench(redis, bullmq, "bullmq6", "scheduled")
     next_run, job = bench.do("schedule", id="nightly", repeat={"pattern": "0 3 1 1 *"}), bench.send(delay=HOUR)
-    same([row["id"] for row in rows("promote", redis.url, "--queue", bench.queue, "--all", "--yes")], [job])
+    same([row["id"] for row in rows("promote", bench.redis.url, "--queue", bench.queue, "--all", "--yes")], [job])
     same(bench.do("state", id=next_run), "delayed")
 
 
@@ -151,24 +166,8 @@ def test_full_redis(redis, bullmq):
     failed(bench)
     bench.send(deduplication={"id": KEY})
     redis("CONFIG", "SET", "maxmemory", "1")
-    try:
-        contains(command(bench, "add", "--data={}")[2], "out of memory")
-        for args in (("release", KEY), ("remove", first), ("remove", "--state=completed", "--all"), ("clean", "--state=failed"), ("pause",)):
-            code, _, message = command(bench, *args)
-            assert code == 0, message
-    finally:
-        redis("CONFIG", "SET", "maxmemory", "0")
+    contains(command(bench, "add", "--data={}")[2], "out of memory")
+    for args in (("release", KEY), ("remove", first), ("remove", "--state=completed", "--all"), ("clean", "--state=failed"), ("pause",)):
+        code, _, message = command(bench, *args)
+        assert code == 0, message
     same(redis("EXISTS", "bull:full:completed", "bull:full:failed", f"bull:full:de:{KEY}"), 0)
-
-
-def main():
-    with Redis() as redis:
-        bullmq = Program(redis)
-        try:
-            return checks.run(redis, bullmq)
-        finally:
-            bullmq.end()
-
-
-if __name__ == "__main__":
-    sys.exit(main())

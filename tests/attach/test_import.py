@@ -5,7 +5,6 @@ import os
 import shutil
 import sqlite3
 import subprocess
-import sys
 import tempfile
 
 from attach.bunqueue_servers import Server
@@ -40,9 +39,8 @@ def wait_for_rows(server, **counts):
         until(f"the file has {counts}", lambda: counts == {table: file.execute(f"SELECT count(*) FROM {table}").fetchone()[0] for table in counts})
 
 
-def written(ends):
+def written(folder, ends):
     """A file of bunqueue, with its log if it was killed."""
-    folder = tempfile.mkdtemp(prefix="onceover-import-test-")
     with Server() as server:
         ids = fill(server.wire.call)
         wait_for_rows(server, jobs=4, dlq=1, job_results=1, cron_jobs=1)
@@ -76,7 +74,8 @@ def is_all_there(broker, ids):
         [dead] = call("Dlq", queue="failed")["entries"]
         same((dead["error"], dead["reason"], len(dead["attempts"])), ("no template", "max_attempts_exceeded", 1))
         [key] = call("ListDeduplicationKeys")["data"]["keys"]
-        assert 500_000 < key["remainingMs"] < 600_000, key
+        # The tolerance covers the difference between the clocks of the two programs.
+        assert held["createdAt"] + 600_000 - broker.now() - 5_000 < key["remainingMs"] < 600_000, key
         same(call("PUSH", queue="mail", name="again", data={}, uniqueKey="user-1", dedup={"ttl": 600_000})["id"], ids["held"])
         [cron] = call("CronList")["crons"]
         same((cron["schedule"], cron["timezone"], cron["queue"]), ("0 3 * * *", "Europe/Berlin", "reports"))
@@ -84,9 +83,9 @@ def is_all_there(broker, ids):
         same(call("PULL", queue="mail")["job"]["id"], ids["held"])
 
 
-def test_beside_no_broker():
+def test_beside_no_broker(tmp_path):
     """while no broker runs; twice brings nothing new, and bunqueue's file stays as it is"""
-    file, ids = written(lambda process: process.terminate())
+    file, ids = written(tmp_path, lambda process: process.terminate())
     before = sums(file)
     with tempfile.TemporaryDirectory() as data:
         contains(imported(file, data), f"Imported {ALL}.")
@@ -96,9 +95,9 @@ def test_beside_no_broker():
             is_all_there(broker, ids)
 
 
-def test_into_a_running_broker():
+def test_into_a_running_broker(tmp_path):
     """a running broker takes it in, also from a bunqueue that was killed"""
-    file, ids = written(lambda process: process.kill())
+    file, ids = written(tmp_path, lambda process: process.kill())
     assert os.path.getsize(file + "-wal"), "a killed bunqueue leaves its log"
     before = sums(file)
     with Broker() as broker:
@@ -125,11 +124,7 @@ def test_given_up():
         wait_for_rows(server, jobs=2_500)
         server.process.terminate()
         server.process.wait(PATIENCE_S)
-        with Broker() as broker, sqlite3.connect(os.path.join(broker.data, "onceover.db"), isolation_level=None) as tool:
+        with Broker() as broker, contextlib.closing(sqlite3.connect(os.path.join(broker.data, "onceover.db"), isolation_level=None)) as tool:
             tool.execute("BEGIN IMMEDIATE")
             contains(imported(server.file, broker.data, code=1), "the database is locked by another program")
             tool.execute("ROLLBACK")
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

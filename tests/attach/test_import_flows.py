@@ -1,11 +1,8 @@
 """After `import`, flows and schedules are in the state that bunqueue restores from the same file."""
-import sys
-
 from attach.bunqueue_servers import Server
 from attach.import_tools import ok, run_import, sql, stop
-
-from kit.broker import Broker
 from kit.assertions import same, until
+from kit.broker import Broker
 
 # The child of "wait" has no failure policy; `lifo` is only a harmless option.
 POLICIES = {"ignore": "ignoreDependencyOnFailure", "continue": "continueParentOnFailure", "remove": "removeDependencyOnFailure",
@@ -112,7 +109,3 @@ def test_active_jobs():
         for side in (wire, server.start().wire):
             same((Jobs(side).state("once"), side.call("GetJob", id="thrice")["job"]["attempts"]), ("failed", 1))
         same(Jobs(wire).state("thrice"), "waiting")
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

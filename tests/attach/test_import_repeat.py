@@ -4,14 +4,12 @@ import os
 import shutil
 import sqlite3
 import subprocess
-import sys
 import tempfile
 
 from attach.bunqueue_servers import TOKEN, Server
 from attach.import_tools import ok, process_all, run_embedded, run_import, sql, stop
-
-from kit.broker import ROOT, Broker, program
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import ROOT, Broker, program
 
 JOBS = 2_000
 
@@ -125,7 +123,3 @@ def test_failed_partway():
         contains(run_import(file, broker.data, code=1), "disk fault", "Imported so far: 1000 waiting jobs.", "Already imported earlier: 500 jobs")
         fail_at("none")
         contains(run_import(file, broker.data), f"Imported {JOBS + 1 - 1500} waiting jobs.")
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

@@ -1,12 +1,10 @@
 """`import` takes everything it can from a bunqueue database, and reports what it adjusted, renamed or skipped."""
 import os
 import shutil
-import sys
-import tempfile
+
+import pytest
 
 from attach.import_tools import ok, process_all, run_embedded, run_import, sql
-
-from kit.broker import Broker
 from kit.assertions import contains, same
 
 DAY = 86_400_000
@@ -22,18 +20,27 @@ await queue('Send Email').upsertJobScheduler('digest', { pattern: '0 3 * * *' },
 """
 
 
-def copy_of(source):
-    return shutil.copytree(source, tempfile.mkdtemp(dir=os.path.dirname(source)), dirs_exist_ok=True) + "/app.db"
+@pytest.fixture(scope="module")
+def source(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("source")
+    run_embedded(str(folder / "app.db"), SCRIPT)
+    return folder
+
+
+@pytest.fixture
+def file(source, tmp_path):
+    """A copy of the database that SCRIPT writes."""
+    return str(shutil.copytree(source, tmp_path / "copy") / "app.db")
 
 
 def job(wire, job_id):
     return ok(wire.call("GetJob", id=job_id))["job"]
 
 
-def test_unusual_values(source):
+def test_unusual_values(file, broker):
     """values and queue names that a new job cannot have are kept, adjusted or renamed, and reported"""
-    with Broker() as broker, broker.connect() as wire:
-        report = run_import(copy_of(source), broker.data)
+    with broker.connect() as wire:
+        report = run_import(file, broker.data)
         contains(report, "Imported 11 waiting jobs, 1 delayed job, 1 schedule and 1 queue with settings.")
         contains(report, "2 jobs: the number of attempts", 'endless in queue "mails": maxAttempts was Infinity, now 2147483647')
         contains(report, "1 schedule: the number of attempts", '"Send Email" -> Send-Email', '"{mails}" -> mails-2')
@@ -48,10 +55,9 @@ def test_unusual_values(source):
             same([schedule["queue"] for schedule in restarted.call("CronList")["crons"]], ["Send-Email"])
 
 
-def test_requested_names(source):
+def test_requested_names(file, broker):
     """--rename-queue chooses a name, and a mistake in it is refused before anything is imported"""
-    file = copy_of(source)
-    with Broker() as broker, broker.connect() as wire:
+    with broker.connect() as wire:
         contains(run_import(file, broker.data, "--rename-queue", "Send Mail=emails", code=1), 'no queue "Send Mail"', '"Send Email"')
         contains(run_import(file, broker.data, "--rename-queue", "mails=my mails", code=1), '"my mails" is not a valid queue name')
         same(wire.call("ListQueues")["queues"], [])
@@ -59,11 +65,10 @@ def test_requested_names(source):
         same([job(wire, name)["queue"] for name in ("Send Email", "plain", "tenant 42")], ["emails", "tenant-42", "tenant-42-2"])
 
 
-def test_skipped_then_imported(source):
+def test_skipped_then_imported(file, broker):
     """a skipped job is reported with a remedy, and is imported once the cause is fixed"""
-    file = copy_of(source)
     sql(file, "UPDATE jobs SET data = x'c1' WHERE id = 'broken'")
-    with Broker() as broker, broker.connect() as wire:
+    with broker.connect() as wire:
         ok(wire.call("PUSH", queue="local", name="job", data={}, jobId="plain", removeOnComplete=True))
         report = run_import(file, broker.data)
         contains(report, "Skipped:", 'broken in queue "mails": data cannot be decoded', "same ID. Remove that job", 'plain in queue "mails"')
@@ -74,15 +79,14 @@ def test_skipped_then_imported(source):
         same([job(wire, name)["queue"] for name in ("plain", "broken", "new")], ["mails", "mails", "Send-Email"])
 
 
-def test_dead_letter_limit(source):
+def test_dead_letter_limit(file, broker):
     """dead letters beyond a queue's limit are skipped instead of displacing others"""
-    file = copy_of(source)
     run_embedded(file, """
         const { Worker } = await import('bunqueue/client');
         for (const jobId of ['dead-1', 'dead-2']) await queue('dead').add('job', {}, { jobId, attempts: 1, durable: true });
         new Worker('dead', async () => { throw new Error('no'); }, { embedded: true });
         while (queue('dead').getDlq().length < 2) await Bun.sleep(10);""")
-    with Broker() as broker, broker.connect() as wire:
+    with broker.connect() as wire:
         ok(wire.call("SetDlqConfig", queue="dead", config={"maxEntries": 1}))
         contains(run_import(file, broker.data), "1 failed job", "1 job: the queue's dead letter limit is reached")
         ok(wire.call("SetDlqConfig", queue="dead", config={"maxEntries": 2}))
@@ -90,30 +94,19 @@ def test_dead_letter_limit(source):
         same(len(wire.call("Dlq", queue="dead")["entries"]), 2)
 
 
-def test_too_many_schedules(source):
+def test_too_many_schedules(file, broker):
     """schedules beyond the limit are skipped, and the UI reports what was imported"""
-    file = copy_of(source)
     sql(file, """WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000)
         INSERT INTO cron_jobs (name, queue, data, repeat_every, next_run) SELECT 'tenant-' || i, 'reports', x'80', 1e12, 2e12 FROM n""")
-    with Broker() as broker:
-        result = broker.rpc({"type": "changeSetting", "change": {"setting": "import", "path": file}})
-        contains(result["message"], "11 waiting jobs", "10000 schedules and", "1 schedule: the limit of 10000 schedules is reached")
+    result = broker.rpc({"type": "changeSetting", "change": {"setting": "import", "path": file}})
+    contains(result["message"], "11 waiting jobs", "10000 schedules and", "1 schedule: the limit of 10000 schedules is reached")
 
 
-def test_truncated(source):
+def test_truncated(file, broker):
     """a truncated database is reported as damaged, wherever it ends"""
-    file = copy_of(source)
     sql(file, "PRAGMA wal_checkpoint(TRUNCATE)")
     size = os.path.getsize(file)
-    with Broker() as broker:
-        for length in (size - 1, size - 4096, 8192, 50, 0):
-            os.truncate(file, length)
-            contains(run_import(file, broker.data, code=1), "damaged", "Nothing was imported")
-        contains(run_import(os.path.join(broker.data, "onceover.db"), broker.data, code=1), "own database")
-
-
-if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder:
-        os.mkdir(os.path.join(folder, "source"))
-        run_embedded(os.path.join(folder, "source", "app.db"), SCRIPT)
-        sys.exit(checks.run(os.path.join(folder, "source")))
+    for length in (size - 1, size - 4096, 8192, 50, 0):
+        os.truncate(file, length)
+        contains(run_import(file, broker.data, code=1), "damaged", "Nothing was imported")
+    contains(run_import(os.path.join(broker.data, "onceover.db"), broker.data, code=1), "own database")

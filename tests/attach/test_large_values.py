@@ -1,17 +1,17 @@
 """Jobs with values of 1 MB in a Redis that is nearly full: no screen or command evicts a key or makes another client fail."""
+import contextlib
 import json
 import os
 import subprocess
-import sys
-import time
 import urllib.error
 
-from attach.servers import HERE, Redis, keys, onceoverd, rows
-from attach.traffic import Meter, nearly_full
+import pytest
 
-# isort: split
-from kit.broker import Broker, program
+from attach.follower import Follower, wait_until_followed
+from attach.servers import HERE, Redis, Refused, keys, onceoverd, rows
+from attach.traffic import Meter, nearly_full
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import program
 
 MB = 1_000_000
 ROUND_TRIP_MAX = 1.1 * MB
@@ -22,6 +22,33 @@ USERS = {
                 " +xrange +xrevrange +multi +exec +sscan +hscan +zscan",
     "no-info": "+@all -info",
 }
+
+
+@pytest.fixture(scope="module")
+def dump_folder():
+    """A folder with the RDB file of the jobs that large.js adds."""
+    with Redis() as server:
+        subprocess.run(["node", os.path.join(HERE, "large.js"), server.url], check=True, timeout=4 * PATIENCE_S)
+        server("SAVE")
+        server.stop()
+        yield server.folder
+
+
+@pytest.fixture
+def redis(dump_folder):
+    with Redis(dir=dump_folder) as server:
+        # Redis 7 allocates a latency histogram on the first use of each command, which would count as memory that Onceover used.
+        with contextlib.suppress(Refused):
+            server("CONFIG", "SET", "latency-tracking", "no")
+        for user, permissions in USERS.items():
+            server("ACL", "SETUSER", user, "on", ">secret", "allkeys", *permissions.split())
+        yield server
+
+
+@pytest.fixture
+def meter(redis):
+    with Meter(redis) as proxy:
+        yield proxy
 
 
 class Screens:
@@ -120,42 +147,38 @@ def read_by_screens(screens):
         assert len(screens.ask("jobData", id=failed, part=part)["text"]) > MB, part
 
 
-def test_reads(redis, broker):
+@pytest.mark.parametrize("policy", POLICIES)
+def test_reads(redis, meter, broker, policy):
     """at 90% of maxmemory every screen and command reads about 1 MB per round trip at most, under both policies"""
-    meter = Meter(redis)
-    for policy in POLICIES:
-        with nearly_full(redis, policy), Broker() as fresh, Assistant(meter.url()) as assistant:
-            read_by_commands(meter.url())
-            read_by_screens(Screens(fresh, meter.url()))
-            contains(run("jobs", meter.url(), "--queue", "files")[0], "(976.6 KiB, not loaded)")
-            same([job["id"] for job in rows("jobs", meter.url(), "--queue", "files", "--find", "needle-5")], ["waiting-5"])
-            for tool in ("list_keys", "list_queues", "list_adds"):
-                assistant(tool)
-            contains(assistant("list_adds", queue="letters", limit=500), "48.8 KiB, truncated")
-            contains(assistant("list_jobs", queue="files"), "payload: 976.6 KiB")
-            contains(assistant("show_job", queue="files", id="broken"), "not loaded", "prints them in full")
-            assistant("explain_key", queue="files", key="deferring")
+    with nearly_full(redis, policy), Assistant(meter.url()) as assistant:
+        read_by_commands(meter.url())
+        read_by_screens(Screens(broker, meter.url()))
+        contains(run("jobs", meter.url(), "--queue", "files")[0], "(976.6 KiB, not loaded)")
+        same([job["id"] for job in rows("jobs", meter.url(), "--queue", "files", "--find", "needle-5")], ["waiting-5"])
+        for tool in ("list_keys", "list_queues", "list_adds"):
+            assistant(tool)
+        contains(assistant("list_adds", queue="letters", limit=500), "48.8 KiB, truncated")
+        contains(assistant("list_jobs", queue="files"), "payload: 976.6 KiB")
+        contains(assistant("show_job", queue="files", id="broken"), "not loaded", "prints them in full")
+        assistant("explain_key", queue="files", key="deferring")
     assert meter.largest < ROUND_TRIP_MAX, meter.largest
 
 
-def test_restricted_users(redis, broker):
+@pytest.mark.parametrize("user, policy", list(zip(USERS, POLICIES * 2, strict=False)))
+def test_restricted_users(redis, meter, broker, user, policy):
     """the same holds for users who may not run scripts, check sizes, or call INFO"""
-    meter = Meter(redis)
-    for user, policy in zip(USERS, POLICIES * 2, strict=False):
-        with nearly_full(redis, policy):
-            read_by_commands(meter.url(user))
-            screens = Screens(broker, meter.url(user))
-            if user == "no-sizes":
-                read_by_screens(screens)
-                contains(" ".join(screens.ask("overview")["place"]["warnings"]), "+hstrlen", "+eval_ro")
-        # One `HSCAN` step returns a whole hash bucket, which can hold all four results.
-        assert meter.largest < (4 if user == "no-sizes" else 1) * ROUND_TRIP_MAX, (user, meter.largest)
-        meter.reset()
+    with nearly_full(redis, policy):
+        read_by_commands(meter.url(user))
+        screens = Screens(broker, meter.url(user))
+        if user == "no-sizes":
+            read_by_screens(screens)
+            contains(" ".join(screens.ask("overview")["place"]["warnings"]), "+hstrlen", "+eval_ro")
+    # One `HSCAN` step returns a whole hash bucket, which can hold all four results.
+    assert meter.largest < (4 if user == "no-sizes" else 1) * ROUND_TRIP_MAX, (user, meter.largest)
 
 
-def test_no_room(redis, broker):
+def test_no_room(redis, meter, broker):
     """with less than 1 MB free, lists still work, and loading a large value, a replay and live capture are refused with the reason"""
-    meter = Meter(redis)
     url = meter.url()
     with nearly_full(redis, "allkeys-lru", free=800_000):
         screens = Screens(broker, url)
@@ -182,9 +205,8 @@ def test_no_room(redis, broker):
     assert meter.largest < 200_000, meter.largest
 
 
-def test_unchanged_rows(redis, broker):
+def test_unchanged_rows(redis, meter, broker):
     """a list fetches no data, and a search does not fetch the same data twice"""
-    meter = Meter(redis)
     screens = Screens(broker, meter.url("no-info"))
     screens.jobs("letters")
     assert meter.total < 50_000, meter.total
@@ -195,32 +217,25 @@ def test_unchanged_rows(redis, broker):
     assert meter.total < 100_000, meter.total
 
 
-def test_follow(redis, broker):
+@pytest.mark.parametrize("user", [None, "no-scripts"], ids=["default", "no-scripts"])
+def test_follow(redis, meter, user):
     """following adds passes over large events that arrive after small ones"""
-    meter = Meter(redis)
     redis("HSET", "bull:live:meta", "version", "bullmq:5.81.6")
-    for user in (None, "no-scripts"):
-        command = [program(), "adds", meter.url(user), "--queue", "live", "--follow", "--json"]
-        redis("CONFIG", "RESETSTAT")
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-            try:
-                until("it follows the stream", lambda: time.sleep(0.05) or "cmdstat_time" in redis("INFO", "commandstats"))
-                redis("MULTI")
-                for value in ["1"] * 30 + ["x" * MB] * 5:
-                    redis("XADD", "bull:live:events", "*", "event", "progress", "jobId", "other", "data", value)
-                redis("INCR", "bull:live:id")
-                redis("XADD", "bull:live:events", "*", "event", "added", "jobId", "last", "name", "after")
-                redis("EXEC")
-                same(json.loads(process.stdout.readline())["name"], "after")
-            finally:
-                process.kill()
-                redis("DEL", "bull:live:events")
+    redis("CONFIG", "RESETSTAT")
+    with Follower(meter.url(user), "--queue", "live") as follower:
+        wait_until_followed(redis)
+        redis("MULTI")
+        for value in ["1"] * 30 + ["x" * MB] * 5:
+            redis("XADD", "bull:live:events", "*", "event", "progress", "jobId", "other", "data", value)
+        redis("INCR", "bull:live:id")
+        redis("XADD", "bull:live:events", "*", "event", "added", "jobId", "last", "name", "after")
+        redis("EXEC")
+        same(follower.newest(1)["name"], "after")
     assert meter.largest < ROUND_TRIP_MAX, meter.largest
 
 
-def test_changes(redis, broker):
+def test_changes(redis, meter, broker):
     """at 90% of maxmemory every change works on large jobs, and a replay sends the complete data"""
-    meter = Meter(redis)
     url, options = meter.url(), ("--queue", "files", "--yes")
     with nearly_full(redis, "allkeys-lru"):
         run("retry", url, "--all", *options)
@@ -240,15 +255,3 @@ def test_changes(redis, broker):
         same(screens.ask("removeJob", id=screens.job_id("files", "waiting-5"))["ok"], True)
     assert redis("HGET", f"bull:files:{replayed['job']}", "data") == redis("HGET", "bull:files:waiting-4", "data")
     assert meter.largest < ROUND_TRIP_MAX, meter.largest
-
-
-def main():
-    with Redis() as redis, Broker() as broker:
-        subprocess.run(["node", os.path.join(HERE, "large.js"), redis.url], check=True, timeout=4 * PATIENCE_S)
-        for user, permissions in USERS.items():
-            redis("ACL", "SETUSER", user, "on", ">secret", "allkeys", *permissions.split())
-        return broker.judge(checks.run(redis, broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

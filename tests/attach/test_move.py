@@ -3,17 +3,15 @@ import contextlib
 import itertools
 import os
 import sqlite3
-import sys
 
 import msgpack
-from playwright.sync_api import sync_playwright
+from playwright.sync_api import expect
 
 from attach.bunqueue_servers import TOKEN, Postgres, Server
 from attach.servers import onceoverd
 from kit.broker import Broker, closed_port
 from kit.assertions import contains, same, until
 from kit.proxy import Disconnect, Relay
-from kit.scenes import CHROMIUM, FLAGS, Stage
 
 JOBS, HOUR = int(os.environ.get("MOVED_JOBS", 2_000)), 3_600_000
 KEPT = ["name", "data", "state", "runAt", "priority", "lifo", "backoff", "backoffConfig", "timeout", "ttl", "tags", "groupId", "uniqueKey", "removeOnComplete"]
@@ -118,11 +116,11 @@ def test_killed():
         key = {"uniqueKey": f"key-{number}", "dedup": {"ttl": HOUR}} if number % 10 == 0 else {}
         return {"name": f"job-{number}", "data": {}, "delay": HOUR * (number % 7 == 0), **key}
 
-    with Server() as server, Broker() as broker:
+    with Server() as server, Broker() as broker, Relay(server.port) as relay:
         with broker.connect() as here:
             for first in range(0, JOBS, 1_000):
                 here.call("PUSHB", queue="q", jobs=[job(number) for number in range(first, first + 1_000)])
-        before, relay = stored(broker), Relay(server.port)
+        before = stored(broker)
         same([len(rows) for rows in before], [JOBS, JOBS // 10])
         for side in (server, broker):
             relay.hook = interrupt_second_batch(side)
@@ -148,28 +146,25 @@ def test_refused():
             here.call("PUSH", **{"queue": "q", "name": "n", "data": {}, "jobId": id_, **options})
         contains(move(broker, f"bunqueue://127.0.0.1:{broker.port}", code=1), "is an Onceover")
         contains(move(broker, f"bunqueue://127.0.0.1:{nobody}", code=1), f"Cannot connect to 127.0.0.1:{nobody}: connection refused")
-        contains(move(broker, "somewhere", code=1), "must be bunqueue://")
+        contains(move(broker, f"127.0.0.1:{nobody}", code=1), "must be bunqueue://")
         contains(move(broker, server.url, "--queue", "nope", code=1), 'no queue "nope"')
         contains(move(broker, server.url, "--queue", "q"), ": 1 job.", '"twin" in queue "q"', 'holds the key "taken"', 'refused the job (1 job):\n  "big"')
         same([row[0] for row in stored(broker)[0]], ["apart", "big", "twin"])
 
 
-def test_by_button():
+def test_by_button(broker, stage):
     """the page moves only after it has shown what would move"""
-    with Server() as server, Broker() as broker, broker.connect() as here, sync_playwright() as playwright:
+    with Server() as server, broker.connect() as here:
         fill(here.call)
-        stage = Stage(playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS), broker, (1280, 800), "dark")
         stage.go("settings")
         stage.click("settings.export")
         stage.click("settings.move")
         stage.at("settings.move.address").fill(server.url.replace("//", "//a%20token@"))
-        same(stage.at("settings.move.dialog.confirm").get_attribute("aria-disabled"), "true")
+        expect(stage.at("settings.move.dialog.confirm")).to_have_attribute("aria-disabled", "true")
         stage.click("settings.move.look")
-        contains(stage.at("settings.move.preview").inner_text(), "4 waiting or delayed jobs", "cannot be moved", "only in memory")
+        for text in ("4 waiting or delayed jobs", "cannot be moved", "only in memory"):
+            expect(stage.at("settings.move.preview")).to_contain_text(text, ignore_case=True)
         stage.click("settings.move.dialog.confirm")
-        contains(stage.at("settings.backup.done").inner_text(), "Moved to bunqueue", "4 jobs")
+        for text in ("Moved to bunqueue", "4 jobs"):
+            expect(stage.at("settings.backup.done")).to_contain_text(text, ignore_case=True)
         same(server.wire.call("GetState", id="retried")["state"], "delayed")
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

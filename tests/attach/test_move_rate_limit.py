@@ -1,11 +1,8 @@
 """A move completes against bunqueue's default rate limit. This waits a minute for the limit's window, and is idle meanwhile."""
-import sys
-
 from attach.bunqueue_servers import TOKEN, Server
 from attach.servers import onceoverd
-
-from kit.broker import Broker
 from kit.assertions import contains, same
+from kit.broker import Broker
 
 # Each queue takes five requests, and the limit is 10,000.
 QUEUES = [f"queue-{number}" for number in range(2_600)]
@@ -21,7 +18,3 @@ def test_many_queues():
         contains(out, f": {len(QUEUES)} jobs.")
         same(server.wire.call("Stats")["stats"]["waiting"], len(QUEUES))
         same({response["paused"] for response in server.wire.many({"cmd": "IsPaused", "queue": queue} for queue in QUEUES)}, {False})
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

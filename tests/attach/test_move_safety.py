@@ -4,15 +4,16 @@ import json
 import os
 import signal
 import subprocess
-import sys
+import threading
 from urllib.parse import quote
 
 import msgpack
+import pytest
+
 from attach.bunqueue_servers import TOKEN, Postgres, Server
 from attach.servers import onceoverd, rows
-
-from kit.broker import Broker, program
 from kit.assertions import PATIENCE_S, contains, same
+from kit.broker import Broker, program
 from kit.proxy import Disconnect, Relay
 
 
@@ -70,11 +71,11 @@ def check_collisions(server, other_jobs):
     same(snapshot(), before)
 
 
-def test_collisions():
+@pytest.mark.parametrize("other_jobs", [10, 1_000])
+def test_collisions(other_jobs):
     """jobs, keys and schedules that collide stay local and are listed, in a small move and in a large one"""
-    for other_jobs in (10, 1_000):
-        with Server() as server:
-            check_collisions(server, other_jobs)
+    with Server() as server:
+        check_collisions(server, other_jobs)
 
 
 def test_collisions_on_postgres():
@@ -133,7 +134,8 @@ def test_ok_is_not_proof():
         kept = ["altered", "dropped", "edited", "preempted", "replaced"]
         for job_id in [*kept, "canceled", "fine"]:
             push(local, "q", job_id)
-        result = result_of(move(broker, Relay(server.port, interfere).url))
+        with Relay(server.port, interfere) as relay:
+            result = result_of(move(broker, relay.url))
         contains(result, ": 1 job.", 'did not store it (1 job):\n  "dropped"', "during the move (3 jobs)", *kept)
         same((job_ids(local, "q"), job_ids(server.wire, "q"), job_ids(server.wire, "theirs")), (kept, ["fine"], ["preempted"]))
 
@@ -148,7 +150,8 @@ def test_collision_during_a_large_move():
             return forward(command)
 
         local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": {}, "customId": f"job-{number}"} for number in range(1_000)])
-        contains(result_of(move(broker, Relay(server.port, interfere).url)), ": 999 jobs.")
+        with Relay(server.port, interfere) as relay:
+            contains(result_of(move(broker, relay.url)), ": 999 jobs.")
         same((job_ids(local, "q"), server.wire.call("GetState", id="job-999")["state"]), (["job-999"], "completed"))
 
 
@@ -177,9 +180,8 @@ def test_interrupted_schedule():
             raise Disconnect
         return response
 
-    with Server() as server, Broker() as broker, broker.connect() as local:
+    with Server() as server, Broker() as broker, broker.connect() as local, Relay(server.port, disconnect) as relay:
         local.call("Cron", name="hourly", queue="q", jobName="n", data={}, repeatEvery=3_600_000)
-        relay = Relay(server.port, disconnect)
         contains(move(broker, relay.url, code=1), "interrupted", 'leave queue "q" paused', ": no jobs.")
         relay.hook = None
         contains(result_of(move(broker, relay.url)), ": 1 schedule.")
@@ -193,31 +195,35 @@ def test_rate_limited_requests():
     def refuse_some(command, forward):
         return {"ok": False, "error": "Rate limit exceeded"} if next(requests) % 3 == 0 else forward(command)
 
-    with Server() as server, Broker() as broker, broker.connect() as local:
+    with Server() as server, Broker() as broker, broker.connect() as local, Relay(server.port, refuse_some) as relay:
         for queue in ("a", "b", "c"):
             push(local, queue, f"job-{queue}", uniqueKey="key")
-        url = Relay(server.port, refuse_some).url
-        contains(result_of(move(broker, url)), ": 3 jobs and 3 keys.")
+        contains(result_of(move(broker, relay.url)), ": 3 jobs and 3 keys.")
         same([server.wire.call("IsPaused", queue=queue)["paused"] for queue in ("a", "b", "c")], [False] * 3)
-        same(len(rows("keys", url, AUTH_TOKENS=TOKEN)), 3)
+        same(len(rows("keys", relay.url, AUTH_TOKENS=TOKEN)), 3)
 
 
 def test_canceled():
     """Ctrl-C ends the wait for the rate limit, finishes the batch, and resumes the queue unless jobs may be on both sides"""
     def cancel_at(name, number):
         """Runs a move whose connection is rate limited from the given request on, and interrupts it then."""
-        limited, first = set(), relay.requests[name]
+        limited, first, has_started = set(), relay.requests[name], threading.Event()
 
         def hook(command, forward):
             if not limited and relay.requests[name] == first + number:
                 limited.add(len(relay.clients))
+                has_started.wait(PATIENCE_S)
                 process.send_signal(signal.SIGINT)
             return {"ok": False, "error": "Rate limit exceeded"} if len(relay.clients) in limited else forward(command)
 
         relay.hook = hook
         command = [program(), "move", relay.url.replace("//", f"//{quote(TOKEN)}@"), "--data", broker.data, "--yes"]
         process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        output = process.communicate(timeout=PATIENCE_S)[0]
+        has_started.set()
+        try:
+            output = process.communicate(timeout=PATIENCE_S)[0]
+        finally:
+            process.kill()
         assert process.returncode != 0, output
         return output
 
@@ -230,9 +236,8 @@ def test_canceled():
     def state():
         return [(len(job_ids(wire, "q")), wire.call("IsPaused", queue="q")["paused"]) for wire in (local, server.wire)]
 
-    with Server() as server, Broker() as broker, broker.connect() as local:
+    with Server() as server, Broker() as broker, broker.connect() as local, Relay(server.port) as relay:
         local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": {}}] * 510)
-        relay = Relay(server.port)
         contains(cancel_at("PUSHB", 1), "canceled", "repeat the move", ": 500 jobs.")
         same(state(), [(10, False), (500, False)])
         relay.hook = disconnect
@@ -267,16 +272,11 @@ def test_single_queue_journal():
 
 def test_bounded_reads():
     """a move takes few requests, and no round trip returns much more than 1 MB"""
-    with Server() as server, Broker() as broker, broker.connect() as local:
+    with Server() as server, Broker() as broker, broker.connect() as local, Relay(server.port) as relay:
         for number in range(3):
             push(server.wire, "q", f"theirs-{number}", data="x" * 900_000)
         for size, count in ((10, 1_000), (1_000_000, 3), (100_000, 25), (10, 1_000)):
             local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": "x" * size}] * count)
-        relay = Relay(server.port)
         contains(result_of(move(broker, relay.url)), ": 2028 jobs.")
         assert 1_000_000 < relay.largest < 1_200_000, relay.largest
         assert relay.requests.total() < 150, relay.requests
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

@@ -1,14 +1,18 @@
 """Changes in paused BullMQ queues, for every combination of the versions that pause, add to, open and resume them."""
 import itertools
-import sys
 
-from attach.servers import Program, Redis, rows
+import pytest
 
+from attach.servers import rows
 from kit.assertions import same
 
 VERSIONS = ("bullmq5", "bullmq6")
 HOUR = 3_600_000
 OPTIONS = ({}, {"priority": 3}, {"lifo": True})
+CASES = [
+    pytest.param(case, number % 4 < 2, id="paused-by-{}-with-{}-added-by-{}-opened-by-{}".format(*case))
+    for number, case in enumerate(itertools.product(VERSIONS, (0, 2), (None, *VERSIONS), VERSIONS))
+]
 
 
 class PausedQueue:
@@ -84,11 +88,10 @@ def compare(queue, replay_first):
     assert not differing, f"{queue.name} differs from {version}: {differing}"
 
 
-def test_matrix(redis, bullmq):
+@pytest.mark.parametrize("case, replay_first", CASES)
+def test_matrix(shared_bullmq, case, replay_first):
     """retry, promote, replay and remove leave what BullMQ leaves, and no resume loses a job because of them"""
-    for number, case in enumerate(itertools.product(VERSIONS, (0, 2), (None, *VERSIONS), VERSIONS)):
-        redis("FLUSHALL")
-        compare(PausedQueue(redis, bullmq, *case), replay_first=number % 4 < 2)
+    compare(PausedQueue(shared_bullmq.redis, shared_bullmq, *case), replay_first)
 
 
 def test_replay_takes_its_number_atomically(redis, bullmq):
@@ -99,16 +102,3 @@ def test_replay_takes_its_number_atomically(redis, bullmq):
     commands = [entry[3][0].upper() for entry in redis("SLOWLOG", "GET", 128)]
     # The log has the commands of a script just before the script itself, newest first.
     assert "TIME" not in commands[commands.index("EVAL"):commands.index("INCR")], commands
-
-
-def main():
-    with Redis() as redis:
-        bullmq = Program(redis)
-        try:
-            return checks.run(redis, bullmq)
-        finally:
-            bullmq.end()
-
-
-if __name__ == "__main__":
-    sys.exit(main())

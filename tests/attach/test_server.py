@@ -1,11 +1,12 @@
 """Servers that refuse, are replicas, or go away: what is said then, and that nothing is touched without a right to it."""
+import contextlib
 import json
 import socket
-import sys
 import threading
 
 from attach.servers import Redis, documented_rules, keys, make, onceoverd, rows
-from kit.assertions import contains, same, until
+from kit.assertions import contains, same
+from kit.broker import closed_port
 
 READ = documented_rules("read")
 
@@ -79,10 +80,10 @@ def test_rights():
 
 def test_replica():
     """a replica shows its keys, and a release there says where to go"""
-    with Redis() as primary:
+    with Redis(repl_diskless_sync_delay=0) as primary:
         make(primary, "waiting")
         with Redis(replicaof=f"127.0.0.1 {primary.port}") as copy:
-            until("the replica has the key", lambda: copy("EXISTS", "bull:at-waiting:de:order-42"))
+            copy.wait_for_sync()
             same([row["owner"] for row in keys(copy.url)], ["1"])
             code, _, said = release(copy.url)
             same(code, 1)
@@ -106,13 +107,18 @@ def test_nobody():
         contains(said, "No BullMQ queues were found in database 0", "Database 3 contains Redis keys")
         redis.stop()
         contains(refusal("keys", redis.url), f"Cannot connect to 127.0.0.1:{redis.port}: connection refused")
-    contains(refusal("keys", "http://localhost", code=2), "redis://")
+    with closed_port() as port:
+        contains(refusal("keys", f"http://127.0.0.1:{port}", code=2), "redis://")
     with socket.create_server(("127.0.0.1", 0)) as other:
         def answer():
             connection, _ = other.accept()
-            with connection:
+            with connection, contextlib.suppress(OSError):
                 connection.recv(1000)
                 connection.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+                # Closing with unread data would reset the connection, possibly before the client has read the response.
+                connection.shutdown(socket.SHUT_WR)
+                while connection.recv(1000):
+                    pass
 
         threading.Thread(target=answer, daemon=True).start()
         contains(refusal("keys", "127.0.0.1:%d" % other.getsockname()[1]), "is not a Redis server")
@@ -132,7 +138,3 @@ def test_gentle():
         scans = [words for words in seen if words[0] == "SCAN"]
         assert scans and all(int(words[words.index("COUNT") + 1]) <= 250 for words in scans), scans
         assert json.dumps(seen).count("LRANGE") < 40, "a list is read for each key"
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

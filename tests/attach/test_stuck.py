@@ -1,11 +1,11 @@
 """What counts as stuck on BullMQ, under conditions that tests/conformance cannot set up for every server."""
 import itertools
 import json
-import sys
 import threading
 
-from attach.servers import Program, Redis, keys, onceoverd
+import pytest
 
+from attach.servers import Redis, keys, onceoverd
 from kit.assertions import contains, same, until
 from kit.proxy import Proxy
 
@@ -17,6 +17,14 @@ for n = 1, tonumber(ARGV[2]) do
   redis.call('HSET', ARGV[1] .. 'old-' .. n, 'timestamp', 1, 'finishedOn', 2)
   redis.call('ZADD', ARGV[1] .. (n % 2 == 0 and 'completed' or 'failed'), 2, 'old-' .. n)
   redis.call('XADD', ARGV[1] .. 'events', 'MAXLEN', '~', 10000, '*', 'event', 'completed', 'jobId', 'old-' .. n)
+end"""
+# A script, so that no request can find the job in neither list.
+MOVE_JOB = """
+if redis.call('LREM', ARGV[1] .. 'active', 0, ARGV[2]) > 0 then
+  redis.call('RPUSH', ARGV[1] .. 'wait', ARGV[2])
+else
+  redis.call('LMOVE', ARGV[1] .. 'wait', ARGV[1] .. 'active', 'RIGHT', 'LEFT')
+  redis.call('HINCRBY', ARGV[1] .. ARGV[2], 'ats', 1)
 end"""
 
 
@@ -50,19 +58,14 @@ class Queue:
         return self("flow", tree={"name": "report", "queueName": self.name, "opts": {"deduplication": {"id": key}}, "children": children})
 
 
-def test_moving_job(redis, program):
+def test_moving_job(redis, bullmq):
     """a job that moves between waiting and active from one request to the next is not called lost, in a short or a long list"""
-    queue = Queue(redis, program, "moving")
+    queue = Queue(redis, bullmq, "moving")
     job = queue.add(deduplication={"id": "order"})
 
     def move(period, requests):
-        if next(requests) % period:
-            return
-        if redis("LREM", f"{queue.prefix}active", 0, job):
-            redis("RPUSH", f"{queue.prefix}wait", job)
-        else:
-            redis("LMOVE", f"{queue.prefix}wait", f"{queue.prefix}active", "RIGHT", "LEFT")
-            redis("HINCRBY", queue.prefix + job, "ats", 1)
+        if next(requests) % period == 0:
+            redis("EVAL", MOVE_JOB, 0, queue.prefix, job)
 
     for others in (0, 10_500):
         if others:
@@ -74,9 +77,9 @@ def test_moving_job(redis, program):
             assert row["ownerState"] in ("waiting", "active"), (others, period, phase, row)
 
 
-def test_shrinking_list(redis, program):
+def test_shrinking_list(redis, bullmq):
     """a waiting job is found although many entries before it are removed while its list is read"""
-    queue = Queue(redis, program, "shrinking")
+    queue = Queue(redis, bullmq, "shrinking")
     redis("LPUSH", f"{queue.prefix}wait", *(f"old-{number}" for number in range(10_000)))
     queue.add(deduplication={"id": "order"})
     redis("LPUSH", f"{queue.prefix}wait", *(f"new-{number}" for number in range(12_000)))
@@ -90,28 +93,28 @@ def test_shrinking_list(redis, program):
     same(redis("LLEN", f"{queue.prefix}wait"), 21_001)
 
 
-def test_reused_id(redis, program):
+def test_reused_id(redis, bullmq):
     """a job is waiting although the failed set still has its ID from an earlier job whose hash was deleted"""
-    queue, options = Queue(redis, program, "reused"), {"jobId": "order-42", "deduplication": {"id": "customer"}}
+    queue, options = Queue(redis, bullmq, "reused"), {"jobId": "order-42", "deduplication": {"id": "customer"}}
     redis("DEL", queue.prefix + queue.run("fail", **options))
     queue.add(**options)
     same([(row["ownerState"], row["stuck"]) for row in queue.rows().values()], [("waiting", False)])
     same(json.loads(onceoverd("jobs", redis.url, "--queue", "reused", "--id", "order-42", "--json")[1])["state"], "waiting")
 
 
-def test_healing_version(redis, program):
+@pytest.mark.parametrize("package, heals", [("bullmq5", False), ("bullmq6", True)], ids=["bullmq5", "bullmq6"])
+def test_healing_version(redis, bullmq, package, heals):
     """a key whose job is gone is stray on every version, but stuck only where the next add does not free it"""
-    for package, heals in (("bullmq5", False), ("bullmq6", True)):
-        queue = Queue(redis, program, f"healing-{package}", package)
-        redis("DEL", queue.prefix + queue.add(deduplication={"id": "order"}))
-        same([(row["verdict"], row["stuck"]) for row in queue.rows("--stray").values()], [("stray", not heals)])
-        same((list(queue.rows("--stuck")), queue.check()[0]), ([], 0) if heals else (["order"], 3))
-        same(queue("add", key="order")["created"], heals)
+    queue = Queue(redis, bullmq, f"healing-{package}", package)
+    redis("DEL", queue.prefix + queue.add(deduplication={"id": "order"}))
+    same([(row["verdict"], row["stuck"]) for row in queue.rows("--stray").values()], [("stray", not heals)])
+    same((list(queue.rows("--stuck")), queue.check()[0]), ([], 0) if heals else (["order"], 3))
+    same(queue("add", key="order")["created"], heals)
 
 
-def test_flows(redis, program):
+def test_flows(redis, bullmq):
     """a parent is blocked by a child that is gone, but not by one that may fail"""
-    queue = Queue(redis, program, "flows")
+    queue = Queue(redis, bullmq, "flows")
     queue.add_flow("report", {"jobId": "optional", "ignoreDependencyOnFailure": True}, {"jobId": "lost", "delay": HOUR})
     same(queue("take"), "optional")
     queue("fail", id="optional")
@@ -120,14 +123,14 @@ def test_flows(redis, program):
     same(queue.rows("--stuck")["report"]["blockedBy"], {"prefix": "bull", "queue": "flows", "id": "lost", "state": "gone", "depth": 1})
 
 
-def test_removed_owner(redis, program):
+def test_removed_owner(redis, bullmq):
     """if the owner was removed, a second read tells renewals from duplicates that leave the TTL alone"""
-    queue, done = Queue(redis, program, "removed"), threading.Event()
-    options = {key: {"deduplication": {"id": key, "ttl": 60_000, "extend": key == "renewed"}} for key in ("renewed", "throttled")}
+    queue, done = Queue(redis, bullmq, "removed"), threading.Event()
+    options = {key: {"deduplication": {"id": key, "ttl": HOUR, "extend": key == "renewed"}} for key in ("renewed", "throttled")}
     queue("open")
     for key, job in (("renewed", "1"), ("throttled", "2")):
         # As if the job had finished and been removed long ago.
-        redis("SET", f"{queue.prefix}de:{key}", job, "PX", 60_000)
+        redis("SET", f"{queue.prefix}de:{key}", job, "PX", HOUR)
         redis("XADD", f"{queue.prefix}events", f"{job}-0", "event", "completed", "jobId", job)
 
     def keep_adding():
@@ -144,10 +147,10 @@ def test_removed_owner(redis, program):
         adder.join()
 
 
-def test_many_retained_jobs(redis, program):
+def test_many_retained_jobs(redis, bullmq):
     """a blocking job ID is found among 100,000 retained jobs without reading them, even behind thousands of newer events"""
     with Redis() as large, Proxy(large.port) as proxy:
-        queue = Queue(redis, program, "large")
+        queue = Queue(redis, bullmq, "large")
         queue.run("fail", jobId="order-42")
         for name, (value, _) in redis.saved(queue.prefix).items():
             large("RESTORE", name, 0, value)
@@ -161,9 +164,9 @@ def test_many_retained_jobs(redis, program):
         assert commands < 1_000 and proxy.total < 1_500_000, f"{commands} commands, {proxy.total} bytes"
 
 
-def test_restricted(redis, program):
+def test_restricted(redis, bullmq):
     """a read-only user gets the same verdicts from a full Redis, with or without scripts, and learns what could not be checked"""
-    queue = Queue(redis, program, "restricted")
+    queue = Queue(redis, bullmq, "restricted")
     queue.run("fail", jobId="order-42")
     queue.add(jobId="order-42")
     queue.add_flow("blocked", {"jobId": "part"})
@@ -171,7 +174,7 @@ def test_restricted(redis, program):
     queue("fail", id="part")
     redis("LREM", f"{queue.prefix}wait", 0, queue.add(deduplication={"id": "lost"}))
     queue.add(deduplication={"id": "healthy"})
-    unchecked = Queue(redis, program, "unchecked")
+    unchecked = Queue(redis, bullmq, "unchecked")
     unchecked.add_flow("report", {})
     for user, permissions in (("scripts", ["+sscan", "+eval_ro"]), ("plain", ["+sscan"]), ("flowless", ["+eval_ro"])):
         redis("ACL", "SETUSER", user, "on", ">secret", "resetkeys", "%R~bull:*", *READER, *permissions)
@@ -182,23 +185,7 @@ def test_restricted(redis, program):
     same(unchecked.check(url.format("plain"))[0], 0)
     same(sorted(queue.rows("--stuck", url=url.format("plain"))), ["blocked", "lost", "order-42"])
     redis("CONFIG", "SET", "maxmemory", 1)
-    try:
-        same(sorted(queue.rows("--stuck", url=url.format("scripts"))), ["blocked", "lost", "order-42"])
-        code, out, said = queue.check(url.format("plain"))
-        same((code, sorted(line.split()[0] for line in out.splitlines() if "Stuck" in line)), (3, ["blocked", "lost"]))
-        contains(said, "Skipped the job IDs of 1 queue")
-    finally:
-        redis("CONFIG", "SET", "maxmemory", 0)
-
-
-def main():
-    with Redis() as redis:
-        program = Program(redis)
-        try:
-            return checks.run(redis, program)
-        finally:
-            program.end()
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    same(sorted(queue.rows("--stuck", url=url.format("scripts"))), ["blocked", "lost", "order-42"])
+    code, out, said = queue.check(url.format("plain"))
+    same((code, sorted(line.split()[0] for line in out.splitlines() if "Stuck" in line)), (3, ["blocked", "lost"]))
+    contains(said, "Skipped the job IDs of 1 queue")

@@ -1,21 +1,23 @@
 """TLS to Redis and to brokers: private CAs, self-signed certificates, other server names and client certificates."""
 import contextlib
 import json
+import os
 import shutil
 import subprocess
-import sys
-import tempfile
+import time
 import urllib.error
 from pathlib import Path
 
-from attach.servers import Redis, keys, onceoverd
+import pytest
 
-from kit.broker import Broker
-from kit.ports import reserve_port
-from kit.assertions import contains, same
+from attach.servers import Redis, keys, onceoverd
+from kit.assertions import contains, same, until
+from kit.broker import Broker, closed_port
 from kit.mcp import Mcp
+from kit.ports import reserve_port
 
 LOOPBACK = "subjectAltName=IP:127.0.0.1"
+PROTOCOLS = ("TLSv1.2", "TLSv1.3")
 
 
 class Certificates:
@@ -52,6 +54,11 @@ class Certificates:
         openssl("x509", "-req", "-in", self(name, "csr"), *signer, "-out", self(name), *(["-extfile", self(name, "ext")] if extension else []))
 
 
+@pytest.fixture(scope="module")
+def certs(tmp_path_factory):
+    return Certificates(tmp_path_factory.mktemp("certificates"))
+
+
 @contextlib.contextmanager
 def redis_with(certs, name, **options):
     """Yields the TLS address of a Redis with this certificate and one key."""
@@ -73,7 +80,7 @@ def failure(*words, code=1, **env):
     return result[2]
 
 
-def test_private_ca(certs):
+def test_private_ca(certs, tmp_path):
     """a private CA is trusted only if a flag, the address or SSL_CERT_FILE names it"""
     with redis_with(certs, "server") as address:
         contains(failure(address), "not signed by a trusted CA", "--cacert")
@@ -84,14 +91,15 @@ def test_private_ca(certs):
         connects(f"redis-cli --tls -u {address} --cacert {certs('ca')}")
         connects(address, SSL_CERT_FILE=certs("ca"))
         connects(address, "--insecure")
-        Path(certs("windows")).write_text(Path(certs("ca")).read_text().replace("\n", "\r\n"), encoding="utf-16")
-        connects(address, "--cacert", certs("windows"))
+        windows = tmp_path / "windows.pem"
+        windows.write_text(Path(certs("ca")).read_text().replace("\n", "\r\n"), encoding="utf-16")
+        connects(address, "--cacert", windows)
         with Mcp("mcp", address, "--cacert", certs("ca")) as mcp:
             contains(mcp.call("list_keys")[1], "order-42")
 
 
 def test_unusual_certificates(certs):
-    """a self-signed certificate, another name and a certificate without extensions work, but none is accepted unverified"""
+    """a self-signed certificate and a certificate for another name work, but none is accepted unverified"""
     ca = ["--cacert", certs("ca")]
     with redis_with(certs, "self-signed") as address:
         contains(failure(address, *ca), "not signed by a trusted CA", "self-signed")
@@ -101,33 +109,46 @@ def test_unusual_certificates(certs):
         contains(failure(address, *ca), "is for redis.internal, not for 127.0.0.1", "--sni")
         contains(failure(address, *ca, "--sni", "named"), "not for named")
         connects(address, *ca, "--sni", "redis.internal")
-    for protocol in ("TLSv1.2", "TLSv1.3"):
-        with redis_with(certs, "plain", tls_protocols=protocol) as address:
-            contains(failure(address, *ca), "is for plain")
-            connects(address, *ca, "--sni", "plain")
     with redis_with(certs, "forged") as address:
         contains(failure(address, *ca, "--sni", "plain"), "not signed by a trusted CA")
+    # The certificate is valid until the end of the second in which it was created.
+    until("the certificate has expired", lambda: time.time() > os.path.getmtime(certs("expired")) + 2)
     with redis_with(certs, "expired") as address:
         for trusted in ("ca", "expired"):
             contains(failure(address, "--cacert", certs(trusted)), "has expired")
 
 
-def test_client_certificates(certs):
-    """a server that requires a client certificate gets one, and a missing, rejected or unusable one is named"""
-    def identity(name, key=None):
-        return ["--cacert", certs("ca"), "--cert", certs(name), "--key", certs(key or name, "key")]
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_certificate_without_extensions(certs, protocol):
+    """a certificate without extensions works, but only for its common name"""
+    with redis_with(certs, "plain", tls_protocols=protocol) as address:
+        contains(failure(address, "--cacert", certs("ca")), "is for plain")
+        connects(address, "--cacert", certs("ca"), "--sni", "plain")
 
-    for protocol in ("TLSv1.2", "TLSv1.3"):
-        with redis_with(certs, "server", tls_auth_clients="yes", tls_protocols=protocol) as address:
-            connects(address, *identity("plain"))
-            contains(failure(address, "--cacert", certs("ca")), "asked for a client certificate", "--cert")
-            contains(failure(address, *identity("stranger")), "after receiving the client certificate")
-    contains(failure(address, *identity("plain", "stranger")), "does not belong to the certificate")
-    contains(failure(address, "--cert", certs("plain")), "no PEM private key", "--key")
-    contains(failure(address, "--tls-key", certs("plain", "key"), code=2), "--cert is required")
-    assert "s3cret" not in failure("--cacert", "rediss://:s3cret@127.0.0.1:1", code=2)
-    contains(failure(address, "--cacert", certs("missing")), "Cannot use the CA certificate", "missing.pem")
-    contains(failure(address, "--cacert", certs("ca", "key")), "BEGIN CERTIFICATE")
+
+def identity(certs, name, key=None):
+    return ["--cacert", certs("ca"), "--cert", certs(name), "--key", certs(key or name, "key")]
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_client_certificates(certs, protocol):
+    """a server that requires a client certificate gets one, and a missing or rejected one is named"""
+    with redis_with(certs, "server", tls_auth_clients="yes", tls_protocols=protocol) as address:
+        connects(address, *identity(certs, "plain"))
+        contains(failure(address, "--cacert", certs("ca")), "asked for a client certificate", "--cert")
+        contains(failure(address, *identity(certs, "stranger")), "after receiving the client certificate")
+
+
+def test_unusable_files(certs):
+    """an unusable certificate or key is named before a connection is made"""
+    with closed_port() as port:
+        address = f"rediss://127.0.0.1:{port}"
+        contains(failure(address, *identity(certs, "plain", "stranger")), "does not belong to the certificate")
+        contains(failure(address, "--cert", certs("plain")), "no PEM private key", "--key")
+        contains(failure(address, "--tls-key", certs("plain", "key"), code=2), "--cert is required")
+        assert "s3cret" not in failure("--port", str(port), "--cacert", f"rediss://:s3cret@127.0.0.1:{port}", code=2)
+        contains(failure(address, "--cacert", certs("missing")), "Cannot use the CA certificate", "missing.pem")
+        contains(failure(address, "--cacert", certs("ca", "key")), "BEGIN CERTIFICATE")
 
 
 def test_brokers(certs):
@@ -158,7 +179,7 @@ def test_web_ui_files(certs):
         folder = Path(broker.data) / "certs"
         folder.mkdir()
         (folder / "link.pem").symlink_to(certs("plain"))
-        outside = [certs("plain"), certs("missing"), folder / "link.pem", f"{folder}/../../{certs.folder.name}/plain.pem"]
+        outside = [certs("plain"), certs("missing"), folder / "link.pem", folder / os.path.relpath(certs("plain"), folder)]
         [message] = {refusal(open_with(f"cert={path}&key={certs('plain', 'key')}")) for path in outside}
         contains(message, str(folder))
         same(len({refusal(open_with(f"cacert={path}")) for path in (certs("missing"), certs("ca", "key"), certs.folder)}), 1)
@@ -166,8 +187,3 @@ def test_web_ui_files(certs):
         same(refusal({"type": "changeSetting", "change": move}), message)
         cert, key = (shutil.copy(certs("plain", suffix), folder) for suffix in ("pem", "key"))
         contains(broker.rpc(open_with(f"cacert={certs('ca')}&cert={cert}&key={key}"))["title"], "127.0.0.1")
-
-
-if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as directory:
-        sys.exit(checks.run(Certificates(directory)))

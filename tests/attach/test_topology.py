@@ -1,19 +1,30 @@
 """Clusters and Sentinels: failover, resharding, tunnels, and servers that deny or disable commands."""
 import contextlib
 import socket
-import sys
-from concurrent.futures import ThreadPoolExecutor
+
+import pytest
 
 from attach.deployments import Cluster, sentinel
 from attach.servers import Redis, Refused, keys, onceoverd
-
-from kit.broker import closed_port
 from kit.assertions import contains, same, until
+from kit.broker import closed_port
 from kit.mcp import Mcp
 from kit.proxy import Proxy
 
 # These hash tags belong to the first, second and third of three shards.
 TAGS = ["{b}", "{c}", "{a}"]
+
+
+@pytest.fixture
+def stack():
+    with contextlib.ExitStack() as servers:
+        yield servers
+
+
+@pytest.fixture
+def cluster(stack):
+    """Three shards and two spare nodes. The long timeout leaves every failover to the test."""
+    return Cluster(stack, spares=2, cluster_allow_replica_migration="no", cluster_node_timeout=3_600_000)
 
 
 def add_stuck_key(redis, queue="orders", key="order-42"):
@@ -37,9 +48,8 @@ def is_accepted(redis, *words):
     return None
 
 
-def test_restricted_cluster(started):
+def test_restricted_cluster(cluster):
     """any node leads to the whole cluster, also for a user without INFO"""
-    cluster = started["cluster"].result()
     for tag, node in zip(TAGS, cluster.nodes, strict=False):
         add_stuck_key(node, tag)
     for node in cluster.nodes:
@@ -50,9 +60,8 @@ def test_restricted_cluster(started):
     contains(failure("keys", f"lost:pw@127.0.0.1:{cluster.port}"), "+cluster|slots")
 
 
-def test_resharding(started):
+def test_resharding(cluster):
     """a queue is found or reported as unavailable while its slot moves to a new node, and can be changed afterward"""
-    cluster = started["cluster"].result()
     _, _, source, target, _ = cluster.nodes
     queue, slot, target_id = "{a}moving", cluster.slot("{a}"), target("CLUSTER", "MYID")
     add_stuck_key(source, queue)
@@ -72,15 +81,14 @@ def test_resharding(started):
         contains(mcp.call("list_keys")[1], "order-43")
 
 
-def test_dead_seed(started):
+def test_dead_seed(cluster):
     """an open connection survives the loss of the node that the address names"""
-    cluster = started["cluster"].result()
     seed, *others, replica = cluster.nodes
     add_stuck_key(seed, "{b}seed")
     with Mcp("mcp", seed.url) as mcp:
         contains(mcp.call("list_keys")[1], "{b}seed")
         replica("CLUSTER", "REPLICATE", seed("CLUSTER", "MYID"))
-        until("the replica has the data", lambda: replica("KEYS", "bull:{b}seed:de:*"))
+        replica.wait_for_sync()
         seed.stop()
         is_listed, text = mcp.call("list_keys")
         assert not is_listed, text
@@ -90,9 +98,9 @@ def test_dead_seed(started):
         contains(mcp.call("list_keys")[1], "{b}seed")
 
 
-def test_tunnel(started):
+def test_tunnel(stack):
     """a cluster with one shard works through a tunnel, and ?nat= maps any other announced address"""
-    [node] = started["hidden"].result().nodes
+    [node] = Cluster(stack, shards=1, cluster_announce_ip="127.0.0.1", cluster_announce_port=stack.enter_context(closed_port())).nodes
     add_stuck_key(node, "{a}")
     with Proxy(node.port) as proxy:
         same(queues_with_keys(f"127.0.0.1:{proxy.port}"), ["{a}"])
@@ -104,7 +112,7 @@ def test_tunnel(started):
             same(queues_with_keys(f"{watcher.url}?nat=127.0.0.1:{port}=127.0.0.1:{primary.port}"), ["orders"])
 
 
-def test_sentinel_logins(_):
+def test_sentinel_logins():
     """a Sentinel may have no password, the primary's or its own, and the database applies only to the primary"""
     with Redis(requirepass="pw") as orders, Redis() as mails:
         orders("SELECT", 3)
@@ -124,16 +132,26 @@ def test_sentinel_logins(_):
             contains(failure("keys", f"redis://:wrong@127.0.0.1:{watcher.port}/3#orders"), "wrong username or password")
 
 
-def test_failover(started):
+def test_failover(stack):
     """a change after a failover goes to the new primary, and none is made without a Sentinel"""
-    old, new, watcher = started["replicated"].result()
+    old = stack.enter_context(Redis(repl_diskless_sync_delay=0))
+    new = stack.enter_context(Redis(replicaof=f"127.0.0.1 {old.port}"))
+    # A Sentinel looks for replicas when it starts, and then only every 10s.
+    new.wait_for_sync()
+    watcher = stack.enter_context(sentinel(shop=old))
     for key in ("first", "second"):
         add_stuck_key(old, key=key)
     until("the replica has the keys", lambda: new("EXISTS", "bull:orders:de:second"))
     with Mcp("mcp", watcher.url, "--allow-changes") as mcp:
         contains(mcp.call("list_keys")[1], "first")
         until("the failover starts", lambda: is_accepted(watcher, "SENTINEL", "FAILOVER", "shop"))
-        until("a change succeeds", lambda: mcp.call("release_key", queue="orders", key="first", owner="1")[0])
+        is_released, text = mcp.call("release_key", queue="orders", key="first", owner="1")
+        # A change waits 10s for a failover. If this one takes longer, the change must be refused for that reason.
+        if not is_released:
+            contains(text, "failover")
+            until("the failover ends", lambda: "failover_in_progress" not in str(watcher("SENTINEL", "MASTER", "shop")))
+            is_released, text = mcp.call("release_key", queue="orders", key="first", owner="1")
+        assert is_released, text
         # The Sentinel closed the connections of the new primary.
         new.reconnect()
         same(("role:master" in new("INFO", "replication"), new("EXISTS", "bull:orders:de:first")), (True, 0))
@@ -143,7 +161,7 @@ def test_failover(started):
         same(new("EXISTS", "bull:orders:de:second"), 1)
 
 
-def test_disabled_commands(_):
+def test_disabled_commands():
     """optional commands may be disabled, a required one is named, and no error repeats the password"""
     optional = ["INFO", "HELLO", "CLIENT", "CONFIG", "KEYS", "MONITOR", "DBSIZE", "MEMORY", "CLUSTER", "EVAL_RO"]
     with Redis(disabled=optional) as redis:
@@ -159,7 +177,7 @@ def test_disabled_commands(_):
         assert "AUTH command" in said and "s3cret" not in said, said
 
 
-def test_busy(_):
+def test_busy():
     """a server that is blocked by a script is reported as unavailable, not as empty"""
     with Redis(lua_time_limit=1) as redis, Mcp("mcp", redis.url) as mcp, socket.create_connection(("127.0.0.1", redis.port)) as blocker:
         add_stuck_key(redis)
@@ -172,27 +190,3 @@ def test_busy(_):
             redis("SCRIPT", "KILL")
         for is_ok, text in results:
             assert not is_ok and "temporarily unavailable" in text, text
-
-
-def start_replicated(stack):
-    old = stack.enter_context(Redis(repl_diskless_sync_delay=0))
-    new = stack.enter_context(Redis(replicaof=f"127.0.0.1 {old.port}"))
-    # A Sentinel looks for replicas when it starts, and then only every 10s.
-    until("the replica is in sync", lambda: "master_link_status:up" in new("INFO", "replication"))
-    return old, new, stack.enter_context(sentinel(shop=old))
-
-
-def main():
-    with contextlib.ExitStack() as stack, ThreadPoolExecutor() as pool:
-        hidden = {"cluster_announce_ip": "127.0.0.1", "cluster_announce_port": stack.enter_context(closed_port())}
-        # Each of these takes a few idle seconds to become ready.
-        started = {
-            "cluster": pool.submit(Cluster, stack, spares=2, cluster_allow_replica_migration="no"),
-            "hidden": pool.submit(Cluster, stack, shards=1, **hidden),
-            "replicated": pool.submit(start_replicated, stack),
-        }
-        return checks.run(started)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

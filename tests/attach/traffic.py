@@ -5,7 +5,6 @@ import threading
 import time
 
 from attach.servers import Redis
-
 from kit.proxy import Proxy
 
 

@@ -50,8 +50,10 @@ class Proxy:
         """Cuts all connections, and closes new ones until the end of the block."""
         self.is_down = True
         _shut_down(*self.clients)
-        yield
-        self.is_down = False
+        try:
+            yield
+        finally:
+            self.is_down = False
 
     def _accept(self, port):
         with contextlib.suppress(OSError):
@@ -139,7 +141,13 @@ def _frame(message):
 
 
 def _read(connection):
-    length = connection.recv(4, socket.MSG_WAITALL)
-    if not length:
-        raise Disconnect
-    return msgpack.unpackb(connection.recv(int.from_bytes(length, "big"), socket.MSG_WAITALL))
+    return msgpack.unpackb(_read_exactly(connection, int.from_bytes(_read_exactly(connection, 4), "big")))
+
+
+def _read_exactly(connection, size):
+    data = b""
+    while len(data) < size:
+        if not (chunk := connection.recv(size - len(data), socket.MSG_WAITALL)):
+            raise Disconnect
+        data += chunk
+    return data
