@@ -4,8 +4,7 @@ import subprocess
 import threading
 
 from conformance.drivers import HOUR
-from conformance.session import WAIT_S, case
-
+from conformance.session import case, needs
 from kit.assertions import contains, same, until
 
 
@@ -25,6 +24,7 @@ def duplicate_row(t):
 
 
 @case
+@needs("pastAdds")
 def past_adds(t):
     """adds from before the connection are listed with their decisions"""
     job = add_duplicate(t)
@@ -39,6 +39,7 @@ def past_adds(t):
 
 
 @case
+@needs("pastAdds", "replace")
 def past_replace(t):
     """an add that replaced a job names both jobs"""
     first, second = (t.server.add(t.queue, key="order", delay=HOUR, ttl=HOUR, replace=True) for _ in range(2))
@@ -48,6 +49,7 @@ def past_replace(t):
 
 
 @case
+@needs("liveAdds")
 def live_adds(t):
     """adds appear in the UI as they arrive"""
     t.server.add(t.queue)
@@ -60,6 +62,7 @@ def live_adds(t):
 
 
 @case
+@needs("liveAdds")
 def follow_adds(t):
     """`adds --follow` prints each add once, with the client and the duplicate's payload only where the backend declares them"""
     t.server.add(t.queue)
@@ -70,10 +73,10 @@ def follow_adds(t):
         reader = threading.Thread(target=lambda: adds.extend(map(json.loads, follower.stdout)))
         reader.start()
         try:
-            until("adds are printed", lambda: adds or not t.server.add(t.queue), WAIT_S)
+            until("adds are printed", lambda: adds or not t.server.add(t.queue))
             job = add_duplicate(t)
             last = t.server.add(t.queue)
-            until("the last add is printed", lambda: any(add["job"] == last for add in adds), WAIT_S)
+            until("the last add is printed", lambda: any(add["job"] == last for add in adds))
         finally:
             follower.terminate()
             reader.join()
@@ -84,6 +87,7 @@ def follow_adds(t):
 
 
 @case
+@needs("liveCapture")
 def live_capture(t):
     """live capture shows the client and payload of a duplicate"""
     add_duplicate(t)

@@ -1,7 +1,6 @@
 """Cases that change keys and jobs. Each checks the result on the server itself."""
 from conformance.drivers import HOUR
 from conformance.session import case
-
 from kit.assertions import same
 
 # For each action: the state that it applies to, and the state afterward.

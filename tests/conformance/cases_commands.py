@@ -3,10 +3,9 @@ import json
 import subprocess
 
 from conformance.drivers import HOUR, BullMq, Bunqueue
-from conformance.session import case
-
-from kit.broker import program
+from conformance.session import case, needs
 from kit.assertions import PATIENCE_S, contains, same
+from kit.broker import program
 
 
 def run(t, name, *args, stdin=""):
@@ -20,9 +19,9 @@ def add(t, *args):
 
 
 @case
+@needs("newQueues")
 def add_decisions(t):
     """add creates the queue, and prints each decision"""
-    t.require_of_server("newQueues")
     declined = run(t, "add", "--data", "{}")
     contains(declined.stderr, "does not exist yet", "Nothing was changed")
     same((declined.returncode, declined.stdout), (1, ""))

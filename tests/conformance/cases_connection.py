@@ -3,7 +3,6 @@ import json
 
 from conformance.drivers import HOUR
 from conformance.session import case
-
 from kit.assertions import same
 
 

@@ -1,14 +1,14 @@
 """Cases for a view that follows the server: new queues, limits, and evidence that is lost before it is read."""
 import contextlib
+import itertools
 import json
 import subprocess
 import threading
 
 from conformance.drivers import HOUR
-from conformance.session import WAIT_S, case
-
-from kit.broker import program
+from conformance.session import case, needs
 from kit.assertions import contains, same, until
+from kit.broker import program
 
 
 @contextlib.contextmanager
@@ -28,18 +28,21 @@ def following(t, queue):
 
 def finish_first_scan(t, adds):
     """The first scan follows each queue from the moment it finds it, so only later scans report a new queue's first add."""
-    for attempt in range(5):
-        probe = f"{t.queue}-probe{attempt}"
+    numbers = itertools.count()
+
+    def reports_first_add():
+        probe = f"{t.queue}-probe{next(numbers)}"
         first = t.server.add(probe)
-        t.wait("the probe is followed", lambda probe=probe: any(add["queue"] == probe for add in adds) or not t.server.add(probe))
-        if any((add["queue"], add["job"]) == (probe, first) for add in adds):
-            return
+        t.wait("the probe is followed", lambda: any(add["queue"] == probe for add in adds) or not t.server.add(probe))
+        return any((add["queue"], add["job"]) == (probe, first) for add in adds)
+
+    until("the first scan has ended", reports_first_add)
 
 
 @case
+@needs("liveAdds")
 def new_queue(t):
     """a queue that is created after connecting appears in Queues, Adds, Keys and `adds --follow`, with its first add"""
-    t.require_of_server("liveAdds")
     older = f"{t.queue}-older"
     t.server.add(older)
     t.connect()
@@ -49,14 +52,14 @@ def new_queue(t):
         same(t.queue_row()["waiting"], 1)
         same([(row["jobId"], row["decision"]) for row in t.wait("the add is listed", lambda: t.rows("adds"))], [(t.id(job), "created")])
         same([row["key"] for row in t.wait("the key is listed", lambda: t.rows("keys"))], ["order"])
-        printed = until("the add is printed", lambda: [add for add in adds if add["queue"] == t.queue], WAIT_S)
+        printed = until("the add is printed", lambda: [add for add in adds if add["queue"] == t.queue])
         same([add["job"] for add in printed], [job])
 
 
 @case
+@needs("limits")
 def limits_that_hold_jobs_back(t):
     """a queue's limits are shown, and the one that keeps its jobs waiting is named in the queue, the job and MCP"""
-    t.require_of_server("limits")
     t.server.set_limits(t.queue, concurrency=1, rate=5, duration=HOUR)
     t.server.add_in_state(t.queue, "active")
     job = t.server.add(t.queue)
@@ -72,9 +75,9 @@ def limits_that_hold_jobs_back(t):
 
 
 @case
+@needs("liveAdds")
 def adds_are_listed_or_reported_as_missed(t):
     """adds without a key are never reported as deduplicated, even if the server discards its record of them"""
-    t.require_of_server("liveAdds")
     t.server.add(t.queue)
     t.connect()
     t.wait("adds are reported", lambda: t.server.add(t.queue) and t.rows("adds"))

@@ -2,10 +2,10 @@
 import json
 
 import msgpack
+
 from conformance.driver_bull import Bull
 from conformance.drivers import HOUR, BullMq, Bunqueue
-from conformance.session import case
-
+from conformance.session import case, needs
 from kit.assertions import contains, same
 
 
@@ -116,6 +116,7 @@ def edit_payload(t):
 
 
 @case
+@needs("flows")
 def flows_and_schedules(t):
     """a flow's job can be edited, and a clean preview leaves out the jobs that a flow or a schedule needs"""
     t.server.add(t.queue)

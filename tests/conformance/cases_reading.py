@@ -3,8 +3,7 @@ import json
 import time
 
 from conformance.drivers import HOUR
-from conformance.session import case
-
+from conformance.session import case, needs
 from kit.assertions import contains, same, until
 
 STATES = ("completed", "failed", "active", "waiting", "delayed", "prioritized")
@@ -82,6 +81,7 @@ def key_outlives_job(t):
 
 
 @case
+@needs("replace")
 def one_key(t):
     """one key is read as it is now: held, replaced by another job, and free"""
     first = t.server.add(t.queue, key="order:42/ü", delay=HOUR, ttl=HOUR, replace=True)
@@ -215,6 +215,7 @@ def large_values(t):
 
 
 @case
+@needs("flows")
 def flows(t):
     """a parent waits for its child, and each links to the other"""
     parent, child = t.server.add_flow(t.queue)

@@ -2,9 +2,9 @@
 import subprocess
 
 import msgpack
-from conformance.drivers import HOUR, BullMq, Bunqueue
-from conformance.session import case
 
+from conformance.drivers import HOUR, BullMq, Bunqueue
+from conformance.session import case, needs
 from kit.assertions import PATIENCE_S, contains, same
 
 ACTIONS = ("retry", "promote", "remove", "replay")
@@ -35,6 +35,7 @@ def check_table(t, mcp, table):
 
 
 @case
+@needs("flows")
 def refusals(t):
     """the UI, the command line and MCP refuse the same actions for the same reasons, and the UI disables them"""
     is_bullmq = isinstance(t.server, BullMq)
@@ -57,9 +58,9 @@ def refusals(t):
 
 
 @case
+@needs("retryCompleted")
 def retry_completed(t):
     """a completed job is retried only when it is selected explicitly"""
-    t.require_of_server("retryCompleted")
     jobs = cli, ui, _ = [t.server.add_in_state(t.queue, "completed") for _ in range(3)]
     t.connect(allow_changes=True)
     t.cli("retry", cli, "--yes", code=3)
@@ -70,6 +71,7 @@ def retry_completed(t):
 
 
 @case
+@needs("replace")
 def replay_is_exact(t):
     """a replay sends the same payload and options, including the delay of a debounced job"""
     data = {"z": 1, "a": "2001-09-09T01:46:40.000Z"}

@@ -1,7 +1,8 @@
 """Cases for each way in which a key or job ID can be stuck. Every front end must report the same rows."""
-from conformance.drivers import HOUR, Bunqueue
-from conformance.session import Refused, Skipped, case
+import threading
 
+from conformance.drivers import HOUR, Bunqueue
+from conformance.session import Refused, case, needs
 from kit.assertions import contains, same
 
 RENEWED_TTL = 1_000
@@ -35,6 +36,7 @@ def await_live_adds(t):
 
 
 @case
+@needs("pastAdds", "liveAdds")
 def retained_job_ids(t):
     """a job ID is listed if a retained job makes the server ignore adds with it, and is stuck unless that job completed"""
     states = ("completed", "failed")
@@ -42,16 +44,13 @@ def retained_job_ids(t):
         t.server.add_in_state(t.queue, state, jobId=f"{t.queue}-{state}")
     t.server.add_in_state(t.queue, "failed")
     t.connect()
-    if "liveAdds" not in t.server.lacks:
-        await_live_adds(t)
+    await_live_adds(t)
     for state in states * 3:
         t.server.add(t.queue, jobId=f"{t.queue}-{state}")
     if t.server.state(t.queue, f"{t.queue}-failed") != "failed":
         # The server gave the IDs to the new jobs.
         same(t.cli("keys", "--check"), [])
         return
-    if "pastAdds" in t.server.lacks:
-        raise Skipped("The server does not record the adds that it ignores.")
     fields = ("kind", "key", "owner", "ownerState", "verdict", "stuck", "ttlMs", "ignoredAdds", "ignoredAddsIsMinimum")
     same([tuple(row[field] for field in fields) for row in t.cli("keys")],
          [("job-id", f"{t.queue}-{state}", f"{t.queue}-{state}", state, "retained", state == "failed", None, 3, False) for state in states[::-1]])
@@ -70,6 +69,7 @@ def retained_job_ids(t):
 
 
 @case
+@needs("flows")
 def blocked_owner(t):
     """a key is stuck while its owner waits for a descendant that has failed permanently"""
     root, leaf = t.server.add_chain(t.queue, "report")
@@ -87,6 +87,7 @@ def blocked_owner(t):
 
 
 @case
+@needs("extend")
 def renewed_key(t):
     """a key is stuck once `extend` has renewed it after its job for longer than its TTL"""
     def add_and_finish():
@@ -122,23 +123,31 @@ def finished_between_reads(t):
     """a key whose job finishes before or between two requests is never called stuck"""
     t.server.add(t.queue, delay=HOUR)
     t.connect()
-    running = []
+    # Each connection calls the hook on its own thread, and a driver serves one thread at a time.
+    running, lock = [], threading.Lock()
 
     def churn(_request):
-        if running:
-            t.server.complete(t.queue, running.pop())
-        else:
-            running.append(t.server.add_in_state(t.queue, "active", key="tick"))
+        with lock:
+            if t.proxy.on_request is not churn:
+                return
+            if running:
+                t.server.complete(t.queue, running.pop())
+            else:
+                running.append(t.server.add_in_state(t.queue, "active", key="tick"))
 
     t.proxy.on_request = churn
-    for _ in range(2):
-        same(t.cli("keys", "--stuck"), [])
-        t.rpc("look")
-        same((t.rows("keys", chip="stuck"), t.status()["stuck"]), ([], None))
-    t.proxy.on_request = None
+    try:
+        for _ in range(2):
+            same(t.cli("keys", "--stuck"), [])
+            t.rpc("look")
+            same((t.rows("keys", chip="stuck"), t.status()["stuck"]), ([], None))
+    finally:
+        with lock:
+            t.proxy.on_request = None
 
 
 @case
+@needs("liveAdds", "replace")
 def key_of_replaced_job(t):
     """an add whose job was replaced before it could be read has its key or an unknown one, but is never said to have none"""
     t.server.add(t.queue, key="first")

@@ -2,7 +2,6 @@
 import subprocess
 
 from conformance.session import case
-
 from kit.assertions import PATIENCE_S, contains, same
 
 FIELDS = ("blocked", "stuck", "kind", "owner", "ownerState", "ttlMs", "explanation")

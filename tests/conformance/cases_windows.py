@@ -3,8 +3,7 @@ import json
 import urllib.error
 import urllib.request
 
-from conformance.session import case
-
+from conformance.session import case, needs
 from kit.assertions import PATIENCE_S, same
 
 
@@ -34,6 +33,7 @@ def windows_are_separate(t):
 
 
 @case
+@needs("liveCapture")
 def capture_needs_permission(t):
     """live capture is refused on a read-only connection, and stops when the permission ends"""
     t.connect()

@@ -1,8 +1,7 @@
-"""The driver for Bull, BullMQ's predecessor. A case that needs a feature that Bull lacks is skipped."""
+"""The driver for Bull, BullMQ's predecessor."""
 from types import MappingProxyType
 
 from conformance.drivers import BullMq
-from conformance.session import Skipped
 
 
 class Bull(BullMq):
@@ -15,23 +14,26 @@ class Bull(BullMq):
         "limits": "Bull has no global limits.",
         "newQueues": "An add creates a new queue for BullMQ.",
         "liveCapture": "Live capture reads only BullMQ's adds.",
+        "replace": "Bull has no `replace` option.",
+        "extend": "Bull has no `extend` option.",
+        "flows": "Bull has no flows.",
     })
 
-    def add(self, queue, data=None, name="ship", key=None, ttl=None, replace=False, extend=False, **options):
-        if replace or extend:
-            raise Skipped("Bull has neither `replace` nor `extend`.")
+    def add(self, queue, data=None, name="ship", key=None, ttl=None, replace=False, **options):
+        if replace:
+            raise NotImplementedError(self.lacks["replace"])
         if key:
             options["debounce"] = {"id": key, **({"ttl": ttl} if ttl else {})}
         return super().add(queue, data, name, **options)
 
     def add_flow(self, queue):
-        raise Skipped("Bull has no flows.")
+        raise NotImplementedError(self.lacks["flows"])
 
     def add_chain(self, queue, key):
         return self.add_flow(queue)
 
     def renew(self, queue, key, ttl):
-        return self.add(queue, key=key, ttl=ttl, extend=True)
+        raise NotImplementedError(self.lacks["extend"])
 
     def add_schedule(self, queue, name, pattern):
         """Returns the key that Bull gives the schedule instead of its name."""

@@ -1,13 +1,10 @@
 """One driver for each kind of server. A driver acts as a client of the server and reads its true state, without using the code under test."""
 import json
-import os
-import sys
 from types import MappingProxyType, SimpleNamespace
 from urllib.parse import quote, urlsplit
 
 from attach.bunqueue_servers import TOKEN, Server
 from attach.servers import Program, Redis
-
 from kit.broker import Broker
 
 HOUR = 3_600_000
@@ -21,7 +18,9 @@ class Driver:
     secret = TOKEN
     # Whether a job with a priority has a state of its own.
     has_prioritized = True
-    # Capabilities that the connection declares but this server's queues lack, each with the reason.
+    # The capabilities that the connection must declare as unsupported.
+    unsupported: frozenset
+    # Features that this server's queues lack although the connection offers them, each with the reason.
     lacks = MappingProxyType({})
     # The ports of further servers that this one refers its clients to.
     announced = ()
@@ -50,6 +49,7 @@ class BullMq(Driver):
     """Uses one version of the BullMQ library. `package` is its name in tests/attach/npm."""
 
     template = "redis://:{secret}@127.0.0.1:{port}"
+    unsupported = frozenset({"addClient", "duplicatePayloads"})
 
     def __init__(self, stack, package):
         self.package, self.redis = package, stack.enter_context(Redis(requirepass=TOKEN))
@@ -144,6 +144,7 @@ class Protocol(Driver):
     """Uses bunqueue's TCP protocol, which Onceover implements too."""
 
     template = "bunqueue://{secret}@127.0.0.1:{port}"
+    unsupported = frozenset({"restore", "removeCompleted", "liveCapture"})
 
     def __init__(self, wire, port):
         self.wire, self.port, self.locks = wire, port, {}
@@ -248,6 +249,8 @@ class Protocol(Driver):
 
 class Bunqueue(Protocol):
     """A real bunqueue server with its default settings."""
+
+    unsupported = Protocol.unsupported | {"pastAdds", "cleanUnfinished", "addClient", "duplicatePayloads"}
 
     def __init__(self, stack):
         self.server = stack.enter_context(Server())

@@ -9,7 +9,6 @@ from conformance.drivers import TOKEN, BullMq
 # isort: split
 from attach.deployments import Cluster, sentinel
 from attach.servers import Program, documented_rules
-
 from kit.assertions import same
 from kit.proxy import Disconnect
 

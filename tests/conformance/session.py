@@ -4,13 +4,11 @@ import subprocess
 import time
 import urllib.error
 
+from kit.assertions import PATIENCE_S, same, until
 from kit.broker import program
-from kit.assertions import PATIENCE_S, until
 from kit.mcp import Mcp
 
-# Not a time limit for the product: a case that waits this long has failed.
-WAIT_S = 60
-POLL_S = 0.1
+POLL_MAX_S = 0.1
 CASES = []
 
 
@@ -20,8 +18,17 @@ def case(function):
     return function
 
 
-class Skipped(Exception):
-    """The backend declares that it lacks a capability, and the case has verified that the product says so."""
+def needs(*features):
+    """Leaves a case out on servers whose driver `lacks` one of these features."""
+    def mark(function):
+        function.needs = features
+        return function
+
+    return mark
+
+
+class RefusalVerified(Exception):
+    """Ends a case that has passed: the backend lacks a capability, and the product refuses to use it."""
 
 
 class Refused(Exception):
@@ -71,11 +78,14 @@ class Session:
 
     def wait(self, what, condition):
         """Polls the server as the UI does until a condition holds, and returns its value."""
+        started = time.monotonic()
+
         def poll():
             self.rpc("look")
-            return condition() or time.sleep(POLL_S)
+            # A long wait is for one of the product's timers, which frequent polls do not speed up.
+            return condition() or time.sleep(min((time.monotonic() - started) / 4, POLL_MAX_S))
 
-        return until(what, poll, WAIT_S)
+        return until(what, poll)
 
     def status(self):
         return self.rpc("overview")["place"]
@@ -85,19 +95,14 @@ class Session:
         self.capabilities = self.capabilities or self.status()["capabilities"]
         capability = self.capabilities[name]
         assert capability["supported"] or capability["reason"], f"no reason is given for the lack of {name}"
+        same((name, capability["supported"]), (name, name not in self.server.unsupported))
         return None if capability["supported"] else capability["reason"]
 
     def require(self, name, verify_refusal):
-        """Skips the case if the backend lacks a capability, once `verify_refusal` has checked that the product does not offer it."""
-        self.require_of_server(name)
-        if reason := self.lacks(name):
+        """Ends the case if the backend lacks a capability, once `verify_refusal` has checked that the product does not offer it."""
+        if self.lacks(name):
             verify_refusal()
-            raise Skipped(reason)
-
-    def require_of_server(self, name):
-        """Skips the case if the driver says that the server's queues lack a feature."""
-        if name in self.server.lacks:
-            raise Skipped(self.server.lacks[name])
+            raise RefusalVerified
 
     def require_list(self, capability, name):
         def verify():

@@ -1,41 +1,36 @@
-"""Checks the predictions and fixes of `onceoverd why` against real adds: `test_why.py [SERVER [SEED [ROUNDS]]]`.
+"""Checks the predictions and fixes of `onceoverd why` against real adds.
 
 Each round builds a random state in a queue of its own. For each of its keys and job IDs, the test then asks `why`, really adds, runs the
 printed command in a shell, and adds again. Every TTL and delay is an hour, so no result depends on time.
+
+WHY_SEED and WHY_ROUNDS select other states.
 """
-import collections
-import contextlib
 import itertools
 import json
 import os
 import random
 import subprocess
-import sys
-import traceback
-from concurrent.futures import ThreadPoolExecutor
+
+import pytest
 
 from conformance.drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover
-
-from kit.broker import program
 from kit.assertions import PATIENCE_S, same
+from kit.broker import program
 
-SEED, ROUNDS, STEPS = 1, 16, 14
+DEFAULT_SEED = "1"
+SEED, ROUNDS, STEPS = os.environ.get("WHY_SEED", DEFAULT_SEED), int(os.environ.get("WHY_ROUNDS", 16)), 14
 # Each is used both as a key and as a job ID. All but the first need quoting.
 TEXTS = ["order-{}", "-it's {} $HOME `id`", "ä\n{}\u200b"]
 UNFINISHED = {"waiting", "prioritized", "delayed", "active", "waiting-children"}
 
 
 class Redis:
-    """Builds states with BullMQ or Bull. `expected` lists the answers that the rounds must include, as (kind, owner state, stuck)."""
+    """Builds states with BullMQ or Bull."""
 
     secret = "REDISCLI_AUTH"
 
-    def __init__(self, stack, package):
-        self.driver, self.package = BullMq(stack, package), package
-        self.expected = {("job-id", "failed", True), ("job-id", "completed", False), ("job-id", "in-no-list", True)}
-        self.expected |= {("key", "gone", package != "bullmq6"), ("key", "completed", True), ("key", "completed", False)}
-        if package == "bullmq5":
-            self.expected.add(("key", "waiting-children", True))
+    def __init__(self, driver):
+        self.driver, self.package = driver, driver.package
 
     def call(self, action, queue, **fields):
         return self.driver.program.ask(action, self.package, "bull", queue, **fields)
@@ -83,9 +78,6 @@ class Protocol:
 
     def __init__(self, driver):
         self.driver = driver
-        self.expected = {("key", "waiting", False), ("job-id", "delayed", False), ("key", "waiting-children", True)}
-        if isinstance(driver, Onceover):
-            self.expected |= {("key", "completed", False), ("key", "gone", False)}
 
     def add(self, queue, data, **options):
         return self.driver.add(queue, data=data, **options)
@@ -110,12 +102,26 @@ class Protocol:
         self.add(f"{queue}-other", {}, jobId=text)
 
 
+# For each server: the class that builds states, and the driver with its arguments.
 SERVERS = {
-    "bullmq5": lambda stack: Redis(stack, "bullmq5"),
-    "bullmq6": lambda stack: Redis(stack, "bullmq6"),
-    "bull4": lambda stack: Redis(stack, "bull4"),
-    "bunqueue": lambda stack: Protocol(Bunqueue(stack)),
-    "onceover": lambda stack: Protocol(Onceover(stack)),
+    "bullmq5": (Redis, BullMq, "bullmq5"),
+    "bullmq6": (Redis, BullMq, "bullmq6"),
+    "bull4": (Redis, BullMq, "bull4"),
+    "bunqueue": (Protocol, Bunqueue),
+    "onceover": (Protocol, Onceover),
+}
+# The answers that the default seed must produce, as (kind, owner state, stuck), each with a round that has it.
+REDIS_CAUSES = {
+    ("job-id", "failed", True): 0, ("job-id", "completed", False): 4, ("job-id", "in-no-list", True): 0,
+    ("key", "completed", True): 6, ("key", "completed", False): 0,
+}
+PROTOCOL_CAUSES = {("key", "waiting", False): 0, ("job-id", "delayed", False): 0, ("key", "waiting-children", True): 9}
+REQUIRED_CAUSES = {
+    "bullmq5": REDIS_CAUSES | {("key", "gone", True): 13, ("key", "waiting-children", True): 9},
+    "bullmq6": REDIS_CAUSES | {("key", "gone", False): 13},
+    "bull4": REDIS_CAUSES | {("key", "gone", True): 13},
+    "bunqueue": PROTOCOL_CAUSES,
+    "onceover": PROTOCOL_CAUSES | {("key", "completed", False): 0, ("key", "gone", False): 15},
 }
 
 
@@ -142,7 +148,7 @@ class Trial:
     """Asks about one server and checks the answers."""
 
     def __init__(self, server):
-        self.server, self.seen, self.numbers = server, collections.Counter(), itertools.count()
+        self.server, self.seen, self.numbers = server, set(), itertools.count()
 
     def run(self, command, **more):
         env = {"PATH": os.path.dirname(program()) + os.pathsep + os.environ["PATH"], self.server.secret: TOKEN}
@@ -183,30 +189,16 @@ class Trial:
         assert self.creates_job(queue, answer["kind"], text), f"the {answer['kind']} still blocks adds after the fix"
 
 
-def passes(name, server, seed, rounds):
-    trial, number = Trial(server), 0
-    try:
-        for number in range(rounds):
-            queue, texts = f"why{number}", [text.format(number) for text in TEXTS]
-            build(server, random.Random(f"{seed}/{number}"), queue, texts)
-            for text in texts:
-                trial.check(queue, text)
-        assert server.expected <= set(trial.seen), f"no round produced {server.expected - set(trial.seen)}"
-    except Exception:
-        print(f"FAIL {name}, seed {seed}, round {number}: {traceback.format_exc()}", flush=True)
-        return False
-    print(f"ok   {name}: {rounds * len(TEXTS)} answers with {len(trial.seen)} different causes match real adds\n", end="", flush=True)
-    return True
-
-
-def main():
-    wanted, seed, rounds = [*sys.argv[1:], *["", SEED, ROUNDS][len(sys.argv) - 1:]]
-    with contextlib.ExitStack() as stack, ThreadPoolExecutor(len(SERVERS)) as pool:
-        servers = {name: start(stack) for name, start in SERVERS.items() if wanted in name}
-        results = list(pool.map(lambda entry: passes(*entry, seed, int(rounds)), servers.items()))
-    print(f"{sum(results)} passed, {results.count(False)} failed")
-    return 0 if results and all(results) else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+@pytest.mark.parametrize("number", range(ROUNDS), ids="round{}".format)
+@pytest.mark.parametrize("name", SERVERS)
+def test_predictions(running, name, number):
+    builder, *driver = SERVERS[name]
+    server = builder(running(*driver))
+    server.driver.clear()
+    trial, queue, texts = Trial(server), f"why{number}", [text.format(number) for text in TEXTS]
+    build(server, random.Random(f"{SEED}/{number}"), queue, texts)
+    for text in texts:
+        trial.check(queue, text)
+    if SEED == DEFAULT_SEED:
+        missing = {cause for cause, in_round in REQUIRED_CAUSES[name].items() if in_round == number} - trial.seen
+        assert not missing, f"no answer had the causes {missing}. If you changed `build`, update REQUIRED_CAUSES."

@@ -1,20 +1,17 @@
 """Kills the broker while trees of a thousand jobs are made and worked on: a tree is there whole or not at all.
 
-    test_flows.py [ROUNDS [SEED]]
-
 In each round one client makes trees, a PUSHF each, and others run the leaves, until a SIGKILL at a random moment. After the
 restart every tree that was answered is whole, the one that was not is whole or absent, no leaf that was acknowledged runs
 again, its result is there for its parent although the leaf is gone, and a parent runs exactly when all of its leaves are
 done. At the end everything is worked off: no parent stays blocked. A failure prints the seed.
+KILL_SEED sets it, and KILL_ROUNDS the number of kills.
 """
 import os
 import random
-import sys
 import threading
 import time
 
-from kit.broker import Broker
-from kit.assertions import PATIENCE_S
+from kit.assertions import PATIENCE_S, until
 from kit.wire import Gone
 
 JOBS = 1000
@@ -50,11 +47,11 @@ class Thread(threading.Thread):
 
     def __init__(self, broker):
         super().__init__(daemon=True)
-        self.broker, self.error = broker, None
+        self.wire, self.error = broker.connect(), None
 
     def run(self):
         try:
-            with self.broker.connect() as self.wire:
+            with self.wire:
                 self.work()
         except Gone:
             pass
@@ -122,6 +119,9 @@ def one_round(broker, random_, first, trees):
     maker, workers = Maker(broker, first, 4), [Worker(broker) for _ in range(WORKERS)]
     for thread in [maker, *workers]:
         thread.start()
+    if not trees:
+        # However slow the machine is, there must be something to restore.
+        until("a leaf is done", lambda: any(one.error for one in [maker, *workers]) or (maker.made and any(one.done for one in workers)))
     time.sleep(random_.uniform(0.1, 2.5))
     broker.kill()
     for thread in [maker, *workers]:
@@ -158,26 +158,14 @@ def finish(broker, trees):
         assert wire.call("GetState", id=group)["state"] == "completed"
 
 
-def main():
-    rounds = int(sys.argv[1]) if len(sys.argv) > 1 else 6
-    seed = int(sys.argv[2]) if len(sys.argv) > 2 else random.randrange(1 << 30)
-    random_, trees, number, done = random.Random(seed), {}, 0, 0
-    try:
-        with Broker() as broker:
-            with broker.connect() as wire:
-                # The leaves that run at a kill are the first to run again: in the end some have been there each time.
-                assert wire.call("SetStallConfig", queue="leaves", config={"maxStalls": 1000})["ok"]
-            for at in range(rounds):
-                number, finished = one_round(broker, random_, number, trees)
-                done += finished
-                print(f"ok   round {at + 1}: {len(trees)} trees of {JOBS} jobs, {finished} leaves done before the kill")
-            finish(broker, trees)
-            print(f"ok   {len(trees)} trees worked off to their roots")
-    except Exception as error:
-        print(f"FAIL seed {seed}: {error}")
-        return 1
-    return 0 if trees and done else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def test_flows_survive_whole(broker):
+    seed = int(os.environ.get("KILL_SEED", random.randrange(1 << 32)))
+    print(f"KILL_SEED={seed}")
+    random_, trees, number = random.Random(seed), {}, 0
+    with broker.connect() as wire:
+        # The leaves that run at a kill are the first to run again: in the end some have been there each time.
+        assert wire.call("SetStallConfig", queue="leaves", config={"maxStalls": 1000})["ok"]
+    for at in range(int(os.environ.get("KILL_ROUNDS", 6))):
+        number, finished = one_round(broker, random_, number, trees)
+        print(f"round {at + 1}: {len(trees)} trees of {JOBS} jobs, {finished} leaves done before the kill")
+    finish(broker, trees)

@@ -1,20 +1,17 @@
 """Kills the broker at random moments under load and compares what it restores with what its clients were told.
 
-    test_kill.py [ROUNDS [SEED]]
-
 Several clients add, replace, pull, acknowledge and release on queues of their own; a loader keeps many adds in flight.
 After each SIGKILL (in some rounds a second one while the broker starts) every acknowledged command must have its effect:
 jobs with their state and attempts, keys with their owner and the end of their window to within 50 ms, custom ids.
 Of the one unanswered command of each client, either all of its effect or none. A failure prints the seed.
+KILL_SEED sets it, and KILL_ROUNDS the number of kills.
 """
 import os
 import random
-import sys
 import threading
 import time
 
 from kill.client import Client
-from kit.broker import Broker
 from kit.assertions import PATIENCE_S, until
 from kit.wire import Gone
 from kill.model import now_ms
@@ -160,6 +157,8 @@ def one_round(broker, random_, models, loaded, number):
     loader = Loader(broker, number * 10_000_000)
     for thread in [*clients, loader]:
         thread.start()
+    until("all clients are at work", lambda: all(client.answered or not client.is_alive() for client in clients))
+    until("the loader is at work", lambda: loader.acknowledged or not loader.is_alive())
     time.sleep(random_.uniform(0.2, 1.8))
     assert broker.alive(), f"the broker ended by itself: {broker.tail()}"
     broker.kill()
@@ -191,22 +190,10 @@ def one_round(broker, random_, models, loaded, number):
     return sum(client.answered for client in clients), len(loader.acknowledged)
 
 
-def main():
-    rounds = int(sys.argv[1]) if len(sys.argv) > 1 else 10
-    seed = int(sys.argv[2]) if len(sys.argv) > 2 else random.SystemRandom().randrange(1 << 32)
-    print(f"seed {seed}")
-    random_, models, loaded, done = random.Random(seed), {}, {}, 0
-    with Broker() as broker:
-        try:
-            for number in range(rounds):
-                commands, adds = one_round(broker, random_, models, loaded, number)
-                done += 1
-                print(f"ok   kill: round {number + 1}, {commands} commands and {adds} pipelined adds all there", flush=True)
-        except AssertionError as error:
-            print(f"FAIL kill: round {done + 1} of seed {seed}: {error}")
-    print(f"{done} passed, {rounds - done} failed")
-    return 0 if done == rounds else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def test_acknowledged_commands_survive(broker):
+    seed = int(os.environ.get("KILL_SEED", random.randrange(1 << 32)))
+    print(f"KILL_SEED={seed}")
+    random_, models, loaded = random.Random(seed), {}, {}
+    for number in range(int(os.environ.get("KILL_ROUNDS", 10))):
+        commands, adds = one_round(broker, random_, models, loaded, number)
+        print(f"round {number + 1}: {commands} commands and {adds} pipelined adds")

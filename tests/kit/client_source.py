@@ -1,13 +1,15 @@
 """The source of the official Rust client, as the registry has it: its tests and examples are not part of the library.
 
 `tests/sdk/rust` names the version, cargo fetches and verifies it, and a copy in the target folder is what gets built:
-the copy is made anew each time, so that it is what was published. What the client depends on comes in the versions of
+there is one copy for each version of that project's lock file. What the client depends on comes in the versions of
 `tests/sdk/rust`, and is built once for both.
 """
+import hashlib
 import json
 import os
 import shutil
 import subprocess
+import tempfile
 
 from .broker import ROOT, TARGET
 
@@ -24,16 +26,26 @@ PROFILE = [
 
 
 def client_source():
-    """Copies the client's source and returns the folder."""
+    """Returns a folder with the client's source. Several processes can call this at once, and use the folder."""
+    lock_file = os.path.join(PROJECT, "Cargo.lock")
+    with open(lock_file, "rb") as file:
+        folder = os.path.join(BUILD_FOLDER, f"{CLIENT}-{hashlib.sha256(file.read()).hexdigest()[:12]}")
+    if os.path.isdir(folder):
+        return folder
     manifest = os.path.join(PROJECT, "Cargo.toml")
     command = ["cargo", "metadata", "--format-version", "1", "--locked", "--manifest-path", manifest]
     packages = json.loads(subprocess.run(command, capture_output=True, text=True, check=True).stdout)["packages"]
     (package,) = [package for package in packages if package["name"] == CLIENT]
-    folder = os.path.join(BUILD_FOLDER, f"{CLIENT}-{package['version']}")
-    shutil.rmtree(folder, ignore_errors=True)
-    # Times are kept, so that cargo builds only what a new version changed.
-    shutil.copytree(os.path.dirname(package["manifest_path"]), folder)
-    shutil.copy2(os.path.join(PROJECT, "Cargo.lock"), folder)
+    os.makedirs(BUILD_FOLDER, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=BUILD_FOLDER) as temporary:
+        copy = shutil.copytree(os.path.dirname(package["manifest_path"]), os.path.join(temporary, CLIENT))
+        shutil.copy2(lock_file, copy)
+        try:
+            os.rename(copy, folder)
+        except OSError:
+            # Another process may have been first.
+            if not os.path.isdir(folder):
+                raise
     return folder
 
 

@@ -5,8 +5,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from .broker import NAMES, Broker, program
 from .assertions import PATIENCE_S
+from .broker import NAMES, Broker, program
 
 FOLDER_VARIABLES = ["HOME", "TMPDIR", "XDG_DATA_HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME", "XDG_RUNTIME_DIR"]
 

@@ -102,7 +102,7 @@ Object.assign(checks, {
         seen = [job.id, job.name, job.data, job.queueName, typeof job.token, job.processedBy ?? 'nobody', job.repeatJobKey, job.stalledCounter];
         if (job.attemptsMade === 0) throw new Error('first try');
         return { n: 2 };
-      }, () => until('it completes', async () => (await state(queue, jobId)) === 'completed', 15_000).then(() => {}));
+      }, () => until('it completes', async () => (await state(queue, jobId)) === 'completed').then(() => {}));
       same([seen[0], seen[1], seen[2], seen[3], seen[4], seen[6], seen[7]], [jobId, 'fields', { n: 1 }, queue.name, 'string', undefined, 0]);
       const job = spiedJob(await queue.getJob(jobId));
       same([job.returnvalue, job.attemptsMade, job.progress, job.priority, job.opts.attempts], [{ n: 2 }, 1, 100, 0, 4]);

@@ -13,7 +13,6 @@ const perSecond = (starts: number[], atOnce: number) => ((starts.length - atOnce
 
 // A slow machine starts jobs later, never earlier, so only more than the rate is a fault.
 function atMost(what: string, got: number, rate: number): void {
-  console.log(`     ${what}: ${got.toFixed(2)} of ${rate.toFixed(2)} a second`);
   ok(got <= rate * 1.05, `${what}: ${got} a second, at most ${rate}`);
 }
 

@@ -185,16 +185,19 @@ Object.assign(checks, {
     withQueue(async (queue, { answer }) => {
       const defaults = { autoRetry: false, autoRetryInterval: 3_600_000, maxAutoRetries: 3, maxAge: 604_800_000, maxEntries: 10_000 };
       same(await queue.getDlqConfigAsync(), defaults);
-      await queue.setDlqConfigAsync({ autoRetry: true, autoRetryInterval: 2_000, maxAge: null });
+      await queue.setDlqConfigAsync({ autoRetry: true, autoRetryInterval: 7_200_000, maxAge: null });
       queue.setDlqConfig({ maxEntries: 1 });
       same([await answer('SetDlqConfig'), await answer('SetDlqConfig')], ['ok', 'ok']);
-      const set = { ...defaults, autoRetry: true, autoRetryInterval: 2_000, maxAge: null, maxEntries: 1 };
+      const set = { ...defaults, autoRetry: true, autoRetryInterval: 7_200_000, maxAge: null, maxEntries: 1 };
       same(await queue.getDlqConfigAsync(), set);
       const jobs = await queue.addBulk(Array.from({ length: 2 }, () => ({ name: 'dead', data: {}, opts: { attempts: 1 } })));
       for (const job of jobs) await queue.moveJobToFailed(job.id, new Error('broken'), (await pull(queue)).token);
       const [entry] = await queue.getDlqAsync();
-      same([entry?.job.id, entry?.retryCount, entry?.expiresAt, entry!.nextRetryAt! - entry!.enteredAt], [jobs[1]!.id, 0, null, 2_000]);
-      await until('it is retried by itself', async () => (await state(queue, jobs[1]!.id)) === 'waiting');
+      same([entry?.job.id, entry?.retryCount, entry?.expiresAt, entry!.nextRetryAt! - entry!.enteredAt], [jobs[1]!.id, 0, null, 7_200_000]);
+      await queue.setDlqConfigAsync({ autoRetryInterval: 100 });
+      const soon = await queue.add('dead', {}, { attempts: 1 });
+      await queue.moveJobToFailed(soon.id, new Error('broken'), (await pull(queue)).token);
+      await until('it is retried by itself', async () => (await state(queue, soon.id)) === 'waiting');
     }),
 
   'workers and metrics of a queue': () =>

@@ -1,31 +1,26 @@
 """bunqueue's own command line works with this broker: what people type and what their scripts read."""
 import json
 import os
-import random
 import re
-import socket
 import subprocess
-import sys
+
+import pytest
+
+from kit.assertions import PATIENCE_S, contains, same
+from kit.ports import reserve_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-from kit.broker import Broker
-from kit.assertions import PATIENCE_S, contains, same
-
 MODULES = os.path.join(HERE, "node_modules")
 COMMAND = [os.path.join(MODULES, ".bin", "bun"), os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js")]
 
 
-def two_ports():
-    """A free port whose next one is free, too: `doctor` looks for HTTP behind the port for clients. Below those that systems give out."""
-    while True:
-        port = random.randrange(20_000, 32_000)
-        with socket.socket() as first, socket.socket() as second:
-            try:
-                first.bind(("127.0.0.1", port))
-                second.bind(("127.0.0.1", port + 1))
-                return port, port + 1
-            except OSError:
-                continue
+@pytest.fixture
+def broker_options():
+    """Two consecutive ports: `doctor` looks for HTTP behind the port for clients."""
+    port, ui_port = reserve_port(), reserve_port()
+    while ui_port != port + 1:
+        port, ui_port = ui_port, reserve_port()
+    return {"port": port, "ui_port": ui_port}
 
 
 def say(broker, *args, code=0):
@@ -40,6 +35,12 @@ def say(broker, *args, code=0):
 def add(broker, queue):
     with broker.connect() as wire:
         return wire.call("PUSH", queue=queue, data={"n": 1})["id"]
+
+
+def complete(broker, queue, job):
+    with broker.connect() as wire:
+        taken = wire.call("PULL", queue=queue, owner="w")
+        assert wire.call("ACK", id=job, token=taken.get("token"), result={"sum": 42})["ok"]
 
 
 def test_doctor(broker):
@@ -58,19 +59,12 @@ def test_result(broker):
     """`job result` says when there is none, and what it is when there is one"""
     job = add(broker, "results")
     contains(say(broker, "job", "result", job), "No result available")
-    with broker.connect() as wire:
-        taken = wire.call("PULL", queue="results", owner="w")
-        assert wire.call("ACK", id=job, token=taken.get("token"), result={"sum": 42})["ok"]
+    complete(broker, "results", job)
     contains(say(broker, "job", "result", job), "42")
 
 
 def test_stats(broker):
     """`stats` counts the completed jobs that are kept"""
+    complete(broker, "counted", add(broker, "counted"))
     told = json.loads(say(broker, "stats", "--json"))
     same((told.get("stats") or told)["completed"], 1)
-
-
-if __name__ == "__main__":
-    port, ui_port = two_ports()
-    with Broker(port=port, ui_port=ui_port) as the_broker:
-        sys.exit(checks.run(the_broker))

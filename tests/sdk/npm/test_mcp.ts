@@ -54,5 +54,4 @@ match(await changer.ask('explain_key', { queue: 'orders', key: 'order-42' }), ne
 same(await changer.ask('remove_job', { queue: 'orders', id: second }), 'Removed.');
 match(await changer.ask('explain_key', { queue: 'orders', key: 'order-42' }), /^Not blocked\n.*No job holds that key or ID/);
 await changer.close();
-console.log('ok   mcp: an assistant learns why an add did nothing, and releases a key only when it may\n1 passed, 0 failed');
 process.exit(0);

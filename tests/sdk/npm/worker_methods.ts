@@ -167,11 +167,15 @@ Object.assign(checks, {
       events.on('stalled', ({ jobId }) => told.push(`events ${jobId}`));
       await events.waitUntilReady();
       const { id } = await queue.add('left', {});
-      const { token } = await pull(queue, { lockDuration: 300 });
+      const { token } = await pull(queue, { lockDuration: 3_600_000 });
       await withWorker(queue, async () => 'taken over', async (worker) => {
         worker.on('stalled', (jobId) => told.push(`worker ${jobId}`));
+        // The lock must not expire before the worker listens.
+        await worker.waitUntilReady();
+        same(await queue.extendJobLock(id, token, 300), 300);
         // The broker looks for expired locks every five seconds.
         await finished(queue, id);
+        await until('both are told', () => told.length >= 2);
       });
       events.close();
       same(told.sort(), [`events ${id}`, `worker ${id}`]);

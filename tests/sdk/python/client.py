@@ -1,16 +1,15 @@
 """What the checks of the Python client share: queues and workers that remember which of their methods were used."""
 import inspect
-import os
-import sys
 import uuid
+from types import SimpleNamespace
 
 from bunqueue import CommandError, Job, Queue, Worker
-from kit.broker import Broker
 from kit.assertions import same, until
 
-__all__ = ["broker", "checks", "connect", "differs", "fresh", "pull", "refused", "same", "unused", "until", "work"]
+__all__ = ["broker", "connect", "differs", "fresh", "pull", "refused", "same", "unused", "until", "work"]
 
-broker = Broker()
+# The broker of the running check. `test_python.py` fills it in.
+broker = SimpleNamespace(port=None, now=None)
 USED = set()
 
 

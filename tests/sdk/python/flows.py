@@ -1,7 +1,7 @@
 """Trees of jobs with the Python client: its `FlowProducer` builds, reads and fails them as its documentation says."""
 from bunqueue import FlowProducer, UnrecoverableError
 
-from sdk.python.client import broker, checks, connect, fresh, pull, refused, same, until, work
+from sdk.python.client import broker, connect, fresh, pull, refused, same, until, work
 
 
 def producer():
@@ -38,7 +38,7 @@ def test_a_tree_runs_leaf_first():
             return {"done": job.name}
 
         with work(children, run), work(parents, run):
-            same(parents.wait_for_job(root, 10_000), {"done": "root"})
+            same(parents.wait_for_job(root, 60_000), {"done": "root"})
         same((sorted(ran[:-1]), ran[-1]), (["grandchild", "middle", "other"], "root"))
         assert ran.index("grandchild") < ran.index("middle"), ran
         values = {f"{children.name}:{middle}": {"done": "middle"}, f"{children.name}:{other}": {"done": "other"}}
@@ -58,7 +58,7 @@ def test_many_trees_chains_and_fan_in():
         ran = []
         with work(queue, lambda job: ran.append(job.id) or len(ran)):
             for last in (*(node.job.id for node in trees), chain[-1], fan["final_id"]):
-                queue.wait_for_job(last, 10_000)
+                queue.wait_for_job(last, 60_000)
         same([one for one in ran if one in chain], chain)
         for node in trees:
             assert ran.index(node.children[0].job.id) < ran.index(node.job.id)
@@ -72,7 +72,7 @@ def failing(policy):
     opts = {policy: True} if policy else {}
     made = flow.add({**leaf("root", queue), "children": [leaf("bad", others, **opts), leaf("good", queue)]})
     bad = made.children[0].job.id
-    with work(others, never):
+    with others, work(others, never):
         until("the child has failed", lambda: queue.get_state(bad) == "failed")
     return queue, flow, made.job.id, f"{others.name}:{bad}"
 

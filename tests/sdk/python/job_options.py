@@ -2,7 +2,7 @@
 import threading
 import time
 
-from sdk.python.client import checks, connect, refused, same, until, work
+from sdk.python.client import broker, connect, refused, same, until, work
 
 
 def fail(job):
@@ -37,10 +37,11 @@ def test_too_long():
 def test_too_old():
     """ttl: a job that was not started in time is gone"""
     with connect() as queue:
+        young, before = queue.add("young", {}, ttl=3_600_000), broker.now()
         job = queue.add("old", {}, ttl=200)
-        same(queue.get_state(job.id), "waiting")
         until("it is gone", lambda: queue.get_state(job.id) == "unknown")
-        same(queue.count(), 0)
+        assert broker.now() >= before + 200, "gone before its time was over"
+        same((queue.get_state(young.id), queue.count()), ("waiting", 1))
 
 
 def test_repeated():

@@ -5,7 +5,7 @@ What the client has no method for (looking up and removing a key) goes through i
 import threading
 import time
 
-from sdk.python.client import checks, connect, differs, fresh, refused, same, until, work
+from sdk.python.client import connect, differs, fresh, refused, same, until, work
 
 
 def owner(queue, key):

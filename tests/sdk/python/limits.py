@@ -1,7 +1,7 @@
 """Rate and concurrency of a queue, set by the Python client and measured with its worker."""
 import time
 
-from sdk.python.client import checks, connect, same, until, work
+from sdk.python.client import connect, same, until, work
 
 
 def limits(queue):
@@ -19,7 +19,6 @@ def test_rate():
             until("all have run", lambda: len(starts) == 100)
         # The first 20 are allowed at once. A slow machine starts the others later, never earlier.
         measured = 80 / (starts[-1] - began)
-        print(f"     {measured:.2f} of 20 a second")
         assert measured <= 21, f"{measured:.2f} a second"
         queue.remove_global_rate_limit()
         same((limits(queue)["rateLimit"], limits(queue)["rateLimitTtl"]), (None, -2))
@@ -34,8 +33,7 @@ def test_concurrency():
         counts, done = [], []
 
         def busy(_):
-            if not done:
-                until("two are active", lambda: queue.get_active_count() == 2)
+            until("two are active", lambda: done or queue.get_active_count() == 2)
             # Room for one too many.
             time.sleep(0.05)
             counts.append(queue.get_active_count())

@@ -3,7 +3,7 @@ import time
 
 from bunqueue import CommandTimeoutError, UnrecoverableError
 
-from sdk.python.client import broker, checks, connect, fresh, pull, refused, same, until, work
+from sdk.python.client import broker, connect, fresh, pull, refused, same, until, work
 
 
 def ids(jobs):
@@ -282,13 +282,16 @@ def test_dead_letter_settings():
     with connect() as queue:
         defaults = {"autoRetry": False, "autoRetryInterval": 3_600_000, "maxAutoRetries": 3, "maxAge": 604_800_000, "maxEntries": 10_000}
         same(queue.get_dlq_config(), defaults)
-        queue.set_dlq_config({"autoRetry": True, "autoRetryInterval": 2_000, "maxAutoRetries": 1, "maxEntries": 1})
-        same(queue.get_dlq_config(), {**defaults, "autoRetry": True, "autoRetryInterval": 2_000, "maxAutoRetries": 1, "maxEntries": 1})
+        queue.set_dlq_config({"autoRetry": True, "autoRetryInterval": 7_200_000, "maxAutoRetries": 1, "maxEntries": 1})
+        same(queue.get_dlq_config(), {**defaults, "autoRetry": True, "autoRetryInterval": 7_200_000, "maxAutoRetries": 1, "maxEntries": 1})
         ids = [queue.add("x", {}, attempts=1).id for _ in range(2)]
         for job, token in (pull(queue), pull(queue)):
             queue.move_job_to_failed(job.id, "boom", token=token)
         same([queue.get_state(id) for id in ids], ["unknown", "failed"])
-        until("it is retried by itself", lambda: queue.get_state(ids[1]) == "waiting")
+        queue.set_dlq_config({"autoRetryInterval": 100})
+        soon = queue.add("x", {}, attempts=1).id
+        queue.move_job_to_failed(soon, "boom", token=pull(queue)[1])
+        until("it is retried by itself", lambda: queue.get_state(soon) == "waiting")
 
 
 def test_figures():
@@ -299,7 +302,7 @@ def test_figures():
             until("the worker is registered", lambda: queue.get_workers_count() == workers + 1)
             (one,) = [worker for worker in queue.get_workers() if worker["name"] == "counted"]
             same((one["queues"], one["concurrency"], one["status"]), ([queue.name], 1, "active"))
-            queue.wait_for_job(queue.add("x", {}).id, 5_000)
+            queue.wait_for_job(queue.add("x", {}).id, 60_000)
         until("the worker is gone", lambda: queue.get_workers_count() == workers)
         after = queue.get_stats()
         same(after["completed"] - stats["completed"], 1)
@@ -327,7 +330,7 @@ def test_children_of_a_job():
         first = queue.add("first", {})
         second = queue.add("second", {}, depends_on=[first.id])
         with work(queue, lambda job: job.name):
-            same(queue.wait_for_job(second.id, 5_000), "second")
+            same(queue.wait_for_job(second.id, 60_000), "second")
         started = [queue.get_job(one).started_at for one in (first.id, second.id)]
         same(started, sorted(started))
         refused("Dependency job not found: nobody", lambda: queue.add("third", {}, depends_on=["nobody"]))

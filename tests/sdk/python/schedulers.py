@@ -1,7 +1,7 @@
 """The Python client's schedulers: what it sends arrives, fires, and can be taken back."""
 from bunqueue import CommandError
 
-from sdk.python.client import checks, connect, fresh, pull, refused, same, until
+from sdk.python.client import connect, fresh, pull, refused, same, until
 
 
 def test_schedulers():
@@ -18,7 +18,7 @@ def test_schedulers():
         same(queue.get_job_scheduler(fresh("none")), None)
         queue.add_cron(often, "*/5 * * * *", {"a": 1})
         queue.every(tick, 100, {"b": 2}, limit=1, immediately=True)
-        job, _ = until("it fires", lambda: pull(queue))
+        job = until("it fires", lambda: pull(queue)[0])
         same((job.name, job.data), (tick, {"name": tick, "b": 2}))
         mine = [one["name"] for one in queue.get_job_schedulers() if one["queue"] == queue.name]
         same(sorted(set(mine) - {tick}), sorted([daily, often]))
@@ -35,7 +35,7 @@ def test_scheduled_jobs():
         name = fresh("opts")
         options = {"attempts": 4, "backoff": 250, "timeout": 9_000, "remove_on_complete": True, "priority": 3}
         queue.upsert_job_scheduler(name, {"every": 60_000, "immediately": True}, {"name": "j", "data": {"n": 1}, "opts": options})
-        job, _ = until("it fires", lambda: pull(queue))
+        job = until("it fires", lambda: pull(queue)[0])
         wanted = {"maxAttempts": 4, "backoff": 250, "timeout": 9_000, "removeOnComplete": True, "priority": 3, "name": "j"}
         same({field: job.raw.get(field) for field in wanted}, wanted)
         queue.remove_job_scheduler(name)

@@ -3,31 +3,36 @@
 The last check fails when a method of `Queue`, `Worker` or `Job` was not called by any other, so that a new version of
 the client cannot bring one unnoticed.
 """
-import sys
+import inspect
 
-from sdk.python import flows
-from sdk.python import job_options
-from sdk.python import keys
-from sdk.python import limits
-from sdk.python import queue_methods
-from sdk.python import schedulers
-from sdk.python import worker_methods
+import pytest
 
-from sdk.python.client import broker, checks, same, unused
+from kit.broker import Broker
+from sdk.python import client, flows, job_options, keys, limits, queue_methods, schedulers, worker_methods
+from sdk.python.client import same, unused
 
 PARTS = (keys, job_options, queue_methods, worker_methods, limits, schedulers, flows)
+CHECKS = [check for part in PARTS for name, check in vars(part).items() if name.startswith("test_")]
+
+
+def run(check):
+    with Broker() as broker:
+        client.broker.port, client.broker.now = broker.port, broker.now
+        check()
+        broker.assert_did_not_exit()
+
+
+@pytest.mark.parametrize("check", CHECKS, ids=lambda check: f"{check.__module__.split('.')[-1]}-{check.__name__.removeprefix('test_')}")
+def test_client(check):
+    run(check)
 
 
 def test_coverage():
     """every public method and property of Queue, Worker and Job was used"""
-    assert len(sys.argv) == 1, "this check needs all the others; run the file without a check name"
+    # Other processes may have run some checks, so this one runs what it needs, starting with the check that mentions the most unused names.
+    sources = {check: inspect.getsource(check) for check in CHECKS}
+    while sources and (names := unused()):
+        check = max(sources, key=lambda check: sum(name.split(".")[1] in sources[check] for name in names))
+        del sources[check]
+        run(check)
     same(unused(), [])
-
-
-def main():
-    with broker:
-        return broker.judge(checks.run())
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -4,7 +4,7 @@ import time
 
 from bunqueue import UnrecoverableError
 
-from sdk.python.client import broker, checks, connect, fresh, pull, refused, same, until, work
+from sdk.python.client import broker, connect, fresh, pull, refused, same, until, work
 
 
 def test_worker_life():
@@ -75,22 +75,25 @@ def test_failures():
         def flaky(job):
             if job.name == "fatal":
                 raise UnrecoverableError("bad payload")
+            if job.name == "patient":
+                raise RuntimeError("much later")
             tries.append(time.monotonic())
             if len(tries) < 3:
                 raise RuntimeError("not yet")
             return {"tries": len(tries)}
 
         key = {"id": "flaky"}
-        job = queue.add("flaky", {}, attempts=3, backoff=400, deduplication=key)
         with work(queue, flaky) as worker:
             worker.on("failed", lambda job, error: told.append(str(error)))
-            until("it waits for its second try", lambda: len(tries) == 1 and queue.get_state(job.id) == "delayed")
-            same(queue.add("flaky", {}, deduplication=key).id, job.id)
+            patient = queue.add("patient", {}, attempts=3, backoff=3_600_000, deduplication=key)
+            until("it waits for its second try", lambda: told and queue.get_state(patient.id) == "delayed")
+            same(queue.add("patient", {}, deduplication=key).id, patient.id)
+            job = queue.add("flaky", {}, attempts=3, backoff=400)
             same(queue.wait_for_job(job.id, 60_000), {"tries": 3})
             fatal = queue.add("fatal", {}, attempts=5)
             until("it fails for good", lambda: queue.get_state(fatal.id) == "failed")
-            until("all failures are told", lambda: len(told) == 3)
-        same(told, ["not yet", "not yet", "bad payload"])
+            until("all failures are told", lambda: len(told) == 4)
+        same(told, ["much later", "not yet", "not yet", "bad payload"])
         # The second and third try come after a drawn part of 800 and 1,600 ms.
         pauses = [after - before for before, after in zip(tries, tries[1:])]
         assert pauses[0] >= 0.4 and pauses[1] >= 0.8, f"pauses {pauses}"

@@ -1,21 +1,16 @@
-#!/usr/bin/env python3
 """Works the Rust client's own conformance driver, as published, through every operation it offers.
 
 The driver is an example of the crate: a program that reads a request a line and prints an answer a line. The operations
-are taken from its source, so that one that this script does not use is noticed.
+are taken from its source, so that one that no check uses is noticed. `test_rust.py` runs the checks.
 """
 import json
 import os
 import re
 import subprocess
-import sys
 import uuid
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", ".."))
-from kit.broker import TARGET, Broker
+from kit.broker import TARGET
 from kit.assertions import PATIENCE_S, contains, same, until
-from kit.client_source import cargo, client_source
 
 
 class Driver:
@@ -176,21 +171,10 @@ def test_closing(_driver, port):
         same(other.process.wait(PATIENCE_S), 0)
 
 
-def test_coverage(_driver, _port):
-    """every operation of the driver was used"""
-    with open(os.path.join(client_source(), "examples", "conformance_driver.rs"), encoding="utf-8") as source:
+def operations(folder):
+    """Returns the operations that the driver offers, from the client's source in this folder."""
+    with open(os.path.join(folder, "examples", "conformance_driver.rs"), encoding="utf-8") as source:
         body = source.read().split("match op {")[1].split("fn process_until")[0]
-    operations = set(re.findall(r'^            "(\w+)" =>', body, re.MULTILINE))
-    assert len(operations) > 20, operations
-    assert len(sys.argv) == 1, "this check needs all the others; run the file without a check name"
-    same(Driver.used, operations)
-
-
-def main():
-    cargo(client_source(), "build", "--example", "conformance-driver", check=True)
-    with Broker() as broker, Driver(broker.port) as driver:
-        return broker.judge(checks.run(driver, broker.port))
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    found = set(re.findall(r'^            "(\w+)" =>', body, re.MULTILINE))
+    assert len(found) > 20, found
+    return found

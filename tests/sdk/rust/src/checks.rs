@@ -1,4 +1,4 @@
-//! The checks, in the order in which they run. Each panics with what it saw when it saw something else than is promised.
+//! The checks. Each panics with what it saw when it saw something else than is promised.
 
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread::sleep;

@@ -7,12 +7,12 @@ use bunqueue_client::{
     ConnectionOptions, Deduplication, Job, JobOptions, Message, ProcessError, Queue, Value, Worker, WorkerOptions,
 };
 
-/// How to reach the broker under test; the port is the program's only argument.
+/// How to reach the broker under test; the port is the program's first argument.
 pub fn broker() -> ConnectionOptions {
     let port = std::env::args().nth(1).and_then(|text| text.parse().ok());
     ConnectionOptions {
         host: "127.0.0.1".into(),
-        port: port.expect("the port is the only argument"),
+        port: port.expect("the port is the first argument"),
         ..Default::default()
     }
 }
