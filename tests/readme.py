@@ -1,6 +1,5 @@
-#!/usr/bin/env python3
 """Runs the examples of README.md and docs/clients.md as they stand, each against a broker of its own on another port.
-The programs on the Start screen run too.
+The programs on the Start screen run too. The tests are in docs/test_readme.py.
 
 An example has to end by itself and print that the second add gave the same job; those of docs/clients.md also print the
 result of that job.
@@ -8,14 +7,12 @@ result of that job.
 import json
 import os
 import re
-import shlex
 import subprocess
-import sys
 import tempfile
 
 from kit.broker import ROOT, TARGET, Broker
 from kit.certificates import authority
-from kit.assertions import contains, same
+from kit.assertions import same
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MODULES = os.path.join(HERE, "sdk", "npm", "node_modules")
@@ -45,54 +42,28 @@ def runs(folder, name, language, command, page="docs/clients.md"):
         return " ".join(lines[1:])
 
 
-def runs_typescript(page, language="ts"):
-    # Beside the installed packages, so that the import is found.
-    return runs(os.path.join(MODULES, ".readme"), f"readme.{language}", language, [BUN], page)
+def with_modules(folder):
+    """Links the installed packages into the folder, so that the import is found."""
+    os.symlink(MODULES, os.path.join(folder, "node_modules"))
+    return folder
 
 
-def test_first_job():
-    """the first job of README.md"""
-    same(runs_typescript("README.md"), "")
+def runs_typescript(folder, page, language="ts"):
+    return runs(with_modules(folder), f"readme.{language}", language, [BUN], page)
 
 
-def test_typescript():
-    """the example in TypeScript"""
-    contains(runs_typescript("docs/clients.md"), "42")
-
-
-def test_rule():
-    """the example of a rule, over both ports"""
-    contains(runs_typescript("docs/clients.md", "js"), "Deduplicated by the `reports` rule", "holds the key")
-
-
-def test_node():
-    """the example for Node"""
-    contains(runs(os.path.join(TARGET, "readme"), "readme.mjs", "mjs", ["node"]), "42")
-
-
-def test_python():
-    """the example in Python"""
-    contains(runs(os.path.join(TARGET, "readme"), "readme.py", "python", [sys.executable]), "42")
-
-
-def rust_package():
-    """Prepares a package for a Rust program. Returns its source folder and the command that runs it."""
-    package = os.path.join(TARGET, "readme", "rust")
+def rust_package(program):
+    """Prepares a package for a Rust program, whose name must be unique among the tests. Returns its source folder and the command that runs it."""
+    package = os.path.join(TARGET, "readme", program)
     os.makedirs(package, exist_ok=True)
     for name in ("Cargo.toml", "Cargo.lock"):
         # Under a name of its own, or its program would take the place of the other one in the target folder.
         with open(os.path.join(HERE, "sdk", "rust", name), encoding="utf-8") as file:
-            text = file.read().replace("onceover-sdk-smoke", "onceover-readme")
+            text = file.read().replace("onceover-sdk-smoke", program)
         with open(os.path.join(package, name), "w", encoding="utf-8") as file:
             file.write(text)
     command = ["cargo", "run", "--quiet", "--locked", "--manifest-path", os.path.join(package, "Cargo.toml")]
     return os.path.join(package, "src"), command
-
-
-def test_rust():
-    """the example in Rust"""
-    folder, command = rust_package()
-    contains(runs(folder, "main.rs", "rust", command), "42")
 
 
 def runs_start_program(name, path, command, has_token=False, has_tls=False):
@@ -113,29 +84,3 @@ def runs_start_program(name, path, command, has_token=False, has_tls=False):
                                       env={**os.environ, "CARGO_TARGET_DIR": TARGET, "ONCEOVER_TOKEN": "secret"})
                 assert done.returncode == 0, f"{name} ended with {done.returncode}: {done.stdout} {done.stderr}"
             same([row["chip"] for row in broker.rpc({"type": "adds", "limit": 3})["rows"]], ["returned", "created"])
-
-
-def test_start_scripts():
-    """the Start screen's programs for Bun, Python, Node and curl, with and without a token"""
-    folder = os.path.join(TARGET, "readme")
-    for name, path, program in (
-        ("typescript", os.path.join(MODULES, ".readme", "start.ts"), BUN),
-        ("python", os.path.join(folder, "start.py"), sys.executable),
-        ("node", os.path.join(folder, "start.mjs"), "node"),
-        ("http", os.path.join(folder, "start.sh"), "sh"),
-    ):
-        runs_start_program(name, path, [program, path])
-        runs_start_program(name, path, [program, path], has_token=True, has_tls=name == "typescript")
-
-
-def test_start_rust():
-    """the Start screen's program for Rust, with a token and TLS"""
-    folder, command = rust_package()
-    # In the repository, so that its toolchain and Cargo settings apply.
-    build = [command[0], "build", *command[2:]]
-    script = f"(cd {shlex.quote(ROOT)} && {shlex.join(build)}) && {shlex.quote(os.path.join(TARGET, 'debug', 'onceover-readme'))}"
-    runs_start_program("rust", os.path.join(folder, "main.rs"), ["sh", "-c", script], has_token=True, has_tls=True)
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

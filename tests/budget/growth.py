@@ -42,11 +42,11 @@ def measure(sizes, folder):
     return found
 
 
-def main():
+def main(args=None):
     parser = argparse.ArgumentParser()
     parser.add_argument("--keep")
     parser.add_argument("jobs", nargs="*", type=int)
-    options = parser.parse_args()
+    options = parser.parse_args(args)
     sizes, failed = options.jobs or [1_000, 20_000], 0
     with tempfile.TemporaryDirectory() as folder:
         found = measure(sizes, options.keep or folder)

@@ -45,13 +45,13 @@ def measure(workloads, kind, folder):
     return {name: round(instructions(f"{out}.{number}") / count) for number, (name, count) in enumerate(operations.items(), 1)}
 
 
-def main():
+def main(args=None):
     parser = argparse.ArgumentParser()
     parser.add_argument("--optimised", action="store_const", dest="kind", const="optimised", default="debug")
     parser.add_argument("--renew", action="store_true")
     parser.add_argument("--keep")
     parser.add_argument("workloads", nargs="*")
-    options = parser.parse_args()
+    options = parser.parse_args(args)
     with open(BUDGET, encoding="utf-8") as file:
         budget = json.load(file)
     failed, tolerance = 0, TOLERANCE[options.kind]

@@ -13,12 +13,15 @@ import shutil
 import subprocess
 import sys
 
-from kit.broker import ROOT, TARGET, Broker
+import pytest
+
+from kit.broker import ROOT, TARGET
 from kit.assertions import same
 from kit.client_source import PROFILE
 
 BUN = os.path.join(ROOT, "tests/sdk/npm/node_modules/.bin/bun")
-FOLDER = os.path.join(TARGET, "codegen")
+# Only one test uses this folder. In a temporary one, each run would leave another build in the target folder.
+RUST_FOLDER = os.path.join(TARGET, "codegen", "rust")
 KEY = {"dedupId": "k"}
 # Texts that would be carried out, or would hide what they are, if a program took them as they stand.
 RUNS = ["console.log('I ran, too')", "print('I ran, too')", "println!(\"I ran, too\")"]
@@ -73,8 +76,6 @@ SAID = {
 class Bench:
     def __init__(self, broker):
         self.broker, self.wire = broker, broker.connect()
-        shutil.rmtree(FOLDER, ignore_errors=True)
-        os.makedirs(FOLDER)
 
     def case(self, name, language):
         """The add of a case, in a queue of its own and with ids of its own, so that no run meets another."""
@@ -125,14 +126,19 @@ class Bench:
             assert not different, f"{name} by {language}: {different}\n{program}"
             rounded = set(re.findall(r"numbers: (-?\d+) is rounded", program))
             same((name, got_data), (name, with_rounded(data, rounded)))
-        print(f"     {len(programs)} programs in {language}", flush=True)
 
 
-def test_typescript(bench):
+@pytest.fixture
+def bench(broker):
+    made = Bench(broker)
+    with made.wire:
+        yield made
+
+
+def test_typescript(bench, tmp_path):
     """the programs for TypeScript add what they were made from"""
     programs = bench.programs("typescript")
-    folder = os.path.join(FOLDER, "typescript")
-    os.makedirs(folder)
+    folder = str(tmp_path)
     os.symlink(os.path.join(ROOT, "tests/sdk/npm/node_modules"), os.path.join(folder, "node_modules"))
     for name, program in programs.items():
         write(os.path.join(folder, f"{name}.ts"), program)
@@ -146,11 +152,10 @@ def test_typescript(bench):
     bench.one_job_each("typescript")
 
 
-def test_python(bench):
+def test_python(bench, tmp_path):
     """the programs for Python add what they were made from"""
     programs = bench.programs("python")
-    folder = os.path.join(FOLDER, "python")
-    os.makedirs(folder)
+    folder = str(tmp_path)
     for name, program in programs.items():
         write(os.path.join(folder, f"{name}.py"), program)
     ran([sys.executable, "-c", "import runpy, sys\nfor path in sys.argv[1:]: runpy.run_path(path)", *(os.path.join(folder, f"{name}.py") for name in programs)])
@@ -162,10 +167,12 @@ def test_python(bench):
     bench.one_job_each("python")
 
 
+@pytest.mark.usefixtures("rust_client")
 def test_rust(bench):
     """the programs for Rust compile, and add what they were made from"""
     programs = bench.programs("rust")
-    folder = os.path.join(FOLDER, "rust")
+    folder = RUST_FOLDER
+    shutil.rmtree(folder, ignore_errors=True)
     os.makedirs(os.path.join(folder, "src"))
     modules = {name: "case_" + name.replace("-", "_") for name in programs}
     for name, program in programs.items():
@@ -181,7 +188,7 @@ def test_rust(bench):
     write(os.path.join(folder, "Cargo.toml"), '[workspace]\n[package]\nname = "onceover-codegen"\nversion = "0.1.0"\nedition = "2024"\n'
           '[dependencies]\nbunqueue-client = "=0.1.1"\nserde_json = "1"\n')
     shutil.copy(os.path.join(ROOT, "tests/sdk/rust/Cargo.lock"), os.path.join(folder, "Cargo.lock"))
-    ran(["cargo", *PROFILE, "run", "--quiet", "--manifest-path", os.path.join(folder, "Cargo.toml")], env={**os.environ, "CARGO_TARGET_DIR": TARGET})
+    ran(["cargo", *PROFILE, "run", "--quiet", "--manifest-path", os.path.join(folder, "Cargo.toml")], cwd=ROOT, env={**os.environ, "CARGO_TARGET_DIR": TARGET})
     bench.compare("rust", programs)
     bench.one_job_each("rust")
 
@@ -217,8 +224,3 @@ def ran(command, **options):
     done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
     assert done.returncode == 0, f"{done.stdout[-2000:]}\n{done.stderr[-4000:]}"
     assert "I ran, too" not in done.stdout, done.stdout
-
-
-if __name__ == "__main__":
-    with Broker() as broker:
-        sys.exit(checks.run(Bench(broker)))

@@ -2,16 +2,16 @@
 import json
 import os
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
+import pytest
+
 from attach.bunqueue_servers import MODULES, SILENT, Server
 from attach.servers import Redis
-
+from kit.assertions import PATIENCE_S, contains, same, until
 from kit.broker import NAMES, ROOT
 from kit.ports import reserve_port
-from kit.assertions import PATIENCE_S, contains, same, until
 
 BUN = os.path.join(MODULES, ".bin", "bun")
 HOUR = 3_600_000
@@ -84,39 +84,39 @@ def bullmq_cases():
     return cases
 
 
-def test_bullmq():
+@pytest.mark.parametrize("version", [5, 6])
+def test_bullmq(version):
     """programs for BullMQ 5 and 6 log in, and store the payload and options of their lane or draft"""
     cases = bullmq_cases()
     with Redis(requirepass=PASSWORD) as redis:
-        for version in (5, 6):
-            target = {"system": "bullmq", "address": f"{redis.url}/{version}"}
-            programs = generate([{"target": target, "queue": queue, **case} for queue, (case, _, _) in cases.items()])
-            source = os.path.join(ROOT, "tests", "attach", "npm", "node_modules", f"bullmq{version}")
-            ids = run("node", "bullmq", source, programs, REDIS_PASSWORD=PASSWORD)
-            redis("SELECT", version)
-            for (queue, (_, data, options)), job_id in zip(cases.items(), ids, strict=True):
-                base = queue if ":" in queue else f"bull:{queue}"
-                stored = [json.loads(text) for text in redis("HMGET", f"{base}:{job_id}", "data", "opts")]
-                same((queue, stored), (queue, [data, options]))
+        target = {"system": "bullmq", "address": f"{redis.url}/{version}"}
+        programs = generate([{"target": target, "queue": queue, **case} for queue, (case, _, _) in cases.items()])
+        source = os.path.join(ROOT, "tests", "attach", "npm", "node_modules", f"bullmq{version}")
+        ids = run("node", "bullmq", source, programs, REDIS_PASSWORD=PASSWORD)
+        redis("SELECT", version)
+        for (queue, (_, data, options)), job_id in zip(cases.items(), ids, strict=True):
+            base = queue if ":" in queue else f"bull:{queue}"
+            stored = [json.loads(text) for text in redis("HMGET", f"{base}:{job_id}", "data", "opts")]
+            same((queue, stored), (queue, [data, options]))
     contains(programs[-2], "does not support the option tags", "has no hash option", "backoff.maxDelay")
 
 
-def test_bunqueue():
+@pytest.mark.parametrize("language", ["typescript", "raw"])
+def test_bunqueue(language):
     """TypeScript programs and raw commands for bunqueue create the lane's job and hold its key"""
     with OpenServer() as server:
         target = {"system": "bunqueue", "address": server.url}
-        for language in ("typescript", "raw"):
-            cases = [
-                {"target": target, "language": language, "queue": f"{strategy}-{language}", "lane": lane(strategy, options)}
-                for strategy, options in KEY_OPTIONS.items()
-            ]
-            programs = generate(cases)
-            if language == "raw":
-                ids = [server.wire.read(server.wire.send(json.loads(program)))["id"] for program in programs]
-            else:
-                ids = run(BUN, "bunqueue", os.path.join(MODULES, "bunqueue"), programs)
-            for case, job_id in zip(cases, ids, strict=True):
-                check_bunqueue_job(server.wire.call("GetJob", id=job_id)["job"], case)
+        cases = [
+            {"target": target, "language": language, "queue": f"{strategy}-{language}", "lane": lane(strategy, options)}
+            for strategy, options in KEY_OPTIONS.items()
+        ]
+        programs = generate(cases)
+        if language == "raw":
+            ids = [server.wire.read(server.wire.send(json.loads(program)))["id"] for program in programs]
+        else:
+            ids = run(BUN, "bunqueue", os.path.join(MODULES, "bunqueue"), programs)
+        for case, job_id in zip(cases, ids, strict=True):
+            check_bunqueue_job(server.wire.call("GetJob", id=job_id)["job"], case)
 
 
 def check_bunqueue_job(job, case):
@@ -127,7 +127,3 @@ def check_bunqueue_job(job, case):
     same((job["id"] == key, job["removeOnComplete"]), (strategy == "jobId",) * 2)
     stored = {name: job.get(f"deduplication{name.title()}") for name in ("ttl", "extend", "replace")}
     same({name: value for name, value in stored.items() if value}, options or {})
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

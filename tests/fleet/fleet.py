@@ -5,7 +5,7 @@ import time
 from collections import Counter
 from itertools import cycle
 
-from kit.assertions import same
+from kit.assertions import PATIENCE_S, same
 from kit.peers import PeerWorker
 from kit.wire import Gone
 from fleet.leases import Ledger
@@ -82,6 +82,15 @@ class Fleet:
             same((worker.name, worker.stop()), (worker.name, 0))
         self.finished += self.running.values()
         self.seconds = time.monotonic() - began
+        # The response follows all events so far, and ends the thread that counts them.
+        self.subscriber.send({"cmd": "Ping"})
+        self.counter.join(PATIENCE_S)
+
+    def close(self):
+        for worker in [*self.running.values(), *self.retired]:
+            worker.kill()
+        self.tap.close()
+        self.wire.close()
 
     def counts(self):
         return self.wire.call("GetJobCounts", queue=QUEUE)["counts"]
@@ -127,19 +136,21 @@ class Fleet:
 
     def _listen(self):
         """Counts how often each job is told to have ended, as long as the broker lives."""
-        wire = self.broker.connect(timeout=600)
-        wire.call("SubscribeEvents", queue=QUEUE)
-        threading.Thread(target=self._count_ends, args=(wire,), daemon=True).start()
+        self.subscriber = self.broker.connect(timeout=600)
+        self.subscriber.call("SubscribeEvents", queue=QUEUE)
+        self.counter = threading.Thread(target=self._count_ends, args=(self.subscriber,), daemon=True)
+        self.counter.start()
 
     def _count_ends(self, wire):
         try:
-            while True:
-                event = wire.message().get("event", {})
+            while event := wire.message().get("event"):
                 kind, given_up = event.get("eventType"), str(event.get("error")).startswith("Lock expired")
                 if kind == "completed" or (kind == "failed" and (event.get("terminal") or given_up)):
                     self.ends[event["jobId"]] += 1
         except Gone:
             return
+        finally:
+            wire.close()
 
     def gather(self):
         """Reads what the workers told and what the broker keeps, for the checks."""

@@ -1,34 +1,15 @@
 """What has to hold when a fleet is done, whatever trouble it was given."""
 from collections import Counter
-from types import SimpleNamespace
 
 from fleet.fleet import ATTEMPTS, STALLS, WORKERS
 from kit.assertions import same
-from fleet.leases import Lease, overlaps
+from fleet.leases import overlaps
 
 # An end that the broker has accepted but not told yet when it is killed.
 UNTOLD_MS = 5_000
 
 
-def test_the_rule_itself(_fleet):
-    """the rule of overlaps tells a fault from what is allowed"""
-    def lease(at, ended=None, renewed=(), settled=(), deaths=()):
-        one = Lease({"id": "j", "startedAt": at}, "t", 100, SimpleNamespace(ended=ended), deaths)
-        one.renewals, one.settles = [list(mark) for mark in renewed], [list(mark) for mark in settled]
-        return one
-
-    second = lease(50)
-    for first, fault in [
-        (lease(0), True), (lease(0, ended=40.5), False), (lease(0, ended=60.0), True),
-        (lease(0, ended=40.0, renewed=[(10.0, True)]), True), (lease(0, ended=40.0, renewed=[(10.0, None)]), False),
-        (lease(-70, renewed=[(-55.0, True)]), False), (lease(-70, renewed=[(-45.0, True)]), True),
-        (lease(0, settled=[(30.0, True)]), False), (lease(0, settled=[(30.0, None)]), False), (lease(0, settled=[(30.0, False)]), True),
-        (lease(0, renewed=[(10.0, True)], deaths=[20.0]), False), (lease(0, renewed=[(10.0, True)], deaths=[-20.0, 60.0]), True),
-    ]:
-        same((vars(first), bool(overlaps([second, first]))), (vars(first), fault))
-
-
-def test_enough_happened(fleet):
+def enough_happened(fleet):
     """connections were cut, workers were killed and retired, leases were lost in every way, every language worked"""
     languages = Counter(line["by"].split("-")[0] for line in fleet.runs.values())
     assert set(languages) == set(WORKERS) and min(languages.values()) > len(fleet.ids) / 50, languages
@@ -40,7 +21,7 @@ def test_enough_happened(fleet):
     assert all(any(lease.died() == death for lease in leases) for death in fleet.ledger.deaths), "the broker died idle"
 
 
-def test_none_lost(fleet):
+def none_lost(fleet):
     """every job is completed or failed, and nothing else is left"""
     same(len(set(fleet.ids)), len(fleet.data))
     counts = Counter(fleet.states.values())
@@ -48,7 +29,7 @@ def test_none_lost(fleet):
     same({**fleet.counts(), **counts}, {**dict.fromkeys(fleet.counts(), 0), **counts})
 
 
-def test_ended_once(fleet):
+def ended_once(fleet):
     """the end of each job is told exactly once, but for those that a broker which was killed had no time to tell"""
     def untold(one):
         leases = fleet.ledger.jobs[one]
@@ -59,7 +40,7 @@ def test_ended_once(fleet):
     same([(one, fleet.ends[one]) for one in fleet.ids if fleet.ends[one] != 1 and not (fleet.ends[one] == 0 and untold(one))][:5], [])
 
 
-def test_right_end(fleet):
+def right_end(fleet):
     """a job that always throws has failed, and any other only when its leases expired too often"""
     for one, data in zip(fleet.ids, fleet.data):
         failed = fleet.states[one] == "failed"
@@ -75,14 +56,14 @@ def test_right_end(fleet):
             assert lost >= STALLS or lost + data.get("fails", 0) >= ATTEMPTS, (one, data, lost, unseen, timeline)
 
 
-def test_one_lease_at_a_time(fleet):
+def one_lease_at_a_time(fleet):
     """no job was leased to a second worker while the first lease can still have been valid"""
     found = [(a.job, a.connection.worker, b.connection.worker, b.at - a.earliest_end())
              for leases in fleet.ledger.jobs.values() for a, b in overlaps(leases)]
     same(found[:5], [])
 
 
-def test_one_run_per_lease(fleet):
+def one_run_per_lease(fleet):
     """no delivery was run twice, and none without a lease"""
     same(fleet.doubled, [])
     leases = {(lease.job, lease.at) for some in fleet.ledger.jobs.values() for lease in some}
@@ -90,7 +71,7 @@ def test_one_run_per_lease(fleet):
     same([key for key, line in fleet.runs.items() if line["t"] < int(key[1])][:5], [])
 
 
-def test_results_of_accepted_runs(fleet):
+def results_of_accepted_runs(fleet):
     """a completed job has the result of the one run whose outcome the broker accepted"""
     for one, state in fleet.states.items():
         if state != "completed":
@@ -99,3 +80,6 @@ def test_results_of_accepted_runs(fleet):
         accepted = [lease for lease in fleet.ledger.jobs[one] if lease.at == result["at"] and lease.settled() is not False]
         same((one, len(accepted)), (one, 1))
         assert (result["by"], one, result["at"]) in fleet.done, f"{one}: no run ended with {result}"
+
+
+CHECKS = [enough_happened, none_lost, ended_once, right_end, one_lease_at_a_time, one_run_per_lease, results_of_accepted_runs]

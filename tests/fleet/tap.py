@@ -116,13 +116,22 @@ class Tap:
             chance.choice(some).cut()
         return bool(some)
 
+    def close(self):
+        for door in self.doors:
+            # Wakes the thread that accepts here.
+            door.shutdown(socket.SHUT_RDWR)
+            door.close()
+
     def gone(self, connection):
         with self.lock:
             self.open.discard(connection)
 
     def _accept(self, door, worker):
         while True:
-            client, _ = door.accept()
+            try:
+                client, _ = door.accept()
+            except OSError:
+                return
             try:
                 connection = Connection(self, worker, client)
             except OSError:

@@ -4,17 +4,14 @@ Protocol-2 clients (Python, Rust) carry a job's name inside its data, the npm cl
 works, each has to see the name, and the data as its own client shows it.
 """
 import json
-import os
-import sys
-import tempfile
-import uuid
 
 import msgpack
+import pytest
 
-from kit.broker import Broker
 from kit.assertions import same, until
 from kit.peers import PROGRAMS, PeerWorker, add
 
+pytestmark = pytest.mark.usefixtures("rust_client")
 
 ECHO = {"text": "grüße 🦊 \" \\ \n", "int": 7, "negative": -7, "big": 2**40, "float": 1.5, "yes": True, "no": False,
         "nothing": None, "list": [1, [2, {"deep": []}]], "map": {"": {"a b": {}}}}
@@ -38,9 +35,12 @@ def seen_by(worker, adder, name, data):
     return {"name": name, **data} if worker == "python" else data
 
 
-def crossing(adder, worker, broker, folder):
-    queue, own = f"cross-{uuid.uuid4().hex[:8]}", f"{worker}-for-{adder}"
-    with PeerWorker(worker, broker.port, queue, folder, own) as running:
+@pytest.mark.parametrize("worker", PROGRAMS)
+@pytest.mark.parametrize("adder", PROGRAMS)
+def test_crossing(adder, worker, broker, tmp_path):
+    """added by one client, worked by another, the result read by the adder"""
+    queue, own = "cross", f"{worker}-for-{adder}"
+    with PeerWorker(worker, broker.port, queue, tmp_path, own) as running:
         answers = add(adder, broker.port, queue, [{"name": name, "data": data} for name, data in JOBS])
         starts = {line["job"]: line for line in running.lines() if line["what"] == "start"}
         same(running.stop(), 0)
@@ -53,20 +53,20 @@ def crossing(adder, worker, broker, folder):
         same(wire.call("GetJobCounts", queue=queue)["counts"]["completed"], len(JOBS))
 
 
-def test_name_in_the_data(broker, folder):
+@pytest.mark.parametrize("worker", PROGRAMS)
+def test_name_in_the_data(broker, tmp_path, worker):
     """a `name` inside an npm job's data is its owner's, and no worker loses it"""
     data = {"name": "inner", "n": 1}
-    for worker, wanted in {"npm": ("outer", data), "python": ("inner", data), "rust": ("inner", {"n": 1})}.items():
-        queue = f"cross-{uuid.uuid4().hex[:8]}"
-        with PeerWorker(worker, broker.port, queue, folder, f"{worker}-inner") as running:
-            add("npm", broker.port, queue, [{"name": "outer", "data": data}])
-            start = running.lines()[0]
-        same((worker, start["name"], start["data"]), (worker, *wanted))
+    wanted = {"npm": ("outer", data), "python": ("inner", data), "rust": ("inner", {"n": 1})}[worker]
+    with PeerWorker(worker, broker.port, "cross", tmp_path, f"{worker}-inner") as running:
+        add("npm", broker.port, "cross", [{"name": "outer", "data": data}])
+        start = running.lines()[0]
+    same((start["name"], start["data"]), wanted)
 
 
-def test_strict_decoder(broker, folder):
+def test_strict_decoder(broker, tmp_path):
     """a payload that Python's decoder would refuse is changed so that it is read, and the job behind it runs too"""
-    queue = f"cross-{uuid.uuid4().hex[:8]}"
+    queue = "cross"
     with broker.connect() as wire:
         # The map {1: "gold"}, and "café" in Latin-1.
         for data in (b"\x81\x01\xa4gold", b"\x81\xa5place\xa4caf\xe9"):
@@ -74,28 +74,8 @@ def test_strict_decoder(broker, folder):
             wire.frame(bytes([frame[0] + 1]) + frame[1:] + b"\xa4data" + data)
             assert wire.read("r")["ok"]
         assert wire.call("PUSH", queue=queue, name="n", data={"plain": True})["ok"]
-    with PeerWorker("python", broker.port, queue, folder, "python-strict") as running:
+    with PeerWorker("python", broker.port, queue, tmp_path, "python-strict") as running:
         def seen():
             return [line["data"] for line in running.lines() if line["what"] == "start"]
         until("all three run", lambda: len(seen()) == 3)
         same(sorted(seen(), key=lambda data: json.dumps(data, sort_keys=True)), [{"name": "n", "1": "gold"}, {"name": "n", "place": "caf\ufffd"}, {"name": "n", "plain": True}])
-
-
-def every_pair():
-    for adder in PROGRAMS:
-        for worker in PROGRAMS:
-            def check(broker, folder, adder=adder, worker=worker):
-                crossing(adder, worker, broker, folder)
-            check.__name__ = f"{adder}_to_{worker}"
-            check.__doc__ = f"added by {adder}, worked by {worker}, the result read by {adder}"
-            checks(check)
-
-
-def main():
-    every_pair()
-    with Broker() as broker, tempfile.TemporaryDirectory(prefix="onceover-crossing-") as folder:
-        return broker.judge(checks.run(broker, folder))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,97 +1,70 @@
 """The official clients live through a killed broker: nobody restarts them, and they go on where they were."""
-import os
-import sys
-import tempfile
 import time
 
-from kit.broker import Broker
+import pytest
+
 from kit.assertions import same, until
 from kit.peers import PROGRAMS, PeerWorker, add
+from kit.ports import reserve_port
 
+QUEUE = "restart"
 # How long the broker is away.
 AWAY_SECONDS = 2.0
 
 
-def round_trip(site, language):
-    """One job, added after the fact, worked by the language's worker that was there before; returns its id."""
-    (answer,) = add("python", site.broker.port, site.queue(language), [{"name": "x", "data": {"echo": language}}])
-    same((answer["result"]["by"], answer["result"]["echo"]), (f"worker-{language}", language))
+@pytest.fixture
+def broker_options():
+    return {"port": reserve_port(), "args": ["--no-ui"]}
+
+
+def call(broker, cmd, **fields):
+    with broker.connect() as wire:
+        return wire.call(cmd, **fields)
+
+
+def round_trip(broker, worker):
+    """One job, added after the fact, worked by the worker that was there before; returns its id."""
+    (answer,) = add("python", broker.port, QUEUE, [{"name": "x", "data": {"echo": worker.language}}])
+    same((answer["result"]["by"], answer["result"]["echo"]), (worker.name, worker.language))
     return answer["id"]
 
 
-def every_worker():
-    for language in PROGRAMS:
-        def check(site, language=language):
-            site.back(language)
-        check.__name__ = f"{language}_worker"
-        check.__doc__ = f"a {language} worker takes jobs again by itself"
-        checks(check)
+def restart_during_job(broker, worker):
+    """Kills the broker while the worker runs a job, starts it again, and returns the job's ID."""
+    held = call(broker, "PUSH", queue=QUEUE, name="held", data={"ms": 3_000})["id"]
+    until("the job has started", lambda: any(line["job"] == held for line in worker.lines()))
+    broker.kill()
+    time.sleep(AWAY_SECONDS)
+    broker.start()
+    return held
 
 
-every_worker()
+@pytest.mark.usefixtures("rust_client")
+@pytest.mark.parametrize("language", PROGRAMS)
+def test_worker(broker, tmp_path, language):
+    """a worker takes jobs again by itself; the job that ran when the broker died is run again, and has one result"""
+    with PeerWorker(language, broker.port, QUEUE, tmp_path, "worker") as worker:
+        held = restart_during_job(broker, worker)
+        until("the held job completes", lambda: call(broker, "GetState", id=held)["state"] == "completed")
+        round_trip(broker, worker)
+        same(worker.process.poll(), None)
+    job = call(broker, "GetJob", id=held)["job"]
+    same((job["state"], job["attempts"]), ("completed", 1))
 
 
-def test_what_was_running(site):
-    """the job that ran when the broker died is run again, and has one result"""
-    states = [site.wire.call("GetJob", id=one)["job"] for one in site.held.values()]
-    same([(job["state"], job["attempts"]) for job in states], [("completed", 1)] * len(states))
-
-
-def test_events(site):
+def test_events(broker, tmp_path):
     """npm's QueueEvents hears of jobs again by itself"""
-    def heard():
-        job = round_trip(site, "npm")
-        return any(line["job"] == job for line in site.listener.lines())
+    with (
+        PeerWorker("npm", broker.port, QUEUE, tmp_path, "worker") as worker,
+        PeerWorker("npm", broker.port, QUEUE, tmp_path, "listener", role="listen") as listener,
+    ):
+        # The listener does not report when it has subscribed, so jobs are added until it hears of one.
+        until("the listener listens", lambda: call(broker, "PUSH", queue=QUEUE, name="x", data={}) and listener.lines())
+        restart_during_job(broker, worker)
+        added = set()
 
-    until("it hears", heard)
+        def heard():
+            added.add(round_trip(broker, worker))
+            return any(line["job"] in added for line in listener.lines())
 
-
-class Site:
-    """A broker with one worker of each language and a listener; it is killed while each worker has a job."""
-
-    def __init__(self, broker, folder):
-        self.broker, self.workers = broker, {}
-        for language in PROGRAMS:
-            self.workers[language] = PeerWorker(language, broker.port, self.queue(language), folder, f"worker-{language}")
-        self.listener = PeerWorker("npm", broker.port, self.queue("npm"), folder, "listener", role="listen")
-        with broker.connect() as wire:
-            until("the listener listens", lambda: self.listens(wire))
-            self.held = {language: wire.call("PUSH", queue=self.queue(language), name="held", data={"ms": 3_000})["id"] for language in PROGRAMS}
-            until("each has started", lambda: all(map(self.holds, PROGRAMS)))
-        broker.kill()
-        time.sleep(AWAY_SECONDS)
-        broker.start()
-        self.wire = broker.connect()
-
-    def queue(self, language):
-        return f"restart-{language}"
-
-    def holds(self, language):
-        return any(line["job"] == self.held[language] for line in self.workers[language].lines())
-
-    def listens(self, wire):
-        wire.call("PUSH", queue=self.queue("npm"), name="x", data={})
-        return bool(self.listener.lines())
-
-    def back(self, language):
-        """Waits until the worker has run what it had and something new."""
-        until("the held job completes", lambda: self.wire.call("GetState", id=self.held[language])["state"] == "completed")
-        round_trip(self, language)
-        same(self.workers[language].process.poll(), None)
-
-    def close(self):
-        for peer in [*self.workers.values(), self.listener]:
-            peer.kill()
-
-
-def main():
-    with Broker(args=["--no-ui"]) as broker, tempfile.TemporaryDirectory(prefix="onceover-restart-") as folder:
-        site = Site(broker, folder)
-        try:
-            return checks.run(site)
-        finally:
-            site.close()
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+        until("it hears", heard)

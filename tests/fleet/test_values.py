@@ -1,14 +1,14 @@
 """Values of all kinds cross languages: sent by each official client and over HTTP, read by each worker and over HTTP.
 
-What does not arrive as it was sent stands in the table of `docs/clients.md`, which is made of the same list: this test renews it
-when it is out of date, and fails once.
+What does not arrive as it was sent stands in the table of `docs/clients.md`, which is made of the same list: `UPDATE_SNAPSHOTS=1`
+rewrites it.
 """
 import json
 import os
-import sys
-import tempfile
 
-from kit.broker import ROOT, Broker
+import pytest
+
+from kit.broker import ROOT
 from kit.assertions import contains, same
 from kit.peers import PROGRAMS, PeerWorker, add, adder
 from kit.rest import Client
@@ -106,9 +106,12 @@ def add_over_http(client, queue, values):
     return [client.good("POST", f"/queues/{queue}/jobs", {"name": "value", "data": {"echo": untag(value)}})["id"] for value in values]
 
 
-def crossing(broker, folder, worker):
+@pytest.mark.usefixtures("rust_client")
+@pytest.mark.parametrize("worker", PROGRAMS)
+def test_read_by(broker, tmp_path, worker):
+    """the values from each client and HTTP reach a worker, and HTTP, as the table says"""
     client, queue = Client(broker), f"values-{worker}"
-    with PeerWorker(worker, broker.port, queue, folder, worker) as running:
+    with PeerWorker(worker, broker.port, queue, tmp_path, worker) as running:
         jobs = {}
         for sender in READERS:
             sent = [value for value in VALUES if sender in value.by]
@@ -131,19 +134,8 @@ def crossing(broker, folder, worker):
     same([(value.what, sender, reader, read) for sender, value, reader, read in reads if comparable(read) != comparable(value.read[reader])], [])
 
 
-def every_worker():
-    for worker in PROGRAMS:
-        def check(broker, folder, worker=worker):
-            crossing(broker, folder, worker)
-        check.__name__ = f"read_by_{worker}"
-        check.__doc__ = f"{len(VALUES)} values from each client and HTTP reach a {worker} worker, and HTTP, as the table says"
-        checks(check)
-
-
-every_worker()
-
-
-def test_refused(broker, _):
+@pytest.mark.usefixtures("rust_client")
+def test_refused(broker):
     """what no client could read is refused at once, by name"""
     client = Client(broker)
     for what, value, senders, text in REFUSED:
@@ -171,23 +163,15 @@ def table():
     return HEAD + "".join(f"| {' | '.join(row)} |\n" for row in rows)
 
 
-def test_documented(*_):
+def test_documented():
     """the table in docs/clients.md says what was found here"""
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()
     before, rest = page.split(HEAD)
     after = rest[rest.index("\n\n") + 1:]
     renewed = before + table() + after
-    if renewed != page:
+    if os.environ.get("UPDATE_SNAPSHOTS") == "1":
         with open(PAGE, "w", encoding="utf-8") as file:
             file.write(renewed)
-    assert renewed == page, "docs/clients.md was out of date; it has been renewed, commit that"
-
-
-def main():
-    with Broker() as broker, tempfile.TemporaryDirectory(prefix="onceover-values-") as folder:
-        return broker.judge(checks.run(broker, folder))
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    else:
+        assert renewed == page, "docs/clients.md is out of date. Run this test with UPDATE_SNAPSHOTS=1."

@@ -224,7 +224,7 @@ def large_acks(port):
     with Wire(port) as wire:
         for number in itertools.count():
             wire.call("PUSHB", queue="acked", jobs=[{}] * 20_000)
-            taken = [wire.call("PULLB", queue="acked", count=1_000, timeout=0, owner="w") for _ in range(20)]
+            taken = [wire.call("PULLB", queue="acked", count=1_000, timeout=0, owner="w", lockTtl=SECONDS_MAX * 1000) for _ in range(20)]
             if number == 0:
                 begun()
             ids = [job["id"] for part in taken for job in part["jobs"]]

@@ -5,9 +5,17 @@ import subprocess
 import sys
 import threading
 
+from hostile import attacks
 from hostile.attacks import SECONDS_MAX
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+# Names in `docs/limits.md`: inbox 64, long frames 64, unfinished 256 and unsent 256 MiB; the rest is what jobs themselves take.
+ATTACKS = [
+    (attacks.cut_frames, 64), (attacks.length_lies, 64), (attacks.deep_and_wide, 384), (attacks.collision_keys, 384),
+    (attacks.large_frames, 512), (attacks.large_batches, 512), (attacks.taken_jobs, 256), (attacks.large_acks, 256), (attacks.large_answers, 384),
+    (attacks.silent, 64),
+    (attacks.never_reads, 320), (attacks.slowloris, 64), (attacks.unfinished, 384), (attacks.parked_pulls, 192),
+]
 
 
 def _started(*command):

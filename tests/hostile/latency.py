@@ -11,8 +11,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from hostile.clients import Attack, Probe  # noqa: E402
-from hostile.test_hostile import ATTACKS  # noqa: E402
+from hostile.clients import ATTACKS, Attack, Probe  # noqa: E402
 from kit.broker import Broker  # noqa: E402
 
 WINDOWS_BEFORE, WINDOWS, COMMANDS = 3, 7, 125

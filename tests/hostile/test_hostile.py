@@ -6,25 +6,19 @@ have done before an answer is counted in `crates/broker/src/scheduler/turn_runne
 """
 import os
 import shutil
-import sys
 import tempfile
 
-from hostile import attacks
-from hostile.clients import Attack, Probe
+import pytest
+
+from hostile.clients import ATTACKS, Attack, Probe
 from kit.broker import Broker
 
 # Answers that the well-behaved client gets at least during an attack, and how many it asks for at a time.
 ANSWERS, TOGETHER = 150, 30
-# Names in `docs/limits.md`: inbox 64, long frames 64, unfinished 256 and unsent 256 MiB; the rest is what jobs themselves take.
-ATTACKS = [
-    (attacks.cut_frames, 64), (attacks.length_lies, 64), (attacks.deep_and_wide, 384), (attacks.collision_keys, 384),
-    (attacks.large_frames, 512), (attacks.large_batches, 512), (attacks.taken_jobs, 256), (attacks.large_acks, 256), (attacks.large_answers, 384),
-    (attacks.silent, 64),
-    (attacks.never_reads, 320), (attacks.slowloris, 64), (attacks.unfinished, 384), (attacks.parked_pulls, 192),
-]
 
 
-def judge(attack, memory_max):
+@pytest.mark.parametrize(("attack", "memory_max"), ATTACKS, ids=[attack.__name__ for attack, _ in ATTACKS])
+def test_attack(attack, memory_max):
     # In memory where that is possible: what is written is large, and soon gone.
     folder = tempfile.mkdtemp(prefix="onceover-hostile-", dir="/dev/shm" if os.path.isdir("/dev/shm") else None)
     try:
@@ -41,18 +35,3 @@ def judge(attack, memory_max):
         assert grown <= memory_max, f"{grown:.0f} MiB more, at most {memory_max}"
     finally:
         shutil.rmtree(folder, ignore_errors=True)
-
-
-def check(attack, memory_max):
-    def function():
-        judge(attack, memory_max)
-
-    function.__name__, function.__doc__ = attack.__name__, attack.__doc__
-    checks(function)
-
-
-for one, most in ATTACKS:
-    check(one, most)
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

@@ -3,7 +3,6 @@ import ast
 import glob
 import os
 import re
-import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CONST = re.compile(r"^pub const (\w+): \w+ = ([^;{]+);", re.MULTILINE)
@@ -32,19 +31,14 @@ def value(texts, text):
     return product
 
 
-def main():
+def test_documented_limits():
     with open(os.path.join(ROOT, "docs", "limits.md"), encoding="utf-8") as file:
         rows = ROW.findall(file.read())
-    texts, wrong = constants(), 0
+    texts, wrong = constants(), []
     for number, unit, name in rows:
         told = float(number.replace(",", "")) * UNITS[unit]
         real = value(texts, texts[name]) if name in texts else None
         if told != real:
-            wrong += 1
-            print(f"docs/limits.md says that {name} is {told:.0f}; the source says {real}")
-    print(f"{len(rows)} bounds looked at, {wrong} wrong")
-    return 1 if wrong or len(rows) < 30 else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+            wrong.append(f"docs/limits.md says that {name} is {told:.0f}; the source says {real}")
+    assert wrong == []
+    assert len(rows) >= 30

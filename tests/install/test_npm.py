@@ -11,14 +11,14 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 from pathlib import Path
 
+import pytest
 from processes import family, stat
 
-from kit.broker import ROOT, program
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import ROOT, program
 from kit.wire import Wire
 
 GUIDE, EXAMPLES = Path(ROOT, "docs/testing.md"), Path(ROOT, "examples")
@@ -26,6 +26,14 @@ SDK_MODULES = Path(ROOT, "tests/sdk/npm/node_modules")
 TARBALLS = "target/release/bundle/npm"
 # Bun allows a test 5s, which a busy machine can exceed.
 BUN_TIMEOUT = f" --timeout {PATIENCE_S * 1000:.0f}"
+# How the guide's commands begin.
+INSTALL, NPX = "npm install", "npx onceover --ephemeral"
+# The guide's programs by language: the file name, how the command begins, and its expected output.
+GUIDE_PROGRAMS = {
+    "mjs": ("throttle.test.mjs", "node --test", "pass 1"),
+    "ts": ("worker.test.ts", "bun test", " 1 pass"),
+    "python": ("test_reminder.py", "ONCEOVERD=", " 1 passed"),
+}
 
 
 def blocks(page, language):
@@ -56,11 +64,9 @@ class Project:
             "HOME": str(home), "PATH": str(tools), "NO_COLOR": "1", "ONCEOVER_IDLE_TIMEOUT": f"{PATIENCE_S:.0f}s",
             "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "npm_config_offline": "true", "npm_config_update_notifier": "false",
         }
-        self.ran = set()
 
     def call(self, line, code=0, cwd=None, stdin=""):
         """Runs a shell command, checks its exit code, and returns its output."""
-        self.ran.add(line.removesuffix(BUN_TIMEOUT))
         done = subprocess.run(line, shell=True, cwd=cwd or self.folder, env=self.env, input=stdin, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=5 * PATIENCE_S, check=False)
         assert done.returncode == code, f"`{line}` exited with {done.returncode}: {done.stdout[-4000:]}"
@@ -69,7 +75,6 @@ class Project:
     @contextlib.contextmanager
     def start(self, line):
         """Starts a command that keeps running. Ends its process group afterward."""
-        self.ran.add(line)
         with subprocess.Popen(f"exec {line}", shell=True, cwd=self.folder, env=self.env, text=True, start_new_session=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
             watchdog = threading.Timer(2 * PATIENCE_S, kill_group, [process])
@@ -108,14 +113,27 @@ def kill_and_expect_no_survivors(process):
     until("all processes exit", lambda: not any(map(is_running, started)))
 
 
-def install(project):
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory):
+    """The folder of a project in which the tarballs were installed."""
+    project = Project(tmp_path_factory.mktemp("npm"))
     subprocess.run([Path(ROOT, "scripts/package-npm"), "debug", project.clone / TARBALLS], env={**os.environ, "ONCEOVERD": program()},
                    stdout=subprocess.DEVNULL, check=True)
-    project.call(command(GUIDE, "npm install"))
+    project.call(command(GUIDE, INSTALL))
+    yield project.folder
+    shutil.rmtree(project.folder.parent)
+
+
+@pytest.fixture
+def project(installed, tmp_path):
+    """A project with hard links to the installed files."""
+    project = Project(tmp_path)
+    shutil.copytree(installed, project.folder, symlinks=True, copy_function=os.link, dirs_exist_ok=True)
     # Bun looks for the official client in every parent folder.
     shared = project.folder.parent / "node_modules"
     shared.mkdir()
     (shared / "bunqueue").symlink_to(SDK_MODULES / "bunqueue")
+    return project
 
 
 def test_manifests(project):
@@ -131,28 +149,28 @@ def test_manifests(project):
     contains(project.call("node_modules/.bin/onceoverd --version"), f"onceoverd {main['version']}")
 
 
-def test_api(project):
+@pytest.mark.parametrize(
+    ("line", "passed"), [("node npm_api.test.mjs", r"\bpass (\d+)"), ("bun test npm_api" + BUN_TIMEOUT, r"(\d+) pass\b")], ids=["node", "bun"],
+)
+def test_api(project, line, passed):
     """startBroker() works under Node and Bun"""
     shutil.copy(Path(__file__).with_name("npm_api.test.mjs"), project.folder)
     write_script(project.folder / "never-ready", "read -r line")
-    passed = {
-        re.search(r"\bpass (\d+)", project.call("node npm_api.test.mjs"))[1],
-        re.search(r"(\d+) pass\b", project.call("bun test npm_api" + BUN_TIMEOUT))[1],
-    }
-    same(passed, {str(len(re.findall(r"^test\(", (project.folder / "npm_api.test.mjs").read_text(), re.MULTILINE)))})
+    count = len(re.findall(r"^test\(", (project.folder / "npm_api.test.mjs").read_text(), re.MULTILINE))
+    same(int(re.search(passed, project.call(line))[1]), count)
 
 
-def test_parent(project):
+@pytest.mark.parametrize("runtime", ["node", "bun"])
+def test_parent(project, runtime):
     """a broker does not keep its parent running, and ends with it even after kill -9"""
     start = "require('onceover').startBroker().then(({ pid }) => console.log(JSON.stringify({ pid })));"
     (project.folder / "exits.cjs").write_text(start)
     (project.folder / "stays.cjs").write_text(start + "setInterval(() => {}, 1000);")
-    for runtime in ("node", "bun"):
-        pid = json.loads(project.call(f"{runtime} exits.cjs"))["pid"]
-        until("the broker exits", lambda pid=pid: not is_running(pid))
-        with project.start(f"{runtime} stays.cjs") as process:
-            assert ready(process)["pid"] in family(process.pid)
-            kill_and_expect_no_survivors(process)
+    pid = json.loads(project.call(f"{runtime} exits.cjs"))["pid"]
+    until("the broker exits", lambda: not is_running(pid))
+    with project.start(f"{runtime} stays.cjs") as process:
+        assert ready(process)["pid"] in family(process.pid)
+        kill_and_expect_no_survivors(process)
 
 
 def test_command_line(project):
@@ -174,7 +192,7 @@ def test_killed(project):
         ready(process)
         until("the watchdog runs", lambda: len(family(process.pid)) == 3)
         kill_and_expect_no_survivors(process)
-    with project.start(command(GUIDE, "npx onceover --ephemeral")) as process:
+    with project.start(command(GUIDE, NPX)) as process:
         assert any("http://127.0.0.1:" in line for line in process.stdout)
         kill_and_expect_no_survivors(process)
 
@@ -204,31 +222,23 @@ def test_examples(project):
     contains(project.call(command(EXAMPLES / "README.md", "ONCEOVERD="), cwd=folder), " 4 passed")
 
 
-def test_guide(project):
-    """the programs in the guide and in the package's README work as written"""
-    for language, name in (("mjs", "throttle.test.mjs"), ("ts", "worker.test.ts"), ("python", "test_reminder.py")):
-        [source] = blocks(GUIDE, language)
-        (project.folder / name).write_text(source)
+@pytest.mark.parametrize("language", GUIDE_PROGRAMS)
+def test_guide(project, language):
+    """the programs in the guide work as written"""
+    name, start, expected = GUIDE_PROGRAMS[language]
+    [source] = blocks(GUIDE, language)
+    (project.folder / name).write_text(source)
     shutil.copy(EXAMPLES / "double-charge/conftest.py", project.folder)
-    contains(project.call(command(GUIDE, "node --test")), "pass 1")
-    contains(project.call(command(GUIDE, "bun test") + BUN_TIMEOUT), " 1 pass")
-    contains(project.call(command(GUIDE, "ONCEOVERD=")), " 1 passed")
+    contains(project.call(command(GUIDE, start) + (BUN_TIMEOUT if language == "ts" else "")), expected)
+
+
+def test_package_readme(project):
+    """the program in the package's README works as written"""
     [source] = blocks(project.folder / "node_modules/onceover/README.md", "js")
     same(project.call("node --input-type=module", stdin=source).split(), re.findall(r"outcome\); // (\w+)", source))
 
 
-def main():
-    with tempfile.TemporaryDirectory(prefix="onceover-npm-") as home:
-        project = Project(Path(home))
-        install(project)
-        code = checks.run(project)
-    # tests/docs checks the `make` commands.
-    not_run = [line for line in commands(GUIDE) if line not in project.ran and not line.startswith("make ")]
-    if not_run and not sys.argv[1:]:
-        print(f"FAIL npm: no check runs these commands of the guide: {not_run}")
-        return 1
-    return code
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def test_every_guide_command_is_run():
+    """the tests above run every command in the guide, except the `make` commands, which tests/docs checks"""
+    run = {command(GUIDE, start) for start in (INSTALL, NPX, *(start for _, start, _ in GUIDE_PROGRAMS.values()))}
+    same([line for line in commands(GUIDE) if line not in run and not line.startswith("make ")], [])

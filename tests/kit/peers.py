@@ -62,6 +62,7 @@ class PeerWorker:
         if self.process.poll() is None:
             self.process.kill()
         self.process.wait(PATIENCE_S)
+        self.process.stdin.close()
 
     def retire(self):
         """Tells it to finish what it has begun, and to end."""

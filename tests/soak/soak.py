@@ -7,6 +7,8 @@ with the last. Clients add in every way that dedup knows, work, fail, leave with
 time.
 """
 import argparse
+import contextlib
+import http.client
 import json
 import os
 import random
@@ -18,7 +20,6 @@ import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import Broker  # noqa: E402
-from kit.ports import reserve_port  # noqa: E402
 from kit.assertions import PATIENCE_S  # noqa: E402
 
 # So many adds are kept in the window's log, and so many ids of removed jobs.
@@ -130,8 +131,10 @@ class Soak:
                     self.waiting = sum(row["waiting"] for row in told["rows"])
 
     def listen(self, stream):
-        while not self.over.is_set() and stream.read(1):
-            pass
+        # The stream is cut when the broker ends.
+        with stream, contextlib.suppress(OSError, http.client.IncompleteRead):
+            while not self.over.is_set() and stream.read(1):
+                pass
 
     def guarded(self, part, seed):
         try:
@@ -225,18 +228,19 @@ def judge(samples, troubles, growth_max):
     return broken
 
 
-def main():
+def main(args=None):
     parser = argparse.ArgumentParser()
     parser.add_argument("--minutes", type=float, help="so long at the rate; without it 30,000 adds, as fast as the workers follow")
     parser.add_argument("--rate", type=int, default=1_000, help="adds a second")
     parser.add_argument("--kept", type=int, default=10_000, help="completed jobs that the broker keeps")
     parser.add_argument("--every", type=float, default=1.0, help="seconds between two samples")
-    asked = parser.parse_args()
+    asked = parser.parse_args(args)
     adds, step, window_ms = ADDS, ADDS // SAMPLES, 1_000
     if asked.minutes:
         adds, step, window_ms = int(asked.minutes * 60 * asked.rate), int(asked.every * asked.rate), 30_000
-    with Broker(ui_port=reserve_port(), args=["--max-completed-jobs", str(asked.kept)]) as broker:
+    with Broker(args=["--max-completed-jobs", str(asked.kept)]) as broker, contextlib.ExitStack() as cleanup:
         soak, began = Soak(broker, window_ms), time.monotonic()
+        cleanup.callback(soak.over.set)
         soak.prepare()
         threads = soak.start()
         soak.fill(asked.kept)
@@ -254,7 +258,8 @@ def main():
         print(f"{soak.adds:,} adds and {soak.done:,} completed jobs in {time.monotonic() - began:.0f} s, {len(samples)} samples")
         broken = judge(samples, soak.troubles, MEMORY_GROWTH_MAX if asked.minutes else SHORT_GROWTH_MAX)
         print(f"{broken} bounds broken")
-        return broker.judge(1 if broken else 0)
+        broker.assert_did_not_exit()
+        return 1 if broken else 0
 
 
 if __name__ == "__main__":

@@ -8,9 +8,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from window.webdriver import SILENT, Display, end
-
 from kit.assertions import PATIENCE_S, until
+from window.webdriver import SILENT, Display, end
 
 # Lists no service folders, so the bus never starts a keychain or a portal by itself.
 BUS_CONFIG = """<busconfig>
@@ -33,13 +32,12 @@ def running(*command: str, **options: Any) -> Iterator[subprocess.Popen]:
 
 
 @contextlib.contextmanager
-def session_bus(folder: str) -> Iterator[None]:
-    """Starts a bus, and makes it the session bus of all programs that this process starts."""
+def session_bus(folder: str) -> Iterator[str]:
+    """Starts a bus, and yields its address."""
     config = Path(folder, "bus.conf")
     config.write_text(BUS_CONFIG.format(folder=folder))
     with running("dbus-daemon", f"--config-file={config}", "--print-address", stdout=subprocess.PIPE, text=True) as bus:
-        os.environ["DBUS_SESSION_BUS_ADDRESS"] = bus.stdout.readline().strip()
-        yield
+        yield bus.stdout.readline().strip()
 
 
 def call(service: str, path: str, method: str, *args: str) -> str:

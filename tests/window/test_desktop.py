@@ -3,21 +3,27 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 from unittest import mock
 
-from window.test_ends import takes_job, waits
-from window.test_window import App, at
-import desktop_session as session
+import pytest
+
+from window import desktop_session as session
+from window.app import App, at, takes_job, waits
 from window.desktop_session import running
 from kit.broker import Broker, program
 from kit.ports import reserve_port
 from kit.assertions import PATIENCE_S, contains, same, until
 from kit.drafts import draft
-from window.webdriver import Display
 
 NO_DISPLAY = {"DISPLAY": "", "GDK_BACKEND": "x11"}
+
+
+@pytest.fixture(autouse=True)
+def bus(tmp_path_factory, monkeypatch):
+    with session.session_bus(tmp_path_factory.mktemp("bus")) as address:
+        monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", address)
+        yield
 
 
 def run_to_its_end(display, data, *args, **env):
@@ -174,7 +180,7 @@ def test_dialogs_and_tray(display, data):
             app.window.click(at("settings.backUp"))
             backup = pathlib.Path(folder, "my backup.db")
             session.answer_dialog(display, "Back up the database", str(backup))
-            contains(app.window.text(at("settings.backup.done")), backup.name)
+            app.window.expect_text(at("settings.backup.done"), backup.name)
             same(backup.read_bytes()[:15], b"SQLite format 3")
 
             same(app.window.invoke("shell", {"type": "closing"})["hasTray"], True)
@@ -206,13 +212,3 @@ def test_without_a_tray(display, data):
             same(app.connect().call("Ping")["ok"], True)
             same(run_to_its_end(display, data).returncode, 0)
             until("the window is back", lambda: session.visible_window(display, "Onceover"))
-
-
-def main():
-    with Display() as display, tempfile.TemporaryDirectory(prefix="onceover-desktop-") as data:
-        with session.session_bus(data):
-            return checks.run(display, data)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

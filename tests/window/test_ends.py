@@ -11,16 +11,17 @@ import select
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import termios
 import threading
+
+import pytest
 
 from kit.broker import NAMES, Broker, program
 from kit.ports import reserve_port
 from kit.assertions import contains, same, until
 from kit.wire import Wire
-from window.webdriver import Display
+from window.app import takes_job, waits
 
 PROGRAMS = ("onceoverd", "onceover")
 # Longer than anything takes that does not hang.
@@ -46,11 +47,18 @@ class Terminal:
         atexit.register(self._kill)
         self.reader = threading.Thread(target=self._read, daemon=True)
         self.reader.start()
-        self.wire = until("it listens", self._connect, HANGS_AFTER_S)
+        try:
+            self.wire = until("it listens", self._connect, HANGS_AFTER_S)
+        except BaseException:
+            self._remove()
+            raise
         return self
 
     def __exit__(self, *_):
         self.wire.close()
+        self._remove()
+
+    def _remove(self):
         self._kill()
         self.close()
         shutil.rmtree(self.home, ignore_errors=True)
@@ -100,78 +108,50 @@ WAYS = {
 }
 
 
-def takes_job(wire):
-    """The id of a job that has only one attempt and is held by a worker."""
-    id_ = wire.call("PUSH", queue="q", data={}, maxAttempts=1)["id"]
-    same(wire.call("PULL", queue="q", owner="worker")["job"]["id"], id_)
-    return id_
+def default_sighup():
+    # Whoever started the tests may ignore it, and programs inherit that.
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)
 
 
-def waits(data, id_):
-    with Broker(data=data) as broker, broker.connect() as wire:
-        job = wire.call("GetJob", id=id_)["job"]
-        same((wire.call("GetState", id=id_)["state"], job["attempts"]), ("waiting", 0))
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_ends(display, data, name, way):
+    """after each way to end a program, a held job waits with its one attempt"""
+    with Terminal(display, name, data, default_sighup) as terminal:
+        id_ = takes_job(terminal.wire)
+        WAYS[way](terminal)
+        same(terminal.process.wait(HANGS_AFTER_S), 0)
+    waits(data, id_)
 
 
-def every_way():
-    for name in PROGRAMS:
-        for way, end in WAYS.items():
-            def ends(display, name=name, end=end):
-                with tempfile.TemporaryDirectory() as data:
-                    with Terminal(display, name, data) as terminal:
-                        id_ = takes_job(terminal.wire)
-                        end(terminal)
-                        same(terminal.process.wait(HANGS_AFTER_S), 0)
-                    waits(data, id_)
-
-            ends.__name__ = f"{name}_{way}".replace(" ", "_")
-            ends.__doc__ = f"{name}: after {way} a held job waits with its one attempt"
-            checks(ends)
-
-
-every_way()
-
-
-def test_without_terminal(_):
+def test_without_terminal(data):
     """a service without a certificate ends in order by SIGHUP, too"""
-    with tempfile.TemporaryDirectory() as data:
-        with Broker(data=data) as broker, broker.connect() as wire:
-            id_ = takes_job(wire)
-            same(broker.stop(signal.SIGHUP, HANGS_AFTER_S), 0)
-        waits(data, id_)
+    with Broker(data=data, setup=default_sighup) as broker, broker.connect() as wire:
+        id_ = takes_job(wire)
+        same(broker.stop(signal.SIGHUP, HANGS_AFTER_S), 0)
+    waits(data, id_)
 
 
-def test_outlives_its_terminal(display):
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_outlives_its_terminal(display, data, name):
     """nohup: both programs go on when their terminal is closed"""
-    for name in PROGRAMS:
-        with tempfile.TemporaryDirectory() as data, Terminal(display, name, data, lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN)) as terminal:
-            terminal.close()
-            terminal.process.send_signal(signal.SIGHUP)
-            assert terminal.wire.call("Ping")["ok"]
-            terminal.process.send_signal(signal.SIGTERM)
-            same(terminal.process.wait(HANGS_AFTER_S), 0)
+    with Terminal(display, name, data, lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN)) as terminal:
+        terminal.close()
+        terminal.process.send_signal(signal.SIGHUP)
+        assert terminal.wire.call("Ping")["ok"]
+        terminal.process.send_signal(signal.SIGTERM)
+        same(terminal.process.wait(HANGS_AFTER_S), 0)
 
 
-def test_full_file(display):
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_full_file(display, data, name):
     """a data file at the limit of file sizes refuses adds and ends neither program"""
-    for name in PROGRAMS:
-        with tempfile.TemporaryDirectory() as data, Terminal(display, name, data, small_files) as terminal:
-            error = until("an add is refused", lambda wire=terminal.wire: wire.call("PUSH", queue="q", data={"pad": "x" * 50_000}).get("error"), HANGS_AFTER_S)
-            contains(error, "storage error")
-            with Wire(terminal.port) as wire:
-                assert wire.call("Ping")["ok"]
+    with Terminal(display, name, data, small_files) as terminal:
+        error = until("an add is refused", lambda: terminal.wire.call("PUSH", queue="q", data={"pad": "x" * 50_000}).get("error"), HANGS_AFTER_S)
+        contains(error, "storage error")
+        with Wire(terminal.port) as wire:
+            assert wire.call("Ping")["ok"]
 
 
 def small_files():
     resource.setrlimit(resource.RLIMIT_FSIZE, (3_000_000, 3_000_000))
-
-
-def main():
-    # Whoever started this may ignore it, and programs inherit that.
-    signal.signal(signal.SIGHUP, signal.SIG_DFL)
-    with Display() as display:
-        return checks.run(display)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -5,88 +5,34 @@ Adds come through a socket, as from any client. A failed check leaves a picture 
 import json
 import os
 import re
-import shutil
 import socket
-import sys
-import tempfile
 import urllib.error
 import urllib.request
 
-from kit.broker import TARGET, Broker, program
+from kit.broker import Broker
 from kit.ports import reserve_port
-from kit.assertions import PATIENCE_S, contains, same, until
-from kit.wire import Wire
-from window.webdriver import Display, Refused, Window
-
-PICTURES = os.path.join(TARGET, "window")
-WINDOW = {"ttl": 600_000}
-
-
-class App:
-    """The program with a data folder of its own, and a client of its broker."""
-
-    def __init__(self, display, data, port, *args):
-        self.window, self.port = Window(display, program("onceover"), ["--port", str(port), "--ui-port", "0", "--data", data, *args]), port
-
-    def __enter__(self):
-        self.window.__enter__()
-        self.wire = None
-        return self
-
-    def __exit__(self, kind, error, _):
-        try:
-            if error is not None:
-                os.makedirs(PICTURES, exist_ok=True)
-                path = os.path.join(PICTURES, "failed.png")
-                self.window.picture(path)
-                print(f"the window at the end: {path}")
-        except (OSError, Refused):
-            print("there is no picture of the window, it does not answer")
-        finally:
-            if self.wire is not None:
-                self.wire.close()
-            self.window.__exit__()
-
-    def connect(self):
-        self.wire = until("the broker listens", self._try)
-        return self.wire
-
-    def _try(self):
-        try:
-            return Wire(self.port)
-        except OSError:
-            return None
-
-    def show(self, screen, query=""):
-        self.window.run("location.hash = arguments[0]", f"#/{screen}?q={query}")
-        self.window.find(f'[data-testid="screen"][data-screen="{screen}"]')
-
-    def add(self, queue, key, data=None, **fields):
-        return self.wire.call("PUSH", queue=queue, name="task", data=data or {"n": 1}, **{"uniqueKey": key, "dedup": WINDOW, **fields})["id"]
-
-
-def at(testid, **attributes):
-    return f'[data-testid="{testid}"]' + "".join(f'[data-{name}="{value}"]' for name, value in attributes.items())
+from kit.assertions import PATIENCE_S, same, until
+from window.app import PICTURES, App, at
 
 
 def test_whole_slice(display, data):
     """an add through a socket is explained in the window, its key released and the add replayed"""
     with App(display, data, reserve_port()) as app:
         wire = app.connect()
-        contains(app.window.title(), "Onceover")
+        until("the window has its title", lambda: "Onceover" in app.window.title())
         # Without a worker, an alert appears above the release button after 30 s, possibly while the driver aims at it.
         wire.call("RegisterWorker", name="mailer", queues=["emails"])
         app.show("adds")
         first = app.add("emails", "order-1")
         same(app.add("emails", "order-1", {"n": 2}), first)
         app.window.click(at("adds.row", key="order-1", decision="existing.key"))
-        contains(app.window.text(at("adds.why")), "Deduplicated", first[-6:], "order-1", "which expires in")
+        app.window.expect_text(at("adds.why"), "Deduplicated", first[-6:], "order-1", "which expires in")
         owner = {"queue": "emails", "deduplicationId": "order-1"}
 
         app.show("keys", "queue:emails")
         app.window.click(at("keys.row", key="order-1"))
         app.window.click(at("keys.release"))
-        contains(app.window.text(at("keys.release.preview")), "next add")
+        app.window.expect_text(at("keys.release.preview"), "next add")
         app.window.click(at("keys.release.confirm"))
         until("the key is free", lambda: wire.call("GetDeduplicationJobId", **owner)["data"]["jobId"] is None)
         same(wire.call("GetState", id=first)["state"], "waiting")
@@ -94,8 +40,6 @@ def test_whole_slice(display, data):
         app.show("adds", "queue:emails")
         app.window.click(at("adds.row", key="order-1", decision="existing.key"))
         app.window.click(at("adds.replay"))
-        # The prediction arrives after the dialog opens, and can move the button while the driver aims at it.
-        until("the prediction is shown", lambda: "will create a job" in app.window.run("return document.body.innerText"))
         app.window.click(at("composer.send"))
         until("the replay made a job", lambda: wire.call("Count", queue="emails")["count"] == 2)
         second = wire.call("GetDeduplicationJobId", **owner)["data"]["jobId"]
@@ -107,23 +51,24 @@ def test_whole_slice(display, data):
 
 def test_remote_connection(display, data):
     """a remote Onceover is saved, refuses changes until they are allowed, and its changes are in the activity log"""
-    with Broker(env={"AUTH_TOKENS": "t0ken"}) as remote, remote.connect() as wire, tempfile.TemporaryDirectory() as folder:
+    with Broker(env={"AUTH_TOKENS": "t0ken"}) as remote, remote.connect() as wire:
         wire.call("Auth", token="t0ken")
         wire.call("PUSH", queue="orders", data={})
         link = f"{remote.url}/#token={remote.token}"
-        with App(display, folder, reserve_port()) as app:
+        with App(display, data, reserve_port()) as app:
             window = app.window
             window.click(at("header.places"))
             window.click(at("places.other"))
             window.fill(at("connect.address"), link)
             window.fill(at("connect.name"), "Billing")
             window.click(at("connect.test"))
-            contains(window.text(at("connect.success")), "Onceover, 1 queue")
+            window.expect_text(at("connect.success"), "Onceover, 1 queue")
             os.makedirs(PICTURES, exist_ok=True)
             window.picture(os.path.join(PICTURES, "connections.png"))
             window.click(at("connect.look"))
             window.find(at("header.changes", allowed="no"))
-            same((window.text(at("header.place")), window.text(at("header.environment"))), ("Billing", "Production"))
+            window.expect_text(at("header.place"), "Billing", exact=True)
+            window.expect_text(at("header.environment"), "Production", exact=True)
 
             def open_pause_dialog():
                 window.click(at("nav.queues"))
@@ -131,7 +76,7 @@ def test_remote_connection(display, data):
                 window.click(at("queues.pause"))
 
             open_pause_dialog()
-            contains(window.text(at("allow.note")), "read-only")
+            window.expect_text(at("allow.note"), "read-only")
             window.click(at("queues.pause.dialog.cancel"))
             refused = window.start("rpc", {"type": "pauseQueue", "queue": "orders", "at": f"{remote.url}/"})()
             same((refused["error"]["code"], wire.call("IsPaused", queue="orders")["paused"]), ("lookingOnly", False))
@@ -143,13 +88,13 @@ def test_remote_connection(display, data):
             until("the queue is paused", lambda: wire.call("IsPaused", queue="orders")["paused"])
             window.click(at("header.alerts"))
             window.click(at("alerts.tab.activity"))
-            contains(window.text(at("activity.row", action="pause", outcome="done")), "orders", "Billing")
+            window.expect_text(at("activity.row", action="pause", outcome="done"), "orders", "Billing")
             window.find(at("activity.row", action="pause", outcome="readOnly"))
             window.picture(os.path.join(PICTURES, "activity.png"))
         # After a restart, a link on the command line opens the saved connection, read-only again.
-        with App(display, folder, reserve_port(), link) as app:
+        with App(display, data, reserve_port(), link) as app:
             app.window.find(at("header.changes", allowed="no"))
-            same(app.window.text(at("header.place")), "Billing")
+            app.window.expect_text(at("header.place"), "Billing", exact=True)
 
 
 def test_rows_come_by_themselves(display, data):
@@ -175,7 +120,7 @@ def test_second_start_keeps_everything(display, data):
 
 def test_http_interface(display, data):
     """the address in Settings takes an add from any program; the settings close it and open it again"""
-    with App(display, data, reserve_port()) as app:
+    with App(display, data, reserve_port(), ui_port=reserve_port()) as app:
         app.connect()
         app.show("settings")
         url = app.window.text(at("settings.http"))
@@ -201,9 +146,8 @@ def test_http_interface(display, data):
 
 def test_port_taken(display, data):
     """when the port is taken the window opens, says so, and offers another one that works"""
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        taken.listen()
+    # The app offers a nearby port, which no other test uses if this one is reserved.
+    with socket.create_server(("127.0.0.1", reserve_port())) as taken:
         port = taken.getsockname()[1]
         with App(display, data, port) as app:
             app.window.click(at("port.use"))
@@ -215,16 +159,3 @@ def other_port(app, taken):
     """The port that the window names now, if it is not the taken one."""
     found = [int(text) for text in re.findall(r"(?<!/)127\.0\.0\.1:(\d+)", app.window.run("return document.body.innerText"))]
     return next((port for port in found if port != taken), None)
-
-
-def main():
-    data = tempfile.mkdtemp(prefix="onceover-window-data-")
-    try:
-        with Display() as display:
-            return checks.run(display, data)
-    finally:
-        shutil.rmtree(data, ignore_errors=True)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -10,7 +10,6 @@ import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -18,6 +17,8 @@ import urllib.error
 import urllib.request
 
 from kit.assertions import PATIENCE_S, until
+from kit.ports import reserve_port
+from processes import family, stat
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 # What the protocol calls keys that write no character.
@@ -38,8 +39,11 @@ class Refused(Exception):
 def end(process):
     """Kills the whole group, once: a number that was waited for may belong to somebody else."""
     if process.returncode is None:
+        started = family(process.pid)
         os.killpg(process.pid, signal.SIGKILL)
         process.wait(PATIENCE_S)
+        # Until they have exited, the others hold their ports and file locks.
+        until("the process group has exited", lambda: all(one[0] == "Z" or int(one[2]) != process.pid for one in map(stat, started) if one))
 
 
 class Display:
@@ -47,7 +51,8 @@ class Display:
 
     def __enter__(self):
         reader, writer = os.pipe()
-        command = ["Xvfb", "-displayfd", str(writer), "-screen", "0", "1440x900x24", "-nolisten", "tcp"]
+        # Without -noreset, Xvfb restarts when its last client leaves, and drops a client that connects meanwhile.
+        command = ["Xvfb", "-displayfd", str(writer), "-screen", "0", "1440x900x24", "-nolisten", "tcp", "-noreset"]
         self.process = subprocess.Popen(command, pass_fds=[writer], **SILENT)
         atexit.register(end, self.process)
         os.close(writer)
@@ -75,9 +80,7 @@ class Window:
         self.display, self.binary, self.args = display, binary, args
 
     def __enter__(self):
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            self.url = f"http://127.0.0.1:{probe.getsockname()[1]}"
+        self.url = f"http://127.0.0.1:{reserve_port()}"
         self.home = tempfile.mkdtemp(prefix="onceover-window-")
         env = {**self.display.environment(self.home), "TAURI_WEBVIEW_AUTOMATION": "true"}
         self.driver = subprocess.Popen(["WebKitWebDriver", f"--port={self.url.rsplit(':', 1)[1]}"], env=env, **SILENT)
@@ -180,6 +183,17 @@ class Window:
 
     def text(self, selector, seconds=PATIENCE_S):
         return self.run("return arguments[0].innerText.trim()", {ELEMENT: self.find(selector, seconds)})
+
+    def expect_text(self, selector, *parts, exact=False):
+        """Waits until the element's text contains each part, ignoring case, or with `exact` until it equals the only part."""
+        limit = time.monotonic() + PATIENCE_S
+        while True:
+            self.find(selector)
+            text = self.run("return document.querySelector(arguments[0])?.innerText.trim() ?? ''", selector)
+            if (text,) == parts if exact else all(part.lower() in text.lower() for part in parts):
+                return
+            assert time.monotonic() < limit, f"{selector} shows {text!r}, wanted {parts!r}"
+            time.sleep(0.05)
 
     def says(self):
         return self.run("return document.body.innerText.slice(0, 400)")

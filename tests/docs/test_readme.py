@@ -1,0 +1,63 @@
+"""The example programs in README.md, docs/clients.md and the Start screen run as written."""
+import os
+import shlex
+import sys
+
+import pytest
+from readme import BUN, runs, runs_start_program, runs_typescript, rust_package, with_modules
+
+from kit.assertions import contains, same
+from kit.broker import ROOT, TARGET
+
+START_SCRIPTS = {"typescript": ("start.ts", BUN), "python": ("start.py", sys.executable), "node": ("start.mjs", "node"), "http": ("start.sh", "sh")}
+
+
+def test_first_job(tmp_path):
+    """the first job of README.md"""
+    same(runs_typescript(tmp_path, "README.md"), "")
+
+
+def test_typescript(tmp_path):
+    """the example in TypeScript"""
+    contains(runs_typescript(tmp_path, "docs/clients.md"), "42")
+
+
+def test_rule(tmp_path):
+    """the example of a rule, over both ports"""
+    contains(runs_typescript(tmp_path, "docs/clients.md", "js"), "Deduplicated by the `reports` rule", "holds the key")
+
+
+def test_node(tmp_path):
+    """the example for Node"""
+    contains(runs(tmp_path, "readme.mjs", "mjs", ["node"]), "42")
+
+
+def test_python(tmp_path):
+    """the example in Python"""
+    contains(runs(tmp_path, "readme.py", "python", [sys.executable]), "42")
+
+
+@pytest.mark.usefixtures("rust_client")
+def test_rust():
+    """the example in Rust"""
+    folder, command = rust_package("onceover-readme")
+    contains(runs(folder, "main.rs", "rust", command), "42")
+
+
+@pytest.mark.parametrize("has_token", [False, True], ids=["open", "token"])
+@pytest.mark.parametrize("name", START_SCRIPTS)
+def test_start_script(tmp_path, name, has_token):
+    """the Start screen's programs for Bun, Python, Node and curl, with and without a token"""
+    file, program = START_SCRIPTS[name]
+    path = (with_modules(tmp_path) if name == "typescript" else tmp_path) / file
+    runs_start_program(name, path, [program, path], has_token=has_token, has_tls=has_token and name == "typescript")
+
+
+@pytest.mark.usefixtures("rust_client")
+def test_start_rust():
+    """the Start screen's program for Rust, with a token and TLS"""
+    folder, command = rust_package("onceover-start")
+    # Builds in the repository, so that its toolchain and Cargo settings apply.
+    build = [command[0], "build", *command[2:]]
+    script = f"(cd {shlex.quote(ROOT)} && {shlex.join(build)}) && {shlex.quote(os.path.join(TARGET, 'debug', 'onceover-start'))}"
+    runs_start_program("rust", os.path.join(folder, "main.rs"), ["sh", "-c", script], has_token=True, has_tls=True)
