@@ -22,8 +22,8 @@ FLAGS = [
 ]
 SIZES = [(1280, 800), (960, 600)]
 THEMES = ["dark", "light"]
-# The UI shows these while it waits for a first response or for a delayed request.
-LOADING = '.skeleton, [aria-busy="true"]'
+# Marks an element whose request has not ended, or has not started yet.
+LOADING = '[aria-busy="true"]'
 
 
 class Stage:
@@ -141,7 +141,7 @@ def adds_hidden(stage):
 
 def adds_mistake(stage):
     stage.go("adds?q=colour:red")
-    stage.see("adds.filter")
+    stage.page.get_by_text('Unknown field "colour"').wait_for()
 
 
 def keys_release(stage):
