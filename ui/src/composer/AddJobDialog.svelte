@@ -28,6 +28,8 @@
   ];
   /** A series of more adds than this needs a confirmation. */
   const CONFIRM_ABOVE = 100;
+  /** Fits the form and the longest prediction. A fixed height keeps the buttons in place when the prediction arrives. */
+  const HEIGHT_PX = 740;
 
   const target = currentTarget();
   let isConfirming = $state(false);
@@ -80,7 +82,7 @@
 
 <svelte:window onkeydowncapture={submitByKey} />
 
-<Modal bind:open={composer.open} {title} testid="composer" width={620} {focus}>
+<Modal bind:open={composer.open} {title} testid="composer" width={620} height={canSend ? HEIGHT_PX : undefined} {focus}>
   <div class="views">
     <Segmented
       label="Editor view"

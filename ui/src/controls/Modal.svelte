@@ -10,6 +10,8 @@
     testid: string;
     /** In pixels. */
     width?: number;
+    /** In pixels, and at most the window's height. By default the dialog fits its content, so its buttons move with it. */
+    height?: number | undefined;
     /** Sets the initial focus. By default, it goes to the first control in the body or the footer. */
     focus?: () => void;
     /** Called when the user dismisses the dialog. */
@@ -17,7 +19,7 @@
     children: Snippet;
     footer?: Snippet;
   }
-  let { open = $bindable(), title, testid, width = 480, focus, onclose, children, footer }: Props = $props();
+  let { open = $bindable(), title, testid, width = 480, height, focus, onclose, children, footer }: Props = $props();
 </script>
 
 <Dialog.Root bind:open onOpenChange={(isOpen) => isOpen || onclose?.()}>
@@ -27,7 +29,7 @@
       <Dialog.Overlay class="overlay" />
       <Dialog.Content
         class="popup modal-box"
-        style="width: min({width}px, 100vw - 32px)"
+        style="width: min({width}px, 100vw - 32px); height: {height ? `${height}px` : 'auto'}"
         data-testid={testid}
         onOpenAutoFocus={(event) => {
           if (!focus) return;
@@ -38,7 +40,7 @@
         <Dialog.Title level={2} class="modal-title text-lg">
           {#if typeof title === 'string'}{title}{:else}{@render title()}{/if}
         </Dialog.Title>
-        <div class="body vstack">{@render children()}</div>
+        <div class="body vstack" class:stretched={height}>{@render children()}</div>
         {#if footer}<div class="footer hstack">{@render footer()}</div>{/if}
         <Dialog.Close class="btn ghost icon modal-close" aria-label="Close" data-testid="{testid}.close"
           ><Icon name="close" size={16} /></Dialog.Close
@@ -75,6 +77,11 @@
     min-height: 0;
     padding: var(--s4);
     overflow: auto;
+  }
+  /* Spare height goes between the body's parts, so that the last part stays above the footer. */
+  .stretched {
+    flex-grow: 1;
+    align-content: space-between;
   }
   .footer {
     flex: none;
