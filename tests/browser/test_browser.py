@@ -3,17 +3,22 @@
 Jobs are added through raw frames, as any client would; the checks read what the page says about them and act as a user would.
 A failed check leaves a picture of the page in the target folder.
 """
-import os
 import re
-import sys
+from contextlib import nullcontext
 
-from playwright.sync_api import Error, expect, sync_playwright
+import pytest
+from playwright.sync_api import expect
 
-from kit.broker import TARGET, Broker
+from browser.waits import expect_connected, expect_focus_within, expect_parts, requests_held
+from kit.assertions import same, until
+from kit.page import WINDOW
 from kit.ports import reserve_port
-from kit.assertions import PATIENCE_S, contains, same, until
-from kit.page import WINDOW, Page
 
+
+@pytest.fixture
+def broker_options():
+    """Keeps the page's address valid when the broker restarts."""
+    return {"ui_port": reserve_port()}
 
 
 def test_sentence_of_an_add(page):
@@ -26,14 +31,13 @@ def test_sentence_of_an_add(page):
     expect(returned).to_be_visible()
     expect(page.at("adds.row", key="order-1", decision="created")).to_be_visible()
     returned.click()
-    sentence = page.page.get_by_test_id("adds.why").inner_text()
-    contains(sentence, "Deduplicated", first[-6:], "waiting", "order-1")
-    assert re.search(r"expires in (9m|10m|59\ds)", sentence), sentence
-    same(page.at("adds.drawer").inner_text().count("Payload discarded"), 1)
+    expect_parts(page.at("adds.why"), "Deduplicated", first[-6:], "waiting", "order-1")
+    expect(page.at("adds.why")).to_contain_text(re.compile(r"expires in (9m|10m|59\ds)"))
+    expect(page.at("adds.drawer").get_by_text(re.compile("Payload discarded"))).to_have_count(1)
     expect(page.at("adds.keyBefore")).to_have_count(0)
     page.at("adds.tab.request").click()
     expect(page.at("adds.data")).to_contain_text('"order": 2')
-    contains(page.at("adds.asked").inner_text(), "uniqueKey", "order-1", "ttl")
+    expect_parts(page.at("adds.asked"), "uniqueKey", "order-1", "ttl")
     page.at("adds.tab.response").click()
     expect(page.at("adds.answered")).to_contain_text(first)
     page.page.keyboard.press("Escape")
@@ -43,6 +47,7 @@ def test_sentence_of_an_add(page):
 def test_rows_come_by_themselves(page):
     """each add has its row on the screen without anything being pressed, and the rows before it stay"""
     page.show("adds", q="queue:coming")
+    expect(page.at("adds.empty")).to_be_visible()
     for number in range(5):
         page.add("coming", f"next-{number}")
         expect(page.at("adds.row", key=f"next-{number}")).to_be_visible()
@@ -64,8 +69,9 @@ def test_decisions(page):
     page.add("decisions", jobId="browser-id")
     page.add("elsewhere", jobId="browser-id")
     page.add("decisions", "bad", dedup={"ttl": -1})
-    for decision in ("created", "existing.key", "extended", "replaced", "rejected.extend", "moved", "existing.job_id", "rejected.invalid"):
-        expect(page.at("adds.row", decision=decision).first, decision).to_be_visible()
+    expect(page.at("adds.row", decision="created").filter(visible=True)).to_have_count(2)
+    for decision in ("existing.key", "extended", "replaced", "rejected.extend", "moved", "existing.job_id", "rejected.invalid"):
+        expect(page.at("adds.row", decision=decision), decision).to_be_visible()
     page.show("adds", q="queue:elsewhere")
     expect(page.at("adds.row", decision="existing.elsewhere")).to_be_visible()
 
@@ -76,34 +82,30 @@ def test_release_a_key(page):
     page.show("keys", q="queue:stuck")
     page.at("keys.row", key="sync").click()
     page.at("keys.release").click()
-    contains(page.at("keys.release.preview").inner_text(), "next add")
+    expect_parts(page.at("keys.release.preview"), "next add")
     same(page.owner("stuck", "sync"), first)
     page.at("keys.release.confirm").click()
     until("the key is free", lambda: page.owner("stuck", "sync") is None)
     same(page.wire.call("GetState", id=first)["state"], "waiting")
     second = page.add("stuck", "sync")["id"]
     assert second != first
-    page.page.keyboard.press("Escape")
 
 
-def test_release_of_a_changed_key(page):
+@pytest.mark.parametrize("noticed_by", ["dialog", "broker"])
+def test_release_of_a_changed_key(page, noticed_by):
     """a key that changed while its preview was open is not released"""
     page.add("changed", "k")
     page.show("keys", q="queue:changed")
     page.at("keys.row", key="k").click()
-    page.at("keys.release").click()
-    expect(page.at("keys.release.preview")).to_be_visible()
-    second = page.add("changed", "k", dedup={**WINDOW, "replace": True})["id"]
-    confirm = page.at("keys.release.confirm")
-    if confirm.is_visible():
-        try:
-            confirm.click(timeout=500)
-        except Error:
-            pass  # the popover noticed the change by itself
-    expect(page.at("keys.release.changed")).to_be_visible()
+    # Without a new preview, the dialog cannot notice the change and lets the user confirm.
+    with requests_held(page.page, "releasePreview") if noticed_by == "broker" else nullcontext():
+        page.at("keys.release").click()
+        expect(page.at("keys.release.preview")).to_be_visible()
+        second = page.add("changed", "k", dedup={**WINDOW, "replace": True})["id"]
+        if noticed_by == "broker":
+            page.at("keys.release.confirm").click()
+        expect(page.at("keys.release.changed")).to_be_visible()
     same(page.owner("changed", "k"), second)
-    page.page.keyboard.press("Escape")
-    page.page.keyboard.press("Escape")
 
 
 def test_replay_an_add(page):
@@ -122,7 +124,6 @@ def test_replay_an_add(page):
     for field in ("data", "name", "uniqueKey", "priority", "maxAttempts", "deduplicationTtl"):
         same((field, jobs[0].get(field)), (field, jobs[1].get(field)))
     same(jobs[1]["data"]["big"], 2**53 + 1)
-    page.page.keyboard.press("Escape")
 
 
 def test_job_drawer(page):
@@ -142,13 +143,13 @@ def test_job_drawer(page):
     page.at("jobs.retry").click()
     page.at("jobs.retry.confirm").click()
     until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")
-    page.page.keyboard.press("Escape")
 
 
 def test_filter_and_chips(page):
     """the filter and the chips are answered by the broker; a wrong filter is marked, not followed"""
     for number in range(3):
         page.add("filtered", f"user-{number}")
+    page.add("other", "order-1")
     page.show("keys", q="key:user-*")
     expect(page.at("keys.row")).to_have_count(3)
     page.show("keys", q="key:user-1")
@@ -162,14 +163,19 @@ def test_filter_and_chips(page):
     expect(page.at("adds.empty")).to_contain_text("No matching adds")
 
 
+def show_adds(page, count):
+    """Sends so many adds while Adds is open, and waits until the list has them all, ungrouped."""
+    page.show("adds", group="0")
+    page.wire.many(({"cmd": "PUSH", "queue": "many", "name": "n", "data": {"n": n}} for n in range(count)), window=500)
+    # The header is a row, too.
+    expect(page.at("adds.table")).to_have_attribute("aria-rowcount", str(count + 1))
+    expect(page.at("adds.row", index=0)).to_be_visible()
+
+
 def test_many_rows(page):
     """ten thousand adds are listed without being drawn"""
-    page.show("adds")
-    page.wire.many(({"cmd": "PUSH", "queue": "many", "name": "n", "data": {"n": n}} for n in range(10_000)), window=500)
-    expect(page.at("adds.row").first).to_be_visible()
-    page.page.wait_for_timeout(500)
-    drawn = page.at("adds.row").count()
-    assert drawn < 200, f"{drawn} rows are drawn"
+    show_adds(page, 10_000)
+    expect(page.at("adds.row").nth(199), "fewer than 200 rows are drawn").to_have_count(0)
 
 
 SEEN = """() => {
@@ -182,24 +188,24 @@ TOO_WIDE = "document.documentElement.scrollWidth > innerWidth || document.docume
 
 def test_sizes(page):
     """at 1280x800 and 960x600 there are at least 14 and 10 rows of adds, and nothing wider than the window"""
-    page.show("adds")
+    show_adds(page, 50)
     for width, height, rows in ((1280, 800, 14), (960, 600, 10)):
         page.page.set_viewport_size({"width": width, "height": height})
         until(f"{rows} rows are seen at {width}x{height}", lambda: page.page.evaluate(SEEN) >= rows)
         until("nothing is wider than the window", lambda: not page.page.evaluate(TOO_WIDE))
-    page.page.set_viewport_size({"width": 1280, "height": 800})
 
 
 def test_without_mouse(page):
     """an add is opened and replayed with the keyboard alone"""
     page.add("keyboard", "k")
     page.show("adds", q="queue:keyboard")
-    # Old rows stay until those of the new filter are there.
+    expect_connected(page.page)
     expect(page.at("adds.row")).to_have_count(1)
     page.at("adds.table").focus()
     page.page.keyboard.press("Enter")
-    expect(page.at("adds.drawer")).to_be_visible()
+    expect_focus_within(page.page, "adds.drawer")
     page.page.keyboard.press("Escape")
+    expect(page.at("adds.table")).to_be_focused()
     page.page.keyboard.press("r")
     expect(page.at("composer.send")).to_be_focused()
     page.page.keyboard.press("Enter")
@@ -208,10 +214,12 @@ def test_without_mouse(page):
 
 def started_again(page):
     page.broker.start()
+    page.wire.close()
     page.wire = page.broker.connect()
     # The new link in the same tab changes only the fragment; the page takes the token and loads itself again.
     with page.page.expect_event("load"):
         page.page.goto(f"{page.broker.url}/#token={page.broker.token}")
+    expect_connected(page.page)
 
 
 def test_restart_of_the_broker(page):
@@ -220,7 +228,8 @@ def test_restart_of_the_broker(page):
     page.show("keys", q="queue:restart")
     expect(page.at("keys.row", key="kept")).to_be_visible()
     page.broker.kill()
-    expect(page.page.get_by_role("alert").or_(page.page.get_by_role("status")).filter(has_text=re.compile("broker", re.I)).first).to_be_visible()
+    announcements = page.page.get_by_role("alert").or_(page.page.get_by_role("status"))
+    expect(page.at("banner.lost").and_(announcements)).to_contain_text("Not connected to the broker")
     started_again(page)
     page.show("keys", q="queue:restart")
     expect(page.at("keys.row", key="kept")).to_be_visible()
@@ -242,28 +251,3 @@ def test_log_after_a_restart(page):
     expect(page.at("composer.send")).to_be_focused()
     page.page.keyboard.press("Enter")
     expect(page.at("adds.row", key="earlier", decision="existing.key")).to_be_visible()
-
-
-def test_no_trouble(page):
-    """in all this the page threw nothing, logged no error and asked no other host"""
-    same(page.troubles, [])
-
-
-def run(checks, subject=lambda page: page, args=()):
-    """Runs checks on what `subject` makes of a page on a broker of its own. A failed one leaves a picture of the page."""
-    with sync_playwright() as playwright, Broker(ui_port=reserve_port(), args=args) as broker:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-        page = Page(browser, broker)
-        code = checks.run(subject(page))
-        if code:
-            folder = os.path.join(TARGET, "browser")
-            os.makedirs(folder, exist_ok=True)
-            path = os.path.join(folder, f"{checks.area}-failed.png")
-            page.page.screenshot(path=path)
-            print(f"the page at the end: {path}")
-        browser.close()
-    return code
-
-
-if __name__ == "__main__":
-    sys.exit(run(checks))

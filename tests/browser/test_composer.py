@@ -3,80 +3,64 @@
 What is foreseen is compared with what then happens, what is replayed with what was logged, and a payload of ten megabytes is
 shown, copied, edited and sent.
 """
-import contextlib
 import json
 import os
-import sys
+import re
 import tempfile
 
-from playwright.sync_api import expect, sync_playwright
+import pytest
+from playwright.sync_api import expect
 
-from kit.broker import Broker
-from kit.assertions import PATIENCE_S, same, until
-from kit.scenes import CHROMIUM, FLAGS
-
-expect.set_options(timeout=PATIENCE_S * 1000)
+from browser.waits import expect_connected, expect_focus_within, requests_held
+from kit.assertions import same, until
 
 
-class Page:
-    def __init__(self, browser, broker):
-        self.broker, self.wire = broker, broker.connect()
-        context = browser.new_context(viewport={"width": 1280, "height": 800}, permissions=["clipboard-read", "clipboard-write"])
-        context.set_default_timeout(PATIENCE_S * 1000)
-        self.page = context.new_page()
-        self.page.goto(f"{broker.url}/#token={broker.token}")
-        expect(self.page.get_by_test_id("screen")).to_be_visible()
-        self.show("adds")
+@pytest.fixture(autouse=True)
+def adds_screen(page):
+    page.show("adds")
+    expect_connected(page.page)
 
-    def show(self, place):
-        self.page.evaluate("hash => { location.hash = hash }", f"#/{place}")
 
-    def at(self, testid):
-        return self.page.get_by_test_id(testid)
+def newest(page, text=""):
+    return page.broker.rpc({"type": "adds", "filter": text, "limit": 1})["rows"][0]
 
-    def newest(self, text=""):
-        return self.broker.rpc({"type": "adds", "filter": text, "limit": 1})["rows"][0]
 
-    def write(self, text):
-        """Replaces the text of the editor, as a paste does."""
-        editor = self.at("composer.data").get_by_test_id("editor")
-        editor.click()
-        self.page.keyboard.press("Control+a")
-        self.page.keyboard.insert_text(text)
+def open_with(page, key):
+    page.page.keyboard.press(key)
+    expect_focus_within(page.page, "composer")
 
-    @contextlib.contextmanager
-    def predictions_held(self):
-        """Delays the UI's requests for a prediction until the end of the block."""
-        held = []
-        self.page.route("**/rpc", lambda route: held.append(route) if "dryRun" in route.request.post_data else route.continue_())
-        yield
-        for route in held:
-            route.continue_()
-        self.page.unroute_all(behavior="wait")
 
-    def close(self):
-        self.page.keyboard.press("Escape")
-        expect(self.at("composer")).to_have_count(0)
+def write(page, text):
+    """Replaces the text of the editor, as a paste does."""
+    editor = page.at("composer.data").get_by_test_id("editor")
+    editor.click()
+    page.page.keyboard.press("Control+a")
+    page.page.keyboard.insert_text(text)
+
+
+def close(page):
+    page.page.keyboard.press("Escape")
+    expect(page.at("composer")).to_have_count(0)
 
 
 def test_foreseen(page):
     """N opens it, what is said of an add happens when Ctrl Enter sends it, and again for its repetition"""
     for decision in ("created", "existing.key"):
-        page.page.keyboard.press("n")
+        open_with(page, "n")
         page.at("composer.queue").fill("mail")
         expect(page.at("composer.ifSent")).to_have_attribute("aria-busy", "false")
-        with page.predictions_held():
+        with requests_held(page.page, "dryRun"):
             page.at("composer.dedup.key").fill("user-4")
             expect(page.at("composer.ifSent")).to_have_attribute("aria-busy", "true")
-            same(page.at("composer.ifSent").get_attribute("data-decision"), None)
+            expect(page.at("composer.ifSent")).not_to_have_attribute("data-decision", re.compile(".*"))
         page.at("composer.dedup.key").fill("user-42")
         page.at("composer.dedup.ttl").fill("1 h")
-        page.write('{"n": 9007199254740993}')
+        write(page, '{"n": 9007199254740993}')
         expect(page.at("composer.ifSent")).to_have_attribute("data-decision", decision)
         chip = page.at("composer.why").inner_text()
         page.page.keyboard.press("Control+Enter")
         expect(page.at("composer")).to_have_count(0)
-        row = page.newest()
+        row = newest(page)
         same(row["decision"], decision)
         same(row["dataPreview"], '{"n": 9007199254740993}')
         assert row["why"].split(": ", 1)[1].replace("`", "").replace(" was not ", " is not ")[:20].lower() in chip.lower(), (row["why"], chip)
@@ -85,25 +69,26 @@ def test_foreseen(page):
 
 def test_named(page):
     """a mistake is named at its field, nothing is sent, and the draft is there again after closing"""
-    before = page.newest()["seq"]
-    page.page.keyboard.press("n")
+    page.add("first")
+    before = newest(page)["seq"]
+    open_with(page, "n")
     page.at("composer.queue").fill("not a queue")
     expect(page.at("composer.queue")).to_have_attribute("aria-invalid", "true")
     page.at("composer.more").click()
     page.at("composer.delay").fill("soon")
     expect(page.at("composer.problem")).to_contain_text("Delay")
     page.page.keyboard.press("Control+Enter")
-    page.close()
-    page.page.keyboard.press("n")
+    close(page)
+    open_with(page, "n")
     expect(page.at("composer.queue")).to_have_value("not a queue")
     expect(page.at("composer.problem")).to_have_count(0)
-    page.close()
-    same(page.newest()["seq"], before)
+    close(page)
+    same(newest(page)["seq"], before)
 
 
 def test_as_text(page):
     """the command can be written as JSON, and the form shows what was written"""
-    page.page.keyboard.press("n")
+    open_with(page, "n")
     page.at("composer.tab.json").click()
     page.at("composer.json").get_by_test_id("editor").click()
     page.page.keyboard.press("Control+a")
@@ -112,7 +97,7 @@ def test_as_text(page):
     page.at("composer.tab.form").click()
     expect(page.at("composer.queue")).to_have_value("json")
     expect(page.at("composer.priority")).to_have_value("4")
-    page.close()
+    close(page)
 
 
 def test_replayed(page):
@@ -120,28 +105,60 @@ def test_replayed(page):
     page.wire.call("PUSH", queue="runs", name="task", data={"n": 1}, uniqueKey="once", delay=60_000)
     page.wire.call("RemoveDeduplicationKey", queue="runs", deduplicationId="once")
     page.wire.call("Drain", queue="runs")
-    seq = page.newest("queue:runs")["seq"]
-    page.page.locator(f'[data-testid="adds.row"][data-seq="{seq}"]').click()
-    page.page.keyboard.press("e")
+    seq = newest(page, "queue:runs")["seq"]
+    page.at("adds.row", seq=seq).click()
+    open_with(page, "e")
     expect(page.page.get_by_role("heading", name="Edit and replay")).to_be_visible()
     page.at("composer.times").fill("1000")
     page.at("composer.connections").fill("16")
-    # The buttons move when the payload and the prediction arrive.
+    page.at("composer.send").click()
     expect(page.at("composer.data").get_by_test_id("editor")).to_be_visible()
     expect(page.at("composer.ifSent")).to_have_attribute("data-decision", "created")
-    page.at("composer.send").click()
     page.at("composer.confirm.confirm").click()
     expect(page.at("composer.run")).to_contain_text("1,000 adds: 1 created, 999 deduplicated, 0 rejected in")
     page.at("composer.run.show").click()
-    row = page.newest("run:1")
+    row = newest(page, "run:1")
     same((row["replayOf"], page.broker.rpc({"type": "adds", "filter": "run:1", "limit": 0})["total"]), (seq, 1000))
+
+
+@pytest.mark.parametrize("width, height", [(1280, 800), (960, 600)], ids=["1280x800", "960x600"])
+def test_send_button_stays_in_place(page, width, height):
+    """the Replay button does not move when the payload, a short or long prediction, or an error arrives"""
+    page.page.set_viewport_size({"width": width, "height": height})
+    page.add("mail", "user-42")
+    page.at("adds.row").click()
+    send, prediction = page.at("composer.send"), page.at("composer.ifSent")
+    with requests_held(page.page, "dryRun") as predictions:
+        with requests_held(page.page, "addData"):
+            page.at("adds.replay").click()
+            expect(page.at("composer.untouched")).to_be_visible()
+            expect(prediction).to_contain_text("Checking…")
+            box = send.bounding_box()
+        expect(page.at("composer.data").get_by_test_id("editor")).to_be_visible()
+        same(send.bounding_box(), box)
+
+        route = until("a prediction is requested", predictions.take)
+        real = page.broker.rpc(route.request.post_data_json)
+        route.fulfill(json=real)
+        expect(prediction).to_contain_text("This add will be deduplicated.")
+        same(send.bounding_box(), box)
+
+        for status, response, text in (
+            (200, {**real, "notes": ["A long note. " * 100]}, "A long note."),
+            (500, {"code": "internal", "message": "A long error. " * 100}, "Cannot predict the decision."),
+        ):
+            until("the prediction is refreshed", predictions.take).fulfill(status=status, json=response)
+            expect(prediction).to_contain_text(text)
+            same(send.bounding_box(), box)
+    expect(send).to_be_in_viewport(ratio=1)
 
 
 def test_exported(page):
     """the filtered log is saved as a file, every matching add in it"""
     for n in range(450):
         page.wire.call("PUSH", queue="kept", name="task", data={"n": n})
-    page.show("adds?q=queue:kept")
+    page.show("adds", q="queue:kept")
+    expect(page.at("adds.filter")).to_have_value("queue:kept")
     page.at("adds.more").click()
     with page.page.expect_download() as download:
         page.at("adds.more.ndjson").click()
@@ -155,11 +172,12 @@ def test_exported(page):
 
 def test_large(page):
     """ten megabytes are loaded, copied, edited and sent whole"""
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     text = "x" * 1000
     data = {"list": [{"n": n, "text": text} for n in range(9_500)], "exact": 2**53 + 1}
     page.wire.call("PUSH", queue="large", name="task", data=data)
-    seq = page.newest("queue:large")["seq"]
-    page.show(f"adds?open={seq}")
+    seq = newest(page, "queue:large")["seq"]
+    page.show("adds", open=seq)
     page.at("adds.tab.request").click()
     page.at("adds.data.copy").click()
     until("the whole is copied", lambda: page.page.evaluate("async () => (await navigator.clipboard.readText()).length") > 9_000_000)
@@ -176,15 +194,5 @@ def test_large(page):
     expect(page.at("composer.ifSent")).to_have_attribute("data-decision", "created")
     page.page.keyboard.press("Control+Enter")
     expect(page.at("composer")).to_have_count(0)
-    got = json.loads(page.broker.rpc({"type": "addData", "seq": page.newest("queue:large")["seq"]})["text"])
+    got = json.loads(page.broker.rpc({"type": "addData", "seq": newest(page, "queue:large")["seq"]})["text"])
     same(got, {"first": True, **data})
-
-
-if __name__ == "__main__":
-    with Broker() as broker, sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-        page = Page(browser, broker)
-        page.wire.call("PUSH", queue="first", name="task", data=1)
-        code = checks.run(page)
-        browser.close()
-    sys.exit(code)

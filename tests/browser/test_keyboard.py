@@ -3,14 +3,11 @@
 No check clicks or points; focus is moved by keys only and must be seen wherever it goes. The playground's keys are tried in
 `test_playground.py`.
 """
-import os
-import sys
+import pytest
+from playwright.sync_api import expect
 
-from playwright.sync_api import TimeoutError, sync_playwright
-
-from kit.broker import Broker
-from kit.assertions import contains, same, until
-from kit.scenes import CHROMIUM, FLAGS, Stage
+from browser.waits import expect_focus_within, expect_parts
+from kit.assertions import same, until
 from kit.traffic import traffic
 
 FOCUS = """() => {
@@ -23,6 +20,12 @@ FOCUS = """() => {
         return (style.outlineStyle !== 'none' && parseFloat(style.outlineWidth) >= 2) || style.boxShadow !== 'none' || style.borderColor !== style.backgroundColor && one.matches('input, textarea, select');
     });
     return { name: at.dataset.testid ?? at.getAttribute('aria-label') ?? (at.textContent.trim() || at.outerHTML).slice(0, 120), seen };
+}"""
+# Returns a function that lets the page's clock run again.
+STOP_CLOCK = """() => {
+    const [now, stoppedAt] = [Date.now, Date.now()];
+    Date.now = () => stoppedAt;
+    return () => { Date.now = now };
 }"""
 
 
@@ -46,7 +49,7 @@ class Keys:
         self.stage.see(testid, **attributes)
 
     def gone(self, testid):
-        self.page.locator(f'[data-testid="{testid}"]').first.wait_for(state="detached")
+        expect(self.page.get_by_test_id(testid)).to_have_count(0)
 
     def focus(self):
         return self.page.evaluate("document.activeElement.dataset.testid")
@@ -57,8 +60,7 @@ class Keys:
 
     def inside(self, testid):
         """Waits until the focus is somewhere in there, moved by the page itself."""
-        within = "id => document.activeElement.closest(`[data-testid='${id}']`) !== null"
-        until(f"the focus is in {testid}", lambda: self.page.evaluate(within, testid))
+        expect_focus_within(self.page, testid)
 
     def choose(self, menu, entry):
         """Opens the menu of the table's active row, goes down to an entry and takes it."""
@@ -71,30 +73,24 @@ class Keys:
         raise AssertionError(f"the arrow keys do not reach {menu}.{entry}")
 
     def go(self, letter, screen):
-        """Presses G and the letter: again, when the page was too busy to take the two together."""
-        there = self.page.locator(f'[data-testid="screen"][data-screen="{screen}"]')
+        """Presses G and the letter. The page's clock is stopped meanwhile, because the UI waits only 1.5s for the letter."""
+        resume_clock = self.page.evaluate_handle(STOP_CLOCK)
+        self.press("g", letter)
+        resume_clock.evaluate("resume => resume()")
+        self.on(screen)
 
-        def arrives():
-            self.press("Escape", "Escape", "g", letter)
-            try:
-                there.wait_for(timeout=5_000)
-            except TimeoutError:
-                return False
-            return True
-
-        until(f"the screen {screen}", arrives)
-
-    def reach(self, *testids):
-        """Moves the focus by Tab alone until one of these has it, and sees it on every stop of the way."""
+    def reach(self, testid):
+        """Moves the focus by Tab alone until the element has it, and sees it on every stop of the way."""
+        self.see(testid)
         for _ in range(120):
             self.press("Tab")
             focus = self.page.evaluate(FOCUS)
             if focus is None:
                 continue
             assert focus["seen"], f"the focus on {focus['name']} cannot be seen"
-            if focus["name"] in testids:
+            if focus["name"] == testid:
                 return
-        raise AssertionError(f"Tab does not reach {testids}")
+        raise AssertionError(f"Tab does not reach {testid}")
 
     def rows(self, screen, filter_=None, **first):
         """Goes to a screen with its letter, filters it and lands on its first row, which has these attributes."""
@@ -107,13 +103,30 @@ class Keys:
         self.reach(f"{screen}.table")
         self.press("Home")
 
-    def text(self, testid):
-        return self.stage.at(testid).inner_text()
+    def read(self, testid, text):
+        expect_parts(self.stage.at(testid), text)
+
+
+@pytest.fixture
+def clients(broker):
+    connections = traffic(broker)
+    same(len(connections), 3)
+    yield
+    for connection in connections:
+        connection.close()
+
+
+@pytest.fixture
+def keys(clients, stage):
+    keyboard = Keys(stage)
+    yield keyboard
+    keyboard.wire.close()
 
 
 def test_screens(keys):
     """G and a letter reach every screen, Ctrl and comma the settings"""
-    for screen in ("adds", "keys", "jobs", "queues", "schedules", "clients", "history", "whatif", "playground"):
+    # The page opens on Adds, so another screen comes first.
+    for screen in ("keys", "adds", "jobs", "queues", "schedules", "clients", "history", "whatif", "playground"):
         keys.go(screen[0], screen)
     keys.press("Control+,")
     keys.on("settings")
@@ -125,7 +138,7 @@ def test_adds(keys):
     keys.rows("adds", "key:user-43 decision:existing", key="user-43")
     keys.press("Enter")
     keys.see("adds.why")
-    contains(keys.text("adds.why"), "user-43")
+    keys.read("adds.why", "user-43")
     keys.see("adds.diff")
     keys.press("Escape")
     keys.gone("adds.drawer")
@@ -140,7 +153,6 @@ def test_adds(keys):
     keys.press("o")
     keys.on("keys")
     keys.see("keys.drawer")
-    keys.press("Escape")
 
 
 def test_many(keys):
@@ -148,16 +160,16 @@ def test_many(keys):
     keys.rows("adds", "queue:profiles", queue="profiles")
     keys.press("Space", "Shift+ArrowDown", "Shift+ArrowDown")
     keys.see("adds.bulk")
-    contains(keys.text("adds.bulk"), "3")
+    keys.read("adds.bulk", "3")
     keys.press("Escape")
     keys.gone("adds.bulk")
     keys.press("Shift+F10")
-    keys.see("adds.menu")
+    keys.inside("adds.menu")
     keys.press("Escape")
     keys.gone("adds.menu")
+    keys.at("adds.table")
     keys.press("Control+a")
     keys.see("adds.bulk")
-    keys.press("Escape")
 
 
 def test_release(keys):
@@ -226,7 +238,7 @@ def test_clients(keys):
     """a client and what it said wrong are opened"""
     keys.rows("clients")
     keys.press("Enter")
-    keys.see("clients.drawer")
+    keys.inside("clients.drawer")
     keys.press("Escape")
     keys.gone("clients.drawer")
 
@@ -238,26 +250,29 @@ def test_everywhere(keys):
     keys.press("Control+k")
     keys.at("palette.input")
     keys.type(job)
-    keys.page.locator('[data-testid="palette.found"]', has_text=job).first.wait_for()
+    expect(keys.stage.at("palette.found", kind="Job", selected="")).to_contain_text(job)
     keys.press("Enter")
     keys.on("jobs")
     keys.see("jobs.drawer")
-    keys.press("Escape", "!")
-    keys.see("alerts.panel")
+    keys.gone("palette")
+    keys.press("Escape")
+    keys.gone("jobs.drawer")
+    keys.press("!")
+    keys.inside("alerts.panel")
     keys.press("Escape")
     keys.gone("alerts.panel")
     keys.press("?")
-    keys.see("shortcuts")
+    keys.inside("shortcuts")
     keys.press("Escape")
     keys.gone("shortcuts")
     keys.press("n")
-    keys.see("composer")
+    keys.inside("composer")
     keys.press("Escape")
     keys.gone("composer")
     keys.press("l")
-    until("it is paused", lambda: "paused" in keys.text("header.live").lower())
+    keys.read("header.live", "paused")
     keys.press("l")
-    until("it is live", lambda: "live" in keys.text("header.live").lower())
+    keys.read("header.live", "live")
 
 
 def test_compose(keys):
@@ -270,19 +285,3 @@ def test_compose(keys):
     keys.type("typed-by-hand")
     keys.press("Control+Enter")
     until("the job is there", lambda: keys.wire.call("Count", queue="typed-by-hand")["count"] == 1)
-    keys.press("Escape")
-
-
-def main():
-    with Broker() as broker, sync_playwright() as playwright:
-        clients_ = traffic(broker)
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-        stage = Stage(browser, broker, (1280, 800), "dark")
-        code = checks.run(Keys(stage))
-        browser.close()
-        assert len(clients_) == 3
-    return code
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -7,14 +7,14 @@ import re
 import subprocess
 import sys
 
-from playwright.sync_api import TimeoutError, expect
+from playwright.sync_api import expect
+
+from browser.waits import expect_connected, expect_focus_within, expect_parts, requests_held
+from kit.assertions import same, until
+from kit.broker import closed_port
+from kit.page import WINDOW
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-
-from kit.broker import closed_port
-from kit.assertions import contains, same, until
-from browser.test_browser import WINDOW, run
-
 
 # Takes one job, renews its lock on a second connection and then waits to be killed: a job whose lock was renewed elsewhere
 # stays with its worker until the lease ends.
@@ -37,7 +37,7 @@ def test_many_keys(page):
     """of 1,000 keys that match 990 are released, the 10 that changed are left alone and listed, and an undo puts all back"""
     page.wire.many([{"cmd": "PUSH", "queue": "bulk", "name": "n", "data": {"n": n}, "uniqueKey": f"b-{n:04}", "dedup": WINDOW} for n in range(1000)], window=200)
     page.show("keys", q="queue:bulk")
-    expect(page.at("keys.row").first).to_be_visible()
+    expect(page.at("keys.row", index=0)).to_be_visible()
     expect(page.at("keys.chip.all")).to_contain_text("1,000 of")
     page.at("table.checkAll").click()
     expect(page.at("keys.bulk")).to_contain_text("All 1,000 matches")
@@ -62,20 +62,14 @@ def test_schedules_page(page):
     page.show("schedules", q="many-")
     expect(page.at("schedules.row", schedule="many-000")).to_be_visible()
     page.at("schedules.table").focus()
-
-    def is_last_seen():
+    # End goes to the last loaded row, which loads the next 100.
+    for first_of_next in range(100, 450, 100):
         page.page.keyboard.press("End")
-        try:
-            page.at("schedules.row", schedule="many-449").wait_for(timeout=1_000)
-        except TimeoutError:
-            return False
-        return True
-
-    until("the last one is reached", is_last_seen)
+        expect(page.at("schedules.row", schedule=f"many-{first_of_next}")).to_be_attached()
+    page.page.keyboard.press("End")
+    expect(page.at("schedules.row", schedule="many-449")).to_be_visible()
     page.show("schedules", q="many-", rev="1")
-    expect(page.at("schedules.row").first).to_have_attribute("data-schedule", "many-449")
-    for at in range(450):
-        page.wire.call("CronDelete", name=f"many-{at:03}")
+    expect(page.at("schedules.row", index=0)).to_have_attribute("data-schedule", "many-449")
 
 
 def test_webhooks(page):
@@ -108,14 +102,15 @@ def webhook(page, url):
     page.at("webhooks.remove").click()
     page.at("webhooks.dialog.confirm").click()
     expect(page.at("webhooks.none")).to_be_visible()
+    expect(page.at("webhooks.dialog")).to_have_count(0)
     page.page.keyboard.press("Escape")
     expect(page.page.get_by_role("dialog")).to_have_count(0)
 
 
 def test_left_out(page):
     """keys whose owner is active can be left out of a release of many"""
-    page.add("out", "active", dedup=WINDOW)
-    page.wire.call("PULL", queue="out", owner="w")
+    page.add("out", "active", dedup=WINDOW, stallTimeout=3_600_000)
+    page.wire.call("PULL", queue="out", owner="w", lockTtl=3_600_000)
     page.add("out", "waits")
     page.show("keys", q="queue:out")
     for key in ("active", "waits"):
@@ -123,7 +118,7 @@ def test_left_out(page):
     for box in page.at("keys.check").all():
         box.click()
     page.at("keys.bulk.release").click()
-    contains(page.at("keys.bulk.groups").inner_text(), "1 key held by a waiting job", "1 key held by an active job", "two copies of the job could run at the same time")
+    expect_parts(page.at("keys.bulk.groups"), "1 key held by a waiting job", "1 key held by an active job", "two copies of the job could run at the same time")
     page.at("keys.bulk.leaveOut").check()
     expect(page.at("keys.bulk.dialog.confirm")).to_have_text("Release 1 key")
     page.at("keys.bulk.dialog.confirm").click()
@@ -133,19 +128,21 @@ def test_left_out(page):
 
 def test_window_by_hand(page):
     """a key's window is extended from the keyboard, and Z puts the old one back"""
-    page.add("window", "w", dedup={"ttl": 120_000})
+    page.add("window", "w")
     page.show("keys", q="queue:window")
+    expect_connected(page.page)
     expect(page.at("keys.row", key="w")).to_be_visible()
     page.at("keys.table").focus()
     page.page.keyboard.press("t")
+    expect(page.at("keys.window.text")).to_be_focused()
     page.at("keys.window.text").fill("2 h")
     page.page.keyboard.press("Enter")
     ttl = lambda: page.broker.rpc({"type": "key", "queue": "window", "key": "w"})["row"]["ttlMs"]  # noqa: E731
     until("the window is two hours", lambda: ttl() == 7_200_000)
     page.at("keys.window.dialog").wait_for(state="detached")
+    expect(page.at("toast.offer").filter(has_text="Undo")).to_be_visible()
     page.page.keyboard.press("z")
-    until("the window is as it was", lambda: ttl() == 120_000)
-    page.page.keyboard.press("Escape")
+    until("the window is as it was", lambda: ttl() == WINDOW["ttl"])
 
 
 def test_ended_row(page):
@@ -153,16 +150,17 @@ def test_ended_row(page):
     page.show("keys", q="queue:ends")
     page.page.evaluate(NOTE_ENDS)
     row = page.at("keys.row", key="short")
-
-    def ends():
+    page.add("ends", "short")
+    expect(row).to_be_visible()
+    # The broker reports the reason for only three seconds, which a busy browser could miss. So the test forwards the page's request.
+    with requests_held(page.page, "keys") as held:
         page.add("ends", "short")
-        expect(row).to_be_visible()
+        route = until("the list is requested again", held.take)
+        request = route.request.post_data_json
         page.add("ends", "short", dedup={"ttl": 1, "extend": True})
-        expect(row).to_have_count(0)
-        return page.page.evaluate("ends")
-
-    # The broker knows the reason for three seconds; a page that was busy for so long does not learn it.
-    same(until("a reason is shown", ends), ["TTL expired"])
+        route.fulfill(json=until("the key has expired", lambda: (keys := page.broker.rpc(request))["ended"] and keys))
+    expect(row).to_have_count(0)
+    same(page.page.evaluate("ends"), ["TTL expired"])
 
 
 # Notes the reasons that are shown, because each is there for two seconds only.
@@ -174,16 +172,19 @@ NOTE_ENDS = """() => {
 }"""
 
 
-def test_killed_worker(page):
+def test_killed_worker(page, tmp_path):
     """a killed worker's key is marked before its lock ends, says when it heals, and the job comes back to waiting"""
-    id_ = page.add("killed", "sync", dedup={"ttl": 600_000})["id"]
-    command = [sys.executable, "-c", WORKER, str(page.broker.port), os.path.dirname(HERE)]
-    worker = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
-    same(worker.stdout.readline().strip(), "taken")
-    page.show("keys", q="queue:killed")
-    expect(page.at("keys.row", state="active")).to_be_visible()
-    worker.kill()
-    worker.wait()
+    id_ = page.add("killed", "sync", dedup={"ttl": 600_000}, stallTimeout=3_600_000)["id"]
+    command = [sys.executable, "-c", WORKER, str(page.broker.port)]
+    # The killed worker cannot remove its temporary files.
+    env = {**os.environ, "PYTHONPATH": os.path.dirname(HERE), "TMPDIR": str(tmp_path)}
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=env) as worker:
+        try:
+            same(worker.stdout.readline().strip(), "taken")
+            page.show("keys", q="queue:killed")
+            expect(page.at("keys.row", state="active")).to_be_visible()
+        finally:
+            worker.kill()
     until("the mark", lambda: "worker_gone" in (attention_of(page, "sync") or ""))
     page.at("keys.row", key="sync").click()
     panel = page.at("keys.attention", code="worker_gone")
@@ -191,8 +192,8 @@ def test_killed_worker(page):
     expect(panel.get_by_test_id("keys.heals")).to_contain_text("The broker will requeue the job in")
     panel.get_by_test_id("attention.return").click()
     until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")
-    until("nothing is wrong any more", lambda: not attention_of(page, "sync"))
     expect(page.at("keys.row", key="sync", state="waiting")).to_be_visible()
+    until("nothing is wrong any more", lambda: not attention_of(page, "sync"))
 
 
 def test_twins(page):
@@ -213,6 +214,7 @@ def test_twins(page):
     # From a row's menu the question is about that row, whatever the drawer shows.
     page.add("twins", "other")
     page.show("jobs", queue="twins")
+    expect(page.at("jobs.row")).to_have_count(2)
     page.at("jobs.row").nth(0).click()
     expect(page.at("jobs.drawer")).to_be_visible()
     second = page.at("jobs.row").nth(1).get_attribute("data-id")
@@ -223,25 +225,46 @@ def test_twins(page):
     expect(page.at("jobs.row")).to_have_count(1)
 
 
-def test_repeats(page):
-    """in a storm repeats are one row with their number, which opens to the single adds"""
+def send_repeats(page, count):
+    page.wire.many(({"cmd": "PUSH", "queue": "storm", "name": "n", "data": {"n": n}, "uniqueKey": "hot", "dedup": WINDOW} for n in range(count)), window=200)
+
+
+def add_counts(page):
+    """The number of adds in each row, by the row's `seq`. Read at one moment, because rows come and go while the list is refreshed."""
+    return page.at("adds.row").evaluate_all("rows => Object.fromEntries(rows.map(row => [row.dataset.seq, Number(row.dataset.count || 1)]))")
+
+
+def test_storm(page):
+    """in a storm repeats are one row with their number"""
     page.show("adds")
-    page.wire.many(({"cmd": "PUSH", "queue": "storm", "name": "n", "data": {"n": n}, "uniqueKey": "hot", "dedup": WINDOW} for n in range(2000)), window=200)
-    group = page.at("adds.row", key="hot", decision="existing.key")
-    expect(group.first).to_be_visible()
-    until("the repeats are counted", lambda: int(group.first.get_attribute("data-count") or 0) > 100)
+
+    def is_grouped():
+        # The list groups only while the rate is high, so the storm lasts until the page has seen it.
+        send_repeats(page, 200)
+        return any(count > 100 for count in add_counts(page).values())
+
+    until("the repeats are counted", is_grouped)
+
+
+def test_repeats(page):
+    """grouped repeats are all counted, and their row opens to the single adds"""
+    send_repeats(page, 2000)
     page.show("adds", group="1", q="queue:storm")
-    # Counted at one moment: rows come and go while the list is renewed.
-    counted = "rows => rows.reduce((sum, row) => sum + Number(row.dataset.count || 1), 0)"
-    until("all are counted", lambda: page.at("adds.row").evaluate_all(counted) == 2000)
-    group.first.click()
-    expect(page.at("adds.short").first).to_be_visible()
+    groups = page.at("adds.row", key="hot", decision="existing.key").and_(page.page.locator("[data-count]"))
+    expect(groups).not_to_have_count(0)
+    until("all are counted", lambda: sum(add_counts(page).values()) == 2000)
+    # A group spans ten seconds at most, so there can be several.
+    counts = add_counts(page)
+    page.at("adds.row", seq=max(counts, key=counts.get)).click()
+    expect(page.at("adds.short").filter(visible=True)).not_to_have_count(0)
     page.at("adds.group.list").click()
     expect(page.at("adds.row").nth(10)).to_be_visible()
     page.at("adds.within").click()
+    expect(groups).not_to_have_count(0)
     page.at("adds.more").click()
     page.at("adds.more.group").click()
     expect(page.at("adds.row").nth(10)).to_be_visible()
+    expect(groups).to_have_count(0)
 
 
 def test_compare(page):
@@ -254,8 +277,8 @@ def test_compare(page):
     page.page.keyboard.press("Home")
     page.page.keyboard.press("Enter")
     expect(page.at("adds.diff")).to_have_text(re.compile(r'"plan": "old",\s*Kept.*"plan": "new",\s*Discarded', re.S))
-    contains(" ".join(page.at("adds.fact").all_inner_texts()), "Options discarded", "priority 5", "Payload discarded")
-    page.page.keyboard.press("Escape")
+    for fact in ("Options discarded", "priority 5", "Payload discarded"):
+        expect(page.at("adds.fact").filter(has_text=fact)).to_be_visible()
 
 
 def test_filter_help(page):
@@ -277,7 +300,8 @@ def test_filter_help(page):
     # The filter has been carried out, and the next word goes on behind the space.
     expect(page.page).to_have_url(re.compile("waiting"))
     expect(page.at("keys.row", key="me")).to_be_visible()
-    box.type("left:soon")
+    # Inserted at once: after a pause between two letters, "le" would be a valid filter that hides the row.
+    page.page.keyboard.insert_text("left:soon")
     expect(page.at("keys.filter.problem")).to_contain_text("left")
     expect(page.at("keys.filter.wrong")).to_have_text("left:soon")
     expect(page.at("keys.row", key="me")).to_be_visible()
@@ -291,22 +315,27 @@ def test_long_key(page):
         page.add("long-keys", "student-" + "x" * 120)
     page.show("adds", q="queue:long-keys added:today,yesterday")
     expect(page.at("adds.row")).to_have_count(2)
-    page.at("adds.row").first.click()
+    page.at("adds.row", index=0).click()
+    expect(page.at("adds.drawer")).to_be_visible()
     expect(page.page.get_by_role("columnheader", name="Payload")).to_have_count(0)
     expect(page.page.get_by_role("columnheader", name="Queue")).to_be_visible()
     page.show("adds", q="queue:long-keys added:<yesterday")
+    expect(page.at("adds.empty")).to_be_visible()
     expect(page.at("adds.row")).to_have_count(0)
     expect(page.at("adds.filter.problem")).to_have_count(0)
 
 
 def test_columns_and_menu(page):
     """a column is switched on, widened and remembered; Shift F10 has the row's actions"""
+    page.add("help", "me")
     page.show("keys", q="queue:help")
+    expect(page.at("keys.row", key="me")).to_be_visible()
     page.at("keys.more").click()
     page.at("keys.column", column="strategy").click()
     page.page.keyboard.press("Escape")
     head = page.page.get_by_role("columnheader", name="Strategy")
     expect(head).to_be_visible()
+    page.at("table.edge", column="key").hover()
     edge = page.at("table.edge", column="key").bounding_box()
     width = lambda: page.page.get_by_role("columnheader", name="Key or job ID").bounding_box()["width"]  # noqa: E731
     before = width()
@@ -314,14 +343,15 @@ def test_columns_and_menu(page):
     page.page.mouse.down()
     page.page.mouse.move(edge["x"] - 96, edge["y"] + 10)
     page.page.mouse.up()
-    assert abs(before - width() - 100) < 3, (before, width())
+    until("the column is 100px narrower", lambda: abs(before - width() - 100) < 3)
     page.page.reload()
     expect(page.page.get_by_role("columnheader", name="Strategy")).to_be_visible()
-    assert abs(before - width() - 100) < 3
     expect(page.at("keys.row", key="me")).to_be_visible()
+    until("the width is remembered", lambda: abs(before - width() - 100) < 3)
     page.at("keys.table").focus()
     page.page.keyboard.press("Shift+F10")
     expect(page.at("keys.menu.release")).to_be_visible()
+    expect_focus_within(page.page, "keys.menu")
     page.page.keyboard.press("Escape")
     expect(page.at("keys.menu")).to_have_count(0)
 
@@ -332,16 +362,18 @@ def test_schedules(page):
     cron("nightly", schedule="0 3 * * *", timezone="Europe/Berlin", maxLimit=7)
     cron("tick", repeatEvery=3_600_000)
     page.show("schedules")
+    expect_connected(page.page)
     row = page.at("schedules.row", schedule="nightly")
     expect(row).to_be_visible()
-    contains(row.inner_text(), "0 3 * * *", "Daily at 03:00", "Europe/Berlin", "0 of 7", "in ")
-    contains(page.at("schedules.row", schedule="tick").inner_text(), "Every hour", "in ")
+    expect_parts(row, "0 3 * * *", "Daily at 03:00", "Europe/Berlin", "0 of 7", "in ")
+    expect_parts(page.at("schedules.row", schedule="tick"), "Every hour", "in ")
     row.focus()
     page.page.keyboard.press("r")
     expect(page.at("schedules.run.dialog.confirm")).to_be_focused()
     page.page.keyboard.press("Enter")
     until("it has run", lambda: page.wire.call("Count", queue="planned")["count"] == 1)
     expect(row).to_contain_text("added")
+    expect(page.at("schedules.run.dialog")).to_have_count(0)
     same(page.wire.call("CronGet", name="nightly")["cron"]["executions"], 0)
     page.show("schedules", q="tic")
     expect(row).to_have_count(0)
@@ -351,7 +383,6 @@ def test_schedules(page):
     page.at("schedules.delete.dialog.confirm").click()
     until("it is gone", lambda: not page.wire.call("CronGet", name="tick")["ok"])
     expect(page.at("schedules.empty")).to_contain_text("No matching schedules")
-    page.wire.call("CronDelete", name="nightly")
 
 
 def test_limits_of_a_queue(page):
@@ -363,31 +394,25 @@ def test_limits_of_a_queue(page):
     page.at("queues.row", queue="mails").click(button="right")
     page.at("queues.menu.limits").click()
     expect(page.at("queues.limits.groups")).to_contain_text("globex")
+    expect_focus_within(page.page, "queues.limits.dialog")
     page.at("queues.limits.most").fill("2")
     page.at("queues.limits.max").fill("5")
     page.page.get_by_role("button", name="Pause group acme").click()
     expect(page.page.get_by_role("button", name="Resume group acme")).to_be_visible()
     same(page.wire.call("IsGroupPaused", queue="mails", groupId="acme")["data"], {"paused": True})
     page.page.get_by_role("button", name="Resume group acme").click()
+    expect(page.page.get_by_role("button", name="Pause group acme")).to_be_visible()
     page.at("queues.limits.dialog.confirm").click()
     expect(page.at("toast").filter(has_text="is limited to 2 jobs at a time and 5 jobs per second")).to_be_visible()
     same((limits()["concurrencyLimit"], limits()["rateLimit"]), (2, {"max": 5, "duration": 1000}))
     expect(page.at("queues.row", queue="mails")).to_contain_text("5/s")
-    contains(page.at("queues.row", queue="mails").inner_text().replace("\u00a0", " "), "0 / 2")
+    expect_parts(page.at("queues.row", queue="mails"), "0 / 2")
     page.at("queues.row", queue="mails").click(button="right")
     page.at("queues.menu.limits").click()
     expect(page.at("queues.limits.most")).to_have_value("2")
+    expect_focus_within(page.page, "queues.limits.dialog")
     page.at("queues.limits.most").fill("")
     page.at("queues.limits.max").fill("")
     page.at("queues.limits.dialog.confirm").click()
     expect(page.at("toast").filter(has_text="has no limits")).to_be_visible()
     same((limits()["concurrencyLimit"], limits()["rateLimit"]), (None, None))
-
-
-def test_no_trouble(page):
-    """in all this the page threw nothing, logged no error and asked no other host"""
-    same(page.troubles, [])
-
-
-if __name__ == "__main__":
-    sys.exit(run(checks))

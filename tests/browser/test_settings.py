@@ -2,22 +2,27 @@
 
 import json
 import os
-import sys
 import urllib.error
 
+import pytest
 from playwright.sync_api import expect
 
-from browser.test_browser import Page, run
-
-from kit.broker import Broker
+from browser.waits import expect_connected, expect_focus_within
+from kit.assertions import same, until
 from kit.ports import reserve_port
-from kit.assertions import same
+
+
+@pytest.fixture
+def broker_options():
+    """Keeps the port when a reset or a restore restarts the broker."""
+    return {"port": reserve_port()}
 
 
 def run_task(page, task, path=None):
     """Confirms a task's dialog, and returns the file that its report names."""
     page.at(f"settings.{task}").click()
     if path is not None:
+        expect_focus_within(page.page, f"settings.{task}.dialog")
         page.at(f"settings.{task}.path").fill(path)
     page.at(f"settings.{task}.dialog.confirm").click()
     expect(page.at(f"settings.{task}.dialog")).to_have_count(0)
@@ -53,12 +58,13 @@ def test_demo(page):
         page.at("start.test").click()
         expect(page.at("start.add").first).to_contain_text(key)
         expect_demo_result(page, is_simulated=False)
+    until("four adds are logged", lambda: len(logged_adds(page.broker)) >= 4)
     same(logged_adds(page.broker), [(key, decision) for key in ("user-42", "user-43") for decision in ("created", "existing.key")])
-    page.wire.call("PULL", queue="test", owner="worker")
-    page.wire.call("PULL", queue="test", owner="worker")
+    page.wire.call("SetStallConfig", queue="test", config={"enabled": False})
+    page.wire.call("PULL", queue="test", owner="worker", lockTtl=3_600_000)
+    page.wire.call("PULL", queue="test", owner="worker", lockTtl=3_600_000)
     expect(page.at("start.outcome")).to_contain_text("Active")
     expect(page.at("start.snippet")).to_contain_text(f"host: '127.0.0.1', port: {page.broker.port}")
-    page.page.set_viewport_size({"width": 1280, "height": 800})
 
 
 def test_export(page):
@@ -76,6 +82,7 @@ def test_backup_and_restore(page):
     """after a backup and a reset, both the backup and the replaced database can be restored, also by a quoted path"""
     page.add("q")
     page.show("settings")
+    expect_connected(page.page)
     backup = run_task(page, "backUp")
     page.add("q")
     replaced = run_task(page, "startAfresh")
@@ -88,8 +95,9 @@ def test_backup_and_restore(page):
 
 def test_refusals(page):
     """Cancel changes nothing, and a backup over an existing file is refused in its dialog"""
+    page.add("q")
     page.show("settings")
-    count = count_jobs(page)
+    expect_connected(page.page)
     for task in ("backUp", "restore", "import", "startAfresh"):
         page.at(f"settings.{task}").click()
         page.at(f"settings.{task}.dialog.cancel").click()
@@ -99,12 +107,13 @@ def test_refusals(page):
     page.at("settings.backUp.path").press("Enter")
     expect(page.at("settings.backUp.dialog.error")).to_contain_text("No backup was created")
     page.at("settings.backUp.dialog.cancel").click()
-    same(count_jobs(page), count)
+    same(count_jobs(page), 1)
 
 
 def test_read_only_switch(page):
     """the read-only switch hides the commands that change data, and can be turned off again"""
     page.show("settings")
+    expect(page.at("settings.startAfresh")).to_be_visible()
     page.at("settings.readOnly").click()
     expect(page.at("settings.startAfresh")).to_have_count(0)
     page.at("settings.readOnly").click()
@@ -116,7 +125,9 @@ def test_address(page):
     """a public address needs a token, and a new port takes effect"""
     port = reserve_port()
     page.show("settings")
+    expect_connected(page.page)
     page.at("settings.address.open").click()
+    expect_focus_within(page.page, "settings.address.dialog")
     page.at("settings.host").fill("0.0.0.0")
     page.at("settings.address.dialog.confirm").click()
     expect(page.at("settings.address.dialog.error")).to_contain_text("Add a token first")
@@ -124,26 +135,19 @@ def test_address(page):
     page.at("settings.port").fill(str(port))
     page.at("settings.address.dialog.confirm").click()
     expect(page.at("settings.address")).to_have_text(f"127.0.0.1:{port}")
-    same(page.troubles, [])
 
 
-def test_read_only_broker(page):
+@pytest.mark.parametrize("broker_options", [{"args": ["--read-only"]}], ids=["read-only"])
+def test_read_only_broker(page, broker):
     """with --read-only the demo still runs, Settings offers no changes, and the broker refuses them"""
-    with Broker(args=["--read-only"]) as broker:
-        reader = Page(page.context.browser, broker)
-        reader.show("start")
-        expect(reader.at("start.source")).to_contain_text("read-only")
-        expect_demo_result(reader, is_simulated=True)
-        reader.show("settings")
-        expect(reader.at("settings.export")).to_be_visible()
-        expect(reader.at("settings.backUp")).to_have_count(0)
-        for change in ({"setting": "backUp", "path": os.path.join(broker.data, "new.db")}, {"setting": "startAfresh"}):
-            try:
-                raise AssertionError(f"the change was accepted: {broker.rpc({'type': 'changeSetting', 'change': change})}")
-            except urllib.error.HTTPError as error:
-                same(json.load(error)["code"], "readOnly")
-        reader.context.close()
-
-
-if __name__ == "__main__":
-    sys.exit(run(checks))
+    page.show("start")
+    expect(page.at("start.source")).to_contain_text("read-only")
+    expect_demo_result(page, is_simulated=True)
+    page.show("settings")
+    expect(page.at("settings.export")).to_be_visible()
+    expect(page.at("settings.dataFile")).to_be_visible()
+    expect(page.at("settings.backUp")).to_have_count(0)
+    for change in ({"setting": "backUp", "path": os.path.join(broker.data, "new.db")}, {"setting": "startAfresh"}):
+        with pytest.raises(urllib.error.HTTPError) as refusal:
+            broker.rpc({"type": "changeSetting", "change": change})
+        same(json.load(refusal.value)["code"], "readOnly")

@@ -1,13 +1,10 @@
 """Rules: a rule is tried on the adds of a program that sends no keys, used, watched in Adds, and stopped."""
-import os
 import re
-import sys
 
 from playwright.sync_api import expect
 
-from kit.assertions import same
+from kit.assertions import same, until
 from kit.controls import choose
-from browser.test_browser import run
 
 QUEUE = "invoices"
 
@@ -91,8 +88,14 @@ def plays(page):
     choose(page.page, "playground.speed", 5)
     page.at("playground.run").click()
     expect(page.at("playground.clock")).to_have_attribute("data-clock", "done")
-    jobs = [int(text.split()[0]) for text in page.at("playground.figure.jobs").all_inner_texts()]
-    assert jobs[1] < jobs[0], jobs
+    figures = page.at("playground.figure.jobs")
+    expect(figures).to_have_count(2)
+
+    def has_fewer_jobs():
+        without_rule, with_rule = (int(text.split()[0]) for text in figures.all_inner_texts())
+        return with_rule < without_rule
+
+    until("the rule leaves fewer jobs", has_fewer_jobs)
 
 
 def test_rule_lifecycle(page):
@@ -100,7 +103,3 @@ def test_rule_lifecycle(page):
     # Each step continues from the state that the previous one leaves.
     for step in (asks, accepts_any_ttl, marks, absorbs, stops, plays):
         step(page)
-
-
-if __name__ == "__main__":
-    sys.exit(run(checks))
