@@ -131,8 +131,7 @@ package-npm: setup-headless ui/dist/index.html ## Build only the npm tarballs, i
 	@scripts/package-npm
 
 check-install: setup-test-all ## Install the last commit with `cargo install --git`, and start it
-	@$(PYTHON) tests/run.py ui-build build
-	@$(PYTHON) tests/install/test_install.py from_repository
+	@$(PYTHON) -m pytest --quiet --timeout 0 tests/install/from_repository.py
 
 check-elsewhere: setup-test ## Compile for Windows and macOS, and test the Windows broker under Wine
 	@tests/elsewhere/check

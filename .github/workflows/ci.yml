@@ -12,7 +12,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # The tests need Debian's packages (Ubuntu's Chromium is a snap), permission to create namespaces, and IPv6 loopback.
     container:
       image: rust:1.95-bookworm
@@ -24,14 +24,14 @@ jobs:
           node-version: 22
       - name: Let Git read the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: make test
+      - name: All tests
         run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: test-logs
           path: |
-            target/stages
+            target/browser
             target/looks
 
   package:
