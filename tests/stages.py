@@ -74,6 +74,7 @@ EXTENDED = [
     Stage("move", "A move overwrites nothing and removes only what the server has stored", files("attach", "move_safety")),
     Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", files(
         "http", "rest rules events websocket webhooks metrics why elsewhere long_numbers rule_input ingest keys_and_adds access ephemeral")),
+    Stage("ipv6", "The HTTP API on IPv6 loopback", files("http", "ipv6")),
     Stage("openapi", "Generated requests get only the responses that /openapi.json documents", files("http", "openapi")),
     Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", files("http", "proxy")),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", ["cli"]),
@@ -90,7 +91,7 @@ EXTENDED = [
     Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", files("window", "desktop")),
     Stage("ends", "Quitting by any method does not cost an active job an attempt", files("window", "ends")),
     Stage("storage", "Full disks, backups, and deleted, moved, unrecognized or externally modified databases",
-          files("faults", "storage locked data_file")),
+          files("faults", "storage full_disk locked data_file")),
     Stage("time", "System clock jumps", files("faults", "time")),
     Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", files("faults", "alerts")),
     Stage("maintenance", "Backup, restore, reset and move act on the selected broker and stop when their caller exits", ["maintenance"]),

@@ -44,7 +44,7 @@ def opened(testid):
 
     def scene(stage, redis):
         look(stage, redis)
-        stage.click(testid)
+        stage.at(testid).first.click()
         stage.see("keys.drawer" if testid == "keys.row" else "keys.bulk.groups")
 
     return scene

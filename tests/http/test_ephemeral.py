@@ -47,7 +47,7 @@ class Api(Client):
     def labels(self):
         return [(add["decision"], add.get("fault")) for add in self.adds()]
 
-    def count(self):
+    def job_count(self):
         return self.good("GET", "/queues/q/count")["count"]
 
 
@@ -209,7 +209,7 @@ def test_clock(broker):
     end = api.testing("clock", advanceMs=4 * DAY)["now"]
     runs = list(range(first, end + 1, MINUTE))
     same([add["at"] for add in api.adds()], runs[:1000])
-    assert api.count() >= len(runs) >= 4 * 1440
+    assert api.job_count() >= len(runs) >= 4 * 1440
 
 
 def test_locks(broker):
@@ -271,7 +271,7 @@ def test_duplicate_add(broker):
     api.good("PUT", "/queues/q/deduplication-rule", {})
     api.testing("faults", queue="q", fault="duplicate-add", count=5)
     same(len(api.good("POST", "/queues/q/jobs/bulk", {"jobs": [{"data": 1}, {"data": 2}]})["decisions"]), 2)
-    same((api.count(), len(api.adds())), (2, 4))
+    same((api.job_count(), len(api.adds())), (2, 4))
     same(api.testing("faults", queue="q", fault="duplicate-add", count=0)["faults"], [])
 
 
@@ -296,7 +296,7 @@ def test_drop_response(broker):
             api.raw("POST", path, body)
     same(api.labels()[0], ("created", "drop-response"))
     api.add()
-    same(api.count(), 2 * len(batch) + 7)
+    same(api.job_count(), 2 * len(batch) + 7)
 
 
 def test_redeliver(broker):

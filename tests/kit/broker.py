@@ -56,7 +56,7 @@ class Broker:
         self.own_data = data is None
         self.data = data or tempfile.mkdtemp(prefix="onceover-test-")
         self.fixed_port, self.port, self.ui_port = port, port, ui_port
-        self.was_stopped = False
+        self.was_stopped, self.readers = False, []
         self.args, self.env, self.setup = list(args), dict(env or {}), setup
         # A command's entries appear in this broker's web UI if the command gets `activity_env`.
         self.activity_env = {"ONCEOVER_ACTIVITY_LOG": os.path.join(tempfile.mkdtemp(dir=ACTIVITY_FOLDER), "activity.jsonl")}
@@ -87,15 +87,20 @@ class Broker:
             env={**env, **self.activity_env, **self.env}, start_new_session=True, preexec_fn=self.setup,
         )
         atexit.register(self._kill, self.process)
-        for stream in (self.process.stdout, self.process.stderr):
-            threading.Thread(target=self._collect, args=(stream, self.output), daemon=True).start()
+        streams = (self.process.stdout, self.process.stderr)
+        self.readers = [threading.Thread(target=self._collect, args=(stream, self.output), daemon=True) for stream in streams]
+        for reader in self.readers:
+            reader.start()
 
     def stop(self, how=signal.SIGTERM, timeout=PATIENCE_S):
-        """Ends the process and returns its exit code."""
+        """Ends the process and returns its exit code. `output` is then complete."""
         if self.process.poll() is None:
             self.was_stopped = True
             self.process.send_signal(how)
-        return self.process.wait(timeout)
+        code = self.process.wait(timeout)
+        for reader in self.readers:
+            reader.join(timeout)
+        return code
 
     def kill(self):
         return self.stop(signal.SIGKILL)
@@ -150,8 +155,9 @@ class Broker:
 
     @staticmethod
     def _collect(stream, lines):
-        for line in stream:
-            lines.append(line)
+        with stream:
+            for line in stream:
+                lines.append(line)
 
     @staticmethod
     def _kill(process):

@@ -7,8 +7,3 @@ def choose(page, testid, value):
     options = page.get_by_test_id(f"{testid}.options")
     options.locator(f'[data-option="{value}"]').click()
     options.wait_for(state="hidden")
-
-
-def chosen(page, testid):
-    """Returns the value of a drop-down list or a segmented control."""
-    return page.get_by_test_id(testid).get_attribute("data-value")

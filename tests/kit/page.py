@@ -38,6 +38,7 @@ class Page:
         self.page.on("console", self._console)
         self.page.on("request", self._request)
         self.page.goto(f"{broker.url}/#token={broker.token}")
+        self.page.get_by_test_id("header.address").wait_for()
 
     def _console(self, message):
         # A broken connection to a stopped broker is reported by the browser itself.
