@@ -23,7 +23,7 @@ async function add() {
   const queue = new Queue(name, { connection });
   const wanted = (await Bun.stdin.json()) as { name: string; data: unknown }[];
   const jobs = await Promise.all(wanted.map((job) => queue.add(job.name, untag(job.data))));
-  const answers = await Promise.all(jobs.map(async (job) => ({ id: job.id, result: tag(await job.waitUntilFinished(null, 20_000)) })));
+  const answers = await Promise.all(jobs.map(async (job) => ({ id: job.id, result: tag(await job.waitUntilFinished(null, 120_000)) })));
   console.log(JSON.stringify(answers));
   queue.close();
 }

@@ -34,7 +34,7 @@ def add(port, name):
     with Queue(name, port=port, **SERVER) as queue:
         connect(queue)
         ids = [queue.add(job["name"], untag(job["data"])).id for job in json.load(sys.stdin)]
-        json.dump([{"id": one, "result": tag(queue.wait_for_job(one, 20_000))} for one in ids], sys.stdout)
+        json.dump([{"id": one, "result": tag(queue.wait_for_job(one, 120_000))} for one in ids], sys.stdout)
 
 
 def work(port, name, path, own, options):

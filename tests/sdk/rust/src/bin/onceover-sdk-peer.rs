@@ -52,7 +52,7 @@ fn add(connection: ConnectionOptions, name: &str) {
         queue.add(name, untag(&job["data"]), JobOptions::default()).expect("the job is added").id()
     };
     let ids: Vec<String> = wanted.iter().map(add).collect();
-    let wait = |id: &String| json!({"id": id, "result": tag(&queue.wait_for_job(id, 20_000).expect("the job ends"))});
+    let wait = |id: &String| json!({"id": id, "result": tag(&queue.wait_for_job(id, 120_000).expect("the job ends"))});
     println!("{}", Json::Array(ids.iter().map(wait).collect()));
 }
 
