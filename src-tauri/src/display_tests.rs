@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn dma_buf_needs_a_device_without_the_nvidia_driver() {
-    let root = std::env::temp_dir().join(format!("onceover-display-{}", std::process::id()));
+    let root = onceover_broker::temporary_folder();
     let mut results = vec![supports_dma_buf(&root)];
     for path in ["dev/dri", "sys/module/nvidia"] {
         std::fs::create_dir_all(root.join(path)).unwrap();

@@ -15,8 +15,8 @@ use tauri::{App, Manager, WebviewWindow, WebviewWindowBuilder};
 struct Folder(PathBuf);
 
 impl Folder {
-    fn new(name: &str) -> Folder {
-        let path = std::env::temp_dir().join(format!("onceover-{}-{name}", std::process::id()));
+    fn new() -> Folder {
+        let path = onceover_broker::temporary_folder();
         std::fs::create_dir_all(&path).unwrap();
         Folder(path)
     }
@@ -63,7 +63,7 @@ fn invoke(window: &WebviewWindow<MockRuntime>, command: &str, body: Value) -> Re
 
 #[test]
 fn requests_return_responses_or_errors() {
-    let folder = Folder::new("answered");
+    let folder = Folder::new();
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
     let overview = invoke(&window, "rpc", json!({ "request": { "type": "overview" } })).unwrap();
     assert_eq!(overview["broker"]["state"], "listening");
@@ -78,7 +78,7 @@ fn requests_return_responses_or_errors() {
 
 #[test]
 fn an_unusable_database_is_reported_in_the_ui() {
-    let folder = Folder::new("unusable");
+    let folder = Folder::new();
     let file = folder.0.join("notes.txt");
     std::fs::write(&file, "these are notes, not a data file").unwrap();
     let (_app, window) = app(DataPlace::File(file));
@@ -91,7 +91,7 @@ fn an_unusable_database_is_reported_in_the_ui() {
 
 #[test]
 fn a_database_in_use_is_not_opened() {
-    let folder = Folder::new("in-use");
+    let folder = Folder::new();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.0.clone())) };
     let first = AppState::open(launch(config.clone()), LogTail::default()).unwrap();
     assert!(AppState::open(launch(config.clone()), LogTail::default()).is_err());
@@ -101,7 +101,7 @@ fn a_database_in_use_is_not_opened() {
 
 #[test]
 fn a_stopped_broker_restarts_with_the_same_database() {
-    let folder = Folder::new("restart");
+    let folder = Folder::new();
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
     let add = json!({ "type": "sendAdd", "queue": "q", "jobId": "kept", "dataText": "1" });
     assert_eq!(invoke(&window, "rpc", json!({ "request": add })).unwrap()["ok"], true);
@@ -124,7 +124,7 @@ fn a_stopped_broker_restarts_with_the_same_database() {
 
 #[test]
 fn closing_is_confirmed_once_and_only_while_the_broker_runs() {
-    let folder = Folder::new("closing");
+    let folder = Folder::new();
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
     let state = app.state::<AppState>();
     assert!(state.should_confirm_close());
@@ -137,7 +137,7 @@ fn closing_is_confirmed_once_and_only_while_the_broker_runs() {
 
 #[test]
 fn invalid_settings_are_reported_in_the_ui() {
-    let folder = Folder::new("bad-settings");
+    let folder = Folder::new();
     std::fs::write(folder.0.join("settings.json"), "{\"port\": \"many\"}").unwrap();
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
     let overview = invoke(&window, "rpc", json!({ "request": { "type": "overview" } })).unwrap();

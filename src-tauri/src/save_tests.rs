@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn chunks_become_one_file_with_a_free_name() {
-    let folder = std::env::temp_dir().join(format!("onceover-save-{}", std::process::id()));
+    let folder = onceover_broker::temporary_folder();
     std::fs::create_dir_all(&folder).unwrap();
     let names = || {
         let mut names: Vec<_> = std::fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name()).collect();

@@ -40,7 +40,7 @@ fn saved_settings_override_defaults_but_not_flags() {
 
 #[test]
 fn settings_round_trip_and_errors_name_the_file() {
-    let folder = std::env::temp_dir().join(format!("onceover-kept-{}", std::process::id()));
+    let folder = onceover_broker::temporary_folder();
     std::fs::create_dir_all(&folder).unwrap();
     let path = folder.join(FILE_NAME);
     assert_eq!(load(&path), Ok(SavedSettings::default()));

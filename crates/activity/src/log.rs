@@ -21,6 +21,8 @@ pub struct ActivityLog {
     shared: Arc<Shared>,
     source: Source,
     warn: Option<fn(&str)>,
+    /// Replaces [`WRITE_WAIT`].
+    write_wait: Option<Duration>,
 }
 
 #[derive(Default)]
@@ -71,7 +73,12 @@ impl ActivityLog {
             Location::Off => Store::Off,
             _ => Store::Files(Files { paths: location.files(database), ..Files::default() }),
         };
-        ActivityLog { shared: Arc::new(Shared { store, error: Mutex::default() }), source, warn: None }
+        ActivityLog {
+            shared: Arc::new(Shared { store, error: Mutex::default() }),
+            source,
+            warn: None,
+            write_wait: None,
+        }
     }
 
     /// Returns the same log for another front end.
@@ -84,6 +91,11 @@ impl ActivityLog {
     #[must_use]
     pub fn with_warnings(self, warn: fn(&str)) -> ActivityLog {
         ActivityLog { warn: Some(warn), ..self }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn with_write_wait(self, wait: Duration) -> ActivityLog {
+        ActivityLog { write_wait: Some(wait), ..self }
     }
 
     /// Prepares the entry of a change.
@@ -130,7 +142,10 @@ impl ActivityLog {
                     Update::Replace(new) => *text = new,
                 }
             }
-            Store::Files(files) => files.write(entry, seq).unwrap_or_else(|cause| self.report(&cause)),
+            Store::Files(files) => {
+                let wait = self.write_wait.unwrap_or(WRITE_WAIT);
+                files.write(entry, seq, wait).unwrap_or_else(|cause| self.report(&cause));
+            }
         }
     }
 
@@ -145,7 +160,7 @@ impl ActivityLog {
 }
 
 impl Files {
-    fn write(&self, entry: Entry, seq: Arc<OnceLock<u64>>) -> Result<(), String> {
+    fn write(&self, entry: Entry, seq: Arc<OnceLock<u64>>, wait: Duration) -> Result<(), String> {
         let stalled = || "Cannot write the activity log: its file is locked or does not respond.".to_owned();
         let (respond, response) = mpsc::channel();
         let was_stalled = self.is_stalled.load(Ordering::Relaxed);
@@ -153,7 +168,7 @@ impl Files {
         if was_stalled {
             return Err(stalled());
         }
-        response.recv_timeout(WRITE_WAIT).unwrap_or_else(|_| {
+        response.recv_timeout(wait).unwrap_or_else(|_| {
             self.is_stalled.store(true, Ordering::Relaxed);
             Err(stalled())
         })

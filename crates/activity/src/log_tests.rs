@@ -5,12 +5,13 @@ use crate::{ActivityLog, Change, Ending, Location, Outcome, Server, Source, VARI
 use onceover_broker::DataPlace;
 use std::fs;
 use std::path::PathBuf;
+use std::time::Duration;
 
 struct Folder(PathBuf);
 
 impl Folder {
     fn new() -> Folder {
-        let folder = DataPlace::temporary().file().with_file_name("");
+        let folder = onceover_broker::temporary_folder();
         fs::create_dir_all(&folder).unwrap();
         Folder(folder)
     }
@@ -20,7 +21,7 @@ impl Folder {
     }
 
     fn open(&self) -> ActivityLog {
-        ActivityLog::open(&Location::File(self.file()), None, Source::Cli)
+        ActivityLog::open(&Location::File(self.file()), None, Source::Cli).with_write_wait(Duration::MAX)
     }
 }
 
@@ -135,7 +136,7 @@ fn a_locked_log_is_reported_and_catches_up() {
     let folder = Folder::new();
     let lock = fs::File::create(folder.0.join("activity.jsonl.lock")).unwrap();
     lock.lock().unwrap();
-    let log = folder.open();
+    let log = folder.open().with_write_wait(Duration::ZERO);
     pause(&log, "a");
     assert!(log.notice().unwrap().contains("locked"));
     drop(lock);
@@ -150,7 +151,8 @@ fn the_data_folder_is_used_without_a_writable_home() {
     fs::write(folder.0.join("home"), "").unwrap();
     for (index, home) in [None, Some(folder.0.join("home/onceover"))].into_iter().enumerate() {
         let log =
-            ActivityLog::for_broker(&Location::UserFolder(home), &DataPlace::Folder(folder.0.clone()), Source::Web);
+            ActivityLog::for_broker(&Location::UserFolder(home), &DataPlace::Folder(folder.0.clone()), Source::Web)
+                .with_write_wait(Duration::MAX);
         pause(&log, "a");
         assert_eq!((log.notice(), summaries(&folder.open()).len()), (None, index + 1));
     }

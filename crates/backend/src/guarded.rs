@@ -9,8 +9,8 @@ use crate::{
     Omission, Outcome, Page, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
-use tokio::time::timeout;
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
 
 /// Whether changes are allowed on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

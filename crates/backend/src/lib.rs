@@ -52,6 +52,8 @@ pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, R
 pub use refusal::{JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
+/// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.
+pub use tokio::time::Instant;
 
 use crate::pages::Failing;
 

@@ -4,7 +4,7 @@
 //! without a runtime of its own. Opening and listening are apart: the app must be able to show that a port is taken.
 
 use crate::common::access::Access;
-use crate::common::clock::wall_now;
+use crate::common::clock::TimeSource;
 use crate::common::config::{BrokerConfig, DataPlace};
 use crate::common::error::StartError;
 use crate::common::limits::STOP_TIMEOUT;
@@ -12,7 +12,7 @@ use crate::common::open_files;
 use crate::common::time_zone::zones;
 use crate::core::message::Message;
 use crate::core::{AnyCore, Core};
-use crate::handle::{BrokerHandle, BrokerStatus, Data, Shared};
+use crate::handle::{BrokerHandle, BrokerStatus, Shared};
 use crate::net::listener::{Listener, Rules};
 use crate::net::tls::{self, Tls};
 use crate::net::{self};
@@ -78,7 +78,7 @@ impl Broker {
     ) -> Result<Broker, StartError> {
         let mut runtime = runtime::Builder::new_multi_thread();
         runtime.worker_threads(NET_THREADS).thread_name("onceover-net").thread_stack_size(STACK_BYTES);
-        let mut core = open_core(Box::new(storage), engine_config(&config))?;
+        let mut core = open_core(Box::new(storage), engine_config(&config), config.time)?;
         core.set_explainer(config.explainer);
         let Parts { runtime, core, thread } = Parts::of(config, core, file, runtime)?;
         let handle = thread.handle.clone();
@@ -181,8 +181,7 @@ impl Parts {
         let to_core = inbox.clone();
         // When the core has ended there is nothing to refresh.
         runtime.spawn(net::peer_process::find_all(found, move || to_core.send(Message::ChangedOutside).unwrap_or(())));
-        let (wanted, data) = (config.addr(), Data { place: config.data, file });
-        let shared = Shared::new(inbox, listener, runtime.handle().clone(), receiver, engine, data, wanted);
+        let shared = Shared::new(inbox, listener, runtime.handle().clone(), receiver, engine, file, &config);
         core.publisher.event_feed = shared.event_feed.clone();
         core.clock_offset = shared.clock_offset.clone();
         let to_core = shared.inbox.clone();
@@ -208,7 +207,8 @@ pub(crate) struct CoreThread {
 
 impl CoreThread {
     fn run(self, core: AnyCore) {
-        let ended = match core_thread::run(TurnRunner::new(core, Arc::clone(&self.hints)), &self.mailbox) {
+        let runner = TurnRunner::new(core, Arc::clone(&self.hints), self.handle.shared().time);
+        let ended = match core_thread::run(runner, &self.mailbox) {
             ThreadEnd::Stopped => BrokerStatus::Stopped,
             ThreadEnd::Failed(failure) => BrokerStatus::Failed {
                 message: format!("The broker stopped: {failure}"),
@@ -233,8 +233,12 @@ impl CoreThread {
 ///
 /// # Errors
 /// The rows cannot be read, or contradict each other.
-pub(crate) fn open_core(storage: Box<dyn Storage>, engine: EngineConfig) -> Result<AnyCore, StartError> {
-    Ok(Core::open(storage, engine, random_seed(), wall_now())?)
+pub(crate) fn open_core(
+    storage: Box<dyn Storage>,
+    engine: EngineConfig,
+    time: TimeSource,
+) -> Result<AnyCore, StartError> {
+    Ok(Core::open(storage, engine, random_seed(), time.now())?)
 }
 
 pub(crate) fn engine_config(config: &BrokerConfig) -> EngineConfig {

@@ -1,7 +1,7 @@
 //! Backup, restore and reset of a running broker's database.
 
 use crate::broker::{engine_config, random_seed};
-use crate::common::clock::wall_now;
+use crate::common::clock::TimeSource;
 use crate::common::config::BrokerConfig;
 use crate::common::error::{CoreFailure, DataError, StartError};
 use crate::common::progress::Progress;
@@ -54,8 +54,8 @@ impl BrokerHandle {
     pub async fn restore(&self, backup: PathBuf, progress: Progress) -> Result<PathBuf, DataError> {
         self.expect_file()?;
         let _exclusive = self.lock_data().await;
-        let (file, engine) = (self.data_file(), self.0.engine.clone());
-        let draft = self.0.runtime.spawn_blocking(move || checked_draft(&backup, &file, engine));
+        let (file, engine, time) = (self.data_file(), self.0.engine.clone(), self.0.time);
+        let draft = self.0.runtime.spawn_blocking(move || checked_draft(&backup, &file, engine, time));
         let draft = draft.await.map_err(|_| self.down())??;
         self.exchange(Some(draft), progress).await
     }
@@ -75,14 +75,14 @@ impl BrokerHandle {
         if progress.is_canceled() {
             return Err(DataError::Canceled);
         }
-        let (file, engine) = (self.data_file(), self.0.engine.clone());
+        let (file, engine, time) = (self.data_file(), self.0.engine.clone(), self.0.time);
         let (outcome_sender, outcome) = oneshot::channel();
         let next: Opening = Box::new(move || {
             // Checked again, because a busy core may reach this message long after it was sent.
             let (core, outcome) = if progress.is_canceled() {
-                (open_file(&file, engine)?, Err(DataError::Canceled))
+                (open_file(&file, engine, time)?, Err(DataError::Canceled))
             } else {
-                exchange(&file, next, &engine)?
+                exchange(&file, next, &engine, time)?
             };
             // The caller may have stopped waiting.
             let _ = outcome_sender.send(outcome);
@@ -97,16 +97,21 @@ impl BrokerHandle {
 
 /// Replaces the file and opens it, or reopens the previous one if that fails. Runs on the core's thread, after it has closed
 /// the database.
-fn exchange(file: &Path, next: Option<Draft>, engine: &EngineConfig) -> Result<(AnyCore, Outcome), CoreFailure> {
+fn exchange(
+    file: &Path,
+    next: Option<Draft>,
+    engine: &EngineConfig,
+    time: TimeSource,
+) -> Result<(AnyCore, Outcome), CoreFailure> {
     let previous = match onceover_store::exchange(file, next) {
         Ok(previous) => previous.unwrap_or_default(),
-        Err(error) => return Ok((open_file(file, engine.clone())?, Err(error.into()))),
+        Err(error) => return Ok((open_file(file, engine.clone(), time)?, Err(error.into()))),
     };
-    match open_file(file, engine.clone()) {
+    match open_file(file, engine.clone(), time) {
         Ok(core) => Ok((core, Ok(previous))),
         Err(error) => {
             onceover_store::put_back(&previous, file).map_err(CoreFailure::Store)?;
-            Ok((open_file(file, engine.clone())?, Err(StartError::from(error).into())))
+            Ok((open_file(file, engine.clone(), time)?, Err(StartError::from(error).into())))
         }
     }
 }
@@ -117,15 +122,15 @@ fn exchange(file: &Path, next: Option<Draft>, engine: &EngineConfig) -> Result<(
 /// # Errors
 /// The backup cannot be used, or a broker has the database open. Nothing was changed.
 pub fn restore_offline(backup: &Path, file: &Path, config: &BrokerConfig) -> Result<Option<PathBuf>, StartError> {
-    let draft = checked_draft(backup, file, engine_config(config))?;
+    let draft = checked_draft(backup, file, engine_config(config), config.time)?;
     Ok(onceover_store::exchange(file, Some(draft))?)
 }
 
 /// Copies a backup, and loads the copy to check that its rows are consistent.
-fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig) -> Result<Draft, StartError> {
+fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig, time: TimeSource) -> Result<Draft, StartError> {
     let check = || {
         let draft = Draft::of(backup, file)?;
-        open_file(draft.path(), engine)?.close()?;
+        open_file(draft.path(), engine, time)?.close()?;
         Ok(draft)
     };
     check().map_err(|error| blame_backup(error, backup))
@@ -161,7 +166,7 @@ fn blame_backup(error: StartError, backup: &Path) -> StartError {
 }
 
 /// Opens a core on a database. Blocks while the rows are loaded.
-pub(crate) fn open_file(file: &Path, engine: EngineConfig) -> Result<AnyCore, CoreFailure> {
+pub(crate) fn open_file(file: &Path, engine: EngineConfig, time: TimeSource) -> Result<AnyCore, CoreFailure> {
     let store = SqliteStore::open(file).map_err(CoreFailure::Store)?;
-    Core::open(Box::new(store), engine, random_seed(), wall_now())
+    Core::open(Box::new(store), engine, random_seed(), time.now())
 }

@@ -1,8 +1,8 @@
 //! The way to ask a broker and to act on it, for the app and the HTTP interface. Cheap to clone, may outlive the broker.
 
 use crate::common::client::RunMark;
-use crate::common::clock::{ClockOffset, wall_now};
-use crate::common::config::DataPlace;
+use crate::common::clock::{ClockOffset, TimeSource};
+use crate::common::config::{BrokerConfig, DataPlace};
 use crate::common::error::{BrokerDown, ListenError};
 use crate::common::limits::{TURN_BYTES_MAX, TURN_COMMANDS_MAX};
 use crate::common::open_files;
@@ -74,6 +74,7 @@ pub(crate) struct Shared {
     /// Of the newest answer.
     revision: AtomicU64,
     started_at: Timestamp,
+    pub(crate) time: TimeSource,
     pub(crate) clock_offset: ClockOffset,
     pub(crate) event_feed: EventFeed,
     state: Mutex<State>,
@@ -378,7 +379,7 @@ impl BrokerHandle {
     /// Returns the broker's time without asking the core.
     #[must_use]
     pub fn now(&self) -> Timestamp {
-        wall_now().plus(self.0.clock_offset.get())
+        self.0.time.now().plus(self.0.clock_offset.get())
     }
 
     pub(crate) fn down(&self) -> BrokerDown {
@@ -406,9 +407,10 @@ impl Shared {
         runtime: runtime::Handle,
         changes: watch::Receiver<u64>,
         engine: EngineConfig,
-        data: Data,
-        wanted: SocketAddr,
+        file: PathBuf,
+        config: &BrokerConfig,
     ) -> Shared {
+        let (wanted, data) = (config.addr(), Data { place: config.data.clone(), file });
         let state = Mutex::new(State { open: None, wanted, error: None, ended: None, data, stop_hooks: Vec::new() });
         let switching = tokio::sync::Mutex::new(());
         Shared {
@@ -419,7 +421,8 @@ impl Shared {
             engine,
             changes,
             revision: AtomicU64::new(0),
-            started_at: wall_now(),
+            started_at: config.time.now(),
+            time: config.time,
             clock_offset: ClockOffset::default(),
             event_feed: EventFeed::default(),
             state,

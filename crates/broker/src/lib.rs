@@ -21,7 +21,8 @@ pub mod stepped;
 pub mod testing;
 mod webhook;
 
-pub use crate::common::config::{BrokerConfig, DataPlace};
+pub use crate::common::clock::TimeSource;
+pub use crate::common::config::{BrokerConfig, DataPlace, temporary_folder};
 pub use crate::common::error::{BrokerDown, DataError, ListenError, StartError, TestingError, TokensError};
 pub use crate::common::explainer::Explainer;
 pub use crate::common::progress::Progress;

@@ -138,11 +138,11 @@ impl BrokerHandle {
             self.0.state().data.place = place;
             return Ok(());
         }
-        let (path, engine) = (place.file(), self.0.engine.clone());
+        let (path, engine, time) = (place.file(), self.0.engine.clone(), self.0.time);
         let open = move || {
             let store = SqliteStore::open(&path)?;
             let file = store.file().to_owned();
-            Ok::<_, StartError>((open_core(Box::new(store), engine)?, file))
+            Ok::<_, StartError>((open_core(Box::new(store), engine, time)?, file))
         };
         // The runtime ends only with the broker.
         let opened = self.0.runtime.spawn_blocking(open).await.map_err(|_| self.down())?;

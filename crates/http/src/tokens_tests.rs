@@ -6,8 +6,8 @@ use std::path::PathBuf;
 struct Folder(PathBuf);
 
 impl Folder {
-    fn new(name: &str) -> Folder {
-        let folder = std::env::temp_dir().join(format!("onceover-page-token-{}-{name}", std::process::id()));
+    fn new() -> Folder {
+        let folder = onceover_broker::temporary_folder();
         fs::create_dir_all(&folder).unwrap();
         Folder(folder)
     }
@@ -29,7 +29,7 @@ impl Drop for Folder {
 
 #[test]
 fn token_persists_until_its_file_is_removed() {
-    let folder = Folder::new("stays");
+    let folder = Folder::new();
     let first = load_or_create(&folder.data(), "page-token").unwrap();
     assert_eq!(first.len(), 2 * SECRET_BYTES);
     assert_eq!(load_or_create(&folder.data(), "page-token").unwrap(), first);
@@ -41,7 +41,7 @@ fn token_persists_until_its_file_is_removed() {
 
 #[test]
 fn malformed_token_is_replaced() {
-    let folder = Folder::new("replaced");
+    let folder = Folder::new();
     let first = load_or_create(&folder.data(), "page-token").unwrap();
     for content in ["", "short", &first[1..], &format!("{first}0"), &first.replace(|_| true, "g")] {
         fs::write(folder.file(), content).unwrap();
@@ -56,7 +56,7 @@ fn malformed_token_is_replaced() {
 #[test]
 fn token_file_is_private_and_replaced_if_exposed() {
     use std::os::unix::fs::PermissionsExt;
-    let folder = Folder::new("private");
+    let folder = Folder::new();
     let first = load_or_create(&folder.data(), "page-token").unwrap();
     let mode = || fs::metadata(folder.file()).unwrap().permissions().mode() & 0o777;
     assert_eq!(mode(), 0o600);

@@ -21,8 +21,8 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn new(name: &str) -> Fixture {
-        let folder = std::env::temp_dir().join(format!("onceover-web-ui-{}-{name}", std::process::id()));
+    fn new() -> Fixture {
+        let folder = onceover_broker::temporary_folder();
         let broker = Broker::open(BrokerConfig::new(DataPlace::Folder(folder.clone()))).unwrap();
         let tokens = Tokens { read_write: "a token".to_owned(), read_only: "read-only token".to_owned() };
         let guard = Arc::new(Guard::new(tokens, RemoteAccess::Disabled).unwrap());
@@ -67,7 +67,7 @@ const OVERVIEW: &str = r#"{"type":"overview"}"#;
 
 #[tokio::test]
 async fn data_requires_a_token_or_session() {
-    let fixture = Fixture::new("closed");
+    let fixture = Fixture::new();
     assert_eq!(fixture.status(post("/rpc"), OVERVIEW).await, 401);
     assert_eq!(fixture.status(get("/changes"), "").await, 401);
     assert_eq!(fixture.status(post("/session"), r#"{"token":"guess"}"#).await, 401);
@@ -77,7 +77,7 @@ async fn data_requires_a_token_or_session() {
 
 #[tokio::test]
 async fn token_is_exchanged_for_a_working_session() {
-    let fixture = Fixture::new("session");
+    let fixture = Fixture::new();
     let token = format!(r#"{{"token":"{}"}}"#, fixture.token);
     let response = fixture.send(post("/session"), &token).await;
     assert!(response.status() == 200 && !response.headers().contains_key(SET_COOKIE));
@@ -95,7 +95,7 @@ async fn token_is_exchanged_for_a_working_session() {
 
 #[tokio::test]
 async fn foreign_hosts_and_origins_are_rejected_despite_a_token() {
-    let fixture = Fixture::new("others");
+    let fixture = Fixture::new();
     let with_token = |request: request::Builder| request.header("authorization", fixture.bearer());
     let foreign = Request::post("/rpc").header(HOST, "evil.example:6790").header(CONTENT_TYPE, "application/json");
     assert_eq!(fixture.status(with_token(foreign), OVERVIEW).await, 403);
@@ -105,7 +105,7 @@ async fn foreign_hosts_and_origins_are_rejected_despite_a_token() {
 
 #[tokio::test]
 async fn rpc_accepts_only_json_posts() {
-    let fixture = Fixture::new("json");
+    let fixture = Fixture::new();
     let with_token = |request: request::Builder| request.header("authorization", fixture.bearer());
     let plain = Request::post("/rpc").header(HOST, "127.0.0.1:6790").header(CONTENT_TYPE, "text/plain");
     assert_eq!(fixture.status(with_token(plain), OVERVIEW).await, 415);
@@ -120,7 +120,7 @@ async fn rpc_accepts_only_json_posts() {
 
 #[tokio::test]
 async fn every_response_has_security_headers() {
-    let fixture = Fixture::new("marked");
+    let fixture = Fixture::new();
     for request in [get("/"), get("/nothing"), post("/rpc"), Request::get("/")] {
         let response = fixture.send(request, "").await;
         let header = |name| response.headers().get(name).and_then(|value| value.to_str().ok());

@@ -23,11 +23,11 @@ use crate::query::core_access::{Outcome, read_core};
 use crate::remote::{Connections, Editor, build_address, parse_address};
 use crate::{whatif, why};
 use onceover_activity::{ActivityLog, Recording, Server};
+use onceover_backend::Instant;
 use onceover_broker::{BrokerHandle, DataPlace};
 use onceover_connect::ServerUrl;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
 
 /// Handles the UI's requests. Cheap to clone.
 #[derive(Clone)]

@@ -6,7 +6,7 @@ use serde_json::json;
 
 #[test]
 fn invalid_request_error_names_the_field() {
-    let bench = TestBroker::new("refused");
+    let bench = TestBroker::new();
     let table = [
         (json!(1), "the request must be an object"),
         (json!({}), "type: must be a string that names the request"),
@@ -43,7 +43,7 @@ fn invalid_request_error_names_the_field() {
 
 #[test]
 fn add_and_duplicate_are_listed_with_explanations() {
-    let bench = TestBroker::new("listed");
+    let bench = TestBroker::new();
     let first = bench.add(json!({}));
     assert_eq!((&first["ok"], &first["seq"]), (&json!(true), &json!(1)));
     assert_eq!(first["message"], "Created: the key `k` was not in use.");
@@ -79,7 +79,7 @@ fn add_and_duplicate_are_listed_with_explanations() {
 
 #[test]
 fn add_log_pages_are_contiguous() {
-    let bench = TestBroker::new("pages");
+    let bench = TestBroker::new();
     for number in 0..5 {
         bench.add(json!({ "dedupId": format!("k{number}") }));
     }
@@ -99,7 +99,7 @@ fn add_log_pages_are_contiguous() {
 
 #[test]
 fn release_checks_owner_and_generation_and_can_be_undone() {
-    let bench = TestBroker::new("release");
+    let bench = TestBroker::new();
     let first = bench.add(json!({}));
     let stale = bench.key_action("releaseKey");
     let second = bench.add(json!({ "replace": true }));
@@ -132,7 +132,7 @@ fn release_checks_owner_and_generation_and_can_be_undone() {
 
 #[test]
 fn logged_add_can_be_replayed() {
-    let bench = TestBroker::new("replay");
+    let bench = TestBroker::new();
     bench.add(json!({ "dataText": "{\"big\": 9007199254740993}", "priority": 5 }));
     let repeated = bench.call(json!({ "type": "replayAdd", "seq": 1 }));
     assert_eq!((&repeated["ok"], &repeated["seq"]), (&json!(true), &json!(2)));
@@ -150,7 +150,7 @@ fn logged_add_can_be_replayed() {
 
 #[test]
 fn rejected_adds_report_the_client_error() {
-    let bench = TestBroker::new("rejected");
+    let bench = TestBroker::new();
     let result = bench.add(json!({ "queue": "a b" }));
     assert_eq!(
         (&result["code"], &result["message"]),
@@ -166,7 +166,7 @@ fn rejected_adds_report_the_client_error() {
 
 #[test]
 fn keys_are_listed_in_order_and_counted() {
-    let bench = TestBroker::new("keys");
+    let bench = TestBroker::new();
     bench.add(json!({ "dedupId": "long", "ttlMs": 600_000 }));
     bench.add(json!({ "dedupId": "short", "ttlMs": 9_000 }));
     bench.add(json!({ "dedupId": "endless", "ttlMs": null }));
@@ -197,7 +197,7 @@ fn keys_are_listed_in_order_and_counted() {
 
 #[test]
 fn job_actions_depend_on_job_state() {
-    let bench = TestBroker::new("jobs");
+    let bench = TestBroker::new();
     let delayed = bench.add(json!({ "delayMs": 60_000 }));
     let id = delayed["jobId"].clone();
     let page = bench.call(json!({ "type": "jobs", "limit": 10, "state": "delayed", "filter": "key:k" }));
@@ -225,7 +225,7 @@ fn job_actions_depend_on_job_state() {
 
 #[test]
 fn key_reports_disconnected_worker_and_recovery_time() {
-    let bench = TestBroker::new("left");
+    let bench = TestBroker::new();
     bench.add(json!({}));
     // The job is pulled without a connection, which looks the same as a worker that has disconnected.
     bench.pull();
@@ -245,7 +245,7 @@ fn key_reports_disconnected_worker_and_recovery_time() {
 
 #[test]
 fn overview_reports_broker_state() {
-    let mut bench = TestBroker::new("overview");
+    let mut bench = TestBroker::new();
     assert_eq!(bench.call(json!({ "type": "overview" }))["broker"]["state"], "starting");
     let opened = bench.call(json!({ "type": "retryPort" }));
     assert_eq!(opened["ok"], true, "{opened}");
@@ -264,7 +264,7 @@ fn overview_reports_broker_state() {
 
 #[test]
 fn unchanged_draft_repeats_the_original_add() {
-    let bench = TestBroker::new("draft");
+    let bench = TestBroker::new();
     bench.add(json!({ "priority": 3, "tags": ["a"], "dataText": "{\"n\": 9007199254740993}" }));
     let draft = bench.call(json!({ "type": "draft", "seq": 1 }));
     assert_eq!((&draft["add"]["origin"], &draft["add"]["dataText"]), (&json!(1), &Value::Null));
@@ -311,7 +311,7 @@ fn the_playground_needs_no_broker() {
 
 #[test]
 fn overview_reports_when_it_goes_stale() {
-    let bench = TestBroker::new("stale");
+    let bench = TestBroker::new();
     assert_eq!(bench.call(json!({ "type": "overview" }))["staleAt"], Value::Null);
     bench.add(json!({}));
     bench.add(json!({}));

@@ -2,7 +2,7 @@
 
 use crate::Inspector;
 use crate::api::view::ApiError;
-use onceover_broker::{Broker, BrokerConfig, DataPlace};
+use onceover_broker::{Broker, BrokerConfig, DataPlace, TimeSource};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::{AddRecord, Decision, Facts};
 use onceover_engine::api::worker_command::Pull;
@@ -147,6 +147,8 @@ impl Rng {
 }
 
 /// A broker with a temporary data directory, and its inspector. The broker does not listen for clients until asked to.
+///
+/// No time passes for either: the broker's clock stays at [`NOW`], and requests run with tokio's clock paused.
 pub struct TestBroker {
     pub broker: Option<Broker>,
     pub inspector: Inspector,
@@ -155,12 +157,12 @@ pub struct TestBroker {
 }
 
 impl TestBroker {
-    pub fn new(name: &str) -> TestBroker {
-        let folder = std::env::temp_dir().join(format!("onceover-inspect-{}-{name}", std::process::id()));
-        let broker =
-            Broker::open(BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.clone())) }).unwrap();
+    pub fn new() -> TestBroker {
+        let folder = onceover_broker::temporary_folder();
+        let defaults = BrokerConfig::new(DataPlace::Folder(folder.clone()));
+        let broker = Broker::open(BrokerConfig { port: 0, time: TimeSource::Fixed(NOW), ..defaults }).unwrap();
         let inspector = Inspector::new(broker.handle());
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         TestBroker { broker: Some(broker), inspector, folder, runtime }
     }
 

@@ -1,30 +1,25 @@
-//! Checks that the committed TypeScript bindings match the Rust API types.
+//! Compares `ui/src/bindings` with the TypeScript that `ts-rs` generates for the API types. Set `UPDATE_SNAPSHOTS=1` to rewrite the folder.
 //!
-//! `cargo test` regenerates `ui/src/bindings` through the test that `ts-rs` derives for each exported type. This test
-//! compares against the files as they were at compile time, so it fails once after a change even if they have been
-//! regenerated since.
+//! List each new type in [`TYPES`]. Do not mark it `#[ts(export)]`, which would write its file on every test run.
 
 use crate::api::new_add::*;
 use crate::api::request::*;
 use crate::api::scenario::*;
 use crate::api::view::*;
 use onceover_engine::model::key::DecisionCode;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::path::{Path, PathBuf};
 use ts_rs::{Config, ExportError, TS};
 
 macro_rules! types {
     ($($name:ident,)*) => {
-        [$((
-            stringify!($name),
-            include_str!(concat!("../../../ui/src/bindings/", stringify!($name), ".ts")),
-            <$name as TS>::export_to_string,
-        ),)*]
+        [$((stringify!($name), <$name as TS>::export_to_string),)*]
     };
 }
 
-/// A type's name, the contents of its committed file, and the function that generates the file.
-type Exported = (&'static str, &'static str, fn(&Config) -> Result<String, ExportError>);
+/// A type's name, and the function that generates its file.
+type Exported = (&'static str, fn(&Config) -> Result<String, ExportError>);
 
 const TYPES: &[Exported] = &types![
     DuplicatedKey,
@@ -257,17 +252,43 @@ const TYPES: &[Exported] = &types![
     StuckKeys,
 ];
 
+/// Returns the content of each file, by file name.
+fn generate() -> BTreeMap<String, String> {
+    let config = Config::new().with_large_int("number");
+    TYPES.iter().map(|(name, generate)| (format!("{name}.ts"), generate(&config).unwrap())).collect()
+}
+
 #[test]
 fn committed_bindings_are_up_to_date() {
-    let config = Config::from_env();
-    for (name, committed, generate) in TYPES {
-        let generated = generate(&config).unwrap();
-        assert_eq!(*committed, generated, "ui/src/bindings/{name}.ts was not up to date; it is now, commit it");
-    }
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ui/src/bindings");
-    let files = std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
-    let expected: BTreeSet<String> = TYPES.iter().map(|(name, _, _)| format!("{name}.ts")).collect();
-    assert_eq!(files.collect::<BTreeSet<_>>(), expected, "the files in ui/src/bindings must match TYPES");
+    let generated = generate();
+    let committed = fs::read_dir(&folder).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
+    let names: BTreeSet<String> = committed.chain(generated.keys().cloned()).collect();
+    let is_stale = |name: &&String| fs::read_to_string(folder.join(name)).ok().as_ref() != generated.get(*name);
+    if std::env::var_os("UPDATE_SNAPSHOTS").is_some() {
+        for name in names.iter().filter(is_stale) {
+            match generated.get(name) {
+                Some(text) => fs::write(folder.join(name), text).unwrap(),
+                None => fs::remove_file(folder.join(name)).unwrap(),
+            }
+        }
+    }
+    let stale: Vec<&String> = names.iter().filter(is_stale).collect();
+    assert!(
+        stale.is_empty(),
+        "ui/src/bindings is out of date: {stale:?}. Run `UPDATE_SNAPSHOTS=1 cargo test bindings` and review the diff."
+    );
+}
+
+#[test]
+fn bindings_import_only_listed_types() {
+    let generated = generate();
+    for (file, text) in &generated {
+        let imports = text.lines().filter_map(|line| line.strip_prefix("import type { ")?.split_once(' '));
+        for (name, _) in imports {
+            assert!(generated.contains_key(&format!("{name}.ts")), "{file} imports {name}. Add it to TYPES.");
+        }
+    }
 }
 
 /// Stands in for the engine's `DecisionCode`, which does not depend on `ts-rs`.

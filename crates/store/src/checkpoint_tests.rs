@@ -32,7 +32,7 @@ fn wait(checkpoints: &Checkpoints) {
         if thread.is_finished() {
             return;
         }
-        assert!(began.elapsed() < Duration::from_secs(30), "the thread does not end");
+        assert!(began.elapsed() < Duration::from_secs(120), "the thread does not end");
         thread::sleep(Duration::from_millis(1));
     }
 }

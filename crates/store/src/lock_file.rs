@@ -62,6 +62,13 @@ impl FileLock {
     }
 }
 
+impl Drop for FileLock {
+    fn drop(&mut self) {
+        // Closing is not enough: a child process that another thread is starting shares the open file until it calls exec.
+        let _ = self.held.unlock();
+    }
+}
+
 /// Tries again for a moment: [`FileLock::is_held`] may be looking.
 fn try_lock(file: &File) -> Result<(), TryLockError> {
     for _ in 0..LOOKED_AT_MAX {

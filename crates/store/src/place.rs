@@ -38,6 +38,8 @@ pub(crate) struct Place {
     file: PathBuf,
     companions: Vec<(PathBuf, Identity)>,
     looked: Instant,
+    /// How long a result is reused.
+    pub(crate) look_every: Duration,
     is_new: bool,
     last: Standing,
 }
@@ -57,13 +59,13 @@ impl Place {
         }
         let log = File::open(beside(file, "-wal")).ok();
         let (looked, last) = (Instant::now(), Standing::InPlace);
-        Ok(Place { held, log, file: file.to_owned(), companions, looked, is_new: false, last })
+        Ok(Place { held, log, file: file.to_owned(), companions, looked, look_every: LOOK_EVERY, is_new: false, last })
     }
 
     /// The same as a moment ago, or a new look when that is long enough ago or was not good.
     pub(crate) fn look(&mut self) -> io::Result<Standing> {
         let is_named = has_name(&self.held) && self.log.as_ref().is_none_or(has_name);
-        if is_named && self.last == Standing::InPlace && self.looked.elapsed() < LOOK_EVERY {
+        if is_named && self.last == Standing::InPlace && self.looked.elapsed() < self.look_every {
             self.is_new = false;
             return Ok(self.last);
         }

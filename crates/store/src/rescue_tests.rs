@@ -5,6 +5,7 @@ use crate::samples::{Folder, fresh, plain_job};
 use crate::{RowSink, SqliteStore, Storage, StoreError};
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 fn add(store: &mut SqliteStore, key: u64) -> Result<(), StoreError> {
     let job = plain_job(key);
@@ -14,6 +15,7 @@ fn add(store: &mut SqliteStore, key: u64) -> Result<(), StoreError> {
 /// A store with one job, and one more that is committed after `harm` and before the store looks again.
 fn harmed(folder: &Folder, harm: impl Fn(&Path)) -> SqliteStore {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
+    store.place.look_every = Duration::MAX;
     add(&mut store, 1).unwrap();
     harm(&folder.file());
     add(&mut store, 2).unwrap();

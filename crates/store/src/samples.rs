@@ -18,18 +18,17 @@ use onceover_engine::time::calendar::Pattern;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_engine::{Engine, EngineConfig};
 use rusqlite::Connection;
+use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 
 /// A folder of its own, removed at the end.
 pub(crate) struct Folder(PathBuf);
 
 impl Folder {
     pub(crate) fn new() -> Folder {
-        static NEXT: AtomicU32 = AtomicU32::new(0);
-        let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let path = std::env::temp_dir().join(format!("onceover-store-{}-{number}", std::process::id()));
+        let random = RandomState::new().hash_one(std::process::id());
+        let path = std::env::temp_dir().join(format!("onceover-store-{random:016x}"));
         std::fs::create_dir(&path).unwrap();
         Folder(path)
     }

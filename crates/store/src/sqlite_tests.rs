@@ -119,27 +119,33 @@ fn a_link_to_the_file_is_the_file() {
     assert!(matches!(SqliteStore::open(&link), Err(StoreError::InUse { .. })));
 }
 
-/// Takes the right to write from `path` for one attempt to open the file; none when this account may write everywhere.
+/// Takes the right to write from `path` for one attempt to open the file.
 #[cfg(unix)]
-fn refused_without_right(folder: &Folder, path: &Path, mode: u32, mode_after: u32) -> Option<StoreError> {
+fn refused_without_right(folder: &Folder, path: &Path, mode: u32, mode_after: u32) -> StoreError {
     use std::os::unix::fs::PermissionsExt;
     fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
-    let opened = SqliteStore::open(&folder.file());
+    let open = || {
+        // Root ignores file modes. Capabilities belong to a thread, so dropping them here affects no other test.
+        #[cfg(target_os = "linux")]
+        {
+            use rustix::thread::{CapabilitySet, CapabilitySets, set_capabilities};
+            let none = CapabilitySet::empty();
+            set_capabilities(None, CapabilitySets { effective: none, permitted: none, inheritable: none }).unwrap();
+        }
+        SqliteStore::open(&folder.file()).err()
+    };
+    let error = std::thread::scope(|scope| scope.spawn(open).join().unwrap());
     fs::set_permissions(path, fs::Permissions::from_mode(mode_after)).unwrap();
-    if opened.is_ok() {
-        println!("skipped: this account may write everywhere");
-    }
-    opened.err()
+    error.expect("the store cannot be opened")
 }
 
 #[cfg(unix)]
 #[test]
 fn a_folder_that_may_not_be_written_is_said_to_be() {
     let folder = Folder::new();
-    if let Some(error) = refused_without_right(&folder, folder.path(), 0o500, 0o700) {
-        assert!(matches!(error, StoreError::ReadOnly { .. }), "{error}");
-        assert_eq!(folder.names(), Vec::<String>::new());
-    }
+    let error = refused_without_right(&folder, folder.path(), 0o500, 0o700);
+    assert!(matches!(error, StoreError::ReadOnly { .. }), "{error}");
+    assert_eq!(folder.names(), Vec::<String>::new());
 }
 
 #[cfg(unix)]
@@ -147,9 +153,8 @@ fn a_folder_that_may_not_be_written_is_said_to_be() {
 fn a_file_that_may_not_be_written_is_said_to_be() {
     let folder = Folder::new();
     Box::new(SqliteStore::open(&folder.file()).unwrap()).close().unwrap();
-    if let Some(error) = refused_without_right(&folder, &folder.file(), 0o400, 0o600) {
-        assert!(matches!(error, StoreError::ReadOnly { operation: "open", .. }), "{error}");
-    }
+    let error = refused_without_right(&folder, &folder.file(), 0o400, 0o600);
+    assert!(matches!(error, StoreError::ReadOnly { operation: "open", .. }), "{error}");
 }
 
 #[test]

@@ -27,9 +27,28 @@ pub enum Jump {
     },
 }
 
+/// Where a broker gets the time for its delays, TTLs, locks and timestamps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TimeSource {
+    /// The system's wall clock.
+    System,
+    /// A time that never advances, for tests whose results must not depend on the machine's speed.
+    Fixed(Timestamp),
+}
+
+impl TimeSource {
+    pub(crate) fn now(self) -> Timestamp {
+        match self {
+            TimeSource::System => wall_now(),
+            TimeSource::Fixed(time) => time,
+        }
+    }
+}
+
 /// Gives the time of each turn. Owned by who drives the core.
 #[derive(Debug)]
 pub struct Clock {
+    source: TimeSource,
     last: Duration,
     last_read: Instant,
     /// What it showed when it began, and how long the machine had slept by then.
@@ -43,18 +62,21 @@ pub struct Clock {
 impl Clock {
     /// A clock that goes on from `opened_at`, when the wall's time was used last.
     #[must_use]
-    pub fn after(opened_at: Timestamp) -> Clock {
+    pub fn after(opened_at: Timestamp, source: TimeSource) -> Clock {
         let began = Duration::from_millis(u64::try_from(opened_at.0).unwrap_or(0));
-        Clock { last: wall().max(began), ..Clock::begin(began, awake_now(), time_asleep()) }
+        Clock { source, last: wall().max(began), ..Clock::begin(began, awake_now(), time_asleep()) }
     }
 
     fn begin(wall: Duration, at: Instant, slept: Duration) -> Clock {
-        Clock { last: wall, last_read: at, began: wall, slept, set_ahead: None, jump: None }
+        Clock { source: TimeSource::System, last: wall, last_read: at, began: wall, slept, set_ahead: None, jump: None }
     }
 
     /// The time: before an earlier answer only after a jump back.
     pub fn now(&mut self) -> Timestamp {
-        self.read(wall(), awake_now(), time_asleep)
+        match self.source {
+            TimeSource::System => self.read(wall(), awake_now(), time_asleep),
+            TimeSource::Fixed(time) => time,
+        }
     }
 
     /// Whether there is a jump to be taken.

@@ -2,6 +2,7 @@
 //!
 //! Nothing here reads the environment directly: the caller passes a lookup function, which tests replace.
 
+use crate::common::clock::TimeSource;
 use crate::common::explainer::Explainer;
 use crate::common::limits::{CONNECTIONS_MAX, PARTIAL_FRAME_TIMEOUT};
 pub use onceover_engine::model::key::DedupWindow;
@@ -44,6 +45,8 @@ pub struct BrokerConfig {
     pub webhooks: WebhookSettings,
     /// Words the decisions in `ListAdds`. Without it, adds are listed with only their decision codes.
     pub explainer: Option<Explainer>,
+    /// The system clock, except in tests.
+    pub time: TimeSource,
 }
 
 /// Bounds of one connection.
@@ -93,9 +96,7 @@ impl DataPlace {
     /// A place for data that nobody keeps: a folder of its own among the system's temporary ones.
     #[must_use]
     pub fn temporary() -> DataPlace {
-        // The name cannot be guessed, so nobody else can have made the folder.
-        let random = RandomState::new().hash_one(std::process::id());
-        DataPlace::Temporary(std::env::temp_dir().join(format!("onceover-{random:016x}")))
+        DataPlace::Temporary(temporary_folder())
     }
 
     /// The broker has let go of it.
@@ -119,6 +120,13 @@ impl DataPlace {
     }
 }
 
+/// Returns a new path in the system's temporary folder, without creating it. The name is random, so no other program has made it.
+#[must_use]
+pub fn temporary_folder() -> PathBuf {
+    let random = RandomState::new().hash_one(std::process::id());
+    std::env::temp_dir().join(format!("onceover-{random:016x}"))
+}
+
 impl BrokerConfig {
     /// The defaults, with the jobs kept at `data`.
     #[must_use]
@@ -137,6 +145,7 @@ impl BrokerConfig {
             failed_max: engine.failed_max,
             webhooks: WebhookSettings::default(),
             explainer: None,
+            time: TimeSource::System,
         }
     }
 

@@ -1,13 +1,15 @@
 //! Whether somebody serves a port.
 
 use super::*;
-use std::net::TcpListener;
+use tokio::net::TcpSocket;
 
-#[test]
-fn a_port_is_served_while_somebody_listens() {
-    let everywhere = TcpListener::bind((Ipv4Addr::UNSPECIFIED, 0)).unwrap();
+#[tokio::test]
+async fn a_port_is_served_while_somebody_listens() {
+    // The port stays bound throughout, so that no other test can take it.
+    let everywhere = TcpSocket::new_v4().unwrap();
+    everywhere.bind((Ipv4Addr::UNSPECIFIED, 0).into()).unwrap();
     let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, everywhere.local_addr().unwrap().port()));
-    assert!(is_served(addr));
-    drop(everywhere);
     assert!(!is_served(addr));
+    let _listener = everywhere.listen(1).unwrap();
+    assert!(is_served(addr));
 }

@@ -52,6 +52,15 @@ async fn next(mailbox: &Mailbox) -> Message {
     timeout(PATIENCE, wait).await.expect("a message in time")
 }
 
+/// Lets a second of virtual time pass. The paused clock advances only when no task can run.
+async fn run_until_idle() {
+    tokio::time::pause();
+    for _ in 0..10 {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    tokio::time::resume();
+}
+
 async fn connected(mailbox: &Mailbox) -> ReplySender {
     let Message::Connected { line, .. } = next(mailbox).await else { panic!("something else came first") };
     line
@@ -99,7 +108,7 @@ async fn a_full_inbox_stops_reading_until_there_is_room() {
     let _line = connected(&mailbox).await;
     let all = inbox.room_for(INBOX_BYTES_MAX).await;
     socket.write_all(PING).await.unwrap();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    run_until_idle().await;
     assert!(mailbox.next().is_none(), "a frame came into a full inbox");
     drop(all);
     let arrived = frames(&mailbox).await;
@@ -112,7 +121,7 @@ async fn silence_in_a_frame_ends_the_connection_and_silence_between_frames_does_
     let _line = connected(&mailbox).await;
     socket.write_all(PING).await.unwrap();
     frames(&mailbox).await;
-    tokio::time::sleep(Duration::from_millis(300)).await;
+    run_until_idle().await;
     assert!(mailbox.next().is_none(), "an idle connection was closed");
     socket.write_all(&PING[..5]).await.unwrap();
     let Message::Problem(_, problem) = next(&mailbox).await else { panic!("no problem was told") };
@@ -212,7 +221,7 @@ async fn a_short_frame_that_grows_waits_for_the_room_that_it_takes() {
     let all = inbox.room_for(INBOX_BYTES_MAX - 10_000).await;
     socket.write_all(&[PING, &batch(500, &[0x80; 500]), PING].concat()).await.unwrap();
     assert_eq!(frames(&mailbox).await.frames.len(), 1, "what fits goes first");
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    run_until_idle().await;
     assert!(mailbox.next().is_none(), "the batch came in without room");
     drop(all);
     let arrived = frames(&mailbox).await;

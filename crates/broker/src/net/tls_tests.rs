@@ -15,8 +15,8 @@ fn pair() -> (String, String) {
 struct Folder(PathBuf);
 
 impl Folder {
-    fn new(name: &str) -> Folder {
-        let path = std::env::temp_dir().join(format!("onceover-{name}-{}", std::process::id()));
+    fn new() -> Folder {
+        let path = crate::temporary_folder();
         fs::create_dir_all(&path).unwrap();
         Folder(path)
     }
@@ -40,7 +40,7 @@ fn files(folder: &Path, cert: impl AsRef<[u8]>, key: impl AsRef<[u8]>) -> TlsFil
 
 #[test]
 fn what_is_wrong_with_a_file_is_said_with_its_name_and_its_setting() {
-    let folder = Folder::new("tls");
+    let folder = Folder::new();
     let folder = &folder.0;
     let (cert, key) = pair();
     let text = |files: &TlsFiles| check(files).err().map(|error| error.to_string()).unwrap_or_default();
@@ -86,7 +86,7 @@ fn what_is_wrong_with_a_file_is_said_with_its_name_and_its_setting() {
 
 #[test]
 fn files_are_read_as_people_save_them() {
-    let folder = Folder::new("tls-saved");
+    let folder = Folder::new();
     let (cert, key) = pair();
     let wide = |text: &str, order: fn(u16) -> [u8; 2]| -> Vec<u8> {
         format!("\u{feff}{text}").encode_utf16().flat_map(order).collect()
@@ -114,7 +114,7 @@ fn files_are_read_as_people_save_them() {
 
 #[tokio::test(start_paused = true)]
 async fn renewed_files_are_served_once_both_are_written() {
-    let folder = Folder::new("tls-renewed");
+    let folder = Folder::new();
     let ((cert, key), (new_cert, new_key)) = (pair(), pair());
     let tls = Arc::new(Tls::new(files(&folder.0, &cert, &key)).unwrap_or_else(|error| panic!("{error}")));
     let served = async || Arc::clone(tls.acceptor().await.config());
@@ -144,7 +144,7 @@ fn the_end_of_a_certificate_is_warned_of_in_time() {
 
 #[tokio::test(start_paused = true)]
 async fn a_client_that_says_nothing_is_given_up() {
-    let folder = Folder::new("tls-silent");
+    let folder = Folder::new();
     let (cert, key) = pair();
     let tls = Arc::new(Tls::new(files(&folder.0, &cert, &key)).unwrap_or_else(|error| panic!("{error}")));
     let acceptor = tls.acceptor().await;

@@ -2,13 +2,20 @@
 
 use super::*;
 use crate::core::message::{CoreRequest, Frame, Frames};
+use std::sync::LazyLock;
 use std::time::Instant;
+
+/// Returns the same instant every time.
+fn start() -> Instant {
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    *START
+}
 
 /// A message of `count` commands; `number` is told apart by its first request.
 fn frames(conn: u64, number: u64, count: usize) -> Message {
     let frame = |at: usize| Frame { request: number * 10_000 + at as u64, cmd: None, ask: CoreRequest::Ping };
     let frames = (0..count).map(frame).collect();
-    Message::Frames(Frames { conn: ConnId(conn), frames, bytes: 1, read_at: Instant::now(), last: false, permit: None })
+    Message::Frames(Frames { conn: ConnId(conn), frames, bytes: 1, read_at: start(), last: false, permit: None })
 }
 
 fn name(message: &Message) -> String {
@@ -28,7 +35,7 @@ fn turns(waiting: &mut Waiting, messages: Vec<Message>) -> Vec<Vec<String>> {
     let mut turns = Vec::new();
     loop {
         let mut taken = Vec::new();
-        waiting.take(Instant::now(), false, &mut arrived, &mut taken);
+        waiting.take(start(), false, &mut arrived, &mut taken);
         if taken.is_empty() {
             return turns;
         }
@@ -87,7 +94,7 @@ fn a_stop_comes_behind_everything_that_arrived_before_it_and_nothing_behind_it()
     let mut taken = Vec::new();
     while !taken.contains(&"stop".to_owned()) {
         let mut turn = Vec::new();
-        waiting.take(Instant::now(), false, &mut arrived, &mut turn);
+        waiting.take(start(), false, &mut arrived, &mut turn);
         taken.extend(turn.iter().map(name));
     }
     assert_eq!(taken, ["1.0", "1.1", "stop"]);
@@ -102,7 +109,7 @@ fn turn(waiting: &mut Waiting, at: Instant, messages: Vec<Message>) -> Vec<Strin
 
 #[test]
 fn with_nobody_else_turns_are_full_and_follow_each_other_at_once() {
-    let now = Instant::now();
+    let now = start();
     let mut waiting = Waiting::default();
     let mut arrived = VecDeque::from([frames(1, 0, 3 * TURN_COMMANDS_MAX)]);
     for _ in 0..3 {
@@ -117,7 +124,7 @@ fn with_nobody_else_turns_are_full_and_follow_each_other_at_once() {
 
 #[test]
 fn while_somebody_asks_for_little_long_turns_are_short_and_followed_by_as_much_time() {
-    let mut now = Instant::now();
+    let mut now = start();
     let mut waiting = Waiting::default();
     let mut taken = Vec::new();
     let mut arrived = VecDeque::from([frames(1, 0, TURN_COMMANDS_MAX), frames(2, 0, 1)]);
@@ -140,7 +147,7 @@ fn while_somebody_asks_for_little_long_turns_are_short_and_followed_by_as_much_t
 
 #[test]
 fn short_messages_of_those_who_ask_for_much_make_no_turn_short() {
-    let now = Instant::now();
+    let now = start();
     let mut waiting = Waiting::default();
     turn(&mut waiting, now, vec![frames(1, 0, INTERACTIVE_COMMANDS_MAX + 1)]);
     let (mut taken, mut arrived) = (Vec::new(), VecDeque::from([frames(1, 1, 1), frames(2, 0, TURN_COMMANDS_MAX)]));
@@ -154,7 +161,7 @@ fn short_messages_of_those_who_ask_for_much_make_no_turn_short() {
 
 #[test]
 fn whoever_came_during_a_long_turn_is_answered_before_the_next_one() {
-    let now = Instant::now();
+    let now = start();
     let mut waiting = Waiting::default();
     turn(&mut waiting, now, vec![frames(1, 0, 2 * TURN_COMMANDS_MAX)]);
     waiting.took(now, Duration::ZERO, false);
@@ -165,7 +172,7 @@ fn whoever_came_during_a_long_turn_is_answered_before_the_next_one() {
 
 #[test]
 fn a_turn_that_is_shorter_than_a_pause_is_followed_by_none() {
-    let now = Instant::now();
+    let now = start();
     let mut waiting = Waiting::default();
     turn(&mut waiting, now, vec![frames(1, 0, 2 * TURN_COMMANDS_MAX), frames(2, 0, 1)]);
     waiting.took(now, REST_AFTER - Duration::from_nanos(1), false);
@@ -177,7 +184,7 @@ fn a_turn_that_is_shorter_than_a_pause_is_followed_by_none() {
 
 #[test]
 fn once_nobody_asks_for_little_any_more_no_time_is_left_for_them() {
-    let now = Instant::now();
+    let now = start();
     let mut waiting = Waiting::default();
     turn(&mut waiting, now, vec![frames(2, 0, 1)]);
     let later = now + INTERACTIVE_JUST_NOW * 2;
@@ -188,7 +195,7 @@ fn once_nobody_asks_for_little_any_more_no_time_is_left_for_them() {
 
 #[test]
 fn a_part_of_something_long_is_followed_by_time_for_others_and_shares_its_turn() {
-    let now = Instant::now();
+    let now = start();
     let mut waiting = Waiting::default();
     let took = Duration::from_millis(1);
     turn(&mut waiting, now, vec![frames(2, 0, 1)]);
@@ -202,7 +209,7 @@ fn a_part_of_something_long_is_followed_by_time_for_others_and_shares_its_turn()
 
 #[test]
 fn what_a_turn_leaves_keeps_its_place() {
-    let now = Instant::now();
+    let now = start();
     let mut waiting = Waiting::default();
     let mut arrived = VecDeque::from([frames(1, 0, 1), frames(1, 1, 1), frames(2, 0, 1), Message::ClearLog]);
     let mut taken = Vec::new();

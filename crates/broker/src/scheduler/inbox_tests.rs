@@ -6,7 +6,7 @@ use crate::scheduler::inbox::{CoreGone, Inbox};
 use onceover_engine::model::ids::ConnId;
 use std::time::Duration;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_full_inbox_lets_nobody_in_until_something_was_taken_out() {
     let (inbox, _mail) = Inbox::new();
     let almost_all = inbox.room_for(INBOX_BYTES_MAX - 10).await;
@@ -18,7 +18,7 @@ async fn a_full_inbox_lets_nobody_in_until_something_was_taken_out() {
     drop(almost_all);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn more_than_the_inbox_holds_goes_in_alone() {
     let (inbox, _mail) = Inbox::new();
     let _all = inbox.room_for(INBOX_BYTES_MAX * 2).await;

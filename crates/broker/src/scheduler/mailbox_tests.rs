@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::common::client::Client;
-use crate::common::clock;
+use crate::common::clock::TimeSource;
 use crate::core::Core;
 use crate::observe::change_hints::Hints;
 use crate::outbox::{Out, ReplyReceiver, ReplySender};
@@ -11,9 +11,17 @@ use onceover_engine::EngineConfig;
 use onceover_engine::api::command::{ChunkedCommand, Command, Query};
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::job_spec::{Add, JobSpec};
-use onceover_engine::time::Millis;
+use onceover_engine::time::{Millis, Timestamp};
 use onceover_store::{SimDisk, Storage};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+
+const NOW: Timestamp = Timestamp(1_700_000_000_000);
+
+/// Returns the same instant every time.
+fn start() -> Instant {
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    *START
+}
 
 /// One client.
 struct Asker {
@@ -29,7 +37,7 @@ impl Asker {
         let (line, end) = ReplySender::new();
         let client = Arc::new(Client::new(ConnId(conn), "127.0.0.1:5000".parse().unwrap()));
         mailbox.send(Message::Connected { client, line }).unwrap();
-        Asker { conn: ConnId(conn), end, requests: 0, at: Instant::now() }
+        Asker { conn: ConnId(conn), end, requests: 0, at: start() }
     }
 
     fn message(&mut self, commands: Vec<Command>) -> Message {
@@ -67,8 +75,10 @@ impl Asker {
 
 fn runner() -> TurnRunner {
     let storage: Box<dyn Storage> = Box::new(SimDisk::default().open().unwrap());
-    let core = Core::open(storage, EngineConfig::default(), 7, clock::wall_now()).unwrap();
-    TurnRunner::new(core, Arc::new(Hints::default()))
+    let core = Core::open(storage, EngineConfig::default(), 7, NOW).unwrap();
+    let mut runner = TurnRunner::new(core, Arc::new(Hints::default()), TimeSource::Fixed(NOW));
+    runner.instant = start;
+    runner
 }
 
 /// A turn by the core's thread, and its sleep.

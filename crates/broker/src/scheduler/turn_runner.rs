@@ -3,7 +3,7 @@
 //! It has no thread of its own. The core's thread runs most turns; a connection that brings a short message while nothing
 //! else is to do runs the turn itself (see [`crate::scheduler::mailbox`]).
 
-use crate::common::clock::Clock;
+use crate::common::clock::{Clock, TimeSource};
 use crate::common::error::CoreFailure;
 use crate::common::time_zone::ZoneWatch;
 use crate::core::message::{Message, Opening, Switch};
@@ -57,15 +57,15 @@ pub struct TurnRunner {
     rests_until: Option<Instant>,
     end: Option<ThreadEnd>,
     /// Reads the time that passes.
-    instant: fn() -> Instant,
+    pub(super) instant: fn() -> Instant,
 }
 
 impl TurnRunner {
     /// Drives `core`, and tells `hints` of what changes.
     #[must_use]
-    pub fn new(core: AnyCore, hints: Arc<Hints>) -> TurnRunner {
+    pub fn new(core: AnyCore, hints: Arc<Hints>, time: TimeSource) -> TurnRunner {
         TurnRunner {
-            clock: Clock::after(core.opened_at()),
+            clock: Clock::after(core.opened_at(), time),
             core: Some(core),
             zones: ZoneWatch::new(),
             outbox: Outbox::default(),

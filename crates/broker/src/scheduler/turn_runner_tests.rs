@@ -18,6 +18,7 @@ use onceover_engine::model::rows::{Change, Snapshot};
 use onceover_store::{PIECE_BYTES, RowSource, Storage, StoreError};
 use std::cell::Cell;
 
+const NOW: Timestamp = Timestamp(1_700_000_000_000);
 const JOBS: usize = 20_000;
 const HOUR: Millis = Millis(3_600_000);
 /// What a row and a KiB take: some of each make a turn that others notice.
@@ -167,8 +168,8 @@ struct Siege {
 impl Siege {
     fn new() -> Siege {
         let storage: Box<dyn Storage> = Box::new(Counting { staged: 0 });
-        let core = Core::open(storage, EngineConfig::default(), 7, crate::common::clock::wall_now()).unwrap();
-        let mut runner = TurnRunner::new(core, Arc::new(Hints::default()));
+        let core = Core::open(storage, EngineConfig::default(), 7, NOW).unwrap();
+        let mut runner = TurnRunner::new(core, Arc::new(Hints::default()), TimeSource::Fixed(NOW));
         runner.instant = instant;
         let mut connect = |conn| {
             let (line, end) = ReplySender::new();

@@ -48,7 +48,7 @@ fn other_machines_are_let_in_only_with_a_token() {
 
 #[test]
 fn a_file_has_one_broker() {
-    let folder = std::env::temp_dir().join(format!("onceover-hosting-{}", std::process::id()));
+    let folder = onceover_broker::temporary_folder();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.clone())) };
     let first = Broker::start(config.clone()).unwrap();
     assert_eq!(first.handle().data_file(), folder.join("onceover.db"));

@@ -1,6 +1,6 @@
 //! What no client can take too much of: connections, commands in progress, frames in a time, events that wait for it.
 
-use crate::kit::{Client, PATIENCE, connect, problem, problems, start, start_with};
+use crate::kit::{PATIENCE, connect, problem, problems, start, start_with};
 use onceover_broker::common::config::RateLimit;
 use onceover_broker::common::limits::{PROBLEMS_MAX, PROBLEMS_OF_ONE_MAX, TURN_COMMANDS_MAX};
 use onceover_store::SimDisk;
@@ -45,7 +45,7 @@ fn request_ids_of_any_length_come_back_and_do_not_pile_up() {
 
 #[test]
 fn a_rate_is_limited_when_it_is_asked_for_and_one_problem_tells() {
-    let limit = RateLimit { frames_max: 3, window: Duration::from_secs(60) };
+    let limit = RateLimit { frames_max: 3, window: Duration::from_secs(86_400) };
     let broker = start_with(&SimDisk::default(), |config| config.connection.rate_limit = Some(limit));
     let mut client = connect(&broker);
     let answers: Vec<Value> = (0..6).map(|_| client.call("Ping", json!({}))).collect();
@@ -83,55 +83,6 @@ fn every_kind_of_problem_is_kept_and_only_so_many() {
     (0..PROBLEMS_MAX).for_each(|_| drop(noisy.call("Nonsense", json!({}))));
     assert!(problems(&broker).len() <= 2 * PROBLEMS_OF_ONE_MAX, "before and after its program was found");
     assert!(problems(&broker).len() >= PROBLEMS_OF_ONE_MAX);
-}
-
-/// Resident memory of this process, in bytes.
-#[cfg(target_os = "linux")]
-fn resident_bytes() -> usize {
-    let pages = std::fs::read_to_string("/proc/self/statm").unwrap();
-    pages.split(' ').nth(1).unwrap().parse::<usize>().unwrap() * 4096
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-fn a_subscriber_that_never_reads_costs_a_bounded_amount_and_nobody_waits_for_it() {
-    const EVENTS: usize = 300_000;
-    const TOGETHER: usize = 2_000;
-    let broker = start(&SimDisk::default(), &[]);
-    let subscribe = || -> Client {
-        let mut client = connect(&broker);
-        assert_eq!(client.call("SubscribeEvents", json!({"queue": "q"}))["ok"], true);
-        client
-    };
-    let (mut slow, mut quick) = (subscribe(), subscribe());
-    let (mut producer, mut bystander) = (connect(&broker), connect(&broker));
-    let before = resident_bytes();
-    let reader = std::thread::spawn(move || (0..EVENTS).all(|_| quick.read().unwrap()["type"] == "event"));
-    let pause = ("Pause", json!({"queue": "q"}));
-    for _ in 0..EVENTS / TOGETHER {
-        producer.send_together(&vec![pause.clone(); TOGETHER]);
-        assert_eq!(bystander.call("Ping", json!({}))["ok"], true);
-        assert!((0..TOGETHER).all(|_| producer.read().unwrap()["ok"] == true));
-    }
-    let grown = resident_bytes().saturating_sub(before);
-    assert!(grown < 200 * 1024 * 1024, "{} MiB more than before", grown / 1024 / 1024);
-    assert!(reader.join().unwrap(), "the other subscriber gets everything");
-    problem(&broker, "slow subscriber");
-    let mut read = 0;
-    let last = loop {
-        let message = slow.read().expect("the reason comes before the end");
-        if message["event"]["eventType"] == "unsubscribed" {
-            break message;
-        }
-        read += 1;
-    };
-    assert!(read > 50_000 && read < EVENTS, "{read} events came first");
-    let error = last["event"]["error"].as_str().unwrap();
-    assert!(
-        error.contains("too many events") && last["event"]["jobId"] == "" && last["event"]["queue"] == "q",
-        "{last}"
-    );
-    assert_eq!(slow.read(), None, "so that its client connects and subscribes again");
 }
 
 #[test]

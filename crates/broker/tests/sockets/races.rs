@@ -57,7 +57,7 @@ fn check(answers: &[Answers], rule: &str) {
 
 #[test]
 fn sixty_four_connections_make_one_job_a_round() {
-    let folder = std::env::temp_dir().join(format!("onceover-races-{}", std::process::id()));
+    let folder = onceover_broker::temporary_folder();
     let mut config = BrokerConfig::new(DataPlace::Folder(folder.clone()));
     config.port = 0;
     let broker = Broker::start(config).expect("a broker on a new folder");

@@ -1,6 +1,6 @@
 //! Clients of a whole broker over sockets: order, events, what is refused, what is closed.
 
-use crate::kit::{PATIENCE, connect, start};
+use crate::kit::{PATIENCE, connect, problem, start};
 use onceover_broker::BrokerStatus;
 use onceover_store::{CommitFailure, SimDisk};
 use serde_json::{Value, json};
@@ -66,7 +66,7 @@ fn ten_thousand_commands_in_flight_are_all_answered() {
 fn a_parked_pull_blocks_nobody() {
     let broker = start(&SimDisk::default(), &[]);
     let mut client = connect(&broker);
-    let pull = client.send("PULL", json!({"queue": "q", "timeout": 15_000}));
+    let pull = client.send("PULL", json!({"queue": "q", "timeout": 60_000}));
     let ping = client.call("Ping", json!({}));
     assert_eq!(ping["reqId"], "2");
     let id = connect(&broker).call("PUSH", json!({"queue": "q", "data": 1}))["id"].clone();
@@ -132,7 +132,7 @@ fn who_stops_sending_is_gone_and_its_jobs_go_back() {
     assert_eq!(worker.call("PULL", json!({"queue": "q", "owner": "w"}))["job"]["id"], id);
     worker.half_close();
     assert_eq!(worker.read(), None);
-    let again = other.call("PULL", json!({"queue": "q", "owner": "x", "timeout": 15_000}));
+    let again = other.call("PULL", json!({"queue": "q", "owner": "x", "timeout": 60_000}));
     assert_eq!(again["job"]["id"], id);
 }
 
@@ -188,6 +188,7 @@ fn a_client_that_does_not_read_is_closed_and_others_are_served() {
         }
     }
     assert_eq!(other.call("Ping", json!({}))["ok"], true);
+    problem(&broker, "slow reader");
     let mut answers = 0;
     while slow.read().is_some() {
         answers += 1;
@@ -201,7 +202,7 @@ fn a_stop_answers_what_has_arrived_and_a_restart_finds_it() {
     let broker = start(&disk, &[]);
     let mut client = connect(&broker);
     assert_eq!(client.call("PUSH", json!({"queue": "q", "data": 1, "jobId": "kept"}))["ok"], true);
-    let parked = client.send("PULL", json!({"queue": "none", "timeout": 15_000}));
+    let parked = client.send("PULL", json!({"queue": "none", "timeout": 60_000}));
     assert_eq!(parked, 2);
     let handle = broker.handle();
     broker.stop();

@@ -1,11 +1,17 @@
 //! Settings that change while clients are connected: the address, the tokens, the data.
 
 use crate::kit::{Client, connect, problem, start};
-use onceover_broker::{Broker, BrokerConfig, BrokerStatus, DataError, DataPlace, ListenError, StartError, TokensError};
+use onceover_broker::{
+    Broker, BrokerConfig, BrokerStatus, DataError, DataPlace, ListenError, StartError, TokensError, temporary_folder,
+};
 use onceover_store::SimDisk;
 use serde_json::json;
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::thread::JoinHandle;
+use tokio::net::TcpSocket;
 
 fn tokens(tokens: &[&str]) -> Vec<String> {
     tokens.iter().map(|token| (*token).to_owned()).collect()
@@ -16,13 +22,9 @@ fn addr(broker: &Broker) -> SocketAddr {
     addr
 }
 
-fn folder(name: &str) -> PathBuf {
-    std::env::temp_dir().join(format!("onceover-settings-{name}-{}", std::process::id()))
-}
-
 /// A broker on a file of its own.
-fn on_disk(name: &str) -> (Broker, PathBuf) {
-    let folder = folder(name);
+fn on_disk() -> (Broker, PathBuf) {
+    let folder = temporary_folder();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.clone())) };
     (Broker::start(config).unwrap(), folder)
 }
@@ -48,7 +50,11 @@ fn the_same_port_can_be_opened_to_other_machines_and_closed_again() {
 #[test]
 fn a_port_that_is_not_to_be_had_leaves_the_old_one_open() {
     let broker = start(&SimDisk::default(), &["secret"]);
-    let before = addr(&broker);
+    // The broker closes and reopens its port. This socket keeps the system from giving the port to another test in between.
+    let reservation = TcpSocket::new_v4().unwrap();
+    reservation.set_reuseaddr(true).unwrap();
+    reservation.bind(SocketAddr::from(([0, 0, 0, 0], 0))).unwrap();
+    let before = broker.listen(SocketAddr::from(([127, 0, 0, 1], reservation.local_addr().unwrap().port()))).unwrap();
     // Another program has our port on another address of this machine, so neither can be had for all addresses.
     let elsewhere = TcpListener::bind(("127.0.0.2", before.port())).unwrap();
     let everywhere = SocketAddr::from(([0, 0, 0, 0], before.port()));
@@ -69,7 +75,7 @@ fn a_token_that_goes_takes_its_clients_along() {
     assert_eq!(not_yet.call("Ping", json!({}))["error"], "Not authenticated");
     let id = kept.call("PUSH", json!({"queue": "q", "data": 1}))["id"].clone();
     assert_eq!(old.call("PULL", json!({"queue": "q", "owner": "w"}))["job"]["id"], id);
-    kept.send("PULL", json!({"queue": "q", "owner": "x", "timeout": 15_000}));
+    kept.send("PULL", json!({"queue": "q", "owner": "x", "timeout": 60_000}));
     handle.set_auth_tokens(&tokens(&["kept", "new"])).unwrap();
     assert_eq!(handle.auth_tokens(), ["kept", "new"]);
     assert_eq!(old.read(), None);
@@ -99,8 +105,8 @@ fn the_first_token_closes_the_door_and_the_last_one_stays_while_others_can_reach
 
 #[tokio::test]
 async fn other_data_is_opened_and_the_first_is_found_again() {
-    let (broker, first) = on_disk("switch");
-    let second = folder("switch-other");
+    let (broker, first) = on_disk();
+    let second = temporary_folder();
     let handle = broker.handle();
     let mut worker = connect(&broker);
     let id = worker.call("PUSH", json!({"queue": "first", "data": 1}))["id"].clone();
@@ -126,8 +132,8 @@ async fn other_data_is_opened_and_the_first_is_found_again() {
 
 #[tokio::test]
 async fn data_that_cannot_be_used_changes_nothing() {
-    let (broker, first) = on_disk("refused");
-    let (other, taken) = on_disk("refused-taken");
+    let (broker, first) = on_disk();
+    let (other, taken) = on_disk();
     let handle = broker.handle();
     let mut client = connect(&broker);
     assert_eq!(client.call("PUSH", json!({"queue": "q", "data": 1}))["ok"], true);
@@ -147,7 +153,7 @@ async fn data_that_cannot_be_used_changes_nothing() {
 
 #[tokio::test]
 async fn a_temporary_place_is_gone_afterwards() {
-    let (broker, first) = on_disk("temporary");
+    let (broker, first) = on_disk();
     let handle = broker.handle();
     let mut gone = Vec::new();
     for _ in 0..2 {
@@ -164,36 +170,41 @@ async fn a_temporary_place_is_gone_afterwards() {
 /// Clients add all the time while the data changes to and fro: what was acknowledged is in one of the two.
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_acknowledged_is_lost_when_the_data_changes_under_load() {
-    let (broker, first) = on_disk("load");
-    let second = folder("load-other");
+    let (broker, first) = on_disk();
+    let second = temporary_folder();
     let (handle, address) = (broker.handle(), addr(&broker));
+    let acknowledged = Arc::new(AtomicI64::new(0));
     let producers: Vec<_> = (0..4)
         .map(|_| {
+            let acknowledged = Arc::clone(&acknowledged);
             std::thread::spawn(move || {
-                let (mut acknowledged, mut closed) = (0, 0);
-                while closed < 6 {
+                for _ in 0..6 {
                     let mut client = Client::new(address);
                     let push = client.frame("PUSH", json!({"queue": "q", "data": {}}));
                     while client.try_raw(&push) {
                         let Some(answer) = client.read() else { break };
                         assert_eq!(answer["ok"], true, "{answer}");
-                        acknowledged += 1;
+                        acknowledged.fetch_add(1, Ordering::Relaxed);
                     }
-                    closed += 1;
                 }
-                acknowledged
             })
         })
         .collect();
+    let is_finished = || producers.iter().all(JoinHandle::is_finished);
     for turn in 0.. {
-        if producers.iter().all(std::thread::JoinHandle::is_finished) {
+        // Switch only while adds are flowing.
+        let target = acknowledged.load(Ordering::Relaxed) + 50;
+        while acknowledged.load(Ordering::Relaxed) < target && !is_finished() {
+            tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+        }
+        if is_finished() {
             break;
         }
         let place = if turn % 2 == 0 { &second } else { &first };
         handle.open_data(DataPlace::Folder(place.clone())).await.unwrap();
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
-    let acknowledged: i64 = producers.into_iter().map(|producer| producer.join().unwrap()).sum();
+    producers.into_iter().for_each(|producer| producer.join().unwrap());
+    let acknowledged = acknowledged.load(Ordering::Relaxed);
     let mut stored = 0;
     for place in [&first, &second] {
         handle.open_data(DataPlace::Folder(place.clone())).await.unwrap();

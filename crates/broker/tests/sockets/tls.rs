@@ -27,12 +27,12 @@ struct Bench {
 }
 
 impl Bench {
-    fn new(name: &str) -> Bench {
-        Bench::for_clients(name, 100)
+    fn new() -> Bench {
+        Bench::for_clients(100)
     }
 
-    fn for_clients(name: &str, connections_max: usize) -> Bench {
-        let folder = std::env::temp_dir().join(format!("onceover-tls-{name}-{}", std::process::id()));
+    fn for_clients(connections_max: usize) -> Bench {
+        let folder = onceover_broker::temporary_folder();
         std::fs::create_dir_all(&folder).unwrap();
         let named = |setting, file| NamedFile { setting, path: folder.join(file) };
         let files = TlsFiles { cert: named("TLS_CERT_FILE", "cert.pem"), key: named("TLS_KEY_FILE", "key.pem") };
@@ -78,7 +78,7 @@ impl Drop for Bench {
 
 #[test]
 fn both_versions_carry_commands_large_and_small_in_both_directions() {
-    let bench = Bench::new("both");
+    let bench = Bench::new();
     for (version, name) in [(&TLS12, ProtocolVersion::TLSv1_2), (&TLS13, ProtocolVersion::TLSv1_3)] {
         let mut client = Client::over(bench.client(version, bench.roots.clone()));
         let data = "x".repeat(3_000_000);
@@ -93,9 +93,9 @@ fn both_versions_carry_commands_large_and_small_in_both_directions() {
 
 #[test]
 fn a_parked_pull_is_answered_over_tls() {
-    let bench = Bench::new("parked");
+    let bench = Bench::new();
     let mut worker = Client::over(bench.client(&TLS13, bench.roots.clone()));
-    worker.send("PULL", json!({"queue": "q", "timeout": 15_000}));
+    worker.send("PULL", json!({"queue": "q", "timeout": 60_000}));
     assert_eq!(worker.call("Ping", json!({}))["ok"], true);
     let mut producer = Client::over(bench.client(&TLS13, bench.roots.clone()));
     let id = producer.call("PUSH", json!({"queue": "q", "data": 1}))["id"].clone();
@@ -104,7 +104,7 @@ fn a_parked_pull_is_answered_over_tls() {
 
 #[test]
 fn a_client_without_tls_gets_an_alert_and_its_author_the_reason() {
-    let bench = Bench::new("plain");
+    let bench = Bench::new();
     let mut plain = Client::new(bench.addr);
     let ping = plain.frame("Ping", json!({}));
     let mut socket = socket(bench.addr);
@@ -121,7 +121,7 @@ fn a_client_without_tls_gets_an_alert_and_its_author_the_reason() {
 
 #[test]
 fn a_client_that_does_not_trust_the_certificate_is_told_of() {
-    let bench = Bench::new("trust");
+    let bench = Bench::new();
     let mut stranger = bench.client(&TLS13, RootCertStore::empty());
     assert!(stranger.write_all(b"x").and_then(|()| stranger.flush()).is_err());
     let text = problem(&bench.broker, "no TLS").problem.text;
@@ -130,7 +130,7 @@ fn a_client_that_does_not_trust_the_certificate_is_told_of() {
 
 #[test]
 fn a_renewed_certificate_is_for_new_connections_and_one_that_cannot_be_used_changes_nothing() {
-    let bench = Bench::new("renewed");
+    let bench = Bench::new();
     let ping = |roots: &RootCertStore| {
         let mut stream = bench.client(&TLS13, roots.clone());
         // The handshake fails at the first write.
@@ -150,7 +150,7 @@ fn a_renewed_certificate_is_for_new_connections_and_one_that_cannot_be_used_chan
 
 #[test]
 fn a_look_at_the_port_is_no_problem() {
-    let bench = Bench::new("look");
+    let bench = Bench::new();
     drop(socket(bench.addr));
     socket(bench.addr).write_all(b"GET / HTTP/1.1\r\n\r\n").unwrap();
     assert_eq!(problem(&bench.broker, "no TLS").problem.bytes, b"GET / HTTP/1.1\r\n\r\n");
@@ -158,7 +158,7 @@ fn a_look_at_the_port_is_no_problem() {
 
 #[test]
 fn a_handshake_counts_as_a_connection_and_the_surplus_is_told_inside_of_tls() {
-    let bench = Bench::for_clients("surplus", 1);
+    let bench = Bench::for_clients(1);
     let begun = socket(bench.addr);
     let mut surplus = Client::over(bench.client(&TLS13, bench.roots.clone()));
     surplus.send("Ping", json!({}));

@@ -5,7 +5,7 @@ use super::*;
 use crate::remote::testing::{Fake, key};
 use onceover_backend::{Error, ErrorKind, JobState, Outcome};
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn keys_are_released_in_batches_and_stale_ones_are_skipped() {
     let all: Vec<_> = (0..250).map(|number| key(&number.to_string(), JobState::Gone, None)).collect();
     let fake = Fake::with(all[1..].to_vec());
@@ -15,7 +15,7 @@ async fn keys_are_released_in_batches_and_stale_ones_are_skipped() {
     fake.change(|content| assert_eq!(content.requests, 3));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_error_stops_the_remaining_batches() {
     let all = [key("held", JobState::Waiting, None), key("stuck", JobState::Gone, None)];
     let fake = Fake::with(all.to_vec());

@@ -4,8 +4,8 @@ use crate::actions::{ActionError, queue_name};
 use crate::text::key::millis;
 use crate::text::words::{exact_duration, plural};
 use onceover_activity::Change;
-use onceover_backend::{Backend, Cleaned, Cleanup, Error, ErrorKind, JobState, JobsQuery, Queue};
-use std::time::{Duration, Instant};
+use onceover_backend::{Backend, Cleaned, Cleanup, Error, ErrorKind, Instant, JobState, JobsQuery, Queue};
+use std::time::Duration;
 
 /// The largest number of jobs that a preview reads to count those that are old enough.
 const COUNTED_JOBS_MAX: u64 = 10_000;

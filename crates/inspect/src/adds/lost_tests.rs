@@ -45,7 +45,7 @@ fn newest_row(bench: &TestBroker) -> Json {
 
 #[test]
 fn row_describes_discarded_payload() {
-    let bench = TestBroker::new("lost");
+    let bench = TestBroker::new();
     bench.add(json!({ "dataText": r#"{"plan": "old"}"# }));
     assert_eq!(newest_row(&bench)["lost"], Json::Null);
     bench.add(json!({ "dataText": r#"{"plan": "old"}"# }));
@@ -69,7 +69,7 @@ fn row_describes_discarded_payload() {
 
 #[test]
 fn the_difference_survives_the_other_job() {
-    let bench = crate::testing::TestBroker::new("lost-replaced");
+    let bench = crate::testing::TestBroker::new();
     // The log keeps a small payload with the duplicate, and finds a large one in the add that created the job.
     for (key, padding) in [("small", 0), ("large", 20_000)] {
         let add = |amount: u32, replace: bool| {

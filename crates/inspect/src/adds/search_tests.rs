@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 /// Starts a broker with `count` adds. Every fifth add uses the same key, so all but the first of those are
 /// deduplicated.
-fn broker_with_adds(name: &str, count: usize) -> TestBroker {
-    let bench = TestBroker::new(name);
+fn broker_with_adds(count: usize) -> TestBroker {
+    let bench = TestBroker::new();
     let handle = bench.broker.as_ref().unwrap().handle();
     let add = |index: usize| {
         let dedup_key = index.is_multiple_of(5).then(|| Arc::from("k"));
@@ -45,7 +45,7 @@ fn collect_pages(bench: &TestBroker, chip: &str, filter: &str, limit: usize) -> 
 
 #[test]
 fn pages_cover_all_matches_for_any_chip_and_filter() {
-    let bench = broker_with_adds("add-pages", 500);
+    let bench = broker_with_adds(500);
     let all: Vec<u64> = (1..=500).rev().collect();
     let deduplicated: Vec<u64> = all.iter().copied().filter(|seq| seq % 5 == 1 && *seq > 1).collect();
     let table = [
@@ -77,7 +77,7 @@ fn pages_cover_all_matches_for_any_chip_and_filter() {
 
 #[test]
 fn search_resumes_in_steps_and_reports_progress() {
-    let bench = broker_with_adds("add-steps", 25_000);
+    let bench = broker_with_adds(25_000);
     let handle = bench.broker.as_ref().unwrap().handle();
     let search = |after: &Value| {
         let query = json!({ "filter": "name:first", "chip": "all", "after": after, "limit": 5, "since": null });
@@ -98,7 +98,7 @@ fn search_resumes_in_steps_and_reports_progress() {
 
 #[test]
 fn repeated_adds_form_an_expandable_group() {
-    let bench = broker_with_adds("add-groups", 500);
+    let bench = broker_with_adds(500);
     let page = bench.call(json!({ "type": "adds", "limit": 100, "grouped": true }));
     let rows = page["rows"].as_array().unwrap();
     let counted: u64 = rows.iter().map(|row| row["group"]["count"].as_u64().unwrap()).sum();
@@ -134,7 +134,7 @@ fn repeated_adds_form_an_expandable_group() {
 
 #[test]
 fn exact_match_is_literal_and_case_sensitive() {
-    let bench = TestBroker::new("exactly-adds");
+    let bench = TestBroker::new();
     for key in ["pay-aB1", "pay-Ab1", "{\"user\":42}", "user*"] {
         bench.add(json!({ "dedupId": key, "dataText": "1" }));
         bench.add(json!({ "dedupId": key, "dataText": "2" }));
@@ -150,7 +150,7 @@ fn exact_match_is_literal_and_case_sensitive() {
 
 #[test]
 fn reused_id_is_not_flagged_if_its_job_never_completed() {
-    let bench = TestBroker::new("again");
+    let bench = TestBroker::new();
     let order = json!({ "dedupId": null, "ttlMs": null, "jobId": "order-1" });
     bench.add(order.clone());
     bench.pull();
@@ -168,7 +168,7 @@ fn reused_id_is_not_flagged_if_its_job_never_completed() {
 
 #[test]
 fn long_ids_are_elided_in_rows_but_not_in_details() {
-    let bench = TestBroker::new("long-ids");
+    let bench = TestBroker::new();
     let key = format!("{}-the-end", "k".repeat(100_000));
     let sent = bench.add(json!({ "dedupId": key }));
     let page = bench.call(json!({ "type": "adds", "limit": 5 }));

@@ -16,7 +16,7 @@ fn duplicate_decision(bench: &TestBroker) -> Value {
 
 #[test]
 fn rule_changes_take_effect_and_can_be_undone() {
-    let bench = TestBroker::new("rules");
+    let bench = TestBroker::new();
     let rule = json!({ "same": null, "ttlMs": 60_000, "extend": false, "replace": false });
     assert_eq!(duplicate_decision(&bench), "created");
     assert_eq!(change(&bench, Value::Null, false)["code"], "gone");

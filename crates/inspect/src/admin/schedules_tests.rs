@@ -42,7 +42,7 @@ fn intervals_use_the_common_duration_format() {
 
 #[test]
 fn a_schedule_is_listed_run_and_deleted() {
-    let bench = TestBroker::new("schedules");
+    let bench = TestBroker::new();
     assert_eq!((&list(&bench, "")["all"], &list(&bench, "")["rows"]), (&json!(0), &json!([])));
     let nightly = Timing::Calendar(Pattern::parse("0 8 * * mon", Some("Asia/Tokyo")).unwrap());
     save(&bench, "nightly", nightly, Some("Asia/Tokyo"), Some("cron:nightly"));
@@ -75,7 +75,7 @@ fn a_schedule_is_listed_run_and_deleted() {
 
 #[test]
 fn pagination_returns_each_schedule_once_in_every_order() {
-    let bench = TestBroker::new("schedule-pages");
+    let bench = TestBroker::new();
     for index in 0..450 {
         save(&bench, &format!("s{index:03}"), Timing::Every(Millis(1_000_000 - 1_000 * (index / 2))), None, None);
     }

@@ -9,8 +9,8 @@ fn change(bench: &TestBroker, change: Value) -> Value {
 }
 
 /// Returns a bench with persistent settings, and the storage that they are saved to.
-fn persistent_bench(name: &str) -> (TestBroker, Arc<Mutex<SavedSettings>>) {
-    let mut bench = TestBroker::new(name);
+fn persistent_bench() -> (TestBroker, Arc<Mutex<SavedSettings>>) {
+    let mut bench = TestBroker::new();
     let storage = Arc::new(Mutex::new(SavedSettings::default()));
     let target = Arc::clone(&storage);
     let on_save: SaveSettings = Arc::new(move |saved: &SavedSettings| {
@@ -27,7 +27,7 @@ fn persistent_bench(name: &str) -> (TestBroker, Arc<Mutex<SavedSettings>>) {
 
 #[test]
 fn invalid_values_name_the_field() {
-    let bench = TestBroker::new("settings-bad");
+    let bench = TestBroker::new();
     let table = [
         (json!({ "setting": "address", "host": "nowhere", "port": 1 }), "host: must be an IP address or localhost"),
         (json!({ "setting": "address", "host": "127.0.0.1", "port": 0 }), "port: must be between 1 and 65535"),
@@ -48,8 +48,12 @@ fn invalid_values_name_the_field() {
 
 #[test]
 fn address_and_tokens_change_at_runtime_and_are_saved() {
-    let (bench, saved) = persistent_bench("settings-kept");
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let (bench, saved) = persistent_bench();
+    // The setting rejects port 0. A socket that is bound but not listening reserves a port that the broker can still use.
+    let reservation = tokio::net::TcpSocket::new_v4().unwrap();
+    reservation.set_reuseaddr(true).unwrap();
+    reservation.bind(([0, 0, 0, 0], 0).into()).unwrap();
+    let port = reservation.local_addr().unwrap().port();
     let moved = change(&bench, json!({ "setting": "address", "host": "localhost", "port": port }));
     assert_eq!(moved["message"], format!("Listening for clients on 127.0.0.1:{port}. Existing connections stay open."));
     assert_eq!(change(&bench, json!({ "setting": "tokens", "tokens": ["one", "two"] }))["ok"], true);
@@ -66,7 +70,7 @@ fn address_and_tokens_change_at_runtime_and_are_saved() {
 
 #[test]
 fn switching_databases_works_and_an_invalid_file_changes_nothing() {
-    let (bench, saved) = persistent_bench("settings-data");
+    let (bench, saved) = persistent_bench();
     bench.add(json!({}));
     let notes = bench.folder.join("notes.txt");
     std::fs::write(&notes, "these are notes, not a data file").unwrap();
@@ -89,7 +93,7 @@ fn switching_databases_works_and_an_invalid_file_changes_nothing() {
 
 #[test]
 fn restore_and_reset_preserve_the_previous_database() {
-    let bench = TestBroker::new("settings-backup");
+    let bench = TestBroker::new();
     bench.add(json!({}));
     let backup = bench.folder.join("monday.db");
     let backed_up = change(&bench, json!({ "setting": "backUp", "path": backup }));
@@ -121,7 +125,7 @@ fn restore_and_reset_preserve_the_previous_database() {
 
 #[test]
 fn a_backup_replaces_only_the_confirmed_file_and_never_a_database() {
-    let bench = TestBroker::new("settings-replace");
+    let bench = TestBroker::new();
     bench.add(json!({}));
     let back_up = |path: &Path| {
         change(&bench, json!({ "setting": "backUp", "path": path }))["message"].as_str().unwrap().to_owned()
@@ -154,7 +158,7 @@ fn a_backup_replaces_only_the_confirmed_file_and_never_a_database() {
 
 #[test]
 fn an_emptied_workspace_has_no_queues() {
-    let bench = TestBroker::new("settings-empty");
+    let bench = TestBroker::new();
     bench.add(json!({}));
     bench.add(json!({ "queue": "r" }));
     let emptied = change(&bench, json!({ "setting": "empty" }));
@@ -164,7 +168,7 @@ fn an_emptied_workspace_has_no_queues() {
 
 #[test]
 fn read_only_mode_refuses_every_action_except_turning_it_off() {
-    let bench = TestBroker::new("settings-look");
+    let bench = TestBroker::new();
     assert_eq!(change(&bench, json!({ "setting": "readOnly", "on": true }))["ok"], true);
     assert_eq!(bench.call(json!({ "type": "overview" }))["readOnly"], true);
     let refused = bench.call_err(json!({ "type": "pauseQueue", "queue": "q" }));
@@ -180,7 +184,7 @@ fn read_only_mode_refuses_every_action_except_turning_it_off() {
     assert_eq!(change(&bench, json!({ "setting": "readOnly", "on": false }))["ok"], true);
     bench.add(json!({}));
 
-    let mut locked = TestBroker::new("settings-locked");
+    let mut locked = TestBroker::new();
     locked.inspector = locked.inspector.clone().with_settings(Settings::transient(true));
     let result = change(&locked, json!({ "setting": "readOnly", "on": false }));
     assert_eq!(
@@ -199,12 +203,12 @@ fn read_only_mode_refuses_every_action_except_turning_it_off() {
 
 #[test]
 fn startup_only_settings_are_saved_or_refused() {
-    let (bench, saved) = persistent_bench("settings-start");
+    let (bench, saved) = persistent_bench();
     let later = change(&bench, json!({ "setting": "dedupWindow", "window": "untilDone" }));
     assert_eq!(later["message"], "Saved. The change takes effect after a restart.");
     assert_eq!(saved.lock().unwrap().dedup_window, Some(DedupWindow::UntilDone));
     let view = bench.call(json!({ "type": "settings" }));
     assert_eq!((&view["dedupWindow"], &view["dedupWindowNext"]), (&json!("ttl"), &json!("untilDone")));
-    let transient = TestBroker::new("settings-forgetful");
+    let transient = TestBroker::new();
     assert_eq!(change(&transient, json!({ "setting": "dedupWindow", "window": "untilDone" }))["ok"], false);
 }

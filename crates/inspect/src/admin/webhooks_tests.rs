@@ -15,7 +15,7 @@ fn add(bench: &TestBroker, url: &str, events: Value) -> Value {
 
 #[test]
 fn webhook_is_added_disabled_enabled_and_removed() {
-    let bench = TestBroker::new("webhooks");
+    let bench = TestBroker::new();
     assert_eq!(add(&bench, "http://127.0.0.1:9/hook", json!(["job.failed"]))["ok"], true);
     let listed = rows(&bench);
     let [row] = &listed[..] else { panic!("{listed:?}") };
@@ -36,7 +36,7 @@ fn webhook_is_added_disabled_enabled_and_removed() {
 
 #[test]
 fn invalid_fields_are_refused() {
-    let bench = TestBroker::new("webhooks-bad");
+    let bench = TestBroker::new();
     let texts = [
         add(&bench, "", json!(["job.failed"])),
         add(&bench, "ftp://h/", json!(["job.failed"])),

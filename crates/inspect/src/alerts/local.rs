@@ -11,6 +11,7 @@ use crate::keys::health::{Health, HealthCache};
 use crate::query::core_access::{Outcome, broker_error, read_core};
 use crate::query::key_alerts::has_worker;
 use crate::text::words::plural;
+use onceover_backend::Instant;
 use onceover_broker::alert_store::AlertFile;
 use onceover_broker::{BrokerHandle, CoreView, RaisedAlarm};
 use onceover_engine::api::view::QueueView;
@@ -19,7 +20,7 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// A request for alerts or charts runs a check first if the last one is older than this.

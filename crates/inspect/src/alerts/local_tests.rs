@@ -10,7 +10,7 @@ fn alerts(bench: &TestBroker) -> Value {
 
 #[test]
 fn ordinary_deduplication_throttling_and_debouncing_raise_no_alert() {
-    let bench = TestBroker::new("alerts-intended");
+    let bench = TestBroker::new();
     for index in 0..60 {
         let data = index.to_string();
         bench.add(json!({ "dedupId": "plain", "ttlMs": null, "delayMs": 7_200_000, "dataText": data }));
@@ -23,7 +23,7 @@ fn ordinary_deduplication_throttling_and_debouncing_raise_no_alert() {
 
 #[test]
 fn a_key_alert_is_counted_muted_and_resolved_without_delay() {
-    let bench = TestBroker::new("alerts-twin");
+    let bench = TestBroker::new();
     let count = || bench.call(json!({ "type": "overview" }))["alerts"]["count"].clone();
     let first = bench.add(json!({}))["jobId"].clone();
     bench.call(bench.key_action("releaseKey"));
@@ -46,14 +46,14 @@ fn a_key_alert_is_counted_muted_and_resolved_without_delay() {
 
 #[test]
 fn muted_causes_are_listed() {
-    let bench = TestBroker::new("alerts-causes");
+    let bench = TestBroker::new();
     bench.call(json!({ "type": "muteAlarm", "cause": "no_worker", "muted": true }));
     assert_eq!(alerts(&bench)["mutedCauses"], json!([{ "cause": "no_worker", "title": "No workers" }]));
 }
 
 #[test]
 fn invalid_mutes_name_their_field() {
-    let bench = TestBroker::new("alerts-invalid");
+    let bench = TestBroker::new();
     let cases = [
         ("", json!(1), "queue:"),
         ("q", json!(0), "forMs:"),

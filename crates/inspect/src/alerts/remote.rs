@@ -1,11 +1,12 @@
 //! Keeps one tracker per remote server, which all connections to that server share.
 
 use crate::alerts::tracker::{SharedTracker, Tracker};
+use onceover_backend::Instant;
 use onceover_broker::alert_store::AlertFile;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Beyond this number, trackers without a connection are dropped.
 const TRACKERS_MAX: usize = 32;

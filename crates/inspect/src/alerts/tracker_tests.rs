@@ -16,8 +16,8 @@ const CHECKS_PER_MINUTE: i64 = 2;
 struct Folder(PathBuf);
 
 impl Folder {
-    fn new(name: &str) -> Folder {
-        let path = std::env::temp_dir().join(format!("onceover-alerts-{}-{name}", std::process::id()));
+    fn new() -> Folder {
+        let path = onceover_broker::temporary_folder();
         std::fs::create_dir_all(&path).unwrap();
         Folder(path)
     }
@@ -131,7 +131,7 @@ fn debouncing_raises_an_alert_only_if_it_goes_on() {
 
 #[test]
 fn an_alert_keeps_its_start_across_a_short_restart_only() {
-    let folder = Folder::new("restart");
+    let folder = Folder::new();
     run(&mut folder.start(), 0..10, |minute| queue(9, minute == 0));
 
     let mut restarted = folder.start();
@@ -166,7 +166,7 @@ fn unread_keys_do_not_resolve_an_alert() {
 
 #[test]
 fn a_muted_alert_is_logged_and_is_announced_when_the_mute_ends() {
-    let folder = Folder::new("mute");
+    let folder = Folder::new();
     assert!(folder.start().mute_queue("q".to_owned(), true, Some(20 * MINUTE as u64), 0).unwrap().ok);
     let mut tracker = folder.start();
     assert_eq!(run(&mut tracker, 0..15, |minute| queue(1, minute == 5)), []);
@@ -179,7 +179,7 @@ fn a_muted_alert_is_logged_and_is_announced_when_the_mute_ends() {
 
 #[test]
 fn charts_have_depths_bands_and_gaps() {
-    let folder = Folder::new("charts");
+    let folder = Folder::new();
     let mut first = folder.start();
     run(&mut first, 0..6, |minute| if minute < 4 { queue(10 + minute.unsigned_abs(), false) } else { queue(0, true) });
     first.save();
@@ -198,7 +198,7 @@ fn charts_have_depths_bands_and_gaps() {
 
 #[test]
 fn an_idle_broker_writes_nothing_until_it_stops() {
-    let folder = Folder::new("idle");
+    let folder = Folder::new();
     let mut tracker = folder.start();
     run(&mut tracker, 0..60, |_| queue(0, false));
     assert!(!folder.file().exists());
@@ -208,7 +208,7 @@ fn an_idle_broker_writes_nothing_until_it_stops() {
 
 #[test]
 fn alerts_stay_in_memory_while_the_file_cannot_be_written() {
-    let folder = Folder::new("unwritable");
+    let folder = Folder::new();
     std::fs::create_dir(folder.file()).unwrap();
     let mut tracker = folder.start();
     run(&mut tracker, 0..6, |minute| queue(1, minute > 3));

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// The options of an add. An absent option has the same default as it has for a client.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", default)]
 pub struct NewAdd {
     /// The logged add that this one was copied from. Unedited parts of its payload keep their exact encoding.
@@ -64,7 +64,7 @@ pub struct NewAdd {
 
 /// The delay before a retry. Sent as a number if `kind` is absent, and as an object otherwise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct BackoffOptions {
     #[serde(default)]
@@ -76,7 +76,7 @@ pub struct BackoffOptions {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum BackoffKind {
     Fixed,
@@ -85,7 +85,7 @@ pub enum BackoffKind {
 
 /// Makes a job schedule its next run when it completes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct RepeatOptions {
     /// The interval from completion to the next run. If absent, `pattern` applies.

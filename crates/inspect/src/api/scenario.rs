@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// A scenario, as Share saves it and Open reads it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Scenario {
     /// Unique among the built-in scenarios; `custom` for a user's own.
@@ -38,7 +38,7 @@ pub struct Scenario {
 
 /// The options that a lane applies to every add.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LaneSpec {
     pub strategy: LaneStrategy,
@@ -58,7 +58,7 @@ pub struct LaneSpec {
 
 /// A system whose deduplication rules a lane can follow.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "lowercase")]
 pub enum RuleSet {
     #[default]
@@ -69,7 +69,7 @@ pub enum RuleSet {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum LaneStrategy {
     /// No deduplication.
@@ -89,7 +89,7 @@ pub enum LaneStrategy {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WorkerSpec {
     /// Whether an idle worker pulls the next job automatically.
@@ -104,7 +104,7 @@ pub struct WorkerSpec {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ScriptStep {
     /// Time since the start of the run.
@@ -117,7 +117,7 @@ pub struct ScriptStep {
 
 /// A scripted action, applied to all lanes at the same instant.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum ScriptAction {
     /// Adds a job with the payload `{"text": label}`, or `{"v": n}` if the version has no label.
@@ -141,7 +141,7 @@ pub enum ScriptAction {
 
 /// A manual worker action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum WorkerAction {
     PickUp,

@@ -36,7 +36,7 @@ fn add_raw(bench: &TestBroker, data: &[u8]) {
 
 #[test]
 fn editing_preserves_the_encoding_of_unchanged_values() {
-    let bench = TestBroker::new("edit");
+    let bench = TestBroker::new();
     add_raw(&bench, NON_JSON_PAYLOAD);
     let draft = bench.call(json!({ "type": "draft", "seq": 1 }))["add"].clone();
     let text = bench.call(json!({ "type": "addData", "seq": 1 }))["text"].as_str().unwrap().to_owned();
@@ -51,7 +51,7 @@ fn editing_preserves_the_encoding_of_unchanged_values() {
 
 #[test]
 fn dry_run_predicts_the_decision_without_side_effects() {
-    let bench = TestBroker::new("dry");
+    let bench = TestBroker::new();
     let add = json!({ "queue": "q", "dedupId": "k", "ttlMs": 60_000, "dataText": "1" });
     let first = bench.call(build_request("dryRun", &add, json!({})));
     assert_eq!((&first["decision"], &first["why"]), (&json!("created"), &json!("Created: the key `k` is not in use.")));
@@ -86,7 +86,7 @@ fn dry_run_predicts_the_decision_without_side_effects() {
 
 #[test]
 fn command_text_is_parsed_or_rejected() {
-    let bench = TestBroker::new("read");
+    let bench = TestBroker::new();
     let read = |text: &str| bench.call(json!({ "type": "readAdd", "text": text, "origin": 7 }));
     let good = read(
         "{\"cmd\": \"PUSH\", \"queue\": \"q\", \"dedup\": {\"key\": \"k\", \"ttl\": 5}, \"data\": {\"n\": 9007199254740993}, \"prio\": 1}",
@@ -126,7 +126,7 @@ fn wait_for_run(bench: &TestBroker) -> Value {
 
 #[test]
 fn a_thousand_adds_over_sixteen_connections_make_one_job() {
-    let bench = TestBroker::new("run");
+    let bench = TestBroker::new();
     let broker = bench.broker.as_ref().unwrap().handle();
     let add = json!({ "queue": "q", "dedupId": "k", "ttlMs": 60_000, "dataText": "{\"n\": 1}" });
     let run = |times: u32, connections: u32, overrides: Value| {
@@ -174,7 +174,7 @@ fn a_thousand_adds_over_sixteen_connections_make_one_job() {
 
 #[test]
 fn runs_are_exclusive_and_can_be_stopped() {
-    let bench = TestBroker::new("stop");
+    let bench = TestBroker::new();
     bench.broker.as_ref().unwrap().handle().listen(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let slow = json!({ "type": "startRun", "add": { "queue": "q" }, "times": 3, "gapMs": 60_000, "connections": 1 });
     assert_eq!(bench.call(slow.clone())["ok"], json!(true));
@@ -192,7 +192,7 @@ fn runs_are_exclusive_and_can_be_stopped() {
 
 #[test]
 fn log_can_be_exported_and_cleared() {
-    let bench = TestBroker::new("export");
+    let bench = TestBroker::new();
     for n in 0..450 {
         bench.add(json!({ "dedupId": format!("k{}", n % 300), "dataText": format!("{{\"n\": {n}}}"), "priority": 2 }));
     }

@@ -21,7 +21,7 @@ fn edit(job: &Value, text: &str) -> Value {
 
 #[test]
 fn payload_edit_is_refused_after_a_concurrent_change() {
-    let bench = TestBroker::new("edit");
+    let bench = TestBroker::new();
     bench.add(json!({ "jobId": "a", "dataText": "{\"n\": 9007199254740993}" }));
     let detail = job(&bench, "a");
     assert_eq!(action_status(&detail, "edit")["allowed"], true);
@@ -55,7 +55,7 @@ fn payload_edit_is_refused_after_a_concurrent_change() {
 
 #[test]
 fn job_data_is_returned_without_truncation() {
-    let bench = TestBroker::new("whole");
+    let bench = TestBroker::new();
     let data = json!({ "text": "ä".repeat(120_000) });
     bench.add(json!({ "jobId": "a", "dataText": data.to_string() }));
     let detail = job(&bench, "a");
@@ -73,7 +73,7 @@ fn job_data_is_returned_without_truncation() {
 
 #[test]
 fn failing_an_active_job_clears_its_holder() {
-    let bench = TestBroker::new("fail");
+    let bench = TestBroker::new();
     bench.add(json!({ "jobId": "a" }));
     bench.pull();
     let active = job(&bench, "a");
@@ -95,7 +95,7 @@ fn failing_an_active_job_clears_its_holder() {
 
 #[test]
 fn job_returns_to_waiting_after_its_worker_disconnects() {
-    let bench = TestBroker::new("return");
+    let bench = TestBroker::new();
     bench.add(json!({ "jobId": "a" }));
     assert_eq!(
         action_status(&job(&bench, "a"), "return")["reason"],
@@ -111,7 +111,7 @@ fn job_returns_to_waiting_after_its_worker_disconnects() {
 
 #[test]
 fn bulk_action_reports_skipped_jobs() {
-    let bench = TestBroker::new("bulk");
+    let bench = TestBroker::new();
     for index in 0..1_200 {
         bench.add(json!({ "jobId": format!("job-{index}"), "dedupId": null, "ttlMs": null, "delayMs": 60_000 }));
     }
@@ -147,7 +147,7 @@ fn bulk_action_reports_skipped_jobs() {
 
 #[test]
 fn job_links_to_the_add_that_created_it() {
-    let bench = TestBroker::new("made-by");
+    let bench = TestBroker::new();
     bench.add(json!({}));
     let second = bench.add(json!({}));
     let detail = job(&bench, second["jobId"].as_str().unwrap());
@@ -156,7 +156,7 @@ fn job_links_to_the_add_that_created_it() {
 
 #[test]
 fn a_queue_is_drained_cleaned_and_obliterated() {
-    let bench = TestBroker::new("queue");
+    let bench = TestBroker::new();
     for id in ["a", "b", "c"] {
         bench.add(json!({ "jobId": id, "dedupId": null, "ttlMs": null }));
     }

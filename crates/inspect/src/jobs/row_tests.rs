@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 #[test]
 fn large_search_runs_in_steps_and_reports_progress() {
-    let bench = TestBroker::new("steps");
+    let bench = TestBroker::new();
     let named =
         |index: usize| JobSpec { name: Arc::from(if index == 24_999 { "last" } else { "other" }), ..spec(None) };
     let adds = (0..25_000).map(|index| Add::new(named(index)));
@@ -48,7 +48,7 @@ fn large_search_runs_in_steps_and_reports_progress() {
 
 #[test]
 fn multi_word_search_finds_large_jobs() {
-    let bench = TestBroker::new("words");
+    let bench = TestBroker::new();
     let long = "x".repeat(300_000);
     for index in 0..40 {
         let text = json!({ "at": index, "city": "Lisbon", "long": long, "street": "Rua do Ouro" }).to_string();
@@ -87,7 +87,7 @@ fn multi_word_search_finds_large_jobs() {
 
 #[test]
 fn exact_match_selects_one_key_or_id() {
-    let bench = TestBroker::new("exactly-jobs");
+    let bench = TestBroker::new();
     for key in ["pay-aB1", "pay-Ab1", "{\"user\":42}"] {
         bench.add(json!({ "dedupId": key, "jobId": key }));
     }

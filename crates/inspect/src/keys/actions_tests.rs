@@ -19,7 +19,7 @@ fn key_count(bench: &TestBroker) -> u64 {
 
 #[test]
 fn bulk_release_skips_changed_keys_and_can_be_undone() {
-    let bench = TestBroker::new("bulk-release");
+    let bench = TestBroker::new();
     for n in 0..1_000 {
         bench.add(json!({ "dedupId": format!("k{n}"), "ttlMs": 600_000 }));
     }
@@ -49,7 +49,7 @@ fn bulk_release_skips_changed_keys_and_can_be_undone() {
 
 #[test]
 fn bulk_release_can_skip_active_owners() {
-    let bench = TestBroker::new("bulk-active");
+    let bench = TestBroker::new();
     bench.add(json!({ "dedupId": "k0" }));
     bench.pull();
     bench.add(json!({ "dedupId": "k1" }));
@@ -66,7 +66,7 @@ fn bulk_release_can_skip_active_owners() {
 
 #[test]
 fn ttl_change_can_be_undone() {
-    let bench = TestBroker::new("window");
+    let bench = TestBroker::new();
     bench.add(json!({ "ttlMs": 60_000 }));
     let before = bench.call(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
     let mut change = bench.key_action("setKeyWindow");
@@ -94,7 +94,7 @@ fn ttl_change_can_be_undone() {
 
 #[test]
 fn alerts_are_grouped_and_sorted_by_severity() {
-    let bench = TestBroker::new("attention");
+    let bench = TestBroker::new();
     bench.add(json!({ "dedupId": "healthy" }));
     bench.add(json!({ "dedupId": "lost", "dataText": "1" }));
     bench.add(json!({ "dedupId": "lost", "dataText": "2" }));

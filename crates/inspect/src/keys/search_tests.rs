@@ -11,8 +11,8 @@ use std::sync::Arc;
 const KEYS: usize = 12_000;
 
 /// Creates `KEYS` keys. Every third has no TTL, and every hundredth has deduplicated an add with a different payload.
-fn bench(name: &str) -> TestBroker {
-    let bench = TestBroker::new(name);
+fn bench() -> TestBroker {
+    let bench = TestBroker::new();
     let handle = bench.broker.as_ref().unwrap().handle();
     let add = |index: usize, data: u8| {
         let ttl = (!index.is_multiple_of(3)).then_some(Millis(600_000 + index as i64 * 7_919 % 100_000));
@@ -45,7 +45,7 @@ fn all_pages(bench: &TestBroker, query: &Value, limit: usize) -> (Vec<String>, V
 
 #[test]
 fn index_and_scan_return_the_same_pages() {
-    let bench = bench("key-orders");
+    let bench = bench();
     for sort in ["attention", "timeLeft"] {
         let (ordered, first) = all_pages(&bench, &json!({ "sort": sort }), 200);
         let distinct: HashSet<&String> = ordered.iter().collect();
@@ -72,7 +72,7 @@ fn index_and_scan_return_the_same_pages() {
 
 #[test]
 fn counts_and_selections_cover_all_keys() {
-    let bench = bench("key-counts");
+    let bench = bench();
     let page = bench.call(json!({ "type": "keys", "chip": "noTtl", "limit": 1 }));
     let counts = &page["counts"];
     assert_eq!((&page["total"], &counts["noTtl"], &counts["all"]), (&json!(4_000), &json!(4_000), &json!(KEYS)));

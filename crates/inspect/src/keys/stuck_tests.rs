@@ -25,7 +25,7 @@ fn names(rows: &Value) -> Vec<&str> {
 
 #[test]
 fn a_blocked_key_is_stuck_everywhere_and_a_postponed_one_nowhere() {
-    let bench = TestBroker::new("stuck");
+    let bench = TestBroker::new();
     let child = JobId::parse("child");
     push(&bench, Add { custom_id: Some(child.clone()), ..Add::new(spec(None)) });
     let rare = RareOptions { depends_on: vec![child.clone()], ..RareOptions::default() };
@@ -55,7 +55,7 @@ fn a_blocked_key_is_stuck_everywhere_and_a_postponed_one_nowhere() {
 
 #[test]
 fn the_starving_alert_describes_what_the_adds_do_to_the_job() {
-    let bench = TestBroker::new("starving");
+    let bench = TestBroker::new();
     let replace = DedupRequest { replace: true, ..DedupRequest::default() };
     let extend = DedupRequest { extend: true, ttl: Some(Millis(600_000)), ..DedupRequest::default() };
     let replaced = "Replaced 51 times, and the newest job has not started";

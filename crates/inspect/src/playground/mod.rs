@@ -20,10 +20,10 @@ use crate::api::request::PlaygroundAction;
 use crate::api::scenario::{RuleSet, Scenario};
 use crate::api::view::{ApiError, ApiErrorCode, PlaygroundView, ScenariosView};
 use limits::{FILE_BYTES_MAX, SESSION_IDLE_MAX, SESSION_NAME_MAX, SESSIONS_MAX};
+use onceover_backend::Instant;
 use session::Session;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
 
 /// The sessions of all UI instances. Clones share the same sessions.
 #[derive(Clone, Default)]

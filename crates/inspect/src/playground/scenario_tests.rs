@@ -4,8 +4,8 @@ use super::scenario::parse;
 use super::session::Session;
 use crate::api::scenario::{RuleSet, Scenario};
 use crate::api::view::{JobState, LaneEnding, LaneView, PlayClock, PlayRun};
+use onceover_backend::Instant;
 use onceover_engine::model::key::DecisionCode;
-use std::time::Instant;
 
 fn builtin() -> Vec<Scenario> {
     super::builtin::scenarios(RuleSet::Onceover)

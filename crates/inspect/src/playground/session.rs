@@ -12,9 +12,10 @@ use super::scenario::validate_add;
 use crate::api::scenario::{Scenario, ScriptAction, ScriptStep, WorkerAction, WorkerSpec};
 use crate::api::view::{PlayClock, PlayLine, PlayRun, PlaygroundView};
 use crate::text::words::exact_duration;
+use onceover_backend::Instant;
 use onceover_engine::time::{Millis, Timestamp};
 use std::collections::VecDeque;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 pub struct Session {
     scenario: Scenario,

@@ -5,8 +5,9 @@ use super::{Playgrounds, scenarios};
 use crate::api::request::PlaygroundAction;
 use crate::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, WorkerAction, WorkerSpec};
 use crate::api::view::{ApiErrorCode, JobState, LaneEnding, PlayClock, PlayRun, PlaygroundView};
+use onceover_backend::Instant;
 use onceover_engine::model::key::DecisionCode;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const MS: Duration = Duration::from_millis(1);
 

@@ -4,10 +4,10 @@
 
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
 use crate::query::limits::SEARCH_TIME_MAX;
+use onceover_backend::Instant;
 use onceover_broker::{BrokerDown, BrokerHandle, BrokerStatus, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
-use std::time::Instant;
 
 /// The result of an action, or the error that prevented it from running.
 pub type Outcome = Result<ActionResult, ApiError>;

@@ -1,9 +1,9 @@
 //! Tracks when each queue last changed, so that what was read from an idle queue is not read again.
 
 use crate::remote::cache::{Cache, CachedKey, KeyName};
-use onceover_backend::{JobState, MinuteCount, Omission, QueueName, QueueUpdate, Schedule};
+use onceover_backend::{Instant, JobState, MinuteCount, Omission, QueueName, QueueUpdate, Schedule};
 use std::collections::{HashMap, HashSet};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Nothing counts as unchanged if the last poll is older than this, because changes are no longer being detected.
 const POLL_MAX_AGE: Duration = Duration::from_millis(2_500);

@@ -16,15 +16,16 @@ fn row() -> Queue {
 }
 
 /// Returns a time after everything that has happened so far, and before everything that follows.
-fn now() -> Instant {
-    let before = Instant::now();
-    let now = std::iter::repeat_with(Instant::now).find(|now| *now > before).unwrap_or(before);
-    while Instant::now() == now {}
+async fn now() -> Instant {
+    let step = Duration::from_millis(1);
+    tokio::time::advance(step).await;
+    let now = Instant::now();
+    tokio::time::advance(step).await;
     now
 }
 
-#[test]
-fn a_result_is_kept_only_while_changes_would_be_seen() {
+#[tokio::test(start_paused = true)]
+async fn a_result_is_kept_only_while_changes_would_be_seen() {
     let spoilers: [fn(&mut Cache); 6] = [
         |cache| cache.apply_updates(vec![QueueUpdate::Changed(row())], false),
         |cache| cache.apply_updates(vec![QueueUpdate::Polled(row())], false),
@@ -37,7 +38,7 @@ fn a_result_is_kept_only_while_changes_would_be_seen() {
         let mut cache = Cache::default();
         cache.apply_updates(vec![QueueUpdate::Changed(row())], true);
         cache.record_poll(true);
-        let read_at = now();
+        let read_at = now().await;
         let unchanged = |cache: &Cache| [None, Some(&queue())].map(|queue| cache.activity.is_unchanged(queue, read_at));
         assert_eq!((unchanged(&cache), cache.activity.news_at), ([true, true], None));
         spoil(&mut cache);

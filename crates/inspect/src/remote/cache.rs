@@ -9,11 +9,13 @@ use crate::remote::log::Log;
 use crate::remote::names::Names;
 use crate::remote::omissions::Source;
 use crate::text::words::duration;
-use onceover_backend::{Add, Decision, Duplicates, Error, ErrorKind, Key, KeyKind, Omission, Page, Queue, QueueName};
+use onceover_backend::{
+    Add, Decision, Duplicates, Error, ErrorKind, Instant, Key, KeyKind, Omission, Page, Queue, QueueName,
+};
 use onceover_engine::time::Millis;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A pending request is reported as an outage after this long.
 const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(3);

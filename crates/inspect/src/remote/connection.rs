@@ -18,10 +18,10 @@ use crate::remote::{adds, changes, compose, control, flow, history, job, jobs, k
 use crate::text::key::stuck_rows;
 use crate::text::words::{count, duration, plural, recent_period};
 use onceover_activity::{Ending, Outcome};
-use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, KeyKind, Verdict, WriteAccess};
+use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Instant, Key, KeyKind, Verdict, WriteAccess};
 use onceover_engine::time::Millis;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Poll interval, in ms, while another client is polling this connection.
 const CONTENDED_POLL_MS: u32 = 500;

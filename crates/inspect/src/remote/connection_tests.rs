@@ -38,7 +38,7 @@ async fn allow_changes(connection: &Connection) {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn stuck_keys_sort_first_and_are_summarized() {
     let duplicate = |at, id: &str| Add {
         id: id.to_owned(),
@@ -66,7 +66,7 @@ async fn stuck_keys_sort_first_and_are_summarized() {
     assert_eq!(keys(&connection, KeysChip::Attention).await.total, 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_release_needs_write_access_and_can_be_undone() {
     let fake = Fake::with(vec![key("held", JobState::Waiting, None)]);
     let connection = fake.open();
@@ -85,7 +85,7 @@ async fn a_release_needs_write_access_and_can_be_undone() {
     assert_eq!(keys(&connection, KeysChip::All).await.total, 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_bulk_release_of_stuck_keys_skips_changed_ones_and_has_no_undo() {
     let fake = Fake::with(vec![
         key("a", JobState::Gone, None),
@@ -127,7 +127,7 @@ async fn a_bulk_release_of_stuck_keys_skips_changed_ones_and_has_no_undo() {
     assert_eq!((keys(&connection, KeysChip::All).await.total, view(&connection).stuck), (1, None));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_key_that_is_gone_is_not_released() {
     let fake = Fake::with(vec![key("a", JobState::Gone, None)]);
     let connection = fake.open();
@@ -139,7 +139,7 @@ async fn a_key_that_is_gone_is_not_released() {
     assert_eq!((result.ok, result.code), (false, Some(RefusalCode::Gone)));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_outage_keeps_the_cache_and_ends_with_the_next_response() {
     let fake = Fake::with(vec![key("a", JobState::Gone, None)]);
     let connection = fake.open();
@@ -154,7 +154,7 @@ async fn an_outage_keeps_the_cache_and_ends_with_the_next_response() {
     assert_eq!(view(&connection).trouble, None);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_overview_sends_no_requests() {
     let fake = Fake::with(vec![key("a", JobState::Waiting, None)]);
     let connection = fake.open();
@@ -165,7 +165,7 @@ async fn the_overview_sends_no_requests() {
     assert_eq!(requests(&fake), before);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn unsupported_features_are_explained() {
     let connection = Fake::default().open();
     connection.poll().await;

@@ -12,12 +12,12 @@ use crate::remote::saved::fields::to_fields;
 use crate::remote::saved::keychain::{self, Keychain};
 use crate::remote::saved::record::Record;
 use crate::remote::saved::store::Store;
-use onceover_backend::{Backend, Error, Guarded, WriteAccess};
+use onceover_backend::{Backend, Error, Guarded, Instant, WriteAccess};
 use onceover_connect::{AddressError, Field, Problem, Secrets, ServerUrl};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Connects to a server. Tests replace it.
 type Opener = fn(ServerUrl) -> Opening;

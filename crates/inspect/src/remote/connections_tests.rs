@@ -33,7 +33,7 @@ fn addresses_are_shown_without_their_password() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_password_is_remembered_while_the_program_runs() {
     let connections = Connections::with_opener(opener, None);
     let refused = connections.open(request("shop", None), false).await.expect_err("a password is required");
@@ -51,7 +51,7 @@ async fn a_password_is_remembered_while_the_program_runs() {
     assert!(connections.get("shop").is_ok(), "a wrong password does not close the connection");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_password_belongs_to_the_window_that_entered_it() {
     let connections = Connections::with_opener(opener, None);
     let (first, second) = (connections.for_window("first"), connections.for_window("second"));
@@ -64,7 +64,7 @@ async fn a_password_belongs_to_the_window_that_entered_it() {
     assert!(first.open(request("shop", None), false).await.is_ok());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn write_access_and_login_end_when_a_window_goes_silent() {
     let connections = Connections::with_opener(opener, Some("redis://:right@shop".to_owned()));
     let tab = connections.for_window("tab");
@@ -84,16 +84,17 @@ async fn write_access_and_login_end_when_a_window_goes_silent() {
     assert!(tab.open(request("private", None), false).await.is_err(), "the password is forgotten");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_least_recently_used_connection_is_closed_at_the_limit() {
     let connections = Connections::with_opener(opener, None);
     for number in 0..=CONNECTIONS_MAX {
         assert!(connections.open(request(&format!("shop{number}"), Some("right")), false).await.is_ok());
+        tokio::time::advance(Duration::from_millis(1)).await;
     }
     assert!(connections.get("shop0").is_err() && connections.get("shop1").is_ok());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_ui_starts_at_the_startup_address() {
     let connections = Connections::with_opener(opener, Some("redis://:right@shop".to_owned()));
     let address = connections.view(false).asked.expect("the value is present");
@@ -101,7 +102,7 @@ async fn the_ui_starts_at_the_startup_address() {
     assert!(connections.open(request(&address, None), false).await.is_ok());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn read_only_mode_refuses_connections() {
     let connections = Connections::with_opener(opener, None);
     assert!(!connections.view(true).allowed);
@@ -110,7 +111,7 @@ async fn read_only_mode_refuses_connections() {
     assert_eq!(refused.code, ApiErrorCode::ReadOnly);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_invalid_startup_address_is_reported_but_not_shown() {
     let connections = Connections::with_opener(opener, Some("redis+tls://:right@shop".to_owned()));
     let address = connections.view(false).asked.expect("the value is present");

@@ -12,14 +12,14 @@ use crate::remote::cache::{Cache, name_of_add};
 use crate::remote::connection::{Connection, locked};
 use crate::text::content::text_or_size;
 use crate::text::words::{ago, is_deduplicated, plural};
-use onceover_backend::{Backend, Capability, Job, JobState, JobsQuery, MinuteCount, QueueName};
+use onceover_backend::{Backend, Capability, Instant, Job, JobState, JobsQuery, MinuteCount, QueueName};
 use onceover_broker::alert_store::{FinishedJobs, Sample as QueueSample, Samples};
 use onceover_engine::model::history::Curve;
 use onceover_engine::time::{Millis, Timestamp};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// How long a sample is reused.
 const SAMPLE_MAX_AGE: Duration = Duration::from_secs(25);

@@ -14,10 +14,11 @@ use crate::remote::names::qualified_id;
 use crate::text::content::{incomplete_note, text_or_size};
 use crate::text::words::count;
 use onceover_backend::{
-    Backend, Content, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages, Queue,
+    Backend, Content, Instant, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages,
+    Queue,
 };
 use serde_json::Value;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// How long results are reused. Filtered searches are more expensive, so they are kept longer.
 const LIST_MAX_AGE: Duration = Duration::from_secs(1);

@@ -69,7 +69,7 @@ async fn done(connection: &Connection, request: Request) -> ActionResult {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn jobs_are_found_by_words_of_their_data() {
     let (_, connection) = open().await;
     assert_eq!(listed(&connection, "").await.rows.len(), 2);
@@ -79,7 +79,7 @@ async fn jobs_are_found_by_words_of_their_data() {
     assert_eq!(listed(&connection, "state:failed id:2").await.rows[0].error.as_deref(), Some("no stock"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
     let (fake, connection) = open().await;
     fake.change(|content| content.jobs[0].job.data = Content::not_loaded(Some(1_000_000)));
@@ -97,7 +97,7 @@ async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(2));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_job_is_shown_in_full() {
     let (_, connection) = open().await;
     let name = listed(&connection, "id:2").await.rows[0].id.clone();
@@ -112,7 +112,7 @@ async fn a_job_is_shown_in_full() {
     assert!(job.data.text.contains("Köln"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn ineligible_jobs_are_skipped() {
     let (fake, connection) = open().await;
     let all = JobSelection::Matching { queue: None, state: None, filter: String::new(), exactly: None };
@@ -130,7 +130,7 @@ async fn ineligible_jobs_are_skipped() {
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(1));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_replay_requires_valid_json() {
     let (_, connection) = open().await;
     let id = listed(&connection, "id:1").await.rows[0].id.clone();

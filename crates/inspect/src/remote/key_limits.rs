@@ -5,9 +5,9 @@ use crate::query::limits::{REMOTE_KEYS_MAX, REMOTE_STUCK_KEYS_MAX, REMOTE_UNSCAN
 use crate::remote::cache::{Cache, key_name};
 use crate::remote::connection::Connection;
 use crate::text::words::{count, plural};
-use onceover_backend::{Backend, Error, ErrorKind, Key, QueueName};
+use onceover_backend::{Backend, Error, ErrorKind, Instant, Key, QueueName};
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Keys that one search requests from the server.
 const LOOKUPS_MAX: usize = 50;

@@ -28,7 +28,7 @@ async fn view(connection: &Connection) -> ConnectionView {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn keys_beyond_the_limit_are_counted_and_reported() {
     let (_, connection) = overfull().await;
     assert_eq!(connection.cache().keys.len(), 10);
@@ -41,7 +41,7 @@ async fn keys_beyond_the_limit_are_counted_and_reported() {
     assert!(preview.note.is_some_and(|note| note.contains("6 more stuck keys")));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_key_beyond_the_limit_is_read_from_the_server() {
     let (_, connection) = overfull().await;
     for (filter, expected) in
@@ -55,7 +55,7 @@ async fn a_key_beyond_the_limit_is_read_from_the_server() {
     assert_eq!(connection.cache().keys.len(), 10);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn unlisted_keys_appear_once_there_is_room() {
     let (fake, connection) = overfull().await;
     let released: Vec<Key> = (0..4).map(|n| key(&format!("stuck-{n}"), JobState::Gone, None)).collect();

@@ -5,8 +5,8 @@ use crate::query::limits::{REMOTE_BATCH_SIZE, REMOTE_POLL_TIME_MAX};
 use crate::remote::cache::CachedKey;
 use crate::remote::connection::Connection;
 use crate::remote::omissions::Source;
-use onceover_backend::{Add, AddsMode, Backend, Error, ErrorKind, Key, Page, Pages, QueueUpdate};
-use std::time::{Duration, Instant};
+use onceover_backend::{Add, AddsMode, Backend, Error, ErrorKind, Instant, Key, Page, Pages, QueueUpdate};
+use std::time::Duration;
 
 /// The longest and the shortest pause between key scans, which are expensive on a server with millions of keys.
 const SCAN_INTERVAL_MAX: Duration = Duration::from_secs(600);

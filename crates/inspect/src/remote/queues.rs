@@ -11,12 +11,11 @@ use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
 use crate::text::queue::{lacks_workers, throttle_label, throttle_sentence};
 use crate::text::schedule::describe;
-use onceover_backend::{Backend, Capabilities, Capability, JobState, Omission, Queue, Schedule};
+use onceover_backend::{Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule};
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 /// Schedules that are read per request.
 const SCHEDULES_MAX: usize = 10_000;

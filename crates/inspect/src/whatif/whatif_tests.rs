@@ -27,7 +27,7 @@ fn rule(same: Value, ttl_ms: Value) -> Value {
 
 #[test]
 fn proposed_rule_excludes_timestamp_fields() {
-    let bench = TestBroker::new("whatif-proposal");
+    let bench = TestBroker::new();
     add_invoices(&bench);
     bench.add(json!({}));
     let view = bench.call(json!({ "type": "whatIf", "limit": 10 }));
@@ -49,7 +49,7 @@ fn proposed_rule_excludes_timestamp_fields() {
 
 #[test]
 fn groups_that_differ_in_more_than_timestamps_come_first_and_show_the_difference() {
-    let bench = TestBroker::new("whatif-lost");
+    let bench = TestBroker::new();
     add_invoices(&bench);
     let view = what_if(&bench, rule(json!(["invoice"]), json!(600_000)));
     assert_eq!(view["answer"], "This rule would have deduplicated 3 of the last 5 adds, leaving 2 jobs.");
@@ -77,7 +77,7 @@ fn groups_that_differ_in_more_than_timestamps_come_first_and_show_the_difference
 
 #[test]
 fn the_add_log_agrees_that_ignored_fields_lose_nothing() {
-    let bench = TestBroker::new("whatif-agrees");
+    let bench = TestBroker::new();
     add_invoices(&bench);
     let rule = rule(json!(["invoice"]), json!(97_531));
     let predicted = what_if(&bench, rule.clone());
@@ -96,7 +96,7 @@ fn the_add_log_agrees_that_ignored_fields_lose_nothing() {
 
 #[test]
 fn explains_why_nothing_would_change() {
-    let bench = TestBroker::new("whatif-nothing");
+    let bench = TestBroker::new();
     let answer = |rule| what_if(&bench, rule)["answer"].clone();
     assert_eq!(
         answer(Value::Null),
@@ -115,7 +115,7 @@ fn explains_why_nothing_would_change() {
 
 #[test]
 fn adds_with_explicit_keys_are_included_on_request() {
-    let bench = TestBroker::new("whatif-own");
+    let bench = TestBroker::new();
     bench.add(json!({}));
     bench.add(json!({}));
     let what_if = |with_own: bool| bench.call(json!({ "type": "whatIf", "queue": "q", "withOwn": with_own }));
@@ -131,7 +131,7 @@ fn adds_with_explicit_keys_are_included_on_request() {
 
 #[test]
 fn playground_scenario_matches_the_simulation() {
-    let bench = TestBroker::new("whatif-scenario");
+    let bench = TestBroker::new();
     add_invoices(&bench);
     let request =
         json!({ "type": "whatIfScenario", "queue": "invoices", "rule": rule(json!(["invoice"]), json!(600_000)) });

@@ -8,9 +8,10 @@ use crate::text::content::incomplete_note;
 use crate::text::queue::Obstacle;
 use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
-use onceover_backend::{AddsMode, Backend, Capability, Error, ErrorKind, JobState, QueueName, QueuePolicy, System};
+use onceover_backend::{
+    AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobState, QueueName, QueuePolicy, System,
+};
 use onceover_connect::ServerUrl;
-use std::time::Instant;
 
 /// Answers what an add to `queue` with this key or job ID would do now. `address` is used in the commands of the fixes.
 ///

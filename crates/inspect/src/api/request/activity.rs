@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// A read of the activity log. It selects the entries of the request's server, whose connection need not be open, or with `all`
 /// those of every server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum ActivityRequest {
     /// Returns an `ActivityPage`, newest first. `limit` is 50 by default, and at most 200.

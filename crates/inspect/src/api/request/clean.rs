@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// Selects a queue's old jobs in the state `completed`, `failed`, `waiting`, `prioritized` or `delayed`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct CleanRequest {
     pub queue: String,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// Sends an add repeatedly.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct StartRun {
     pub add: Box<NewAdd>,
@@ -19,7 +19,7 @@ pub struct StartRun {
 
 /// Requests the next chunk of an export of the add log.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ExportRequest {
     /// Only the filter and the chip are used.
@@ -30,7 +30,7 @@ pub struct ExportRequest {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum ExportFormat {
     Ndjson,

@@ -4,7 +4,7 @@ use crate::api::view::{Environment, ServerFields};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct OpenConnection {
     /// The address as typed. Empty text means localhost.
@@ -25,7 +25,7 @@ impl std::fmt::Debug for OpenConnection {
 
 /// The contents of the connection form.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ConnectionDraft {
     /// Absent for a new connection.
@@ -60,7 +60,7 @@ fn enabled() -> bool {
 
 /// An entry of the list that earlier versions kept in the browser's storage.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct RecentConnection {
     pub address: String,

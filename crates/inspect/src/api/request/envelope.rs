@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 /// A request and the server that it is for.
 #[derive(Debug, Clone, PartialEq)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Envelope {
     /// The address of an open connection. Absent for the local broker.
     #[cfg_attr(test, ts(optional))]
@@ -18,7 +18,7 @@ pub struct Envelope {
 
 /// Any request. Its `type` is unique across the groups.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(untagged)]
 pub enum Request {
     QueueQuery(QueueQuery),

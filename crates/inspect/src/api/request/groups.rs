@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 /// A read that the local broker and every remote connection answer.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum QueueQuery {
     /// Returns the `Overview`. Works without a running broker.
@@ -75,7 +75,7 @@ pub enum QueueQuery {
 
 /// A change on the local broker or a remote connection. Returns an `ActionResult`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum QueueAction {
     /// Releases a key and keeps its job. Refused if the owner or its generation has changed.
@@ -141,7 +141,7 @@ pub enum QueueAction {
 
 /// A read that only the local broker answers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum BrokerQuery {
     /// Returns a logged add's payload as complete, editable `Text`. With `plain`, it is JSON as the HTTP API writes it.
@@ -175,7 +175,7 @@ pub enum BrokerQuery {
 
 /// A change that only the local broker supports. Returns an `ActionResult`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum BrokerAction {
     /// Changes a key's TTL. Refused if the owner or its generation has changed.
@@ -229,7 +229,7 @@ pub enum BrokerAction {
 
 /// A request that needs a remote connection as its target. All but `Poll` return an `ActionResult`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum ConnectionRequest {
     /// Reads the server's latest changes and returns a `PollResult`. A connection reads nothing unless it is polled.
@@ -247,7 +247,7 @@ pub enum ConnectionRequest {
 
 /// A request that concerns no server, and works without a running broker.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum AppRequest {
     /// Returns a `ConnectionsView`.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// Selects one key or job by its exact name. A filter is case-insensitive and treats some characters specially.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum ExactMatch {
     Key { queue: String, key: String },
@@ -15,7 +15,7 @@ pub enum ExactMatch {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", default)]
 pub struct AddsQuery {
     /// Words, `field:value` and `-field:value`, with `*` as a wildcard.
@@ -35,7 +35,7 @@ pub struct AddsQuery {
 
 /// The quick filters of the Adds screen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum AddsChip {
     #[default]
@@ -51,7 +51,7 @@ pub enum AddsChip {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", default)]
 pub struct KeysQuery {
     pub filter: String,
@@ -65,7 +65,7 @@ pub struct KeysQuery {
 
 /// The quick filters of the Keys screen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum KeysChip {
     #[default]
@@ -85,7 +85,7 @@ pub enum KeysChip {
 
 /// The sortable columns of the key list. By default, text is sorted in ascending order and counts in descending order.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum KeysSort {
     /// By severity, then by time left.
@@ -110,7 +110,7 @@ pub enum KeysSort {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", default)]
 pub struct JobsQuery {
     pub queue: Option<String>,
@@ -123,7 +123,7 @@ pub struct JobsQuery {
 
 /// The jobs that a bulk action applies to, at most 10,000.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum JobSelection {
     Ids {
@@ -141,7 +141,7 @@ pub enum JobSelection {
 
 /// A key as the user saw it. An action is refused if the owner or generation has changed since.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct KeyRef {
     pub queue: String,
@@ -152,7 +152,7 @@ pub struct KeyRef {
 
 /// A new TTL for a key, which is identified as in [`KeyRef`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct KeyTtl {
     pub queue: String,
@@ -167,7 +167,7 @@ pub struct KeyTtl {
 
 /// The keys that a bulk action applies to, at most 10,000.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum KeySelection {
     Refs {

@@ -1,6 +1,6 @@
 //! The UI's requests. Each is a JSON object with a `type`, and is answered with a view or a `view::ApiError`.
 //!
-//! `cargo test -p onceover-inspect` generates the TypeScript types in `ui/src/bindings` from these.
+//! `UPDATE_SNAPSHOTS=1 cargo test bindings` generates the TypeScript types in `ui/src/bindings` from these.
 
 use serde::{Deserialize, Serialize};
 
@@ -37,7 +37,7 @@ pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 pub use crate::api::scenario::{Scenario, WorkerAction, WorkerSpec};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ReplayJob {
     pub id: String,
@@ -47,7 +47,7 @@ pub struct ReplayJob {
 
 /// A field of a job that can be large.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum JobPart {
     #[default]
@@ -62,7 +62,7 @@ pub enum JobPart {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum PlaygroundAction {
     /// Returns the current state without changing it.

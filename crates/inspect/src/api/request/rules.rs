@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Defines which adds are duplicates and how they are handled.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct RuleOptions {
     /// Payload fields that must match, such as `invoice` or `customer.id`. If absent, the entire payload is compared.
@@ -16,7 +16,7 @@ pub struct RuleOptions {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct SetRule {
     pub queue: String,
@@ -28,7 +28,7 @@ pub struct SetRule {
 
 /// Simulates a rule on the add log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", default)]
 pub struct WhatIfQuery {
     /// Defaults to the queue with the most adds that a rule would apply to.

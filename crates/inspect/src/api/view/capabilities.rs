@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// The capabilities that a backend declares, followed by those that no backend has yet. The local broker has all of them but `liveCapture`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct CapabilitiesView {
     pub keys: Support,
@@ -60,7 +60,7 @@ pub struct CapabilitiesView {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct Support {
     pub supported: bool,

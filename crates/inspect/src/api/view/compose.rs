@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// A logged add, ready to be edited and sent again.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct DraftView {
     pub revision: u64,
@@ -20,7 +20,7 @@ pub struct DraftView {
 
 /// A command parsed from JSON.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ParsedAdd {
     pub revision: u64,
@@ -34,7 +34,7 @@ pub struct ParsedAdd {
 
 /// The decision that an add would get now.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct DryRun {
     pub revision: u64,
@@ -59,7 +59,7 @@ pub struct DryRun {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct RunView {
     pub revision: u64,
@@ -68,7 +68,7 @@ pub struct RunView {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct RunProgress {
     /// Starts at 1. The filter `run:3` finds the adds of run 3.
@@ -95,7 +95,7 @@ pub struct RunProgress {
 
 /// One chunk of an exported file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ExportChunk {
     /// Complete lines, to be appended to the previous chunks.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// The metrics of a period and of the previous period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct HistoryView {
     pub now: i64,
@@ -30,7 +30,7 @@ pub struct HistoryView {
 
 /// The metrics of one interval. Durations are in milliseconds, and absent if there was nothing to measure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct HistoryPoint {
     /// The start of the interval.
@@ -56,7 +56,7 @@ pub struct HistoryPoint {
 
 /// The most common errors, slowest job names and most duplicated keys in a time range, worst first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct HotspotsView {
     pub errors: Vec<ErrorGroup>,
@@ -68,7 +68,7 @@ pub struct HotspotsView {
 
 /// Jobs whose last errors differ only in numbers and IDs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ErrorGroup {
     /// The text that the errors share, split where they differ.
@@ -84,7 +84,7 @@ pub struct ErrorGroup {
 
 /// The run times of the jobs with one name, in milliseconds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct SlowName {
     pub queue: String,
@@ -96,7 +96,7 @@ pub struct SlowName {
 
 /// A key and its number of duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct DuplicatedKey {
     pub queue: String,

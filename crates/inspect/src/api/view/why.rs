@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// What an add with a key or job ID would do now.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct Why {
     pub prefix: Option<String>,
@@ -26,7 +26,7 @@ pub struct Why {
 
 /// Whether one key or job ID blocks adds, why, and what to do about it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct Diagnosis {
     /// Whether an add without `replace` or `keepLastIfActive` would create no job.
@@ -51,7 +51,7 @@ pub struct Diagnosis {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
 pub enum BlockKind {
     Key,
@@ -60,7 +60,7 @@ pub enum BlockKind {
 
 /// A change on the server that resolves a blocked key or job ID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct Fix {
     pub action: FixAction,
@@ -77,7 +77,7 @@ pub struct Fix {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
 pub enum FixAction {
     Release,
@@ -89,14 +89,14 @@ pub enum FixAction {
 
 /// A one-line change to the program or its settings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Prevention {
     pub text: String,
     pub code: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct RecentAdd {
     pub at: i64,
     /// A decision code, as in `onceoverd adds --json`.
@@ -110,7 +110,7 @@ pub struct RecentAdd {
 
 /// The answers for the UI's search.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct WhySearch {
     /// The answer for the requested queue, or one for each queue in which the text is in use. They have no recent adds.
     pub answers: Vec<Why>,
