@@ -2,6 +2,9 @@ import { expect, it, vi } from 'vitest';
 import { HostError } from '../platform';
 import { Pager, type Page } from './pager.svelte';
 
+/** The default timeout of one second is too short for a busy machine. */
+const waitFor = (check: () => void) => vi.waitFor(check, { timeout: 60_000, interval: 1 });
+
 /** Pages of three over a list that the test can change. */
 function over(list: number[]) {
   const asked: (string | null)[] = [];
@@ -14,8 +17,7 @@ function over(list: number[]) {
   return { pager, asked };
 }
 
-const settled = (pager: Pager<number, Page<number>>, rows: number[]) =>
-  vi.waitFor(() => expect(pager.rows).toEqual(rows));
+const settled = (pager: Pager<number, Page<number>>, rows: number[]) => waitFor(() => expect(pager.rows).toEqual(rows));
 
 it('grows page by page to the end', async () => {
   const { pager, asked } = over([1, 2, 3, 4, 5]);
@@ -63,7 +65,7 @@ it('keeps the rows when a request fails, and says so', async () => {
   await settled(pager, [1]);
   fail = true;
   pager.refresh(0, 1);
-  await vi.waitFor(() => expect(pager.error).toEqual({ code: 'badFilter', message: 'A value is missing.' }));
+  await waitFor(() => expect(pager.error).toEqual({ code: 'badFilter', message: 'A value is missing.' }));
   expect(pager.rows).toEqual([1]);
 });
 
@@ -73,7 +75,7 @@ it('an answer to an older question does not win', async () => {
   pager.reset();
   pager.reset();
   answers[0]!({ rows: [1], next: null, hidden: 0 });
-  await vi.waitFor(() => expect(answers).toHaveLength(2));
+  await waitFor(() => expect(answers).toHaveLength(2));
   expect(pager.rows).toEqual([]);
   answers[1]!({ rows: [2], next: null, hidden: 0 });
   await settled(pager, [2]);

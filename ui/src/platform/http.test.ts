@@ -1,4 +1,5 @@
 // The browser's door: what happens to the token, how refusals arrive, and how a broken stream is opened anew.
+import { waitFor } from '@testing-library/svelte';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { httpHost } from './http';
 import type { Link } from './types';
@@ -47,7 +48,7 @@ it('trades the token once, before anything else, and takes it out of the address
     { path: '/rpc', body: { type: 'queues' } },
   ]);
   host.onChanged(vi.fn(), vi.fn());
-  await vi.waitFor(() => expect(asked.at(-1)!.path).toEqual('/changes'));
+  await waitFor(() => expect(asked.at(-1)!.path).toEqual('/changes'));
   expect(shown.slice(1)).toEqual(Array(3).fill('Bearer from the broker'));
 });
 
@@ -103,5 +104,5 @@ it('a missing session is not a missing broker', async () => {
     () => undefined,
     (link) => links.push(link),
   );
-  await vi.waitFor(() => expect(links).toEqual([{ state: 'unauthorized' }]));
+  await waitFor(() => expect(links).toEqual([{ state: 'unauthorized' }]));
 });

@@ -1,7 +1,6 @@
 // The playground's screen: what it sends, that it looks only while the clock runs, and that it works without a mouse.
 import { cleanup, fireEvent, render, screen, waitFor, within } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import App from '../App.svelte';
 import type { LaneStrategy } from '../bindings/LaneStrategy';
 import type { PlaygroundAction } from '../bindings/PlaygroundAction';
@@ -13,6 +12,7 @@ import { HostError } from '../platform';
 import '../screens/Playground.svelte';
 import { FakeHost } from '../test/fakeHost';
 import { laneSpec, playLane, playRun, playScenario, playView, RULE_SETS } from '../test/playground';
+import { setupUser } from '../test/user';
 import { play } from './play.svelte';
 import { sharedScenario, sharingWarning, withLanes } from './share';
 import { draftOf, withRules } from './strategies';
@@ -54,10 +54,7 @@ beforeEach(() => {
     playground: () => view,
   });
 });
-afterEach(() => {
-  cleanup();
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
-});
+afterEach(cleanup);
 
 const acts = () => host.sent('playground').map((request) => request.act);
 const done = (name: PlaygroundAction['do']) => acts().filter((act) => act.do === name);
@@ -69,7 +66,7 @@ async function open() {
 }
 
 it('works by keys alone, and never while something is typed', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   await open();
   await user.keyboard(' sw0');
   await user.keyboard('2');
@@ -89,7 +86,7 @@ it('works by keys alone, and never while something is typed', async () => {
 });
 
 it('sends what is written beside the button', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   await open();
   await user.type(screen.getByTestId('playground.v'), '7');
   await user.type(screen.getByTestId('playground.key'), 'other');
@@ -104,7 +101,7 @@ it('sends what is written beside the button', async () => {
 });
 
 it('a button pressed with the mouse leaves Space to the add', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   await open();
   await user.click(screen.getByTestId('playground.reset'));
   await user.keyboard(' ');
@@ -114,17 +111,21 @@ it('a button pressed with the mouse leaves Space to the add', async () => {
 
 it('a held key adds no faster than the answers come', async () => {
   await open();
-  const slow = () => new Promise<PlaygroundView>((answer) => setTimeout(() => answer(view), 100));
-  host.handlers.playground = slow as never;
+  let respond!: (view: PlaygroundView) => void;
+  const response = new Promise<PlaygroundView>((resolve) => (respond = resolve));
+  host.handlers.playground = (() => response) as never;
   for (let n = 0; n < 5; n += 1) await fireEvent.keyDown(document.body, { key: ' ', repeat: true });
   await waitFor(() => expect(done('add')).toHaveLength(1));
+  respond(view);
   await waitFor(() => expect(play.isBusy).toBe(false));
   await fireEvent.keyDown(document.body, { key: ' ', repeat: true });
   await waitFor(() => expect(done('add')).toHaveLength(2));
 });
 
 it('G and its letter go elsewhere and touch no worker', async () => {
-  const user = userEvent.setup();
+  // A chord expires if its second key is late.
+  vi.useFakeTimers({ toFake: ['Date'] });
+  const user = setupUser();
   await open();
   await user.keyboard('gc');
   await waitFor(() => expect(screen.getByTestId('screen').dataset.screen).toBe('clients'));
@@ -134,8 +135,9 @@ it('G and its letter go elsewhere and touch no worker', async () => {
 });
 
 it('looks again only while the clock runs, and asks for the content only when it is new', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldAdvanceTime: true });
   await open();
-  await new Promise((resolve) => setTimeout(resolve, 350));
+  await vi.advanceTimersByTimeAsync(2_000);
   expect(acts()).toHaveLength(1);
   view = { ...view, clock: 'running', revision: 5 };
   await fireEvent.click(screen.getByTestId('playground.run'));
@@ -146,12 +148,12 @@ it('looks again only while the clock runs, and asks for the content only when it
   view = { ...view, clock: 'done' };
   await waitFor(() => expect(screen.getByTestId('playground.run').textContent).toContain('Run again'));
   const looks = done('look').length;
-  await new Promise((resolve) => setTimeout(resolve, 300));
+  await vi.advanceTimersByTimeAsync(2_000);
   expect(done('look').length).toBe(looks);
 });
 
 it('arrow keys walk through a picture and the sentence follows', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   await open();
   const [first, second] = screen.getAllByTestId('playground.picture');
   first!.focus();
@@ -166,7 +168,7 @@ it('arrow keys walk through a picture and the sentence follows', async () => {
 });
 
 it('the same is there as a table', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   await open();
   await user.click(screen.getByTestId('playground.tables'));
   const [table] = await screen.findAllByTestId('playground.table');
@@ -176,7 +178,7 @@ it('the same is there as a table', async () => {
 });
 
 it('another strategy starts the run anew, with the window it needs', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   await open();
   for (const [lane, strategy] of [
     [1, 'jobId'],
@@ -196,7 +198,7 @@ it('another strategy starts the run anew, with the window it needs', async () =>
 });
 
 it('a strategy is taken over into the composer', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   await open();
   screen.getAllByTestId('playground.lane.actions')[0]!.focus();
   await user.keyboard('{Enter}');

@@ -1,11 +1,11 @@
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, expect, it } from 'vitest';
 import ActivityList from '../alerts/ActivityList.svelte';
 import { ActivityLog } from '../alerts/activityLog.svelte';
 import type { ActivityRow } from '../bindings/ActivityRow';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
+import { setupUser } from './user';
 
 afterEach(cleanup);
 
@@ -67,7 +67,7 @@ it('shows the source and outcome of each entry, and exports every chunk of the c
     }),
     exportActivity: ({ all, after }) => ({ text: `${all} ${after}\n`, rows: 1, next: after ? null : 7 }),
   });
-  const user = userEvent.setup();
+  const user = setupUser();
   render(ActivityList);
   expect((await screen.findByTestId('activity.row')).textContent).toMatch(/Entry 1.*Local broker.*Command line/s);
   await user.click(screen.getByTestId('activity.scope.all'));

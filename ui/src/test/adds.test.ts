@@ -1,13 +1,12 @@
 // The log of adds by keyboard, filter and pause.
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
-import { toasts } from '../lib/toasts.svelte';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
 import { addDetail, addRow, addsPage, done, draftView, dryRun, overview, text } from './fixtures';
+import { setupUser } from './user';
 
 let rows = [3, 2, 1].map((seq) => addRow({ seq, idText: `user-${seq}` }));
 let host: FakeHost;
@@ -29,16 +28,12 @@ beforeEach(() => {
     sendAdd: () => done('Replayed #2: returned.', { seq: 4 }),
   });
 });
-afterEach(() => {
-  cleanup();
-  live.setPaused(false);
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
-});
+afterEach(cleanup);
 
 const shown = () => screen.getAllByTestId('adds.row').map((row) => row.dataset.seq);
 
 it('arrows and letters move, Enter opens, Esc closes and gives the focus back', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await screen.findAllByTestId('adds.row');
   await waitFor(() => expect(live.canAct).toBe(true));
@@ -57,7 +52,7 @@ it('arrows and letters move, Enter opens, Esc closes and gives the focus back', 
 });
 
 it('a letter sends nothing, a typed word neither: R, then Enter replays', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await screen.findAllByTestId('adds.row');
   await waitFor(() => expect(live.canAct).toBe(true));
@@ -89,7 +84,7 @@ it('an empty log after a restart says what is still there', async () => {
 });
 
 it('the filter is asked of the broker; a mistake is marked and the rows stay', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await screen.findAllByTestId('adds.row');
   const box = screen.getByTestId('adds.filter');
@@ -103,21 +98,22 @@ it('the filter is asked of the broker; a mistake is marked and the rows stay', a
 });
 
 it('paused means that no row changes', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldAdvanceTime: true });
   render(App);
   await screen.findAllByTestId('adds.row');
-  const user = userEvent.setup();
+  const user = setupUser();
   await user.keyboard('l');
   expect(live.paused).toBe(true);
   rows = [addRow({ seq: 4 }), ...rows];
   host.hint();
-  await new Promise((resolve) => setTimeout(resolve, 150));
+  await vi.advanceTimersByTimeAsync(2_000);
   expect(shown()).toEqual(['3', '2', '1']);
   await user.keyboard('l');
   await waitFor(() => expect(shown()).toEqual(['4', '3', '2', '1']));
 });
 
 it('letters typed into the filter are text', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await screen.findAllByTestId('adds.row');
   await user.keyboard('/');
@@ -135,13 +131,13 @@ it('an empty log says how to fill it, a filtered one how to see it again', async
     expect(screen.getByTestId('adds.empty').textContent).toContain('Connect a client to 127.0.0.1:6789'),
   );
   host.handlers.adds = () => addsPage([], { total: 0, hidden: 12_400 });
-  await userEvent.setup().type(screen.getByTestId('adds.filter'), 'nothing');
+  await setupUser().type(screen.getByTestId('adds.filter'), 'nothing');
   await waitFor(() =>
     expect(screen.getByTestId('adds.empty').textContent).toContain('The filter is hiding 12,400 adds'),
   );
   host.handlers.adds = () =>
     addsPage([], { total: 0, hidden: 12_400, next: '1', note: 'Searched 10,000 of 12,400 adds.' });
-  await userEvent.setup().type(screen.getByTestId('adds.filter'), '2');
+  await setupUser().type(screen.getByTestId('adds.filter'), '2');
   await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toContain('in the data that was scanned'));
   expect(screen.getByTestId('adds.empty').textContent).not.toContain('The filter is hiding');
 });

@@ -1,10 +1,10 @@
 // What the whole window must know about the data file and the clock.
 import { cleanup, render, screen, waitFor, within } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { FakeHost } from './fakeHost';
 import { keysPage, NOW, overview } from './fixtures';
+import { setupUser } from './user';
 
 const full = 'cannot write to /data/onceover.db: the disk is full. Free some space on it, then try again.';
 
@@ -33,7 +33,7 @@ it('shows what happened until each is dismissed', async () => {
   ];
   new FakeHost({ keys: () => keysPage([]), overview: () => overview({ notices }) });
   render(App);
-  const user = userEvent.setup();
+  const user = setupUser();
   const texts = () => screen.queryAllByTestId('banner.notice').map((banner) => banner.textContent ?? '');
   await waitFor(() => expect(texts()).toHaveLength(2));
   await user.click(screen.getAllByTestId('banner.notice.dismiss')[0]!);

@@ -1,6 +1,5 @@
 // The composer: what it sends, what it says while one writes, and that a draft and a run outlive the sheet.
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import type { DryRun } from '../bindings/DryRun';
@@ -9,9 +8,9 @@ import type { RunProgress } from '../bindings/RunProgress';
 import '../composer/AddJobDialog.svelte';
 import { blankAdd, composer, openComposer, openLogged } from '../lib/composer.svelte';
 import { live } from '../lib/live.svelte';
-import { toasts } from '../lib/toasts.svelte';
 import { FakeHost } from './fakeHost';
 import { addsPage, done, NOW } from './fixtures';
+import { setupUser } from './user';
 
 const dry: DryRun = {
   revision: 1,
@@ -65,11 +64,10 @@ beforeEach(() => {
 afterEach(() => {
   composer.open = false;
   cleanup();
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
 });
 
 async function opened() {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await user.keyboard('n');

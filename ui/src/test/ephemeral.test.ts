@@ -1,12 +1,12 @@
 // An ephemeral broker: its label, Skip ahead, and times that follow its clock.
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import Moment from '../components/Moment.svelte';
 import { forgetClock, learnClock } from '../lib/clock.svelte';
 import { FakeHost } from './fakeHost';
 import { done, keysPage, NOW, overview } from './fixtures';
+import { setupUser } from './user';
 
 const HOUR = 3_600_000;
 
@@ -27,7 +27,7 @@ it('skips ahead by a typed duration and shows the offset', async () => {
     },
   });
   render(App);
-  const user = userEvent.setup();
+  const user = setupUser();
   await user.click(await screen.findByTestId('header.skip'));
   const field = await screen.findByTestId('header.skip.duration');
   await waitFor(() => expect(document.activeElement).toBe(field));

@@ -1,15 +1,14 @@
 // The frame: the palette finds what is pasted, a broker that stopped explains itself, and closing a
 // desktop window is a question only when it matters.
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
 import { setSetting } from '../lib/settings.svelte';
-import { toasts } from '../lib/toasts.svelte';
 import { HostError, type Shell, type ShellReply } from '../platform';
 import { FakeHost } from './fakeHost';
 import { addsPage, jobDetail, jobId, jobRow, keyRow, keysPage, overview, queueRow } from './fixtures';
+import { setupUser } from './user';
 
 let host: FakeHost;
 
@@ -29,7 +28,6 @@ beforeEach(() => {
 afterEach(() => {
   cleanup();
   setSetting('closing', 'ask');
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
 });
 
 /** A desktop program around the page that records what it is asked. */
@@ -52,7 +50,7 @@ class FakeShell implements Shell {
 }
 
 it('finds a pasted job id, a queue and a key', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await user.keyboard('{Control>}k{/Control}');
@@ -73,7 +71,7 @@ it('a broker that stopped shows its last words and starts again', async () => {
     remedy: 'Start it again.',
   };
   host.handlers.overview = () => overview({ broker: broken });
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   const page = await screen.findByTestId('failed');
   expect(page.textContent).toContain('because of a fault');
@@ -85,7 +83,7 @@ it('a broker that stopped shows its last words and starts again', async () => {
 it('asks before it closes while clients are connected, and remembers the answer', async () => {
   const shell = new FakeShell({ canKeep: true, hasTray: true, log: [] });
   Object.assign(host, { shell });
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   shell.close();

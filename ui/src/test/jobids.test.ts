@@ -1,11 +1,11 @@
 // Custom job ids among the keys: they cannot be released, their jobs are removed; all that match are read first.
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
 import { FakeHost } from './fakeHost';
 import { keyRow, keysPage } from './fixtures';
+import { setupUser } from './user';
 
 const rows = ['a', 'b', 'c'].map((key) => keyRow({ key, kind: 'jobId', ownerId: key }));
 let host: FakeHost;
@@ -19,7 +19,7 @@ beforeEach(() => {
 afterEach(cleanup);
 
 it('removes the jobs of all ids that match, not only of the loaded ones', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await screen.findAllByTestId('keys.row');

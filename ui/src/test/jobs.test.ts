@@ -1,12 +1,11 @@
 // Jobs: what is not possible says why, many at once are asked about first, an edit is compared before it is saved.
 import { cleanup, render, screen, waitFor, within } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
-import { toasts } from '../lib/toasts.svelte';
 import { FakeHost } from './fakeHost';
 import { NOW, done, jobDetail, jobId, jobRow, jobsPage } from './fixtures';
+import { setupUser } from './user';
 
 const waiting = jobRow();
 const active = jobRow({
@@ -47,13 +46,10 @@ beforeEach(() => {
       }),
   });
 });
-afterEach(() => {
-  cleanup();
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
-});
+afterEach(cleanup);
 
 async function open() {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   const rows = await screen.findAllByTestId('jobs.row');
@@ -134,8 +130,6 @@ it('many jobs are removed only after a question, and those left alone are listed
     { type: 'bulkJobs', action: 'remove', jobs: { by: 'ids', ids: [active.id, waiting.id] } },
   ]);
   const offer = await screen.findByTestId('toast.offer');
-  // A dialog that is about to close still keeps the pointer from what is behind it.
-  await waitFor(() => expect(document.body.style.pointerEvents).not.toBe('none'));
   await user.click(offer);
   const list = await screen.findByTestId('leftAlone');
   expect(within(list).getByTestId('leftAlone.item').textContent).toContain('It is active');

@@ -1,13 +1,12 @@
 // Releasing a key: what is sent is what was seen, a changed key is left alone, and an undo puts it back.
 import { cleanup, render, screen, waitFor, within } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
-import { toasts } from '../lib/toasts.svelte';
 import { live } from '../lib/live.svelte';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
 import { NOW, done, draftView, dryRun, jobId, keyDetail, keyRow, keysPage, releasePreview, text } from './fixtures';
+import { setupUser } from './user';
 
 const waiting = keyRow({ ownerState: 'waiting' });
 const seen = { queue: 'sync', key: 'sync-task', ownerId: waiting.ownerId, generation: 7 };
@@ -39,14 +38,10 @@ beforeEach(() => {
     sendAdd: () => done('Replayed #812.', { seq: 813 }),
   });
 });
-afterEach(() => {
-  cleanup();
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
-  live.setPaused(false);
-});
+afterEach(cleanup);
 
 async function openRelease() {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await user.click((await screen.findAllByTestId('keys.row'))[0]!);
@@ -90,7 +85,7 @@ it('puts the focus on Cancel when two jobs could run at once', async () => {
 });
 
 it('says that a key ended while it was open', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await user.click((await screen.findAllByTestId('keys.row'))[0]!);
   await screen.findByTestId('keys.release');
@@ -103,7 +98,7 @@ it('says that a key ended while it was open', async () => {
 });
 
 it('a word typed at the table releases nothing', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await screen.findAllByTestId('keys.row');
@@ -115,7 +110,7 @@ it('a word typed at the table releases nothing', async () => {
 });
 
 it('replays the last add after another look', async () => {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await user.click((await screen.findAllByTestId('keys.row'))[0]!);
@@ -133,7 +128,7 @@ it('says that more job ids match than one removal takes', async () => {
     ...{ revision: 1, now: NOW, total: 10_000, possible: 10_000, keys: 0, sample: [], note: null },
     counts: { ...NO_JOBS, all: 10_000, waiting: 10_000 },
   });
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await screen.findAllByTestId('keys.row');

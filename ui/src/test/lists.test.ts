@@ -1,11 +1,11 @@
 // What all list screens share: selecting rows, the bar below them, the context menu, columns that are remembered.
 import { cleanup, render, screen, waitFor, within } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
 import { FakeHost } from './fakeHost';
 import { keyDetail, keyRow, keysPage } from './fixtures';
+import { setupUser } from './user';
 
 const rows = ['a', 'b', 'c', 'd'].map((key) => keyRow({ key }));
 
@@ -17,7 +17,7 @@ beforeEach(() => {
 afterEach(cleanup);
 
 async function openKeys() {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await screen.findAllByTestId('keys.row');

@@ -1,19 +1,17 @@
 // Looking elsewhere: one address leads there, a password stays nowhere, nothing is changed without leave, and trouble is told.
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import App from '../App.svelte';
 import type { SavedConnection } from '../bindings/SavedConnection';
 import type { ServerFields } from '../bindings/ServerFields';
-import { connectionDialogs } from '../connections/dialog.svelte';
 import { startConnections } from '../connections/open.svelte';
 import { live } from '../lib/live.svelte';
 import { places } from '../lib/places.svelte';
 import { route } from '../lib/route.svelte';
-import { toasts } from '../lib/toasts.svelte';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
 import { done, keyDetail, keyRow, keysPage, overview, placeView, releasePreview } from './fixtures';
+import { setupUser } from './user';
 
 const ADDRESS = 'redis://shop:6380';
 const stuck = keyRow({
@@ -61,8 +59,6 @@ const opened = () => ({ address: ADDRESS, title: there.title, server: SERVER, ma
 beforeEach(() => {
   localStorage.clear();
   saved = [SHOP];
-  Object.assign(places, { saved: [], allowed: false, loaded: false });
-  Object.assign(connectionDialogs, { editor: null, passwordFor: null });
   location.hash = '#/keys';
   there = placeView({ stuck: { keys: 1, releasable: 1, title: '1 key is stuck.', text: '' } });
   host = new FakeHost({
@@ -88,13 +84,10 @@ beforeEach(() => {
     releaseKey: () => done('Released `nightly`.'),
   });
 });
-afterEach(() => {
-  cleanup();
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
-});
+afterEach(cleanup);
 
 async function start() {
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(places.loaded).toBe(true));
   return user;
@@ -111,7 +104,7 @@ async function connect() {
 async function paste(address: string) {
   const user = await start();
   await user.keyboard('{Control>}o{/Control}');
-  await user.click(await screen.findByTestId('connect.address', {}, { timeout: 30_000 }));
+  await user.click(await screen.findByTestId('connect.address'));
   await user.paste(address);
   await screen.findByTestId('connect.concealed');
   return user;
@@ -248,13 +241,15 @@ it('offers the keychain and a file picker in the desktop app', async () => {
 });
 
 it('does not refresh the screen of an idle connection until asked to', async () => {
+  // An idle screen is refreshed once a minute.
+  vi.useFakeTimers({ toFake: ['Date'] });
   there = { ...there, idle: true };
   await connect();
   const count = (type: string) => host.requests.filter((request) => request.type === type && isThere(request)).length;
   await screen.findByTestId('keys.row');
   live.refreshAll();
   const [pulse, overviews] = [live.pulse, count('overview')];
-  await waitFor(() => expect(count('overview')).toBeGreaterThan(overviews), { timeout: 30_000 });
+  await waitFor(() => expect(count('overview')).toBeGreaterThan(overviews));
   expect(live.pulse).toBe(pulse);
   live.refreshAll();
   expect(live.pulse).toBe(pulse + 1);

@@ -1,6 +1,5 @@
 // Settings in the desktop app, whose file dialogs a browser test cannot show.
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { SettingsView } from '../bindings/SettingsView';
 import { live } from '../lib/live.svelte';
@@ -9,6 +8,7 @@ import type { Shell } from '../platform';
 import Settings from '../screens/Settings.svelte';
 import { FakeHost } from './fakeHost';
 import { done, NOW, overview } from './fixtures';
+import { setupUser } from './user';
 
 const VIEW: SettingsView = {
   ...{ revision: 1, now: NOW, host: '127.0.0.1', port: 6789, loopback: true, tls: false },
@@ -35,13 +35,10 @@ beforeEach(() => {
   live.overview = overview();
   render(Settings);
 });
-afterEach(() => {
-  cleanup();
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
-});
+afterEach(cleanup);
 
 const changes = () => host.sent('changeSetting').map(({ change }) => change);
-const click = async (testid: string) => userEvent.click(await screen.findByTestId(testid));
+const click = async (testid: string) => setupUser().click(await screen.findByTestId(testid));
 
 it('backs up to the file chosen in the Save dialog, and not after Cancel', async () => {
   choose = () => Promise.resolve(null);

@@ -1,6 +1,5 @@
 // The Keys screen explains what blocks an add, and offers the fixes.
 import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
-import userEvent from '@testing-library/user-event';
 import { afterEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import type { Why } from '../bindings/Why';
@@ -8,6 +7,7 @@ import { isJobIdRow, questionOf, rowId } from '../keys/why';
 import { live } from '../lib/live.svelte';
 import { FakeHost } from './fakeHost';
 import { done, keyDetail, keyRow, keysPage } from './fixtures';
+import { setupUser } from './user';
 
 const row = keyRow({
   kind: 'jobId',
@@ -47,7 +47,7 @@ it('leads from a search to the cause, and applies a fix only after its preview',
     key: () => keyDetail(row, { diagnosis: why }),
     retryJob: () => done('Job `9` is waiting again.'),
   });
-  const user = userEvent.setup();
+  const user = setupUser();
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   expect((await screen.findByTestId('keys.why')).textContent).toContain(why.explanation);
