@@ -44,7 +44,9 @@ fn app(data: DataPlace) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {
     let app = with_commands(mock_builder()).build(mock_context(noop_assets())).unwrap();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(data) };
     app.manage(AppState::open(launch(config), LogTail::default()).unwrap());
-    let window = WebviewWindowBuilder::new(&app, "main", Default::default()).build().unwrap();
+    // Tauri would create a data directory in the user's home. The mock writes nothing into it.
+    let window = WebviewWindowBuilder::new(&app, "main", Default::default()).data_directory(std::env::temp_dir());
+    let window = window.build().unwrap();
     (app, window)
 }
 
