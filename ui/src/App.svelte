@@ -26,6 +26,7 @@
   import Lazy from './controls/Lazy.svelte';
   import { hasScreen, SCREEN_LETTERS, supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
+  import { pressOnCurrentRow } from './lib/currentRow.svelte';
   import { guardTextDirection } from './lib/bidi';
   import { live } from './lib/live.svelte';
   import { colorOf, here, nameOf, places } from './lib/places.svelte';
@@ -114,8 +115,13 @@
     else if (palette || shortcuts || composer.open || event.defaultPrevented || inDialog(event.target)) return;
     else if (event.key === 'Escape' && !isTyping(event.target) && route.place.params.open)
       setParams({ open: '' }, true);
-    else if (!singleKey(event) || !pressSingle(event.key)) return;
+    else if (!(singleKey(event) && pressSingle(event.key)) && !pressInDrawer(event)) return;
     event.preventDefault();
+  }
+
+  /** While a drawer is open, its item's shortcuts work wherever the focus is. */
+  function pressInDrawer(event: KeyboardEvent): boolean {
+    return Boolean(route.place.params.open) && !isTyping(event.target) && pressOnCurrentRow(event);
   }
 
   function connect() {
@@ -142,7 +148,7 @@
       endChord();
       const screen = SCREEN_LETTERS[key.toLowerCase()];
       if (screen && hasScreen(screen)) go(screen);
-      return screen !== undefined;
+      return true;
     }
     switch (key) {
       case 'g':

@@ -11,6 +11,7 @@
   import Highlighted from '../controls/Highlighted.svelte';
   import { openReplay, replayRefusal } from '../jobs/remoteReplay';
   import { supports } from '../lib/capabilities';
+  import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { capitalized, clock, count, momentTitle, shortId, visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
@@ -19,13 +20,13 @@
   import type { RowAction } from '../lib/rowActions.svelte';
   import { settings } from '../lib/settings.svelte';
   import { CHIPS } from '../lib/words';
-  import { ADD_ACTIONS, hasKey } from './addActions';
+  import { ADD_ACTIONS, addName, hasKey } from './addActions';
   import AddFacts from './AddFacts.svelte';
   import AddPayload from './AddPayload.svelte';
   import AddWarnings from './AddWarnings.svelte';
   import { explanation, toneOf } from './decision';
 
-  let { seq, grab, onclose }: { seq: number; grab: boolean; onclose: () => void } = $props();
+  let { seq, onclose }: { seq: number; onclose: () => void } = $props();
 
   const detail = new Detail<AddDetail>();
   const fetchAdd = () => ask({ type: 'add', seq });
@@ -37,6 +38,9 @@
     void seq;
     void detail.load(fetchAdd, true);
   });
+  provideCurrentRow('drawer', () =>
+    add && !detail.gone ? { name: addName(add.row), row: add.row, actions: ADD_ACTIONS } : null,
+  );
   // The decision is final, but the payloads that replay and the diff need can be evicted.
   followPulse(1000, () => void detail.load(fetchAdd, false));
 
@@ -73,7 +77,7 @@
   const isCompared = $derived(!!add?.data && !!add.ownerData && add.data.text !== add.ownerData.text);
 </script>
 
-<Drawer label="Add {seq}" testid="adds" {grab} {onclose}>
+<Drawer label="Add {seq}" testid="adds" {onclose}>
   {#snippet title()}
     {#if add}Received at <time class="num" title={momentTitle(add.row.at)}
         >{clock(add.row.at, add.now, settings.times === 'utc', true)}</time

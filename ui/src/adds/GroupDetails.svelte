@@ -14,7 +14,7 @@
   import { CHIPS } from '../lib/words';
   import { toneOf } from './decision';
 
-  let { group, grab, onclose }: { group: number; grab: boolean; onclose: () => void } = $props();
+  let { group, onclose }: { group: number; onclose: () => void } = $props();
 
   const PAGE_ROWS = 50;
   const pager: Pager<AddRow, AddsPage> = new Pager<AddRow, AddsPage>((after) =>
@@ -43,7 +43,7 @@
   followPulse(500, () => pager.refresh(0, rows.length - 1));
 </script>
 
-<Drawer label="Grouped adds" testid="adds" {grab} {onclose}>
+<Drawer label="Grouped adds" testid="adds" {onclose}>
   {#snippet title()}Grouped adds{/snippet}
   {#if newest}
     {@const oldest = rows.at(-1) ?? newest}

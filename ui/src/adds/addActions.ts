@@ -1,13 +1,15 @@
 // The actions on a logged add, for its shortcuts, its menus, its drawer and the palette.
 import type { AddRow } from '../bindings/AddRow';
 import { showAddAsCode } from '../code/remoteAdd.svelte';
-import { asking } from '../keys/keyActions.svelte';
+import { askAboutOpenKey } from '../keys/keyActions.svelte';
 import { copyAsCode, replay, replayMany } from '../lib/actions';
 import { supports } from '../lib/capabilities';
 import { ask } from '../lib/live.svelte';
 import { go, joinKey } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
+
+export const addName = (row: AddRow): string => `add #${row.seq}`;
 
 export const hasKey = (row: AddRow): boolean => row.idKind === 'key' || row.idKind === 'hash';
 
@@ -94,6 +96,6 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
     changes: true,
     needs: 'release',
     hidden: (row) => !hasKey(row) || row.chip === 'created',
-    run: (row) => void showKey(row).then(() => (asking.what = 'release')),
+    run: (row) => void showKey(row).then(() => askAboutOpenKey('release')),
   },
 ];

@@ -4,7 +4,7 @@ import type { ActiveAlert } from '../bindings/ActiveAlert';
 import type { AlertCause } from '../bindings/AlertCause';
 import type { PastAlert } from '../bindings/PastAlert';
 import { periodSince } from '../history/periods';
-import { asking, bulk } from '../keys/keyActions.svelte';
+import { askAboutOpenKey, bulk } from '../keys/keyActions.svelte';
 import { rowId } from '../keys/why';
 import { brokerNow } from '../lib/clock.svelte';
 import { act, live } from '../lib/live.svelte';
@@ -35,7 +35,7 @@ export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> 
   if (fix.action !== 'releaseKeys' || !canRelease()) return;
   // The release dialog loads its preview when the selection changes, so it must be mounted first.
   await tick();
-  if (open) asking.what = 'release';
+  if (open) askAboutOpenKey('release');
   else if (fix.filter) bulk.keys = { by: 'matching', filter: fix.filter, chip: 'all' };
 }
 

@@ -10,10 +10,10 @@
   import { count, plural, rate, timeLeft, visible } from '../lib/format';
   import { go, term } from '../lib/route.svelte';
 
-  let { process, grab, onclose }: { process: ClientProcess | null; grab: boolean; onclose: () => void } = $props();
+  let { process, onclose }: { process: ClientProcess | null; onclose: () => void } = $props();
 </script>
 
-<Drawer label={process ? `Client ${visible(process.label)}` : 'Client'} testid="clients" {grab} {onclose}>
+<Drawer label={process ? `Client ${visible(process.label)}` : 'Client'} testid="clients" {onclose}>
   {#snippet title()}
     Client{process?.pid ? ` (PID ${process.pid})` : ''}
   {/snippet}

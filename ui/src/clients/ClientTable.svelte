@@ -35,7 +35,7 @@
   ];
 
   let table = $state<ReturnType<typeof DataTable<ClientProcess>>>();
-  export const focus = (key: string): void => table?.focus(key);
+  export const focus = (): void => table?.focus();
 </script>
 
 <DataTable
@@ -50,7 +50,7 @@
   {ready}
   dimmed={!live.connected}
   {open}
-  onopen={(row, byKeyboard) => onopen(clientKey(row), byKeyboard)}
+  onopen={(row, isStep) => onopen(clientKey(row), isStep)}
   oncopy={(row) => void copyText(row.label, 'the name')}
   nameOf={(row) => `client ${row.label}`}
 >

@@ -27,7 +27,7 @@
 
   const workers = $derived(workersOf(processes));
   let table = $state<ReturnType<typeof DataTable<ClientWorker>>>();
-  export const focus = (key: string): void => table?.focus(key);
+  export const focus = (): void => table?.focus();
 </script>
 
 <DataTable
@@ -42,7 +42,7 @@
   {ready}
   dimmed={!live.connected}
   {open}
-  onopen={(row, byKeyboard) => onopen(row.key, byKeyboard)}
+  onopen={(row, isStep) => onopen(row.key, isStep)}
   oncopy={(row) => void copyText(row.name, 'the name')}
   nameOf={(row) => `worker ${row.name}`}
 >

@@ -8,7 +8,7 @@ export interface TableProps {
   ready: boolean;
   /** The key of the row whose drawer is open. */
   open: string;
-  onopen: (key: string, byKeyboard: boolean) => void;
+  onopen: (key: string, isStep: boolean) => void;
 }
 
 export interface ClientWorker extends WorkerRow {

@@ -1,13 +1,15 @@
 <!-- @component A virtual table whose row heights are computed, never measured. Only what is visible is drawn; nothing reflows when data comes.
   The grid keeps the focus and names its active row (aria-activedescendant): a row can be scrolled away or be pushed down by
-  newer ones without losing the keyboard. Moving the active row never opens anything.
+  newer ones without losing the keyboard. While a drawer is open, its item is the active row, so moving one moves the other.
   With a selection: Space, Shift and Ctrl as in a file list; Ctrl A takes the loaded rows, again all that match. With
   actions: their keys, and a context menu (right click, Shift F10). -->
 <script lang="ts" generics="Row">
   import { untrack, type Snippet } from 'svelte';
   import { settings, rowHeight } from '../lib/settings.svelte';
   import type { ColumnChoice } from '../lib/columns.svelte';
-  import { focusOff, focusOn, pressOn, type RowAction } from '../lib/rowActions.svelte';
+  import { pressOnCurrentRow, provideCurrentRow } from '../lib/currentRow.svelte';
+  import { focusDrawer, registerList } from '../lib/listFocus';
+  import type { RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
   import {
     CELL_PADDING,
@@ -23,7 +25,7 @@
     type Heading,
     type Hold,
   } from '../lib/table';
-  import { inChord, singleKey } from '../lib/shortcuts';
+  import { inChord } from '../lib/shortcuts';
   import RowMenu from './RowMenu.svelte';
   import TableHead from './TableHead.svelte';
   import TableRows from './TableRows.svelte';
@@ -55,18 +57,18 @@
     empty: Snippet;
     /** False until the first answer: skeleton rows instead of `empty`. */
     ready: boolean;
+    /** Whether the rows still answer the previous query. */
+    stale?: boolean;
     /** Key of the row whose drawer is open. */
     open?: string;
     dimmed?: boolean;
     sort?: string;
     reverse?: boolean;
     onsort?: (sort: string) => void;
-    /** Opens a row; by keyboard, the focus should follow. */
-    onopen?: (row: Row, byKeyboard: boolean) => void;
+    /** Opens a row. `isStep` is false if an open drawer follows the cursor, which is not a step in the browser's history. */
+    onopen?: (row: Row, isStep: boolean) => void;
     /** What can be done with a row: its keys and its menu. */
     actions?: RowAction<Row>[];
-    /** A key on the active row; returns whether it meant something. For screens without `actions`. */
-    onrowkey?: (event: KeyboardEvent, row: Row) => boolean;
     /** What a row is called where the palette offers its actions. */
     nameOf?: (row: Row) => string;
     /** Given for a table whose rows can be selected. */
@@ -92,7 +94,11 @@
   let scrollTop = $state(0);
   let height = $state(0);
   let width = $state(0);
-  let activeKey = $state<string | null>(null);
+  let cursor = $state<string | null>(null);
+  /** Whether the cursor is to be placed as soon as the rows are current. */
+  let isEntering = $state(false);
+  /** Whether the table has the focus only because of a navigation. */
+  let isFocusAutomatic = $state(false);
   let holdTimer: ReturnType<typeof setTimeout> | undefined;
   let inside = $state(false);
   let pointing = $state(false);
@@ -123,6 +129,7 @@
     return rowOffsets(rows.length, (index) => size + extra(index) + (headings?.has(index) ? HEADING_HEIGHT : 0));
   });
   const slice = $derived(visibleSlice(scrollTop, height - headHeight, offsets));
+  const activeKey = $derived(p.open || cursor);
   const activeIndex = $derived(activeKey === null ? -1 : p.rows.findIndex((row) => p.rowKey(row) === activeKey));
 
   $effect(() => {
@@ -140,14 +147,34 @@
     return p.rows.every((row) => p.selection?.has(p.rowKey(row))) ? 'all' : 'some';
   });
 
-  // The palette offers what can be done with the active row.
-  $effect(() => {
+  provideCurrentRow('table', () => {
     const row = p.rows[activeIndex];
-    const actions = p.actions;
-    if (row && actions && p.nameOf) focusOn(p.nameOf(row), actions, row);
-    else focusOff();
+    return row && p.actions && p.nameOf && !isEntering ? { name: p.nameOf(row), row, actions: p.actions } : null;
   });
-  $effect(() => focusOff);
+
+  // The cursor stays on the drawer's item when the drawer closes.
+  $effect(() => {
+    if (!p.open) return;
+    cursor = p.open;
+    untrack(() => scrollTo(activeIndex));
+  });
+
+  $effect(() => {
+    if (!isEntering || !p.ready || p.stale) return;
+    isEntering = false;
+    untrack(() => activate(activeIndex < 0 ? 0 : activeIndex));
+  });
+
+  registerList({
+    focusOnly() {
+      isFocusAutomatic = true;
+      focus();
+    },
+    enter() {
+      isEntering = true;
+      focus();
+    },
+  });
 
   $effect(() => {
     const choosing = menu !== null || (p.selection?.any ?? false);
@@ -155,9 +182,7 @@
     untrack(() => p.onhold?.(hold));
   });
 
-  /** Puts the focus on the table, for coming back from a drawer. */
-  export function focus(key?: string) {
-    if (key !== undefined) activeKey = key;
+  export function focus() {
     viewport?.focus({ preventScroll: true });
   }
 
@@ -173,8 +198,14 @@
 
   function activate(index: number) {
     const row = p.rows[index];
-    if (!row || !viewport) return;
-    activeKey = p.rowKey(row);
+    if (!row) return;
+    cursor = p.rowKey(row);
+    if (p.open && p.open !== cursor) p.onopen?.(row, false);
+    scrollTo(index);
+  }
+
+  function scrollTo(index: number) {
+    if (index < 0 || !viewport) return;
     const [top = 0, bottom = 0] = offsets.slice(index, index + 2);
     const seen = height - headHeight;
     if (top < viewport.scrollTop) viewport.scrollTop = top;
@@ -184,23 +215,23 @@
   function keydown(event: KeyboardEvent) {
     // The key after G names a screen; here it would move, or act on the row.
     if (inChord() || (event.target as HTMLElement).closest('button, a, input')) return;
-    const row = p.rows[activeIndex];
+    const row = isEntering ? undefined : p.rows[activeIndex];
     const ctrl = event.ctrlKey || event.metaKey;
     const plain = !ctrl && !event.altKey;
-    if (event.key === 'Enter' && plain && row && p.onopen) p.onopen(row, true);
+    if (event.key === 'Enter' && plain && row && p.onopen) openByKeyboard(row);
     else if (ctrl && event.key === 'c' && row && p.oncopy && !getSelection()?.toString()) p.oncopy(row);
     else if (((event.shiftKey && event.key === 'F10') || event.key === 'ContextMenu') && row) menuOnActive(row);
     else if (plain && move(event)) void 0;
     else if (select(event, row)) void 0;
-    else if (!(row && mayAct(event) && act(event, row))) return;
+    else if (!pressOnCurrentRow(event)) return;
     event.preventDefault();
     event.stopPropagation();
   }
 
-  const mayAct = (event: KeyboardEvent) => singleKey(event) || event.key === 'Delete';
-
-  const act = (event: KeyboardEvent, row: Row) =>
-    p.actions ? pressOn(p.actions, event, row) : (p.onrowkey?.(event, row) ?? false);
+  function openByKeyboard(row: Row) {
+    p.onopen?.(row, true);
+    void focusDrawer();
+  }
 
   /** Moves the active row; with Shift the selection follows. */
   function move(event: KeyboardEvent): boolean {
@@ -235,11 +266,11 @@
     const index = Number(target.closest<HTMLElement>('[data-index]')?.dataset.index);
     const row = p.rows[index];
     if (!row) return;
-    activate(index);
     const selection = p.selection;
     if (selection && event.shiftKey) selection.range(p.rows, row);
     else if (selection && (event.ctrlKey || event.metaKey || target.closest('[data-check]'))) selection.toggle(row);
-    else if (!target.closest('button, a')) p.onopen?.(row, false);
+    else if (!target.closest('button, a')) p.onopen?.(row, true);
+    activate(index);
   }
 
   function menuOnActive(row: Row) {
@@ -260,7 +291,7 @@
 
   function closeMenu() {
     menu = null;
-    viewport?.focus({ preventScroll: true });
+    focus();
   }
 
   /** A row that gets the focus by script hands it to the table and becomes the active one. */
@@ -268,8 +299,8 @@
     const row = (event.target as HTMLElement).closest<HTMLElement>('[data-index]');
     if (row && event.target === row) {
       activate(Number(row.dataset.index));
-      viewport?.focus({ preventScroll: true });
-    } else if (event.target === viewport && activeIndex < 0 && p.rows.length > 0) {
+      focus();
+    } else if (event.target === viewport && activeIndex < 0 && !p.open && !isEntering && !isFocusAutomatic) {
       activate(slice.first);
     }
   }
@@ -296,11 +327,13 @@
 <div
   class="table"
   class:dimmed={p.dimmed}
+  class:quiet={isFocusAutomatic}
   style:--columns={template}
   style:--row="{size}px"
   role={isGrid ? 'grid' : 'group'}
   tabindex="0"
   aria-label={p.label}
+  aria-busy={p.stale}
   aria-rowcount={isGrid ? p.total + (p.footer ? 2 : 1) : undefined}
   aria-colcount={isGrid ? columns.length + (p.selection ? 1 : 0) : undefined}
   aria-multiselectable={isGrid && p.selection ? true : undefined}
@@ -312,6 +345,7 @@
   onscroll={() => (scrollTop = viewport?.scrollTop ?? 0)}
   onkeydown={keydown}
   onfocusin={focusin}
+  onblur={() => untrack(() => (isFocusAutomatic = isEntering = false))}
   oncontextmenu={contextmenu}
 >
   {#if isGrid}
@@ -375,7 +409,7 @@
     testid={p.testid}
     at={menu}
     actions={p.actions}
-    selection={p.selection}
+    selection={p.stale ? undefined : p.selection}
     total={p.total}
     onclose={closeMenu}
   />
@@ -394,7 +428,7 @@
   .table:focus-visible {
     outline: none;
   }
-  .table[role='group']:focus-visible {
+  .table[role='group']:focus-visible:not(.quiet) {
     outline: 2px solid var(--accent);
     outline-offset: -2px;
   }

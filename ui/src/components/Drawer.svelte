@@ -9,18 +9,16 @@
     testid: string;
     title: Snippet;
     children: Snippet;
-    /** Where to put the focus when the drawer opens. */
-    grab?: boolean;
     /** Whether the item no longer exists. The drawer then takes over the focus from the buttons that were removed. */
     gone?: boolean;
     onclose: () => void;
   }
-  let { label, testid, title, children, grab = false, gone = false, onclose }: Props = $props();
+  let { label, testid, title, children, gone = false, onclose }: Props = $props();
 
   let panel = $state<HTMLElement>();
 
   $effect(() => {
-    if (grab || (gone && document.activeElement === document.body)) panel?.focus();
+    if (gone && document.activeElement === document.body) panel?.focus();
   });
 
   function keydown(event: KeyboardEvent) {
@@ -36,6 +34,7 @@
   class="drawer"
   aria-label={label}
   data-testid="{testid}.drawer"
+  data-drawer
   tabindex="-1"
   bind:this={panel}
   onkeydown={keydown}

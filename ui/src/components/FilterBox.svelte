@@ -1,9 +1,10 @@
 <!-- @component The filter above a table. Typing waits a moment before it asks; what can be typed next is offered below. A
-  mistake is underlined where it stands and explained; the last good result stays. -->
+  mistake is underlined where it stands. Enter and ↓ move on to the list. -->
 <script lang="ts">
+  import { onDestroy, tick } from 'svelte';
   import { partAt, suggest, wrongPart, type FilterField, type Suggestion } from '../lib/filter';
+  import { enterList } from '../lib/listFocus';
   import Icon from './Icon.svelte';
-  import Sentence from './Sentence.svelte';
 
   interface Props {
     value: string;
@@ -65,15 +66,18 @@
   }
 
   function keydown(event: KeyboardEvent) {
+    if (event.isComposing) return;
     const last = offers.length - 1;
     const offer = offers[chosen];
     if (event.key === 'ArrowDown' && last >= 0) chosen = chosen >= last ? 0 : chosen + 1;
     else if (event.key === 'ArrowUp' && last >= 0) chosen = chosen <= 0 ? last : chosen - 1;
     else if ((event.key === 'Enter' || event.key === 'Tab') && offer) take(offer);
-    else if (event.key === 'Enter') {
+    else if (event.key === 'Enter' || event.key === 'ArrowDown') {
       clearTimeout(timer);
       offering = false;
       onchange(text.trim());
+      // The list must first have seen the new filter.
+      void tick().then(enterList);
     } else if (event.key === 'Escape') {
       event.stopPropagation();
       if (offers.length > 0) offering = false;
@@ -82,6 +86,8 @@
     } else return;
     event.preventDefault();
   }
+
+  onDestroy(() => clearTimeout(timer));
 </script>
 
 <div class="box" class:problem={problem !== null} class:filled={text !== ''}>
@@ -115,9 +121,6 @@
     />
   </div>
   <div class="below">
-    {#if problem}<span class="popup problem-text bad" role="alert" data-testid="{testid}.problem"
-        ><Sentence text={problem} /></span
-      >{/if}
     <ul id="{uid}-offers" role="listbox" aria-label="Suggestions" class:popup={offers.length > 0}>
       {#each offers as offer, i (offer.text)}
         <!-- svelte-ignore a11y_click_events_have_key_events (the box handles the keys) -->
@@ -175,16 +178,6 @@
     top: calc(100% + 4px);
     left: 0;
     z-index: 6;
-    display: flex;
-    flex-direction: column;
-    align-items: flex-start;
-    gap: 4px;
-  }
-  .problem-text {
-    width: max-content;
-    max-width: 420px;
-    padding: 6px 10px;
-    white-space: normal;
   }
   ul.popup {
     min-width: 240px;

@@ -25,6 +25,7 @@
   import Empty from './Empty.svelte';
   import FilterBox from './FilterBox.svelte';
   import Icon from './Icon.svelte';
+  import InvalidFilter from './InvalidFilter.svelte';
   import ListMenu, { type ListEntry, type ListSwitch } from './ListMenu.svelte';
   import QuickTabs from './QuickTabs.svelte';
 
@@ -86,7 +87,7 @@
     explainsTabs?: boolean;
     /** Shown when nothing is there and nothing is hidden. */
     nothing: Snippet;
-    drawer: Snippet<[open: string, grab: boolean, close: () => void]>;
+    drawer: Snippet<[open: string, close: () => void]>;
     /** Parameters that belong to the open item and end with it. */
     itemParams?: string[];
     /** Beside the filter. */
@@ -110,7 +111,8 @@
   let reorderedAt = 0;
   let anew = true;
   let newer = $state(0);
-  let grab = $state(false);
+  /** Whether the rows still answer the previous query. Bulk actions wait for the new rows. */
+  let isStale = $state(true);
 
   const params = $derived(route.place.params);
   const chipParam = $derived(p.chipParam ?? 'chip');
@@ -123,6 +125,7 @@
   const narrowed = $derived((p.narrowing ?? []).some((name) => (params[name] ?? '') !== ''));
 
   const chips = $derived(p.chips.map(withCount));
+  const filterError = $derived(p.pager.error?.code === 'badFilter' ? p.pager.error.message : null);
   const hint = $derived(page?.total === 0 && !p.pager.error ? noMatchHint(filter, p.fields ?? []) : null);
   const loaded = $derived(p.reasonOf ? standing.rows : p.pager.rows);
   const isRemoved = (row: Row) => standing.ended.has(p.rowKey(row));
@@ -136,6 +139,7 @@
     untrack(() => {
       newer = 0;
       anew = true;
+      isStale = true;
       selection.clear();
       table?.scrollToTop();
       table?.remeasure();
@@ -151,7 +155,12 @@
 
   $effect(() => {
     const fresh = p.pager.rows;
-    untrack(() => p.reasonOf && settleRows(fresh));
+    untrack(() => {
+      if (p.reasonOf) settleRows(fresh);
+      if (!isStale || p.pager.isResetting) return;
+      isStale = false;
+      selection.keepOnly(fresh);
+    });
   });
 
   /** The server's counts ignore the filter, so only the selected tab has a count while one is set: that of its matches. */
@@ -177,11 +186,6 @@
     if (!still) reorderedAt = now;
     anew = false;
   }
-
-  // What a letter opens beside the table leaves the focus there, whoever opened the item before.
-  $effect(() => {
-    if (!open) grab = false;
-  });
 
   const ticks = $derived(p.isDue !== undefined && (page?.total ?? 0) + (page?.hidden ?? 0) > 0);
   $effect(() => {
@@ -241,15 +245,13 @@
 
   const noItem = () => Object.fromEntries((p.itemParams ?? []).map((name) => [name, '']));
 
-  function openRow(row: Row, byKeyboard: boolean) {
-    grab = byKeyboard;
-    setParams({ ...noItem(), open: p.rowKey(row) }, true);
+  function openRow(row: Row, isStep: boolean) {
+    setParams({ ...noItem(), open: p.rowKey(row) }, isStep);
   }
 
   function close() {
-    const key = open;
     setParams({ ...noItem(), open: '' }, true);
-    table?.focus(key);
+    table?.focus();
   }
 
   function clearFilter() {
@@ -280,7 +282,7 @@
       placeholder={p.placeholder}
       fields={p.fields ?? []}
       testid="{screen}.filter"
-      problem={p.pager.error?.code === 'badFilter' ? p.pager.error.message : null}
+      problem={filterError}
       onchange={(q) => setParams({ q })}
     />
     {@render p.beside?.()}
@@ -289,7 +291,7 @@
     <AddJobButton testid="{screen}.add" queue={params.queue} primary={!open} />
   </div>
   <QuickTabs tabs={chips} on={chip} testid={screen} onpick={(id) => setParams({ [chipParam]: id })} />
-  {#if p.pager.error && p.pager.error.code !== 'badFilter' && live.connected}
+  {#if p.pager.error && !filterError && live.connected}
     <Banner kind="bad" testid="{screen}.error">
       <span>Could not load {p.what}. {p.pager.error.message}</span>
       <button class="btn" type="button" onclick={() => p.pager.refresh(view.first, view.last)}>Retry</button>
@@ -320,7 +322,8 @@
       actions={p.actions}
       {selection}
       {choice}
-      ready={p.pager.ready}
+      ready={p.pager.ready || filterError !== null}
+      stale={isStale}
       {open}
       extraHeight={p.extraHeight}
       headings={grouped?.headings}
@@ -343,36 +346,41 @@
         {@render p.cell(row, column, width, p.reasonOf && standing.ended.get(p.rowKey(row))?.reason)}
       {/snippet}
       {#snippet empty()}
-        <Empty
-          what={p.what}
-          icon={p.icon}
-          title={p.emptyTitle}
-          filtered={filter !== '' || (chip !== '' && !p.explainsTabs) || narrowed}
-          hidden={page?.hidden ?? 0}
-          partial={p.pager.note !== null}
-          inTab={chip !== ''}
-          hint={hint?.reason}
-          onclear={clearFilter}
-        >
-          {#snippet fixes()}
-            {#if hint}
-              <button
-                class="btn primary"
-                type="button"
-                title={hint.filter}
-                data-testid="filter.fix"
-                onclick={() => setParams({ q: hint.filter })}
-                ><span class="cut" style:max-width="320px">Search for "{hint.filter}"</span></button
-              >
-            {/if}
-            {#if chip !== '' && filter !== ''}
-              <button class="btn" type="button" data-testid="filter.all" onclick={() => setParams({ [chipParam]: '' })}
-                >Search in all tabs</button
-              >
-            {/if}
-          {/snippet}
-          {@render p.nothing()}
-        </Empty>
+        {#if filterError}<InvalidFilter testid="{screen}.filter" {filter} error={filterError} />{:else}
+          <Empty
+            what={p.what}
+            icon={p.icon}
+            title={p.emptyTitle}
+            filtered={filter !== '' || (chip !== '' && !p.explainsTabs) || narrowed}
+            hidden={page?.hidden ?? 0}
+            partial={p.pager.note !== null}
+            inTab={chip !== ''}
+            hint={hint?.reason}
+            onclear={clearFilter}
+          >
+            {#snippet fixes()}
+              {#if hint}
+                <button
+                  class="btn primary"
+                  type="button"
+                  title={hint.filter}
+                  data-testid="filter.fix"
+                  onclick={() => setParams({ q: hint.filter })}
+                  ><span class="cut" style:max-width="320px">Search for "{hint.filter}"</span></button
+                >
+              {/if}
+              {#if chip !== '' && filter !== ''}
+                <button
+                  class="btn"
+                  type="button"
+                  data-testid="filter.all"
+                  onclick={() => setParams({ [chipParam]: '' })}>Search in all tabs</button
+                >
+              {/if}
+            {/snippet}
+            {@render p.nothing()}
+          </Empty>
+        {/if}
       {/snippet}
     </DataTable>
     {#if newer > 0 && !live.paused}
@@ -384,8 +392,8 @@
     {/if}
   </div>
   {#if p.gap}<p class="gap-note t2" data-testid="{screen}.gap">{p.gap}</p>{/if}
-  {#if selection.any}
+  {#if selection.any && !isStale && p.pager.ready}
     <BulkBar testid={screen} {selection} actions={p.actions} total={page?.total ?? 0} describe={p.describe} />
   {/if}
 </div>
-{#if open}{@render p.drawer(open, grab, close)}{/if}
+{#if open}{@render p.drawer(open, close)}{/if}

@@ -7,9 +7,10 @@
   import { hasScreen, supports } from '../lib/capabilities';
   import { paletteCommands, type PaletteCommand } from '../lib/commands';
   import { count, visible } from '../lib/format';
+  import { focusList } from '../lib/listFocus';
   import { ask, live } from '../lib/live.svelte';
   import { places } from '../lib/places.svelte';
-  import { go, quoted } from '../lib/route.svelte';
+  import { go, quoted, route } from '../lib/route.svelte';
   import { STATES } from '../lib/words';
   import Icon from './Icon.svelte';
   import Sentence from './Sentence.svelte';
@@ -31,6 +32,7 @@
   let searches = $state.raw<Search[]>([]);
   let queues: string[] = [];
   let asked = 0;
+  let hasNavigated = false;
   let timer: ReturnType<typeof setTimeout> | undefined;
 
   interface Search {
@@ -170,7 +172,17 @@
   function run(entry: () => void) {
     open = false;
     text = '';
+    const before = route.place;
     entry();
+    hasNavigated = route.place !== before;
+  }
+
+  /** After a navigation, the focus goes to the new list instead of back to where it was. */
+  function restoreFocus(event: Event) {
+    if (!hasNavigated) return;
+    hasNavigated = false;
+    event.preventDefault();
+    focusList();
   }
 </script>
 
@@ -198,7 +210,7 @@
 <Dialog.Root bind:open onOpenChange={(now) => !now && (text = '')}>
   <Dialog.Portal>
     <Dialog.Overlay class="overlay" />
-    <Dialog.Content class="popup palette-box" data-testid="palette">
+    <Dialog.Content class="popup palette-box" data-testid="palette" onCloseAutoFocus={restoreFocus}>
       <Dialog.Title class="sr">Search or run a command</Dialog.Title>
       <Command.Root label="Commands" loop>
         <div class="search hstack t3">

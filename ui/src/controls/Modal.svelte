@@ -27,7 +27,9 @@
   {#if open}
     <Dialog.Portal>
       <Dialog.Overlay class="overlay" />
+      <!-- The overlay blocks the page. The library's own lock outlives a dialog that is removed in the update that created it. -->
       <Dialog.Content
+        preventScroll={false}
         class="popup modal-box"
         style="width: min({width}px, 100vw - 32px); height: {height ? `${height}px` : 'auto'}"
         data-testid={testid}

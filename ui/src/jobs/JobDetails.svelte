@@ -12,6 +12,7 @@
   import Payload from '../components/Payload.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { decisionReason } from '../lib/decisionReason';
+  import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { capitalized, visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
@@ -20,14 +21,14 @@
   import { STATES } from '../lib/words';
   import ErrorCard from './ErrorCard.svelte';
   import FlowTree from './FlowTree.svelte';
-  import { JOB_ACTIONS, asking } from './jobActions.svelte';
+  import { JOB_ACTIONS, asking, jobName } from './jobActions.svelte';
   import JobDialogs from './JobDialogs.svelte';
   import JobEditor from './JobEditor.svelte';
   import JobFacts from './JobFacts.svelte';
   import JobLogs from './JobLogs.svelte';
   import { summarize, toneOfJob } from './jobSummary';
 
-  let { id, grab, onclose }: { id: string; grab: boolean; onclose: () => void } = $props();
+  let { id, onclose }: { id: string; onclose: () => void } = $props();
 
   const detail = new Detail<JobDetail>();
   const fetchJob = () => ask({ type: 'job', id });
@@ -50,6 +51,9 @@
     void id;
     void detail.load(fetchJob, true);
   });
+  provideCurrentRow('drawer', () =>
+    job && !detail.gone ? { name: jobName(job.row), row: job.row, actions: JOB_ACTIONS } : null,
+  );
   // A dialog belongs to the job that it was opened for.
   $effect(() => {
     if (asking.id !== id) asking.what = null;
@@ -106,7 +110,7 @@
   </ol>
 {/snippet}
 
-<Drawer label="Job {visible(plainId(id))}" testid="jobs" {grab} gone={detail.gone} {onclose}>
+<Drawer label="Job {visible(plainId(id))}" testid="jobs" gone={detail.gone} {onclose}>
   {#snippet title()}
     <div class="pair">
       <span

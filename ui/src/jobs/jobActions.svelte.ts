@@ -8,7 +8,7 @@ import { perform, replay } from '../lib/actions';
 import { supports } from '../lib/capabilities';
 import { listFilter } from '../lib/listFilter';
 import { ask, live } from '../lib/live.svelte';
-import { connectionState, exactlyOf, go, joinKey, route, setParams } from '../lib/route.svelte';
+import { connectionState, exactlyOf, go, joinKey, plainId, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
 import { connectedSystem } from '../lib/system';
@@ -30,6 +30,8 @@ export const bulk = connectionState<{ action: Action; jobs: JobSelection | null;
 export function askForMany(action: Action, jobs: JobSelection, note: string | null = null): void {
   Object.assign(bulk, { action, jobs, note });
 }
+
+export const jobName = (row: JobRow): string => `job ${plainId(row.id)}`;
 
 const isOneOf = (row: JobRow, states: JobState[]) => states.includes(row.state);
 

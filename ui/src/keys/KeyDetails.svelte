@@ -2,7 +2,6 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { JobDetail } from '../bindings/JobDetail';
-  import type { KeyDetail } from '../bindings/KeyDetail';
   import type { KeyRow } from '../bindings/KeyRow';
   import AddList from '../components/AddList.svelte';
   import CopyButton from '../components/CopyButton.svelte';
@@ -13,6 +12,7 @@
   import Sentence from '../components/Sentence.svelte';
   import ErrorCard from '../jobs/ErrorCard.svelte';
   import { second } from '../lib/clock.svelte';
+  import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { shortId, visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
@@ -20,7 +20,7 @@
   import { plainId, splitKey } from '../lib/route.svelte';
   import { stateVerb } from '../lib/words';
   import AttentionCard from './AttentionCard.svelte';
-  import { actionsFor, asking } from './keyActions.svelte';
+  import { actionsFor, asking, keyName, type LoadedKey } from './keyActions.svelte';
   import KeyDialogs from './KeyDialogs.svelte';
   import KeyFacts from './KeyFacts.svelte';
   import KeyFixes from './KeyFixes.svelte';
@@ -30,10 +30,9 @@
   interface Props {
     /** The queue and the key, as in the URL. */
     joined: string;
-    grab: boolean;
     onclose: () => void;
   }
-  let { joined, grab, onclose }: Props = $props();
+  let { joined, onclose }: Props = $props();
 
   /** The IDs of the row actions that a fix replaces. */
   const FIX_ACTIONS = {
@@ -44,9 +43,11 @@
   };
 
   const name = $derived(splitKey(joined));
-  const detail = new Detail<KeyDetail>();
-  const fetchKey = () =>
-    ask({ type: 'key', queue: name.queue, key: name.key, ...(isJobIdRow(joined) && { jobId: true }) });
+  const detail = new Detail<LoadedKey>();
+  const fetchKey = async (): Promise<LoadedKey> => ({
+    id: joined,
+    ...(await ask({ type: 'key', queue: name.queue, key: name.key, ...(isJobIdRow(joined) && { jobId: true }) })),
+  });
 
   const key = $derived(detail.value);
   const isJobId = $derived(key ? key.row.kind === 'jobId' : isJobIdRow(joined));
@@ -64,9 +65,12 @@
     void detail.load(fetchKey, true);
   });
   followPulse(500, () => void detail.load(fetchKey, false));
-  // A dialog that was requested for a key that is gone must not open for the next key.
+  provideCurrentRow('drawer', () =>
+    key && !detail.gone ? { name: keyName(key.row), row: key.row, actions: actionsFor(isJobId) } : null,
+  );
+  // A dialog belongs to the key that it was requested for, and needs that key to exist.
   $effect(() => {
-    if (detail.gone && !key) asking.what = null;
+    if (asking.id !== joined || (detail.gone && !key)) asking.what = null;
   });
   $effect(() => () => (asking.what = null));
 
@@ -102,7 +106,7 @@
   }
 </script>
 
-<Drawer label="{isJobId ? 'Job ID' : 'Key'} {visible(name.key)}" testid="keys" {grab} gone={detail.gone} {onclose}>
+<Drawer label="{isJobId ? 'Job ID' : 'Key'} {visible(name.key)}" testid="keys" gone={detail.gone} {onclose}>
   {#snippet title()}
     <div class="pair">
       <span>

@@ -1,19 +1,19 @@
 <!-- @component The dialogs for the actions on one key or job ID. -->
 <script lang="ts">
   import type { Action } from '../bindings/Action';
-  import type { KeyDetail } from '../bindings/KeyDetail';
   import ActionDialog from '../components/ActionDialog.svelte';
   import Ident from '../components/Ident.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { middle, plural, shortId } from '../lib/format';
   import { plainId } from '../lib/route.svelte';
   import { jobInState } from '../lib/words';
-  import { asking } from './keyActions.svelte';
+  import { asking, type LoadedKey } from './keyActions.svelte';
   import ReleaseDialog from './ReleaseDialog.svelte';
   import TtlDialog from './TtlDialog.svelte';
 
-  let { key }: { key: KeyDetail } = $props();
+  let { key }: { key: LoadedKey } = $props();
 
+  const asked = $derived(asking.id === key.id ? asking.what : null);
   const row = $derived(key.row);
   const can = (action: Action) => key.can.find((one) => one.action === action);
   const fix = (action: string) => key.diagnosis?.fixes.find((one) => one.action === action);
@@ -24,16 +24,16 @@
 
 {#if row.kind !== 'jobId'}
   <ReleaseDialog
-    open={asking.what === 'release'}
+    open={asked === 'release'}
     {row}
     preview={key.release}
     canReturn={can('return')?.allowed ?? false}
     {onclose}
   />
-  <TtlDialog open={asking.what === 'window'} {row} {onclose} />
+  <TtlDialog open={asked === 'window'} {row} {onclose} />
 {/if}
 <ActionDialog
-  open={asking.what === 'remove'}
+  open={asked === 'remove'}
   title="Remove job {nameOf(row.ownerId)}?"
   verb="Remove job"
   testid="keys.removeJob"
@@ -61,7 +61,7 @@
   <p>This cannot be undone.</p>
 </ActionDialog>
 <ActionDialog
-  open={asking.what === 'retry'}
+  open={asked === 'retry'}
   title="Retry job {nameOf(row.ownerId)}?"
   verb="Retry job"
   testid="keys.retryJob"
@@ -73,7 +73,7 @@
 </ActionDialog>
 {#if child}
   <ActionDialog
-    open={asking.what === 'retry-child'}
+    open={asked === 'retry-child'}
     title="Retry child {nameOf(child.job)}?"
     verb="Retry child"
     testid="keys.retryChild"

@@ -10,7 +10,7 @@
   import Highlighted from '../controls/Highlighted.svelte';
   import { live } from '../lib/live.svelte';
   import { here, isLookingOnly } from '../lib/places.svelte';
-  import { asking } from './keyActions.svelte';
+  import { askAboutOpenKey } from './keyActions.svelte';
 
   interface Props {
     detail: KeyDetail;
@@ -54,7 +54,7 @@
               class:danger={fix.action === 'remove'}
               type="button"
               data-testid={testid}
-              onclick={() => (asking.what = fix.action)}><Icon name={icon} size={16} />{verb}…</button
+              onclick={() => askAboutOpenKey(fix.action)}><Icon name={icon} size={16} />{verb}…</button
             >
           {:else}<b>{verb}</b>{/if}
           {#if at === 0}{@render menu()}{/if}

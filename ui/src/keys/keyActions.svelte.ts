@@ -1,5 +1,6 @@
 // What can be done with keys: one list for the keys of the keyboard, the menu, the drawer, the bar over a selection and the
 // palette. Custom job ids are listed like keys; what is done with them is done with their jobs.
+import type { KeyDetail } from '../bindings/KeyDetail';
 import type { KeyRef } from '../bindings/KeyRef';
 import type { KeyRow } from '../bindings/KeyRow';
 import type { KeysChip } from '../bindings/KeysChip';
@@ -19,9 +20,17 @@ import { STATES } from '../lib/words';
 import { hasFinished } from './keyStatus';
 import { rowId } from './why';
 
-/** What the drawer of a key has open besides itself. */
+/** What the drawer of a key has open besides itself, and for which key. */
 export type Asking = 'release' | 'window' | 'remove' | 'retry' | 'retry-child' | null;
-export const asking = connectionState<{ what: Asking }>({ what: null });
+export const asking = connectionState<{ what: Asking; id: string }>({ what: null, id: '' });
+
+/** A key's details, with the `open` parameter that they were loaded for. */
+export type LoadedKey = KeyDetail & { id: string };
+
+/** Opens a dialog for the key whose drawer is open. */
+export function askAboutOpenKey(what: Asking): void {
+  Object.assign(asking, { what, id: route.place.params.open ?? '' });
+}
 
 /** The question before many keys are released. */
 export const bulk = connectionState<{ keys: KeySelection | null }>({ keys: null });
@@ -29,6 +38,8 @@ export const bulk = connectionState<{ keys: KeySelection | null }>({ keys: null 
 const isJobId = (row: KeyRow) => row.kind === 'jobId';
 
 export const idOf = (row: KeyRow) => rowId(row.queue, row.key, isJobId(row));
+
+export const keyName = (row: KeyRow): string => `key ${row.key}`;
 
 export function refOf(row: KeyRow): KeyRef {
   return { queue: row.queue, key: row.key, ownerId: row.ownerId, generation: row.generation };
@@ -39,7 +50,7 @@ const has = (row: KeyRow, code: string) => row.attention.some((item) => item.cod
 /** Opens the drawer of a key with a question in it. */
 export function openWith(row: KeyRow, what: Asking): void {
   go('keys', { ...(route.place.screen === 'keys' ? route.place.params : {}), open: idOf(row) });
-  asking.what = what;
+  askAboutOpenKey(what);
 }
 
 async function replayLast(row: KeyRow) {

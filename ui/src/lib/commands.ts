@@ -1,4 +1,5 @@
 // The palette's commands. Their availability comes from the connection's capabilities.
+import { currentRow } from './currentRow.svelte';
 import { openAlerts } from '../alerts/panel.svelte';
 import { manageConnections, openConnectionDialog } from '../connections/dialog.svelte';
 import { connectTo } from '../connections/open.svelte';
@@ -11,7 +12,6 @@ import type { TimesMode } from './format';
 import { live } from './live.svelte';
 import { colorOf, goHome, here, isLookingOnly, lookOnly, mayChange, places } from './places.svelte';
 import { go, route, SCREENS, type Screen } from './route.svelte';
-import { focused } from './rowActions.svelte';
 import { setSetting, settings, TIMES_LABEL, type Density, type Theme } from './settings.svelte';
 import { connectedSystem } from './system';
 import { toasts } from './toasts.svelte';
@@ -36,11 +36,12 @@ const SCREEN_DETAILS: Partial<Record<Screen, string>> = {
   start: 'Connect a client',
 };
 
-/** Returns the commands for the focused row and the current connection, in display order. */
+/** Returns the commands for the current row and the current connection, in display order. */
 export function paletteCommands(showShortcuts: () => void): PaletteCommand[] {
+  const row = currentRow();
   return [
-    ...focused.actions().map(({ id, label, key, run, reason }) => {
-      return command(`row.${id}`, label, run, { detail: focused.what, hint: key, reason: reason ?? null });
+    ...(row?.commands() ?? []).map(({ id, label, key, run, reason }) => {
+      return command(`row.${id}`, label, run, { detail: row?.name ?? '', hint: key, reason: reason ?? null });
     }),
     ...screenCommands(),
     ...jobCommands(),

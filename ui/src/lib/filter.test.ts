@@ -25,7 +25,6 @@ it('looks at the part under the cursor only, and not inside quotes for its end',
 it('finds the part that a complaint is about', () => {
   const text = 'queue:a left:soon key:b';
   expect(wrongPart(text, 'left: "soon" is not a duration. Example: left:<10s')).toEqual({ start: 8, end: 17 });
-  expect(wrongPart('quue:a b', 'Unknown field "quue". Available fields: queue, key.')).toEqual({ start: 0, end: 6 });
   expect(wrongPart('a "b c', 'Missing closing quote.')).toEqual({ start: 2, end: 6 });
   expect(wrongPart('a b', 'Something else.')).toBeNull();
 });

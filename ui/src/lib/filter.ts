@@ -71,8 +71,7 @@ export function suggest(text: string, cursor: number, fields: FilterField[]): Su
 export function wrongPart(text: string, problem: string): Part | null {
   if (problem.includes('Missing closing quote')) return { start: text.lastIndexOf('"'), end: text.length };
   const nameOf = (part: Part) => /^-?([a-z._]+):/i.exec(text.slice(part.start, part.end))?.[1]?.toLowerCase();
-  const isMeant = (name: string) => problem.startsWith(`${name}: `) || problem.startsWith(`Unknown field "${name}". `);
-  return parts(text).find((part) => isMeant(nameOf(part) ?? '')) ?? null;
+  return parts(text).find((part) => problem.startsWith(`${nameOf(part) ?? ''}: `)) ?? null;
 }
 
 const REASONS = ['max_attempts_exceeded', 'timeout', 'stalled', 'unknown'];

@@ -30,6 +30,9 @@ test('today and yesterday are the dates in the time zone that the UI shows', () 
 test.each([
   ['queue=mails age>5m', 'queue:mails age:>5m'],
   ['age > 1m', 'age:>1m'],
+  ['quue:mails -staet:failed', 'queue:mails -state:failed'],
+  ['user:2 receipt:ord_8847', undefined],
+  ['id:7', '"id:7"'],
   ['failed mail', 'state:failed mail'],
   ['key:order-42', 'order-42'],
   ['key:order:42', '"order:42"'],

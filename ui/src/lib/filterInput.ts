@@ -41,6 +41,12 @@ export interface FilterHint {
   filter: string;
 }
 
+/** Returns whether the two words become equal if at most one letter is dropped from each. Short words are too often that close. */
+function isTypo(word: string, name: string): boolean {
+  const variants = (text: string) => [text, ...[...text].map((_, at) => text.slice(0, at) + text.slice(at + 1))];
+  return name.length > 3 && variants(word).some((variant) => variants(name).includes(variant));
+}
+
 /** Suggests a correction for a valid filter that matches no rows. `fields` are the list's fields. */
 export function noMatchHint(filter: string, fields: FilterField[]): FilterHint | null {
   const names = fields.map((field) => field.name).join('|');
@@ -60,6 +66,14 @@ export function noMatchHint(filter: string, fields: FilterField[]): FilterHint |
       .join(',');
   return (
     rewritten('A field name must be followed by a colon.', (term) => term.replace(withoutColon, '$1:')) ??
+    rewritten('Text before a colon is searched as text unless it is a field name.', (term) =>
+      term.replace(/^(-?)([a-z]+):/i, (all, minus: string, name: string) => {
+        const meant = names.split('|').includes(name.toLowerCase())
+          ? undefined
+          : fields.find((field) => isTypo(name.toLowerCase(), field.name));
+        return meant ? `${minus}${meant.name}:` : all;
+      }),
+    ) ??
     rewritten('To filter by state or decision, add the field name.', (term) => {
       const field = fields.find(({ values }) => values?.includes(term.toLowerCase()));
       return field ? `${field.name}:${term}` : term;
@@ -78,6 +92,9 @@ export function noMatchHint(filter: string, fields: FilterField[]): FilterHint |
     ) ??
     rewritten('A field filter matches the whole value. Use wildcards for a partial match.', (term) =>
       term.replace(/^(queue|name|error|client):("[^"]+"|[^=*,'"‘“][^*,]*)$/i, '$1:*$2*'),
+    ) ??
+    rewritten('This text starts with a field name. Put it in quotes to search for it as text.', (term) =>
+      term.replace(/^(id|job|owner|run|replay):[^"*,=<>]+$/i, '"$&"'),
     )
   );
 }

@@ -36,6 +36,8 @@ export class Pager<Row, P extends Page<Row>> {
   note = $state<string | null>(null);
   /** How long the last page took, in ms. */
   tookMs = 0;
+  /** Whether the rows still answer the query before the last `reset`. */
+  isResetting = false;
 
   private pages: Loaded<Row>[] = [];
   private query = 0;
@@ -51,8 +53,9 @@ export class Pager<Row, P extends Page<Row>> {
     return this.pages.at(-1)?.next != null;
   }
 
-  /** Starts over: the query changed. Old rows stay until the new ones are there. */
+  /** Starts over: the query changed. Old rows stay until the new ones are there, or the query fails. */
   reset(): void {
+    this.isResetting = true;
     this.query += 1;
     this.run(async () => {
       const first = await this.load(null);
@@ -113,6 +116,15 @@ export class Pager<Row, P extends Page<Row>> {
     this.again = null;
   }
 
+  private clear(): void {
+    this.isResetting = false;
+    this.pages = [];
+    this.rows = [];
+    this.last = null;
+    this.note = null;
+    this.ready = false;
+  }
+
   private async load(after: string | null): Promise<Loaded<Row> | null> {
     const query = this.query;
     const began = performance.now();
@@ -135,6 +147,7 @@ export class Pager<Row, P extends Page<Row>> {
       .then(
         () => {
           if (query !== this.query) return;
+          this.isResetting = false;
           this.error = null;
           this.rows = this.pages.flatMap((page) => page.rows);
           this.note = this.pages.at(-1)?.note ?? null;
@@ -142,6 +155,7 @@ export class Pager<Row, P extends Page<Row>> {
         },
         (reason: unknown) => {
           if (query !== this.query) return;
+          if (this.isResetting) this.clear();
           const code = reason instanceof HostError ? reason.code : 'internal';
           this.error = { code, message: reason instanceof Error ? reason.message : String(reason) };
         },

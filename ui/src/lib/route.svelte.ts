@@ -100,9 +100,13 @@ export function replaceTarget(at: Target): void {
 
 function set(place: Place, step: boolean): void {
   const hash = formatPlace(place);
-  if (hash === location.hash) return;
-  if (step) history.pushState(null, '', hash);
-  else history.replaceState(null, '', hash);
+  if (hash === location.hash && hash === formatPlace(route.place)) return;
+  try {
+    if (step) history.pushState(null, '', hash);
+    else history.replaceState(null, '', hash);
+  } catch {
+    // WebKit refuses more than 100 changes in a few seconds, which holding an arrow key reaches. The next change updates the URL.
+  }
   enter(parsePlace(hash) ?? place);
 }
 

@@ -41,7 +41,7 @@ export function offBecause<Row>(action: RowAction<Row>, row: Row, can?: ActionSt
 }
 
 /** Whether the window may do it at all, and the place that is looked at has it. */
-function exists<Row>(action: RowAction<Row>): boolean {
+export function exists<Row>(action: RowAction<Row>): boolean {
   if (action.changes && live.readOnly) return false;
   if (action.needs) return supports(action.needs);
   return !(action.changes || action.can) || live.offers(action.can);
@@ -88,33 +88,4 @@ export function pressOn<Row>(actions: RowAction<Row>[], event: KeyboardEvent, ro
   if (!action) return false;
   if (offBecause(action, row) === null) action.run?.(row);
   return true;
-}
-
-export interface FocusedAction {
-  id: string;
-  label: string;
-  key: string;
-  run: () => void;
-  /** Why the action is unavailable, if it is. */
-  reason?: string;
-}
-
-/** The row that has the focus of the present table, with what can be done with it now. For the palette. */
-export const focused = $state<{ what: string; actions: () => FocusedAction[] }>({ what: '', actions: () => [] });
-
-/** Says which row the palette may act on. */
-export function focusOn<Row>(what: string, actions: RowAction<Row>[], row: Row): void {
-  focused.what = what;
-  const entry = ({ id, label, key, run }: RowAction<Row>) => ({ id, label, key: key ?? '', run: () => run?.(row) });
-  focused.actions = () => [
-    ...available(actions, row).map(entry),
-    ...unavailable(actions, row)
-      .filter(({ action }) => !exists(action))
-      .map(({ action, reason }) => ({ ...entry(action), reason })),
-  ];
-}
-
-export function focusOff(): void {
-  focused.what = '';
-  focused.actions = () => [];
 }

@@ -60,6 +60,11 @@ export class Selection<Row> {
     this.all = false;
   }
 
+  /** Deselects the rows that are not among `rows`. */
+  keepOnly(rows: Row[]): void {
+    if (this.any) this.set(rows.filter((row) => this.chosen.has(this.keyOf(row))));
+  }
+
   /** Selects every match, including those that are not loaded. */
   setAll(rows: Row[], total: number): void {
     this.set(rows);

@@ -4,7 +4,7 @@
   import type { AddsChip } from '../bindings/AddsChip';
   import type { AddsPage } from '../bindings/AddsPage';
   import type { AddsQuery } from '../bindings/AddsQuery';
-  import { ADD_ACTIONS, uncut } from '../adds/addActions';
+  import { ADD_ACTIONS, uncut, addName } from '../adds/addActions';
   import AddDetails from '../adds/AddDetails.svelte';
   import { extraHeight, isOrdinary, rowSentence, toneOf } from '../adds/decision';
   import DecisionCell from '../adds/DecisionCell.svelte';
@@ -167,7 +167,7 @@
     'data-owner': row.jobId ?? undefined,
     'data-queue': row.queue,
   })}
-  nameOf={(row) => `add #${row.seq}`}
+  nameOf={addName}
   copies={async (row) => {
     const { idText, jobId, seq } = await uncut(row);
     return [idText || jobId || String(seq), 'the ID'];
@@ -272,11 +272,11 @@
       </div>
     {/if}
   {/snippet}
-  {#snippet drawer(open, grab, close)}
+  {#snippet drawer(open, close)}
     {#if open.startsWith('g')}
-      <GroupDetails group={Number(open.slice(1))} {grab} onclose={close} />
+      <GroupDetails group={Number(open.slice(1))} onclose={close} />
     {:else}
-      <AddDetails seq={Number(open)} {grab} onclose={close} />
+      <AddDetails seq={Number(open)} onclose={close} />
     {/if}
   {/snippet}
 </ListScreen>

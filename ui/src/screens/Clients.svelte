@@ -13,8 +13,7 @@
   import { route, setParams } from '../lib/route.svelte';
 
   const clients = new Detail<ClientsView>();
-  let table = $state<{ focus: (key: string) => void }>();
-  let grab = $state(false);
+  let table = $state<{ focus: () => void }>();
 
   const ready = $derived(clients.value !== null);
   const processes = $derived(clients.value?.processes ?? []);
@@ -32,15 +31,13 @@
 
   const load = (): void => void clients.load(() => ask({ type: 'clients' }), false);
 
-  function openRow(key: string, byKeyboard: boolean): void {
-    grab = byKeyboard;
-    setParams({ open: key }, true);
+  function openRow(key: string, isStep: boolean): void {
+    setParams({ open: key }, isStep);
   }
 
   function close(): void {
-    const key = open;
     setParams({ open: '' }, true);
-    table?.focus(key);
+    table?.focus();
   }
 
   load();
@@ -61,4 +58,4 @@
     {:else if ready}<ProblemList {problems} />{/if}
   </div>
 </div>
-{#if open && ready}<ClientDrawer process={opened} {grab} onclose={close} />{/if}
+{#if open && ready}<ClientDrawer process={opened} onclose={close} />{/if}

@@ -15,7 +15,7 @@
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
-  import { JOB_ACTIONS, byState } from '../jobs/jobActions.svelte';
+  import { JOB_ACTIONS, byState, jobName } from '../jobs/jobActions.svelte';
   import JobDetails from '../jobs/JobDetails.svelte';
   import LeaseLeft from '../jobs/LeaseLeft.svelte';
   import ReplayDialog from '../jobs/ReplayDialog.svelte';
@@ -201,7 +201,7 @@
     'data-state': row.state,
     'data-queue': row.queue,
   })}
-  nameOf={(row) => `job ${plainId(row.id)}`}
+  nameOf={jobName}
   copies={(row) => [plainId(row.id), 'the job ID']}
   actions={JOB_ACTIONS}
   counted={pager.last?.counted ?? true}
@@ -292,8 +292,8 @@
       >
     {/if}
   {/snippet}
-  {#snippet drawer(open, grab, close)}
-    <JobDetails id={open} {grab} onclose={close} />
+  {#snippet drawer(open, close)}
+    <JobDetails id={open} onclose={close} />
   {/snippet}
 </ListScreen>
 <ReplayDialog />

@@ -13,7 +13,7 @@
   import TimeLeft from '../components/TimeLeft.svelte';
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import KeyBulkDialog from '../keys/KeyBulkDialog.svelte';
-  import { actionsFor, byOwnerState, idOf } from '../keys/keyActions.svelte';
+  import { actionsFor, byOwnerState, idOf, keyName } from '../keys/keyActions.svelte';
   import KeyDetails from '../keys/KeyDetails.svelte';
   import { isRetained, markOf, ownerText, sectionOf, warningOf } from '../keys/keyStatus';
   import WhyAnswers from '../keys/WhyAnswers.svelte';
@@ -163,7 +163,7 @@
     'data-decision': row.lastDecision?.decision,
     'data-attention': row.attention.map((a) => a.code).join(' ') || undefined,
   })}
-  nameOf={(row) => `key ${row.key}`}
+  nameOf={keyName}
   copies={(row) => [row.key, 'the key']}
   {actions}
   describe={byOwnerState}
@@ -255,8 +255,8 @@
       </div>
     {/if}
   {/snippet}
-  {#snippet drawer(open, grab, close)}
-    <KeyDetails joined={open} {grab} onclose={close} />
+  {#snippet drawer(open, close)}
+    <KeyDetails joined={open} onclose={close} />
   {/snippet}
 </ListScreen>
 <KeyBulkDialog ondone={() => (clearSelection += 1)} />

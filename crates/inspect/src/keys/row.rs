@@ -44,7 +44,7 @@ pub enum Field {
     Replaced,
 }
 
-const FIELDS: Fields<Field> = &[
+pub const FIELDS: Fields<Field> = &[
     ("queue", Kind::Text, Field::Queue),
     ("key", Kind::Text, Field::Key),
     ("owner", Kind::Id, Field::Owner),

@@ -1,8 +1,9 @@
 //! Parses and evaluates the filter language that all tables use (docs/ui.md, "Filters").
 //!
 //! A filter consists of search words and field terms: `field:value`, `field:a,b`, `-field:value`, comparisons such as
-//! `left:<10s`, and `key:=value` for an exact match. `*` is a wildcard. Quote text that contains spaces, colons or
-//! asterisks; inside quotes, `\"` is a quote and `\\` is a backslash.
+//! `left:<10s`, and `key:=value` for an exact match. `*` is a wildcard. Quote text that contains spaces or
+//! asterisks; inside quotes, `\"` is a quote and `\\` is a backslash. A term whose prefix is not one of the table's
+//! fields, such as the key `user:42`, is a search word.
 //!
 //! Each table declares its [`Fields`] and implements [`Row`]. Matching is case-insensitive except with `=`. A term
 //! written as JSON, such as `"user": 42`, matches a payload field at any depth.
@@ -216,10 +217,10 @@ impl Pattern {
 }
 
 /// Returns the values without wildcards that a filter requires of the field `name`, or with `None` its search words.
-pub fn literal_values(text: &str, name: Option<&str>) -> Vec<String> {
+pub fn literal_values<F>(text: &str, fields: Fields<F>, name: Option<&str>) -> Vec<String> {
     let mut literals = Vec::new();
     for token in tokenize(text).unwrap_or_default().iter().filter(|token| token.characters[0] != ('-', false)) {
-        match token.field(0) {
+        match token.field(0).filter(|(prefix, _)| fields.iter().any(|(field, _, _)| field == prefix)) {
             None if name.is_none() => literals.push(to_text(&token.characters)),
             Some((field, values)) if name == Some(&*field) => {
                 literals.extend(values.split(|character| *character == (',', false)).filter_map(|value| match value {
@@ -236,22 +237,15 @@ pub fn literal_values(text: &str, name: Option<&str>) -> Vec<String> {
 fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
     let negated = token.is_negated();
     let start = usize::from(negated);
-    let Some((name, values)) = token.field(start) else {
-        return Ok(Term { negated, condition: Condition::Word(parse_word(token, start)?) });
-    };
+    let word = || Ok(Term { negated, condition: Condition::Word(parse_word(token, start)?) });
+    let Some((name, values)) = token.field(start) else { return word() };
     if name.starts_with("data.") {
         return Err(bad_filter(&format!(
             "{name}: to search by payload field, write it as in JSON, for example \"user\": 42."
         )));
     }
     let Some((_, kind, field)) = fields.iter().find(|(field_name, _, _)| *field_name == name) else {
-        // Aliases follow a field's preferred name and are not listed.
-        let mut preferred = fields.to_vec();
-        preferred.dedup_by_key(|(_, _, field)| *field);
-        let available = preferred.iter().map(|(field_name, _, _)| *field_name).collect::<Vec<_>>().join(", ");
-        return Err(bad_filter(&format!(
-            "Unknown field \"{name}\". Available fields: {available}. To search for text that contains a colon, put it in quotes."
-        )));
+        return word();
     };
     let values = values.split(|character| *character == (',', false));
     if values.clone().any(|value| matches!(value, [] | [('=', false)])) {

@@ -104,12 +104,20 @@ fn accepts_only_matching_rows() {
 }
 
 #[test]
+fn a_term_with_an_unknown_prefix_is_a_search_word() {
+    for text in ["a:b", "A:B", "a:", "a:*", "-user:2", "a:b key:user-42"] {
+        assert!(accepts(text), "{text}");
+    }
+    for text in ["user:2", "-a:b", "a:b:c", "https://example.com/a", "kye:user-42"] {
+        assert!(!accepts(text), "{text}");
+    }
+    assert_eq!(literal_values("user:2 key:a:b id:7", FIELDS, None), ["user:2"]);
+    assert_eq!(literal_values("user:2 key:a:b id:7", FIELDS, Some("key")), ["a:b"]);
+}
+
+#[test]
 fn errors_name_the_invalid_term() {
     let table = [
-        (
-            "foo:1",
-            "Unknown field \"foo\". Available fields: key, id, left, collapsed. To search for text that contains a colon, put it in quotes.",
-        ),
         ("key:", "key: missing value."),
         ("key:a,", "key: missing value."),
         ("key:=", "key: missing value."),

@@ -1,5 +1,6 @@
 //! Limits the keys that a connection caches, counts those beyond the limit, and finds them on the server when they are searched for.
 
+use crate::keys::row::FIELDS;
 use crate::query::filter::literal_values;
 use crate::query::limits::{REMOTE_KEYS_MAX, REMOTE_STUCK_KEYS_MAX, REMOTE_UNSCANNED_KEYS_MAX};
 use crate::remote::cache::{Cache, key_name};
@@ -148,8 +149,8 @@ fn lookups(cache: &mut Cache, filter: &str) -> Vec<(QueueName, String)> {
         return Vec::new();
     }
     cache.limits.last_lookup = Some((filter.to_owned(), Instant::now()));
-    let keys = [literal_values(filter, Some("key")), literal_values(filter, None)].concat();
-    let named = literal_values(filter, Some("queue"));
+    let keys = [literal_values(filter, FIELDS, Some("key")), literal_values(filter, FIELDS, None)].concat();
+    let named = literal_values(filter, FIELDS, Some("queue"));
     let is_selected = |queue: &&QueueName| {
         named.is_empty()
             || named.iter().any(|name| name.eq_ignore_ascii_case(&queue.name) || *name == queue.to_string())

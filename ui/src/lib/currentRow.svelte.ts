@@ -1,0 +1,56 @@
+// The row that shortcuts and the palette act on. While a drawer is open, the table's cursor is on the drawer's item, so the two
+// never differ. The drawer supplies the row only if the list does not have it, for example because a filter hides it.
+import { exists, available, pressOn, unavailable, type RowAction } from './rowActions.svelte';
+import { singleKey } from './shortcuts';
+
+export interface RowSubject<Row> {
+  /** The row's name in the palette, such as `key user:42`. */
+  name: string;
+  row: Row;
+  actions: RowAction<Row>[];
+}
+
+export interface RowCommand {
+  id: string;
+  label: string;
+  key: string;
+  run: () => void;
+  /** Why the action is unavailable, if it is. */
+  reason?: string;
+}
+
+interface CurrentRow {
+  name: string;
+  commands: () => RowCommand[];
+  press: (event: KeyboardEvent) => boolean;
+}
+
+const rows = $state<Record<'table' | 'drawer', CurrentRow | null>>({ table: null, drawer: null });
+
+export const currentRow = (): CurrentRow | null => rows.table ?? rows.drawer;
+
+/** Supplies the current row for as long as the calling component is mounted. */
+export function provideCurrentRow<Row>(source: keyof typeof rows, subject: () => RowSubject<Row> | null): void {
+  $effect(() => {
+    const provided = subject();
+    if (!provided) return;
+    const { name, row, actions } = provided;
+    rows[source] = { name, commands: () => commandsOf(provided), press: (event) => pressOn(actions, event, row) };
+    return () => (rows[source] = null);
+  });
+}
+
+/** Runs the current row's action for a key press. Returns whether the key is one of the row's shortcuts. */
+export function pressOnCurrentRow(event: KeyboardEvent): boolean {
+  return (singleKey(event) || event.key === 'Delete') && (currentRow()?.press(event) ?? false);
+}
+
+function commandsOf<Row>({ row, actions }: RowSubject<Row>): RowCommand[] {
+  const command = ({ id, label, key = '', run }: RowAction<Row>) => ({ id, label, key, run: () => run?.(row) });
+  return [
+    ...available(actions, row).map(command),
+    ...unavailable(actions, row)
+      .filter(({ action }) => !exists(action))
+      .map(({ action, reason }) => ({ ...command(action), reason })),
+  ];
+}
