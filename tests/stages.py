@@ -63,7 +63,7 @@ EXTENDED = [
     Stage("hostile", "Abusive clients cannot block other clients or exhaust memory", ["hostile"]),
     Stage("looks", "Every UI view is legible, with no clipping or overflow", files("browser", "looks")),
     Stage("attach-fixes", "Changes to BullMQ and Bull queues leave the same data as the libraries do",
-          files("attach", "changes paused bull_changes commands")),
+          files("attach", "changes paused bull_changes commands other_libraries")),
     Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
           files("attach", "keys adds stuck reads bull large_values")),
     Stage("attach-ui", "The web UI connected to each type of server", files("attach", "connections window history alerts addresses targets")),

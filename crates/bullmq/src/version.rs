@@ -21,11 +21,12 @@ impl Version {
         Ok(Version::parse(responses.first().and_then(|response| text(list(response).first()?)).as_deref()))
     }
 
-    /// Parses the `version` field of a queue's `meta` hash, such as `bullmq:5.81.6`.
+    /// Parses the `version` field of a queue's `meta` hash, such as `bullmq:5.81.6`. Other libraries have their own
+    /// numbers, so their version is unknown: `bullmq-pro:7.46.0` is built on BullMQ 5.
     pub fn parse(field: Option<&str>) -> Version {
         let digits = |part: &str| part.split(|other: char| !other.is_ascii_digit()).next()?.parse().ok();
         let numbers = field.and_then(|field| {
-            let mut parts = field.rsplit(':').next()?.split('.').map(digits);
+            let mut parts = field.strip_prefix("bullmq:")?.split('.').map(digits);
             Some((parts.next()??, parts.next()??, parts.next()??))
         });
         Version(numbers.filter(|(major, _, _)| *major >= FIRST_RECORDED_MAJOR))

@@ -3,9 +3,10 @@
 -- BullMQ 5 keeps the jobs of a paused queue in `paused`, and resumes by renaming that list over `wait`. BullMQ 6 leaves them in
 -- `wait`. Creating `paused` beside a `wait` that has jobs would therefore let a resume by BullMQ 5 delete those jobs.
 
--- Converts the `version` field of a queue's meta hash to a number, such as 5081006 for `bullmq:5.81.6`. Returns 0 if it is missing.
+-- Converts the `version` field of a queue's meta hash to a number, such as 5081006 for `bullmq:5.81.6`. Returns 0 if it is missing
+-- or comes from another library, such as BullMQ Pro, whose numbers are its own.
 local function version_number(version)
-  local major, minor, patch = string.match(version or '', ':(%d+)%.(%d+)%.(%d+)')
+  local major, minor, patch = string.match(version or '', '^bullmq:(%d+)%.(%d+)%.(%d+)')
   return major and major * 1000000 + minor * 1000 + patch or 0
 end
 
