@@ -179,8 +179,7 @@ def test_another_zone_while_it_runs():
             # A reset keeps the new zone, and is not logged as another change.
             subprocess.run([program(), "reset", "--data", broker.data], env=broker.activity_env, capture_output=True, check=True, timeout=PATIENCE_S)
             with broker.connect() as reconnected:
-                save(reconnected, "daily", schedule="0 9 * * *")
-                until("the new zone applies", lambda: nine(5)(planned(reconnected, "daily")))
+                assert nine(5)(save(reconnected, "daily", schedule="0 9 * * *"))
             same(broker.stop(), 0)
             until("the change is logged", lambda: "time zone settings" in "".join(broker.output))
             same("".join(broker.output).count("time zone settings"), 1)

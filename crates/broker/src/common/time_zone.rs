@@ -125,9 +125,9 @@ impl ZoneWatch {
         self.is_reload_requested = true;
     }
 
-    /// The zones, if they have changed since the last look. Looks at most once a second.
+    /// The zones, if they have changed since the last look. Looks at most once a second, unless a reload is requested.
     pub fn look(&mut self, at: Instant) -> Option<Zones> {
-        if at.saturating_duration_since(self.looked) < LOOK_EVERY {
+        if !self.is_reload_requested && at.saturating_duration_since(self.looked) < LOOK_EVERY {
             return None;
         }
         self.looked = at;
