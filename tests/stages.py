@@ -44,7 +44,7 @@ MAIN = [
     Stage("kill", "Acknowledged changes survive kill -9", ["kill"]),
     Stage("browser", "The main flows of the web UI in Chromium", files("browser", "browser settings fields")),
     Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
-    Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists")),
+    Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row")),
     Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover", ["conformance"]),
     Stage("dedup", "Deduplication scenarios", ["dedup"]),
 ]

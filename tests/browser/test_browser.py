@@ -201,7 +201,7 @@ def test_without_mouse(page):
     page.show("adds", q="queue:keyboard")
     expect_connected(page.page)
     expect(page.at("adds.row")).to_have_count(1)
-    page.at("adds.table").focus()
+    page.at("adds.table").press("Home")
     page.page.keyboard.press("Enter")
     expect_focus_within(page.page, "adds.drawer")
     page.page.keyboard.press("Escape")

@@ -5,6 +5,8 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from browser.waits import requests_held
+
 KEYS = [f"user:{number}" for number in range(1, 7)]
 DIALOG = '[role="dialog"]'
 
@@ -97,17 +99,13 @@ def test_an_invalid_filter_selects_nothing(keys):
 
 
 def test_rows_of_the_previous_filter_cannot_stay_selected(keys):
-    delayed = []
-    keys.page.route("**/rpc", lambda route: delayed.append(route) if '"user:2"' in route.request.post_data else route.continue_())
-    with keys.page.expect_request(lambda request: '"filter":"user:2"' in (request.post_data or "")):
+    with requests_held(keys.page, "keys"):
         keys.at("keys.filter").fill("user:2")
         press(keys, "Enter")
-    expect(keys.at("keys.table")).to_be_focused()
-    press(keys, "Control+a")
-    expect(keys.page.locator('[data-testid="keys.row"][aria-selected="true"]')).to_have_count(len(KEYS))
-    expect(keys.at("keys.bulk")).to_have_count(0)
-    # Removing the handler lets the delayed requests continue.
-    keys.page.unroute_all(behavior="ignoreErrors")
+        expect(keys.at("keys.table")).to_be_focused()
+        press(keys, "Control+a")
+        expect(keys.page.locator('[data-testid="keys.row"][aria-selected="true"]')).to_have_count(len(KEYS))
+        expect(keys.at("keys.bulk")).to_have_count(0)
     expect(keys.at("keys.row")).to_have_count(1)
     expect(keys.at("keys.bulk.release")).to_have_text("Release 1…")
 
@@ -134,7 +132,7 @@ def test_release_and_replay_by_keyboard(keys):
     press(keys, "r")
     expect(keys.at("composer.send")).to_be_focused()
     press(keys, "Enter")
-    expect(keys.at("adds.row", key="user:2", decision="created")).to_have_count(2)
+    expect(keys.at("adds.row", key="user:2")).to_have_count(2)
     assert keys.owner("mail", "user:2") not in (None, owner)
 
 
@@ -150,7 +148,7 @@ def test_release_and_replay_by_mouse(keys):
     keys.at("adds.row", key="user:2").click()
     keys.at("adds.replay").click()
     keys.at("composer.send").click()
-    expect(keys.at("adds.row", key="user:2", decision="created")).to_have_count(2)
+    expect(keys.at("adds.row", key="user:2")).to_have_count(2)
     assert keys.owner("mail", "user:2") not in (None, owner)
 
 

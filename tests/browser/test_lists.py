@@ -61,7 +61,7 @@ def test_schedules_page(page):
         page.wire.call("Cron", name=f"many-{at:03}", queue="timed", repeatEvery=3_600_000 + at)
     page.show("schedules", q="many-")
     expect(page.at("schedules.row", schedule="many-000")).to_be_visible()
-    page.at("schedules.table").focus()
+    page.at("schedules.table").press("Home")
     # End goes to the last loaded row, which loads the next 100.
     for first_of_next in range(100, 450, 100):
         page.page.keyboard.press("End")
@@ -132,7 +132,7 @@ def test_window_by_hand(page):
     page.show("keys", q="queue:window")
     expect_connected(page.page)
     expect(page.at("keys.row", key="w")).to_be_visible()
-    page.at("keys.table").focus()
+    page.at("keys.table").press("Home")
     page.page.keyboard.press("t")
     expect(page.at("keys.window.text")).to_be_focused()
     page.at("keys.window.text").fill("2 h")
@@ -273,7 +273,7 @@ def test_compare(page):
     page.add("differs", "d", {"plan": "new", "same": 1}, priority=5)
     page.show("adds", q="queue:differs", group="0")
     expect(page.at("adds.row", key="d", decision="existing.key")).to_be_visible()
-    page.at("adds.table").focus()
+    page.at("adds.table").press("Home")
     page.page.keyboard.press("Home")
     page.page.keyboard.press("Enter")
     expect(page.at("adds.diff")).to_have_text(re.compile(r'"plan": "old",\s*Kept.*"plan": "new",\s*Discarded', re.S))
@@ -282,7 +282,7 @@ def test_compare(page):
 
 
 def test_filter_help(page):
-    """the filter offers fields and values while one types; a mistake is underlined and the rows stay"""
+    """the filter offers fields and values while one types; a mistake is underlined and shows no rows"""
     page.add("help", "me")
     page.show("keys", q="queue:help")
     expect(page.at("keys.row", key="me")).to_be_visible()
@@ -304,8 +304,9 @@ def test_filter_help(page):
     page.page.keyboard.insert_text("left:soon")
     expect(page.at("keys.filter.problem")).to_contain_text("left")
     expect(page.at("keys.filter.wrong")).to_have_text("left:soon")
-    expect(page.at("keys.row", key="me")).to_be_visible()
+    expect(page.at("keys.row")).to_have_count(0)
     box.press("Escape")
+    expect(page.at("keys.row", key="me")).to_be_visible()
     expect(page.at("keys.filter.problem")).to_have_count(0)
 
 
@@ -348,7 +349,7 @@ def test_columns_and_menu(page):
     expect(page.page.get_by_role("columnheader", name="Strategy")).to_be_visible()
     expect(page.at("keys.row", key="me")).to_be_visible()
     until("the width is remembered", lambda: abs(before - width() - 100) < 3)
-    page.at("keys.table").focus()
+    page.at("keys.table").press("Home")
     page.page.keyboard.press("Shift+F10")
     expect(page.at("keys.menu.release")).to_be_visible()
     expect_focus_within(page.page, "keys.menu")

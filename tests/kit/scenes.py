@@ -80,7 +80,7 @@ class Stage:
     def focus(self, screen):
         """Puts the keyboard into the screen's table, on its first row."""
         self.see(f"{screen}.row")
-        self.at(f"{screen}.table").focus()
+        self.at(f"{screen}.table").press("Home")
 
     def settle(self):
         """Waits for a frame with no request in flight and no loading indicator.
@@ -140,8 +140,8 @@ def adds_hidden(stage):
 
 
 def adds_mistake(stage):
-    stage.go("adds?q=colour:red")
-    stage.page.get_by_text('Unknown field "colour"').wait_for()
+    stage.go("adds?q=age:soon")
+    stage.see("adds.filter.problem")
 
 
 def keys_release(stage):

@@ -38,8 +38,8 @@ it('arrows and letters move, Enter opens, Esc closes and gives the focus back', 
   await screen.findAllByTestId('adds.row');
   await waitFor(() => expect(live.canAct).toBe(true));
   const table = screen.getByTestId('adds.table');
-  table.focus();
-  await user.keyboard('{ArrowDown}');
+  expect(document.activeElement).toBe(table);
+  await user.keyboard('{ArrowDown}{ArrowDown}');
   expect(screen.queryByTestId('adds.drawer')).toBeNull();
   await user.keyboard('jk{Enter}');
   const drawer = await screen.findByTestId('adds.drawer');
@@ -56,8 +56,7 @@ it('a letter sends nothing, a typed word neither: R, then Enter replays', async 
   render(App);
   await screen.findAllByTestId('adds.row');
   await waitFor(() => expect(live.canAct).toBe(true));
-  screen.getByTestId('adds.table').focus();
-  await user.keyboard('{ArrowDown}r');
+  await user.keyboard('{ArrowDown}{ArrowDown}r');
   await waitFor(() => expect(document.activeElement).toBe(screen.getByTestId('composer.send')));
   await user.keyboard('efund 42{Enter}');
   expect(host.sent('sendAdd')).toEqual([]);
@@ -83,7 +82,7 @@ it('an empty log after a restart says what is still there', async () => {
   );
 });
 
-it('the filter is asked of the broker; a mistake is marked and the rows stay', async () => {
+it('the filter is asked of the broker; a mistake is marked and shows no rows', async () => {
   const user = setupUser();
   render(App);
   await screen.findAllByTestId('adds.row');
@@ -93,7 +92,7 @@ it('the filter is asked of the broker; a mistake is marked and the rows stay', a
   await user.clear(box);
   await user.type(box, 'queue:');
   await waitFor(() => expect(box.getAttribute('aria-invalid')).toBe('true'));
-  expect(shown().length).toBeGreaterThan(0);
+  expect(screen.queryAllByTestId('adds.row')).toEqual([]);
   expect(location.hash).toContain('q=queue');
 });
 

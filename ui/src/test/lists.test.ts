@@ -21,7 +21,7 @@ async function openKeys() {
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await screen.findAllByTestId('keys.row');
-  screen.getByTestId('keys.table').focus();
+  await user.keyboard('{ArrowDown}');
   return user;
 }
 
