@@ -16,7 +16,7 @@ def expect_parts(locator, *parts):
 
 
 def expect_focus_within(page, testid):
-    """Waits until a dialog, drawer or menu has taken the focus. Keys pressed before that go elsewhere."""
+    """Waits until a dialog, drawer or menu has taken the focus. Earlier key presses would go to another element."""
     expect(page.locator(f'[data-testid="{testid}"]:focus-within')).to_be_visible()
 
 
