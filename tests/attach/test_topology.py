@@ -95,7 +95,8 @@ def test_dead_seed(cluster):
         replica("CLUSTER", "FAILOVER", "TAKEOVER")
         for node in others:
             until("the replica has taken over", lambda node=node: min(node("CLUSTER", "SLOTS"))[2][1] == replica.port)
-        contains(mcp.call("list_keys")[1], "{b}seed")
+        text = mcp.call("list_keys")[1]
+        same(("{b}seed" in text, "restarted or replaced" in text), (True, False))
 
 
 def test_tunnel(stack):

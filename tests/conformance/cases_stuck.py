@@ -90,9 +90,14 @@ def blocked_owner(t):
 @needs("extend")
 def renewed_key(t):
     """a key is stuck once `extend` has renewed it after its job for longer than its TTL"""
+    ttl, is_renewing = RENEWED_TTL, False
+
     def add_and_finish():
-        # After a pause of more than the TTL, the add creates a job, and the renewals start over.
-        if job := t.server.renew(t.queue, "sync", RENEWED_TTL):
+        nonlocal ttl
+        if job := t.server.renew(t.queue, "sync", ttl):
+            if is_renewing:
+                # One round took longer than the TTL. The renewals start over, with a TTL that suits this machine.
+                ttl *= 2
             same(t.server.take(t.queue), job)
             t.server.complete(t.queue, job)
         return job
@@ -105,6 +110,8 @@ def renewed_key(t):
         same(t.cli("keys", "--check"), [])
         return
     t.connect()
+    add_and_finish()
+    is_renewing = True
     rows = t.wait("the command line calls it stuck", lambda: not add_and_finish() and t.cli("keys", "--stuck"))
     same([(row["key"], row["verdict"], row["renewedForMs"] > RENEWED_TTL) for row in rows], [("sync", "window", True)])
     t.wait("the UI calls it stuck", lambda: not add_and_finish() and (t.rows("keys", chip="stuck") or find_key(t, "sync")))

@@ -65,6 +65,10 @@
   let settled = false;
 
   const at = $derived(route.place.at);
+  const server = $derived(`${live.serverChanges} ${at}`);
+  $effect(() => {
+    if (live.serverChanges) untrack(() => toasts.error(live.overview?.place?.warnings[0] ?? 'The server has changed.'));
+  });
   const View = $derived(VIEWS[route.place.screen]);
   const load = $derived(LAZY_VIEWS[route.place.screen]);
   const connection = $derived(here());
@@ -203,14 +207,14 @@
       {:else if live.closed && at && route.place.screen !== 'connect'}{#key at}<NotConnected address={at} />{/key}
       {:else if !hasScreen(route.place.screen)}<UnavailableScreen />
       {:else}
-        {#key at}{#if load}<Lazy {load} />{:else}<View />{/if}{/key}
+        {#key server}{#if load}<Lazy {load} />{:else}<View />{/if}{/key}
       {/if}
     </div>
   </main>
   {#if !presentation.on}<AppFooter onshortcuts={() => (shortcuts = true)} />{/if}
 </div>
 <!-- Whatever can send a request belongs to one connection. -->
-{#key route.place.at}
+{#key server}
   <Palette bind:open={palette} onshortcuts={() => (shortcuts = true)} />
   <ComposerHost />
   <RemoteCodeDialog />

@@ -90,6 +90,18 @@ impl Change {
         Change { place: format!("{} (selected: {names}{more})", self.place), ..self }
     }
 
+    /// Replaces the queue's name, also in the sentence.
+    pub(crate) fn with_queue_name(mut self, name: &str) -> Change {
+        let Some(old) = self.queue.replace(name.to_owned()).map(|old| quoted(&old)) else {
+            return Change { queue: None, ..self };
+        };
+        match self.place.contains(&old) {
+            true => self.place = self.place.replacen(&old, &quoted(name), 1),
+            false => self.object = self.object.replacen(&old, &quoted(name), 1),
+        }
+        self
+    }
+
     /// Sets the entry's target without repeating it in the sentence.
     #[must_use]
     pub fn with_target(self, target: impl ToString) -> Change {

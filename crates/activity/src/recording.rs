@@ -52,6 +52,8 @@ pub struct Recording {
     log: ActivityLog,
     server: Server,
     change: Change,
+    /// The queue's name on the server, if it may differ from the one in the request.
+    queue: OnceLock<String>,
     started_at: OnceLock<i64>,
     /// Assigned by the first write.
     seq: Arc<OnceLock<u64>>,
@@ -59,13 +61,20 @@ pub struct Recording {
 
 impl Recording {
     pub(crate) fn new(log: ActivityLog, server: Server, change: Change) -> Recording {
-        Recording { log, server, change, started_at: OnceLock::new(), seq: Arc::default() }
+        Recording { log, server, change, queue: OnceLock::new(), started_at: OnceLock::new(), seq: Arc::default() }
     }
 
     /// Records the change as unconfirmed. Call it before anything is sent. Further calls have no effect.
     pub fn start(&self) {
         if self.started_at.set(now()).is_ok() {
             self.finish(Ending { is_detail_safe: true, ..Ending::new(Outcome::Unconfirmed).because(NO_RESULT) });
+        }
+    }
+
+    /// Replaces the queue's name as it was typed with the one that `resolve` finds, so that each queue has one name in the log.
+    pub fn resolve_queue(&self, resolve: impl FnOnce(&str) -> Option<String>) {
+        if let Some(name) = self.change.queue.as_deref().and_then(resolve) {
+            self.queue.get_or_init(|| name);
         }
     }
 
@@ -76,7 +85,8 @@ impl Recording {
     /// Records the outcome.
     pub fn finish(&self, ending: Ending) {
         let Ending { outcome, changed, added, summary, detail, is_detail_safe } = ending;
-        let (change, limit) = (&self.change, |text: &str| shortened(text, TEXT_CHARS_MAX));
+        let resolved = self.queue.get().map(|name| self.change.clone().with_queue_name(name));
+        let (change, limit) = (resolved.as_ref().unwrap_or(&self.change), |text: &str| shortened(text, TEXT_CHARS_MAX));
         let is_made = matches!(outcome, Outcome::Done | Outcome::Partial);
         let summary = summary.unwrap_or_else(|| if is_made { change.result(changed) } else { change.intent() });
         let summary = match (&added, &change.queue) {

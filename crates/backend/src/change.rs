@@ -85,7 +85,7 @@ pub struct AddTarget {
     pub exists: bool,
 }
 
-/// Selects the jobs that [`Backend::clean`](crate::Backend::clean) removes.
+/// Selects the jobs that [`Guarded::plan_clean`](crate::Guarded::plan_clean) plans to remove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cleanup {
     /// One of [`Cleanup::STATES`].
@@ -100,8 +100,8 @@ impl Cleanup {
     /// The states that can be cleaned.
     pub const STATES: [JobState; 5] =
         [JobState::Completed, JobState::Failed, JobState::Delayed, JobState::Waiting, JobState::Prioritized];
-    /// The largest `limit` that a backend is called with, as in BullMQ's `clean`.
-    pub const BATCH_SIZE: u64 = 10_000;
+    /// The largest number of jobs in one plan, which keeps it below 100 MB.
+    pub const PLAN_JOBS_MAX: usize = 100_000;
 
     /// Returns whether a job in this state is old enough to be removed.
     pub fn selects(self, job: &Job) -> bool {
@@ -114,19 +114,37 @@ impl Cleanup {
     }
 }
 
+/// The next jobs of a cleanup.
+#[derive(Clone, Copy, Debug)]
+pub struct CleanBatch<'a> {
+    pub queue: &'a QueueName,
+    /// The state that is being cleaned.
+    pub state: JobState,
+    /// Oldest first. May be empty.
+    pub jobs: &'a [Job],
+    /// The number of jobs that the earlier batches removed.
+    pub removed_before: u64,
+    pub is_last: bool,
+}
+
 /// The result of a cleanup.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cleaned {
     /// The number of jobs that were certainly removed.
     pub removed: u64,
-    /// The number of selected jobs that the backend kept because a flow, a schedule or a group needs them.
+    /// The number of old jobs that the plan left out because other work still needs them.
     pub kept: u64,
+    /// The number of planned jobs that had changed since the preview.
+    pub skipped: u64,
     /// The error that stopped the cleanup. If it is [`ErrorKind::Unconfirmed`], more jobs may have been removed.
     pub error: Option<Error>,
 }
 
-impl From<Error> for Cleaned {
-    fn from(error: Error) -> Cleaned {
-        Cleaned { error: Some(error), ..Cleaned::default() }
+impl Cleaned {
+    /// Counts the outcomes of a batch.
+    pub fn of_outcomes(outcomes: &[Outcome]) -> Cleaned {
+        let removed = outcomes.iter().filter(|outcome| **outcome == Outcome::Applied).count() as u64;
+        let skipped = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Stale | Outcome::Refused(_))).count();
+        Cleaned { removed, kept: 0, skipped: skipped as u64, error: outcomes.iter().find_map(Outcome::error) }
     }
 }

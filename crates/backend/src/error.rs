@@ -19,11 +19,15 @@ pub enum ErrorKind {
     Unreachable,
     /// A change was sent, but the server did not confirm it. It may have been applied, so it must not be repeated automatically.
     Unconfirmed,
+    /// The address leads to another server than it did when the backend was opened.
+    ServerChanged,
+    /// The user interrupted a change before it was complete.
+    Interrupted,
     /// A password is missing or wrong.
     Unauthenticated,
     /// The user lacks a permission, or the server does not support the request.
     Forbidden,
-    /// Write access has not been granted; see [`Guarded::set_write_access`](crate::Guarded::set_write_access).
+    /// The credentials allow only reading, or write access has not been granted; see [`Guarded::set_write_access`](crate::Guarded::set_write_access).
     ReadOnly,
     /// An argument is invalid, is ambiguous, or names something that does not exist.
     InvalidInput,

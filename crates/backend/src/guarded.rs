@@ -1,13 +1,14 @@
 //! The wrapper around every open backend. It enforces the rules that can be checked from outside, so a backend cannot forget them.
 
-use crate::budget::{BATCH_SIZE, CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
+use crate::budget::{CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
 use crate::pages::Failing;
-use crate::tally::{ChangeCounter, Counted};
+use crate::tally::ChangeCounter;
 use crate::{
-    Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Content, Error,
-    ErrorKind, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob,
-    Omission, Outcome, Page, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, async_trait,
+    Add, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind, IdentityCheck,
+    Job, JobAction, JobDetail, JobField, JobLinks, JobsQuery, Key, MinuteCount, NewJob, Omission, Page, Pages, Queue,
+    QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, Writer, async_trait,
 };
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -25,28 +26,49 @@ pub enum WriteAccess {
 
 /// A backend with these guarantees:
 ///
-/// - It is read-only until [`Guarded::set_write_access`] is called.
+/// - It is read-only until [`Guarded::set_write_access`] is called, and every change needs a [`Plan`](crate::Plan).
+/// - It belongs to one server. Once its address leads to another one, every call fails with [`ErrorKind::ServerChanged`].
 /// - A call that needs a missing [`Capability`] fails without reaching the backend.
-/// - Every call ends within [`CALL_TIMEOUT`]. A change that times out is reported as [`Outcome::Unknown`].
-/// - Changes reach the backend in batches of at most [`BATCH_SIZE`], each with its own timeout, and every item gets one outcome.
+/// - Every call ends within [`CALL_TIMEOUT`]. A change that times out is reported as [`Outcome::Unknown`](crate::Outcome::Unknown).
+/// - Changes reach the backend in batches of at most [`BATCH_SIZE`](crate::budget::BATCH_SIZE), each with its own timeout.
 /// - List rows hold no oversized values. [`Backend::load_job`] fetches those of a job.
 pub struct Guarded {
-    backend: Arc<dyn Backend>,
+    pub(crate) backend: Arc<dyn Writer>,
+    /// Distinguishes the backends that this process has opened.
+    number: u64,
+    identity: Arc<IdentityCheck>,
     access: Mutex<WriteAccess>,
-    time_limit: Duration,
-    counter: Option<Arc<ChangeCounter>>,
+    pub(crate) time_limit: Duration,
+    pub(crate) counter: Option<Arc<ChangeCounter>>,
 }
 
 impl Guarded {
     /// Wraps a backend in read-only mode.
-    pub fn new(backend: Arc<dyn Backend>) -> Guarded {
-        Guarded { backend, access: Mutex::new(WriteAccess::Denied), time_limit: CALL_TIMEOUT, counter: None }
+    pub fn new(backend: Arc<dyn Writer>) -> Guarded {
+        static OPENED: AtomicU64 = AtomicU64::new(0);
+        Guarded {
+            number: OPENED.fetch_add(1, Ordering::Relaxed),
+            identity: backend.identity(),
+            backend,
+            access: Mutex::new(WriteAccess::Denied),
+            time_limit: CALL_TIMEOUT,
+            counter: None,
+        }
     }
 
     /// Returns another handle to the same backend, which is read-only until it gets write access of its own.
     #[must_use]
     pub fn share(&self) -> Guarded {
-        Guarded::new(Arc::clone(&self.backend))
+        Guarded { number: self.number, identity: Arc::clone(&self.identity), ..Guarded::new(Arc::clone(&self.backend)) }
+    }
+
+    /// Returns whether the address now leads to another server. To use that one, open a new backend.
+    pub fn has_server_changed(&self) -> bool {
+        self.identity.require_same().is_err()
+    }
+
+    pub(crate) fn plan_server(&self) -> (u64, u64) {
+        (self.number, self.identity.unverified_reconnects())
     }
 
     /// Returns another handle with the same write access, whose changes are all reported to `counter`.
@@ -60,16 +82,18 @@ impl Guarded {
         *self.access.lock().unwrap_or_else(PoisonError::into_inner) = access;
     }
 
-    /// Returns the current write access, which is [`WriteAccess::Denied`] once a time limit has passed.
+    /// Returns the current write access, which is [`WriteAccess::Denied`] once a time limit has passed or the server has changed.
     pub fn write_access(&self) -> WriteAccess {
         match *self.access.lock().unwrap_or_else(PoisonError::into_inner) {
             WriteAccess::Until(end) if end <= Instant::now() => WriteAccess::Denied,
+            _ if self.has_server_changed() => WriteAccess::Denied,
             access => access,
         }
     }
 
     /// Fails if the connection is read-only or lacks the capability.
     pub fn check_write(&self, capability: Capability) -> Result<()> {
+        self.identity.require_same()?;
         if self.write_access() == WriteAccess::Denied {
             let message = format!("The connection to {} is read-only. Allow changes first.", self.title());
             return Err(Error::new(ErrorKind::ReadOnly, message));
@@ -77,13 +101,14 @@ impl Guarded {
         self.capabilities().require(capability)
     }
 
-    fn timed_out(&self) -> Error {
+    pub(crate) fn timed_out(&self) -> Error {
         let message = format!("The request to {} timed out after {}s.", self.title(), self.time_limit.as_secs());
         Error::new(ErrorKind::Unreachable, message)
     }
 
     async fn read<T>(&self, request: impl Future<Output = Result<T>>) -> Result<T> {
-        timeout(self.time_limit, request).await.unwrap_or_else(|_| Err(self.timed_out()))
+        let response = timeout(self.time_limit, request).await.unwrap_or_else(|_| Err(self.timed_out()));
+        self.identity.require_same().and(response)
     }
 
     fn list<T: 'static>(
@@ -96,56 +121,8 @@ impl Guarded {
             return Box::new(Failing(error));
         }
         let (time_limit, timeout_error) = (self.time_limit, self.timed_out());
-        Box::new(GuardedPages { pages: open(), limit_row, time_limit, timeout_error, was_interrupted: false })
-    }
-
-    /// Sends one change. A timeout is [`ErrorKind::Unconfirmed`], because `Unreachable` would invite a retry.
-    async fn write_one<T: Counted>(
-        &self,
-        capability: Capability,
-        change: impl Future<Output = Result<T>>,
-    ) -> Result<T> {
-        self.check_write(capability)?;
-        let timed_out = |_| Err(Error::new(ErrorKind::Unconfirmed, self.timed_out().message));
-        let change = async { timeout(self.time_limit, change).await.unwrap_or_else(timed_out) };
-        match &self.counter {
-            Some(counter) => counter.count(change).await,
-            None => change.await,
-        }
-    }
-
-    /// Applies a change in batches, and stops at the first error. The call fails only if nothing was changed, because an error would
-    /// hide the earlier outcomes.
-    async fn write<'a, T, F: Future<Output = Result<Vec<Outcome>>>>(
-        &self,
-        capability: Capability,
-        items: &'a [T],
-        apply: impl Fn(&'a [T]) -> F,
-    ) -> Result<Vec<Outcome>> {
-        self.check_write(capability)?;
-        let mut outcomes = Vec::with_capacity(items.len());
-        for batch in items.chunks(BATCH_SIZE) {
-            let error = match self.write_one(capability, async { apply(batch).await }).await {
-                Ok(results) if results.len() == batch.len() => {
-                    let error = results.iter().rev().find_map(Outcome::error);
-                    outcomes.extend(results);
-                    let Some(error) = error else { continue };
-                    outcomes.resize(items.len(), Outcome::Failed(error));
-                    break;
-                }
-                Ok(results) => Error::new(
-                    ErrorKind::Unconfirmed,
-                    format!("{} returned {} results for {} changes.", self.title(), results.len(), batch.len()),
-                ),
-                Err(error) => error,
-            };
-            if error.kind == ErrorKind::Unconfirmed {
-                // `complete` marks the batch's last item.
-                outcomes.resize(outcomes.len() + batch.len() - 1, Outcome::Unknown(error.message.clone()));
-            }
-            return Outcome::complete(outcomes, items.len(), Err(error));
-        }
-        Ok(outcomes)
+        let identity = Arc::clone(&self.identity);
+        Box::new(GuardedPages { pages: open(), identity, limit_row, time_limit, timeout_error, was_interrupted: false })
     }
 }
 
@@ -256,35 +233,8 @@ impl Backend for Guarded {
         self.list(Some(Capability::Schedules), || self.backend.schedules(queue), |_| {})
     }
 
-    async fn release(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>> {
-        if let Some(id) = keys.iter().find(|key| key.kind == KeyKind::JobId) {
-            let message = format!("{} is a job ID, which cannot be released. Remove the job instead.", id.key);
-            return Err(Error::new(ErrorKind::InvalidInput, message));
-        }
-        self.write(Capability::Release, keys, |batch| self.backend.release(batch, drop_deferred)).await
-    }
-
-    async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>> {
-        self.write(Capability::Restore, keys, |batch| self.backend.restore(batch)).await
-    }
-
-    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>> {
-        self.write(Capability::ChangeJobs, jobs, |batch| self.backend.change_jobs(batch, change)).await
-    }
-
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult> {
-        self.write_one(Capability::Replay, self.backend.replay(job, data)).await
-    }
-
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>> {
         self.read(self.backend.job_links(jobs, actions)).await
-    }
-
-    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome> {
-        if !job.data.is_loaded() {
-            return Err(Error::new(ErrorKind::TooLarge, "The job's payload is too large to be loaded and edited."));
-        }
-        self.write_one(Capability::EditData, self.backend.edit_data(job, data)).await
     }
 
     async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<()> {
@@ -292,41 +242,13 @@ impl Backend for Guarded {
         self.read(self.backend.check_add(queue, job)).await
     }
 
-    async fn count_old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Result<Option<u64>> {
-        self.read(self.backend.count_old_jobs(queue, cleanup)).await
-    }
-
-    async fn count_cleanable(&self, jobs: &[Job], cleanup: Cleanup) -> Result<u64> {
-        self.read(self.backend.count_cleanable(jobs, cleanup)).await
+    fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
+        self.list(Some(cleanup.capability()), || self.backend.old_jobs(queue, cleanup), |_| {})
     }
 
     async fn add_target(&self, queue: &str) -> Result<AddTarget> {
         self.capabilities().require(Capability::Add)?;
         self.read(self.backend.add_target(queue)).await
-    }
-
-    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult> {
-        self.write_one(Capability::Add, self.backend.add(queue, job)).await
-    }
-
-    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<()> {
-        self.write_one(Capability::Pause, self.backend.set_paused(queue, is_paused)).await
-    }
-
-    async fn clean(&self, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
-        let mut total = Cleaned::default();
-        while total.removed < cleanup.limit {
-            let batch = Cleanup { limit: (cleanup.limit - total.removed).min(Cleanup::BATCH_SIZE), ..cleanup };
-            let change = async { Ok(self.backend.clean(queue, batch).await) };
-            let cleaned = self.write_one(cleanup.capability(), change).await.unwrap_or_else(Cleaned::from);
-            let is_last = cleaned.error.is_some() || cleaned.removed < batch.limit;
-            // Each batch meets the kept jobs again.
-            total = Cleaned { removed: total.removed + cleaned.removed, kept: total.kept.max(cleaned.kept), ..cleaned };
-            if is_last {
-                break;
-            }
-        }
-        total
     }
 }
 
@@ -339,6 +261,7 @@ fn limit(value: &mut Content, max_bytes: usize) {
 
 struct GuardedPages<T> {
     pages: Box<dyn Pages<T>>,
+    identity: Arc<IdentityCheck>,
     limit_row: fn(&mut T),
     time_limit: Duration,
     timeout_error: Error,
@@ -353,6 +276,8 @@ impl<T> Pages<T> for GuardedPages<T> {
             self.was_interrupted = true;
             return Err(self.timeout_error.clone());
         };
+        // A list reports some errors only as omissions.
+        self.identity.require_same()?;
         let mut page = page?;
         page.iter_mut().flat_map(|page| &mut page.rows).for_each(self.limit_row);
         Ok(page)

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::job::job_tests::job;
+use crate::{JobChange, Outcome, Plan, ReleaseKeys, ReplayJob, Selection, SetPaused};
 use std::future::pending;
 
 /// How [`Careless`] responds to the batch after the first.
@@ -17,6 +18,7 @@ enum Fault {
 struct Careless {
     fault: Fault,
     batches: Mutex<Vec<usize>>,
+    identity: Arc<IdentityCheck>,
 }
 
 /// Returns one page, then hangs.
@@ -49,7 +51,7 @@ impl Backend for Careless {
     }
 
     async fn now(&self) -> Result<i64> {
-        pending().await
+        Ok(0)
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
@@ -69,11 +71,18 @@ impl Backend for Careless {
     }
 
     async fn job(&self, _: &str, _: &str) -> Result<Option<JobDetail>> {
-        pending().await
+        Ok(None)
     }
 
     async fn related_job(&self, _: &str) -> Result<Option<JobDetail>> {
         pending().await
+    }
+}
+
+#[async_trait]
+impl Writer for Careless {
+    fn identity(&self) -> Arc<IdentityCheck> {
+        Arc::clone(&self.identity)
     }
 
     async fn release(&self, keys: &[Key], _: bool) -> Result<Vec<Outcome>> {
@@ -91,67 +100,88 @@ impl Backend for Careless {
         }
     }
 
-    async fn replay(&self, _: &Job, _: Option<&str>) -> Result<AddResult> {
+    async fn set_paused(&self, _: &QueueName, _: bool) -> Result<()> {
         pending().await
     }
 }
 
 fn open(fault: Fault) -> (Guarded, Arc<Careless>) {
-    let backend = Arc::new(Careless { fault, batches: Mutex::default() });
+    let backend = Arc::new(Careless { fault, batches: Mutex::default(), identity: Arc::default() });
     // A response that is ready wins over an expired timeout, so only the calls that hang time out.
-    (Guarded { time_limit: Duration::ZERO, ..Guarded::new(backend.clone()) }, backend)
+    let guarded = Guarded { time_limit: Duration::ZERO, ..Guarded::new(backend.clone()) };
+    guarded.set_write_access(WriteAccess::Always);
+    (guarded, backend)
 }
 
-#[tokio::test]
+async fn plan_removal(guarded: &Guarded, jobs: usize) -> Plan<crate::ChangeJobs> {
+    guarded.plan_jobs(vec![job("", ""); jobs], JobChange::Remove, Selection::Named, |_| None).await.unwrap()
+}
+
+async fn apply(guarded: &Guarded, plan: Plan<crate::ChangeJobs>) -> Result<Vec<Outcome>> {
+    let mut outcomes = Vec::new();
+    guarded.change_jobs(plan, |_, outcome| outcomes.push(outcome)).await.map(|()| outcomes)
+}
+
+#[tokio::test(start_paused = true)]
 async fn changes_need_write_access() {
-    let ((guarded, backend), jobs) = (open(Fault::None), [job("", "")]);
-    assert_eq!(guarded.change_jobs(&jobs, JobChange::Remove).await.unwrap_err().kind, ErrorKind::ReadOnly);
-    guarded.set_write_access(WriteAccess::Until(Instant::now()));
-    assert_eq!(guarded.change_jobs(&jobs, JobChange::Remove).await.unwrap_err().kind, ErrorKind::ReadOnly);
-    assert_eq!(guarded.replay(&jobs[0], None).await.unwrap_err().kind, ErrorKind::ReadOnly);
+    let (guarded, backend) = open(Fault::None);
+    for access in [WriteAccess::Denied, WriteAccess::Until(Instant::now())] {
+        guarded.set_write_access(access);
+        assert_eq!(apply(&guarded, plan_removal(&guarded, 1).await).await.unwrap_err().kind, ErrorKind::ReadOnly);
+        let replay = guarded.plan(ReplayJob { job: job("", ""), data: None });
+        assert_eq!(guarded.replay(replay).await.unwrap_err().kind, ErrorKind::ReadOnly);
+    }
     assert!(backend.batches.lock().unwrap().is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+async fn a_plan_belongs_to_its_server() {
+    let ((guarded, backend), (other, _)) = (open(Fault::None), open(Fault::None));
+    assert_eq!(apply(&other, plan_removal(&guarded, 1).await).await, Err(Error::server_changed()));
+    let plan = plan_removal(&guarded, 1).await;
+    backend.identity.record_unverified();
+    assert!(apply(&guarded, plan).await.is_err());
+    let plan = plan_removal(&guarded, 1).await;
+    backend.identity.record_change();
+    assert_eq!(apply(&guarded, plan).await, Err(Error::server_changed()));
+    assert_eq!((guarded.write_access(), guarded.now().await), (WriteAccess::Denied, Err(Error::server_changed())));
+    assert!(backend.batches.lock().unwrap().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn missing_capabilities_fail_with_their_reason() {
     let (guarded, _) = open(Fault::None);
-    guarded.set_write_access(WriteAccess::Always);
-    assert_eq!(guarded.release(&[], false).await, Err(Error::new(ErrorKind::Forbidden, "No release.")));
+    let release = guarded.plan(ReleaseKeys { keys: Vec::new(), drop_deferred: false });
+    assert_eq!(guarded.release(release).await, Err(Error::new(ErrorKind::Forbidden, "No release.")));
     assert_eq!(guarded.keys(None).next().await, Err(Error::new(ErrorKind::Forbidden, "No keys.")));
     // Declared, but not implemented.
     assert_eq!(guarded.schedules(None).next().await.unwrap_err().kind, ErrorKind::Forbidden);
 }
 
-#[tokio::test]
-async fn changes_are_sent_in_batches() {
+#[tokio::test(start_paused = true)]
+async fn changes_are_sent_in_growing_batches() {
     let (guarded, backend) = open(Fault::None);
-    guarded.set_write_access(WriteAccess::Always);
-    let outcomes = guarded.change_jobs(&vec![job("", ""); 250], JobChange::Retry).await;
-    assert_eq!(outcomes, Ok(vec![Outcome::Applied; 250]));
-    assert_eq!(*backend.batches.lock().unwrap(), [100, 100, 50]);
+    assert_eq!(apply(&guarded, plan_removal(&guarded, 300).await).await, Ok(vec![Outcome::Applied; 300]));
+    assert_eq!(*backend.batches.lock().unwrap(), [10, 20, 40, 80, 100, 50]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_failed_batch_is_unknown_and_stops_the_change() {
     for fault in [Fault::Hang, Fault::Fail, Fault::DropOutcome] {
         let (guarded, backend) = open(fault);
-        guarded.set_write_access(WriteAccess::Always);
-        let outcomes = guarded.change_jobs(&vec![job("", ""); 250], JobChange::Retry).await.unwrap();
+        let outcomes = apply(&guarded, plan_removal(&guarded, 250).await).await.unwrap();
         let runs: Vec<_> = outcomes.chunk_by(PartialEq::eq).map(|run| (&run[0], run.len())).collect();
-        assert!(
-            matches!(runs[..], [(Outcome::Applied, 100), (Outcome::Unknown(_), 100), (Outcome::Failed(_), 50)]),
-            "{runs:?}"
-        );
-        assert_eq!(*backend.batches.lock().unwrap(), [100, 100]);
+        assert!(matches!(runs[..], [(Outcome::Applied, 10), (Outcome::Unknown(_), 20)]), "{runs:?}");
+        assert_eq!(*backend.batches.lock().unwrap(), [10, 20]);
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn calls_time_out() {
     let (guarded, _) = open(Fault::None);
-    guarded.set_write_access(WriteAccess::Always);
-    assert_eq!(guarded.now().await.unwrap_err().kind, ErrorKind::Unreachable);
-    assert_eq!(guarded.replay(&job("", ""), None).await.unwrap_err().kind, ErrorKind::Unconfirmed);
+    assert_eq!(guarded.queue("mail").await.unwrap_err().kind, ErrorKind::Unreachable);
+    let pause = guarded.plan(SetPaused { queue: job("", "").queue, is_paused: true });
+    assert_eq!(guarded.set_paused(pause).await.unwrap_err().kind, ErrorKind::Unconfirmed);
     let mut queues = guarded.queues();
     assert_eq!(queues.omissions(), []);
     assert_eq!(queues.next().await.unwrap_err().kind, ErrorKind::Unreachable);
@@ -162,5 +192,5 @@ async fn calls_time_out() {
 async fn oversized_values_in_rows_become_previews() {
     let rows = open(Fault::None).0.jobs(JobsQuery::default()).next().await.unwrap().unwrap().rows;
     assert!(rows[0].data.is_loaded());
-    assert_eq!(rows[1], large_job().truncated(PREVIEW_BYTES));
+    assert_eq!(rows[1].data, large_job().truncated(PREVIEW_BYTES).data);
 }

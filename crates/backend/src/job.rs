@@ -1,6 +1,7 @@
 //! Jobs, job queries and job changes.
 
 use crate::{Content, QueueName};
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 /// The state of a job, in list order. The last two occur only for a key's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -94,12 +95,43 @@ pub struct Job {
     pub error: Option<Content>,
     /// The payload as JSON.
     pub data: Content,
+    /// The digest of a payload that [`Job::truncated`] has shortened. Read it with [`Job::data_digest`].
+    pub truncated_digest: Option<String>,
+    /// Empty unless the server's job records include them.
+    pub links: RowLinks,
+}
+
+/// The links that come with a job's record. [`Backend::job_links`](crate::Backend::job_links) uses them to save requests.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RowLinks {
+    /// The IDs of the children and other dependencies.
+    pub depends_on: Vec<String>,
+    /// The job adds its next run when it completes.
+    pub repeats: bool,
+    pub has_deferred_add: bool,
 }
 
 impl Job {
+    /// Returns the payload's SHA-1 in hexadecimal, which a Redis script can compute too. Returns `None` if the payload was not read,
+    /// or may have been altered by decoding it.
+    pub fn data_digest(&self) -> Option<String> {
+        let Some(text) = self.data.text() else { return self.truncated_digest.clone() };
+        let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes());
+        let hex = || hash.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+        (!text.contains(char::REPLACEMENT_CHARACTER)).then(hex)
+    }
+
+    /// Returns `false` if the two payloads are known to differ.
+    pub fn may_have_data_of(&self, other: &Job) -> bool {
+        self.data_digest().zip(other.data_digest()).is_none_or(|(own, other)| own == other)
+    }
+
     /// Frees all but the first `max_bytes` of the data and of the error, for rows that are kept in memory.
     #[must_use]
     pub fn truncated(mut self, max_bytes: usize) -> Job {
+        if self.data.known_text().len() > max_bytes {
+            self.truncated_digest = self.data_digest();
+        }
         self.data.truncate(max_bytes);
         self.error.iter_mut().for_each(|error| error.truncate(max_bytes));
         self

@@ -13,6 +13,8 @@ pub fn job(name: &str, data: &str) -> Job {
         attempts: None,
         added_at: None,
         runs_at: None,
+        truncated_digest: None,
+        links: RowLinks::default(),
         started_at: None,
         finished_at: None,
         error: None,

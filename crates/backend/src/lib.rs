@@ -6,9 +6,10 @@
 //! - **Connections.** `onceover-connect` opens a backend and wraps it in [`Guarded`]. A backend reconnects by itself, so a request
 //!   that failed with [`ErrorKind::Unreachable`] can be repeated.
 //! - **Lists** are read through [`Pages`]. A list that lacks rows says why with an [`Omission`].
-//! - **Changes** take the [`Key`] or [`Job`] as it was read, and are applied only if it is still unchanged. Each item has its own
-//!   [`Outcome`]. An error means that nothing was changed, unless it is [`ErrorKind::Unconfirmed`]; see [`Outcome::complete`].
-//! - **Refusals.** [`JobAction::refusal`] decides which actions a job allows, from the facts in [`JobLinks`].
+//! - **Changes** are made by applying a [`Plan`], which holds each [`Key`] or [`Job`] as it was read. A target that has changed is
+//!   skipped. Each has its own [`Outcome`]. An error means that nothing was changed, unless it is [`ErrorKind::Unconfirmed`].
+//! - **Refusals.** [`JobAction::refusal`] decides which actions a job allows, and [`JobAction::consequences`] what they do to other
+//!   work. Both use the facts in [`JobLinks`].
 //!
 //! ```
 //! use onceover_backend::{Backend, Key, Result};
@@ -23,41 +24,50 @@
 //! ```
 
 mod add;
+mod apply;
 pub mod budget;
 mod capability;
 mod change;
+mod consequence;
 mod content;
 mod error;
 mod guarded;
+mod identity;
 mod job;
 mod key;
 mod pages;
+mod plan;
 mod queue;
 mod refusal;
 mod system;
 mod tally;
+mod writer;
 
 pub use add::{Add, AddResult, AddsMode, Decision};
 pub use async_trait::async_trait;
 pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
-pub use change::{AddTarget, Cleaned, Cleanup, NewJob, Outcome, RetryDelay};
+pub use change::{AddTarget, CleanBatch, Cleaned, Cleanup, NewJob, Outcome, RetryDelay};
+pub use consequence::{Candidate, Consequence, Selection, Target, Targets};
 pub use content::{Content, format_bytes};
 pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use guarded::{Guarded, WriteAccess};
-pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
+pub use identity::IdentityCheck;
+pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery, RowLinks};
 pub use key::{Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, StuckReason, Verdict};
 pub use pages::{Omission, Page, Pages};
+pub use plan::{AddJob, Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, ReplayJob, RestoreKeys, SetPaused};
 pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, Throttle};
 pub use refusal::{JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
 /// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.
 pub use tokio::time::Instant;
+pub use writer::Writer;
 
 use crate::pages::Failing;
 
-/// A connection to a queue server.
+/// A connection to a queue server, for reading. [`Writer`] has the changes.
 ///
 /// A `queue` argument is a [`QueueName`] as text, or only its name if that is unambiguous. Timestamps are milliseconds since the Unix
 /// epoch on the server's clock. The methods that need a [`Capability`] fail by default, with the reason why it is missing.
@@ -192,37 +202,9 @@ pub trait Backend: Send + Sync {
         Box::new(Failing(self.capabilities().unsupported(Capability::Schedules)))
     }
 
-    /// Releases keys from their owners. `drop_deferred` also removes their deferred adds. [`Guarded`] rejects job IDs.
-    async fn release(&self, _keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>> {
-        Err(self.capabilities().unsupported(Capability::Release))
-    }
-
-    /// Returns released keys to their owners with their remaining TTL. Refuses keys that would be stuck, and does not restore deferred
-    /// adds.
-    async fn restore(&self, _keys: &[Key]) -> Result<Vec<Outcome>> {
-        Err(self.capabilities().unsupported(Capability::Restore))
-    }
-
     /// Returns the links of each job, in the same order. Links that none of the `actions` depends on may be left out.
     async fn job_links(&self, jobs: &[Job], _actions: &[JobAction]) -> Result<Vec<JobLinks>> {
         Ok(jobs.iter().map(JobLinks::of_state).collect())
-    }
-
-    /// Applies the same change to each job. The caller has checked [`JobAction::refusal`].
-    async fn change_jobs(&self, _jobs: &[Job], _change: JobChange) -> Result<Vec<Outcome>> {
-        Err(self.capabilities().unsupported(Capability::ChangeJobs))
-    }
-
-    /// Sends a job's add again, optionally with other JSON data. The add is deduplicated like any other. The caller has checked
-    /// [`JobAction::refusal`].
-    async fn replay(&self, _job: &Job, _data: Option<&str>) -> Result<AddResult> {
-        Err(self.capabilities().unsupported(Capability::Replay))
-    }
-
-    /// Replaces a job's payload with JSON, unless the job or its payload has changed. [`Job::data`] is loaded, and the caller has
-    /// checked [`JobAction::refusal`].
-    async fn edit_data(&self, _job: &Job, _data: &str) -> Result<Outcome> {
-        Err(self.capabilities().unsupported(Capability::EditData))
     }
 
     /// Returns the queue that an add to `queue` would go to, even if it does not exist yet.
@@ -231,33 +213,14 @@ pub trait Backend: Send + Sync {
         Ok(AddTarget { queue: QueueName { prefix: None, name: queue.to_owned() }, exists })
     }
 
-    /// Fails if [`Backend::add`] is known to reject the job. Changes nothing.
+    /// Fails if [`Writer::add`] is known to reject the job. Changes nothing.
     async fn check_add(&self, _queue: &QueueName, _job: &NewJob) -> Result<()> {
         Ok(())
     }
 
-    /// Adds a job, and creates the queue if necessary. The caller has checked that the payload is JSON.
-    async fn add(&self, _queue: &QueueName, _job: &NewJob) -> Result<AddResult> {
-        Err(self.capabilities().unsupported(Capability::Add))
-    }
-
-    /// Pauses or resumes a queue. Active jobs continue, and adds are still accepted.
-    async fn set_paused(&self, _queue: &QueueName, _is_paused: bool) -> Result<()> {
-        Err(self.capabilities().unsupported(Capability::Pause))
-    }
-
-    /// Counts the jobs that are old enough for a cleanup, or returns `None` if that would require listing them.
-    async fn count_old_jobs(&self, _queue: &QueueName, _cleanup: Cleanup) -> Result<Option<u64>> {
-        Ok(None)
-    }
-
-    /// Returns how many of these jobs, which are in the cleanup's state, it would remove.
-    async fn count_cleanable(&self, jobs: &[Job], cleanup: Cleanup) -> Result<u64> {
-        Ok(jobs.iter().filter(|job| cleanup.selects(job)).count() as u64)
-    }
-
-    /// Removes old jobs, oldest first, and releases their keys. Removes fewer than the limit only if no more can be removed.
-    async fn clean(&self, _queue: &QueueName, cleanup: Cleanup) -> Cleaned {
-        self.capabilities().unsupported(cleanup.capability()).into()
+    /// Lists the jobs that are old enough for a cleanup, oldest first, without their names, payloads and errors. The list may end
+    /// with an [`Omission`] after more than [`Cleanup::PLAN_JOBS_MAX`] jobs.
+    fn old_jobs(&self, _queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
+        Box::new(Failing(self.capabilities().unsupported(cleanup.capability())))
     }
 }

@@ -12,6 +12,16 @@ pub struct QueueName {
     pub name: String,
 }
 
+impl QueueName {
+    /// The prefix that BullMQ and Bull use unless another one is configured.
+    pub const DEFAULT_PREFIX: &str = "bull";
+
+    /// Returns the name with its prefix, unless that is the default. The activity log names queues in this way.
+    pub fn short(&self) -> String {
+        if self.prefix.as_deref() == Some(QueueName::DEFAULT_PREFIX) { self.name.clone() } else { self.to_string() }
+    }
+}
+
 impl fmt::Display for QueueName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.prefix {

@@ -1,6 +1,6 @@
 //! The rules for which actions a job allows. They are the same for every backend and every front end.
 
-use crate::{Capabilities, Capability, Job, JobChange, JobState, Outcome};
+use crate::{Capabilities, Capability, Consequence, Job, JobChange, JobState, Outcome};
 use std::fmt;
 
 /// An action on one job.
@@ -11,6 +11,8 @@ pub enum JobAction {
     Replay,
     /// Replaces the job's payload.
     Edit,
+    /// Removes the job as part of a cleanup.
+    Clean,
 }
 
 /// What ties a job to a worker, a flow or a schedule. [`Backend::job_links`](crate::Backend::job_links) reads it.
@@ -30,6 +32,10 @@ pub struct JobLinks {
     pub is_next_run: bool,
     /// The job belongs to a group whose order and limits the backend cannot maintain.
     pub is_in_group: bool,
+    /// What a removal or a retry would do to other work.
+    pub consequences: Vec<Consequence>,
+    /// The queue and ID of each failed child or dependency whose result the job needs.
+    pub failed_children: Vec<(String, String)>,
     /// Actions that the backend cannot perform on this job, each with a complete sentence that says why.
     pub unsupported: Vec<(JobAction, String)>,
 }
@@ -58,17 +64,24 @@ pub enum Refusal {
     InGroup,
     InFlow,
     Scheduled,
+    /// The change has this consequence, and the user did not select the job individually.
+    NotNamed(Consequence),
     /// The backend or the connection lacks the feature, for this reason.
     Unsupported(String),
 }
 
 impl JobAction {
+    pub fn is_removal(self) -> bool {
+        matches!(self, JobAction::Change(JobChange::Remove) | JobAction::Clean)
+    }
+
     /// Returns the refusal that follows from the connection and the job's state, without reading the job's links.
     pub fn refusal_by_state(self, capabilities: &Capabilities, job: &Job) -> Option<Refusal> {
         use JobChange::{Promote, Remove, Retry};
         let capability = match (self, job.state) {
             (JobAction::Replay, _) => Capability::Replay,
             (JobAction::Edit, _) => Capability::EditData,
+            (JobAction::Clean, _) => Capability::Clean,
             (JobAction::Change(Remove), JobState::Completed) => Capability::RemoveCompleted,
             (JobAction::Change(_), _) => Capability::ChangeJobs,
         };
@@ -76,7 +89,7 @@ impl JobAction {
             return Some(Refusal::Unsupported(reason.to_owned()));
         }
         match (self, job.state) {
-            (JobAction::Change(Remove), _) => None,
+            (JobAction::Change(Remove) | JobAction::Clean, _) => None,
             (_, JobState::Gone) => Some(Refusal::Gone),
             (JobAction::Edit, JobState::Active | JobState::Completed) => Some(Refusal::NotEditable(job.state)),
             (JobAction::Change(Retry), JobState::Failed | JobState::Completed)
@@ -95,10 +108,10 @@ impl JobAction {
             JobAction::Change(JobChange::Promote) => {
                 vec![(links.is_next_run, Refusal::NextRun), (links.is_in_group, Refusal::InGroup)]
             }
-            JobAction::Change(JobChange::Remove) => vec![
+            JobAction::Change(JobChange::Remove) | JobAction::Clean => vec![
                 (links.is_locked, Refusal::Locked),
                 (links.is_awaited, Refusal::Awaited),
-                (links.owns_children && is_unfinished, Refusal::OwnsChildren),
+                (links.owns_children && is_unfinished && self != JobAction::Clean, Refusal::OwnsChildren),
                 (links.is_next_run && is_unfinished, Refusal::NextRun),
                 (links.is_in_group && is_unfinished, Refusal::InGroup),
             ],
@@ -133,6 +146,9 @@ impl fmt::Display for Refusal {
             }
             Refusal::NotEditable(state) => {
                 return write!(formatter, "The job {}, so a new payload would have no effect.", status(state));
+            }
+            Refusal::NotNamed(consequence) => {
+                return write!(formatter, "{consequence} To change the job anyway, select it individually.");
             }
             Refusal::Completed => "The job has completed. Completed jobs are retried only when they are selected explicitly.",
             Refusal::Gone => "The job's record no longer exists. Only its ID can be removed.",

@@ -1,6 +1,7 @@
 //! Counts what the changes on a connection achieved, so that a front end can record them without knowing each action.
 
-use crate::{AddResult, Cleaned, Error, ErrorKind, Outcome, Result};
+use crate::{AddResult, Cleaned, Error, ErrorKind, Outcome, QueueName, Result};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The combined result of one or more changes.
@@ -15,6 +16,8 @@ pub struct Tally {
     /// The error that stopped a change. If it is [`ErrorKind::Unconfirmed`], more items may have been changed.
     pub error: Option<Error>,
     pub add: Option<AddResult>,
+    /// The queue that the first plan was made for.
+    pub queue: Option<QueueName>,
 }
 
 impl Tally {
@@ -31,14 +34,20 @@ impl Tally {
 
 /// Observes every change of a [`Guarded`](crate::Guarded) backend.
 pub struct ChangeCounter {
-    before_change: Box<dyn Fn() + Send + Sync>,
+    before_change: Box<dyn Fn(&Tally) + Send + Sync>,
     tally: Mutex<Tally>,
+    is_interrupted: AtomicBool,
 }
 
 impl ChangeCounter {
     /// `before_change` is called before each change is sent.
-    pub fn new(before_change: impl Fn() + Send + Sync + 'static) -> ChangeCounter {
-        ChangeCounter { before_change: Box::new(before_change), tally: Mutex::default() }
+    pub fn new(before_change: impl Fn(&Tally) + Send + Sync + 'static) -> ChangeCounter {
+        ChangeCounter { before_change: Box::new(before_change), tally: Mutex::default(), is_interrupted: false.into() }
+    }
+
+    /// Makes every further change fail with [`ErrorKind::Interrupted`]. A batch that has been sent is completed.
+    pub fn interrupt(&self) {
+        self.is_interrupted.store(true, Ordering::Relaxed);
     }
 
     pub fn tally(&self) -> Tally {
@@ -46,13 +55,24 @@ impl ChangeCounter {
     }
 
     pub(crate) async fn count<T: Counted>(&self, change: impl Future<Output = Result<T>>) -> Result<T> {
-        (self.before_change)();
-        let result = change.await;
+        (self.before_change)(&self.tally());
+        let result = match self.is_interrupted.load(Ordering::Relaxed) {
+            true => Err(Error::new(ErrorKind::Interrupted, "The command was interrupted.")),
+            false => change.await,
+        };
         match &result {
-            Ok(value) => value.add_to(&mut self.locked()),
+            Ok(value) => self.record(value),
             Err(error) => self.locked().fail(error.clone()),
         }
         result
+    }
+
+    pub(crate) fn record(&self, result: &impl Counted) {
+        result.add_to(&mut self.locked());
+    }
+
+    pub(crate) fn record_queue(&self, queue: &QueueName) {
+        self.locked().queue.get_or_insert_with(|| queue.clone());
     }
 
     fn locked(&self) -> MutexGuard<'_, Tally> {
@@ -79,7 +99,7 @@ impl Counted for AddResult {
 
 impl Counted for Cleaned {
     fn add_to(&self, tally: &mut Tally) {
-        tally.applied += self.removed;
+        (tally.applied, tally.skipped) = (tally.applied + self.removed, tally.skipped + self.skipped);
         self.error.iter().for_each(|error| tally.fail(error.clone()));
     }
 }

@@ -1,18 +1,18 @@
-//! Promotes, retries, removes and edits jobs as BullMQ's own methods do.
+//! Promotes, retries, removes, cleans and edits jobs as BullMQ's own methods do.
 
 use crate::bull;
 use crate::connection::Connection;
+use crate::control;
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
-use crate::links::CHILD_KEYS;
 use crate::script::{self, source};
 use crate::servers::Servers;
-use crate::value::text;
-use onceover_backend::{Error, Job, JobChange, JobState, Outcome, Refusal};
+use crate::value::{list, text};
+use onceover_backend::{CleanBatch, Cleaned, Error, Job, JobChange, Outcome, Refusal};
 use redis::Value;
 
 /// Number of list entries searched from each end, which takes less than a millisecond.
-pub const SEARCH_DEPTH: &str = "10000";
+const SEARCH_DEPTH: &str = "10000";
 
 /// Applies the change to each job, and returns one outcome per job.
 pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
@@ -23,10 +23,7 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
             let conn = servers.for_queue(&keyspace).await?;
             let flavor = flavor::current(&conn, &keyspace).await?;
             for job in same_queue {
-                outcomes.push(match flavor {
-                    Flavor::BullMq => change_job(&conn, &keyspace, job, change).await?,
-                    Flavor::Bull => bull::change_job(&conn, job, change).await?,
-                });
+                outcomes.push(change_job(&conn, &keyspace, flavor, job, change).await?);
             }
         }
         Ok(())
@@ -35,16 +32,34 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
     Outcome::complete(outcomes, jobs.len(), result)
 }
 
-async fn change_job(conn: &Connection, keyspace: &Keyspace, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-    let response = match (change, job.state) {
-        (JobChange::Retry, JobState::Failed | JobState::Completed) | (JobChange::Promote, JobState::Delayed) => {
-            run(conn, keyspace, job).await?
-        }
-        (JobChange::Retry, state) => return Ok(Refusal::NotFinished(state).into()),
-        (JobChange::Promote, state) => return Ok(Refusal::NotDelayed(state).into()),
-        (JobChange::Remove, _) => remove(conn, keyspace, job).await?,
-    };
-    Ok(outcome(&response))
+async fn change_job(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    flavor: Flavor,
+    job: &Job,
+    change: JobChange,
+) -> Result<Outcome, Error> {
+    match (change, flavor) {
+        (JobChange::Remove, _) => Ok(remove(conn, keyspace, flavor, ["remove", ""], std::slice::from_ref(job))
+            .await?
+            .pop()
+            .unwrap_or(Outcome::Stale)),
+        (JobChange::Retry | JobChange::Promote, Flavor::BullMq) => Ok(outcome(&run(conn, keyspace, job).await?)),
+        (JobChange::Retry | JobChange::Promote, Flavor::Bull) => bull::run_job(conn, keyspace, job).await,
+    }
+}
+
+/// Removes a batch of old jobs. The last batch writes BullMQ's `cleaned` event.
+pub async fn clean(servers: &Servers, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
+    let (conn, keyspace, flavor) = control::connect(servers, batch.queue).await?;
+    let count = if batch.is_last { batch.removed_before.to_string() } else { String::new() };
+    Ok(Cleaned::of_outcomes(&remove(&conn, &keyspace, flavor, ["clean", &count], batch.jobs).await?))
+}
+
+/// Returns the script arguments that describe a job as it was read. See `scripts/unchanged.lua`.
+pub fn planned_args(job: &Job) -> [String; 5] {
+    let (started_at, digest) = (job.started_at.unwrap_or(0).to_string(), job.data_digest().unwrap_or_default());
+    [job.id.clone(), job.state.as_str().to_owned(), job.version.clone(), started_at, digest]
 }
 
 /// Replaces a job's payload. Bull stores it in the same field.
@@ -75,22 +90,26 @@ pub fn outcome(response: &Value) -> Outcome {
 }
 
 async fn run(conn: &Connection, keyspace: &Keyspace, job: &Job) -> Result<Value, Error> {
-    let (id, set) = (job.id.as_str(), job.state.as_str());
+    let (id, set, dependencies) = (job.id.as_str(), job.state.as_str(), format!("{}:dependencies", job.id));
     let keys = [id, set, "wait", "paused", "prioritized", "pc", "marker", "meta", "events", "active", "repeat"];
-    script::run(conn, source!("run.lua"), &keys.map(|name| keyspace.key(name)), &[id, &job.version, set]).await
+    let keys: Vec<String> =
+        keys.into_iter().chain(["waiting-children", &dependencies]).map(|name| keyspace.key(name)).collect();
+    script::run(conn, source!("run.lua"), &keys, &planned_args(job).each_ref().map(String::as_str)).await
 }
 
-async fn remove(conn: &Connection, keyspace: &Keyspace, job: &Job) -> Result<Value, Error> {
-    let id = job.id.as_str();
-    let mut keys = vec![keyspace.key(id), keyspace.lock_key(id)];
-    keys.extend(CHILD_KEYS.map(|suffix| keyspace.key(&format!("{id}:{suffix}"))));
-    keys.push(keyspace.logs_key(id));
-    // For a job without a deduplication key, pass placeholder keys that never exist.
-    let key = job.key.as_deref();
-    keys.push(key.map_or_else(|| keyspace.lock_key(""), |key| keyspace.dedup_key(key)));
-    keys.push(key.map_or_else(|| keyspace.lock_key(""), |key| keyspace.deferred_key(key)));
-    let sets = ["completed", "waiting-children", "delayed", "failed", "prioritized"];
-    let queue_keys = ["events", "meta"].into_iter().chain(sets).chain(["wait", "paused", "active", "repeat"]);
-    keys.extend(queue_keys.map(|name| keyspace.key(name)));
-    script::run(conn, source!("remove.lua"), &keys, &[id, &job.version, job.state.as_str(), SEARCH_DEPTH]).await
+async fn remove(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    flavor: Flavor,
+    [mode, cleaned_before]: [&str; 2],
+    jobs: &[Job],
+) -> Result<Vec<Outcome>, Error> {
+    let planned: Vec<String> = jobs.iter().flat_map(planned_args).collect();
+    let args: Vec<&str> =
+        [mode, SEARCH_DEPTH, cleaned_before].into_iter().chain(planned.iter().map(String::as_str)).collect();
+    let response = match flavor {
+        Flavor::BullMq => script::run(conn, source!("remove.lua"), &[keyspace.key("")], &args).await?,
+        Flavor::Bull => bull::remove_jobs(conn, keyspace, &args).await?,
+    };
+    Ok(list(&response).iter().map(outcome).collect())
 }

@@ -4,6 +4,7 @@ use crate::address::Address;
 use crate::budget::Headroom;
 use crate::cache::Cache;
 use crate::error;
+use crate::pin::Pin;
 use crate::redirect;
 use crate::socket::Socket;
 use crate::topology::Topology;
@@ -29,6 +30,8 @@ pub struct Connection {
     socket: Arc<Mutex<Option<Socket>>>,
     /// The cluster or Sentinel that this server belongs to, if any.
     topology: Weak<Topology>,
+    /// Checks each new socket. A connection to a Sentinel has none.
+    pin: Option<Arc<Pin>>,
     lost: Arc<AtomicBool>,
     headroom: Arc<Mutex<Option<(Headroom, Instant)>>>,
     denied: Arc<Mutex<HashMap<&'static str, Instant>>>,
@@ -51,6 +54,7 @@ impl Connection {
             address,
             socket: Arc::default(),
             topology: Weak::new(),
+            pin: None,
             lost: Arc::default(),
             headroom: Arc::default(),
             denied: Arc::default(),
@@ -60,7 +64,14 @@ impl Connection {
 
     /// Makes this connection follow the redirects and failovers of a topology.
     pub fn within(self, topology: &Arc<Topology>) -> Connection {
-        Connection { topology: Arc::downgrade(topology), ..self }
+        Connection { topology: Arc::downgrade(topology), pin: Some(Arc::clone(&topology.pin)), ..self }
+    }
+
+    /// Records the identity of the server, and makes this connection refuse any other from now on.
+    pub async fn pinned(self, pin: &Arc<Pin>) -> Result<Connection, Error> {
+        let reader = Arc::clone(pin);
+        pin.accept(&self.with_socket(Retry::Yes, move |socket| reader.request(socket)).await?, &self.address)?;
+        Ok(Connection { pin: Some(Arc::clone(pin)), ..self })
     }
 
     /// Returns the server's free memory, reusing a recent reading.
@@ -233,8 +244,9 @@ impl Connection {
         retry: Retry,
         work: impl Fn(&mut Socket) -> RedisResult<T> + Send + 'static,
     ) -> Result<T, Error> {
-        let (socket, address) = (Arc::clone(&self.socket), self.address.clone());
-        let task = tokio::task::spawn_blocking(move || exchange(&mut locked(&socket), &address, retry, &work));
+        let (socket, address, pin) = (Arc::clone(&self.socket), self.address.clone(), self.pin.clone());
+        let task =
+            tokio::task::spawn_blocking(move || exchange(&mut locked(&socket), &address, pin.as_deref(), retry, &work));
         let result = task.await.unwrap_or_else(|cause| Err(Error::new(ErrorKind::Other, cause.to_string())));
         let is_lost =
             matches!(&result, Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unconfirmed));
@@ -251,6 +263,7 @@ pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 fn exchange<T>(
     socket: &mut Option<Socket>,
     address: &Address,
+    pin: Option<&Pin>,
     retry: Retry,
     work: &impl Fn(&mut Socket) -> RedisResult<T>,
 ) -> Result<T, Error> {
@@ -274,6 +287,7 @@ fn exchange<T>(
         }
     }
     let mut raw = Socket::open(address)?;
+    pin.map_or(Ok(()), |pin| pin.verify(&mut raw, address))?;
     let result = work(&mut raw).map_err(failed)?;
     *socket = Some(raw);
     Ok(result)

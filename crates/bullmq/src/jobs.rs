@@ -14,7 +14,7 @@ use crate::unreadable::Undecodable;
 use crate::value::{list, text, undecodable};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{
-    Content, Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, async_trait, format_bytes,
+    Content, Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, RowLinks, async_trait, format_bytes,
 };
 use redis::{Pipeline, Value};
 use std::collections::{HashSet, VecDeque};
@@ -37,7 +37,7 @@ const READS_MAX: usize = 20;
 const SEARCHED_BYTES_MAX: u64 = ROUND_TRIP_BYTES as u64 * 5 / 4;
 
 #[derive(Clone, Copy, Debug)]
-enum Order {
+pub enum Order {
     ListFromRight,
     LowestFirst,
     HighestFirst,
@@ -179,7 +179,7 @@ impl Pages<Job> for Jobs {
 }
 
 /// Reads one batch of job IDs from a list, or IDs and scores from a sorted set.
-async fn read_entries(
+pub async fn read_entries(
     conn: &Connection,
     keyspace: &Keyspace,
     collection: &str,
@@ -268,6 +268,8 @@ pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>,
         finished_at: timestamp("finishedOn"),
         error,
         data: data.unwrap_or_default(),
+        truncated_digest: None,
+        links: RowLinks::default(),
     }
 }
 

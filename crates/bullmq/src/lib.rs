@@ -41,7 +41,9 @@ mod logs;
 mod lookup;
 mod metrics;
 mod monitor;
+mod old_jobs;
 mod owners;
+mod pin;
 mod probe;
 mod queues;
 mod ranges;
@@ -73,9 +75,10 @@ use crate::detail::Scope;
 use crate::discovery::Discovery;
 use crate::servers::Servers;
 use onceover_backend::{
-    Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job,
-    JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob, Outcome, Pages,
-    Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, async_trait,
+    Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup, Error,
+    ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind,
+    MinuteCount, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, Writer,
+    async_trait,
 };
 use redis::Pipeline;
 use std::sync::{Arc, Mutex};
@@ -209,6 +212,10 @@ impl Backend for BullMq {
         lookup::refresh(&self.servers, keys).await
     }
 
+    fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
+        Box::new(old_jobs::OldJobs::new(self.servers.clone(), queue.into(), cleanup))
+    }
+
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         Box::new(jobs::Jobs::new(self.discover(query.queue.as_deref()), query))
     }
@@ -248,6 +255,29 @@ impl Backend for BullMq {
         Box::new(schedules::Schedules(self.discover(queue)))
     }
 
+    async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
+        links::read(&self.servers, jobs, actions).await
+    }
+
+    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
+        add::check(&self.servers, queue, job).await.map(drop)
+    }
+
+    async fn add_target(&self, queue: &str) -> Result<AddTarget, Error> {
+        add::target(&self.servers, queue).await
+    }
+
+    async fn explain_empty(&self, queue: Option<&str>) -> Result<String, Error> {
+        queues::explain_empty(&self.servers, queue).await
+    }
+}
+
+#[async_trait]
+impl Writer for BullMq {
+    fn identity(&self) -> Arc<IdentityCheck> {
+        Arc::clone(&self.servers.pin.check)
+    }
+
     async fn release(&self, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
         release::release(&self.servers, keys, with_deferred).await
     }
@@ -264,28 +294,8 @@ impl Backend for BullMq {
         replay::replay(&self.servers, job, data).await
     }
 
-    async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
-        links::read(&self.servers, jobs, actions).await
-    }
-
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
         change::edit_data(&self.servers, job, data).await
-    }
-
-    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
-        add::check(&self.servers, queue, job).await.map(drop)
-    }
-
-    async fn count_old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Result<Option<u64>, Error> {
-        control::count_old_jobs(&self.servers, queue, cleanup).await
-    }
-
-    async fn count_cleanable(&self, jobs: &[Job], cleanup: Cleanup) -> Result<u64, Error> {
-        control::count_cleanable(&self.servers, jobs, cleanup).await
-    }
-
-    async fn add_target(&self, queue: &str) -> Result<AddTarget, Error> {
-        add::target(&self.servers, queue).await
     }
 
     async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
@@ -296,11 +306,7 @@ impl Backend for BullMq {
         control::set_paused(&self.servers, queue, is_paused).await
     }
 
-    async fn clean(&self, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
-        control::clean(&self.servers, queue, cleanup).await
-    }
-
-    async fn explain_empty(&self, queue: Option<&str>) -> Result<String, Error> {
-        queues::explain_empty(&self.servers, queue).await
+    async fn clean(&self, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
+        change::clean(&self.servers, batch).await
     }
 }

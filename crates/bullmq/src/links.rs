@@ -8,21 +8,27 @@ use crate::owners::BATCH_SIZE;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use crate::version::Version;
-use onceover_backend::{Error, Job, JobAction, JobLinks, JobState};
-use redis::Pipeline;
+use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
+use redis::{Pipeline, Value};
 
 /// The suffixes of the Redis keys in which a parent lists its children.
 pub const CHILD_KEYS: [&str; 4] = ["dependencies", "processed", "failed", "unsuccessful"];
+/// The failed children that are read for each parent. A parent with more is never retried together with all of them.
+const FAILED_CHILDREN_MAX: isize = 200;
 
 /// Returns the links of each job.
 pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
+    // No flow or schedule needs a completed job, and only one with a key can have a deferred add.
+    if actions == [JobAction::Clean] && jobs.iter().all(|job| job.state == JobState::Completed && job.key.is_none()) {
+        return Ok(vec![JobLinks::default(); jobs.len()]);
+    }
     let mut links = Vec::with_capacity(jobs.len());
     for same_queue in jobs.chunk_by(|a, b| a.queue == b.queue) {
         let keyspace = Keyspace::from(&same_queue[0].queue);
         let conn = servers.for_queue(&keyspace).await?;
         if flavor::of(&conn, &keyspace).await? == Flavor::Bull {
             for batch in same_queue.chunks(BATCH_SIZE) {
-                let found = batch.iter().zip(read_batch(&conn, &keyspace, batch).await?);
+                let found = batch.iter().zip(read_batch(&conn, &keyspace, batch, actions).await?);
                 links.extend(found.map(|(job, links)| bull::complete_links(job, links)));
             }
             continue;
@@ -33,14 +39,19 @@ pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Res
             unsupported.extend(reason.map(|reason| (JobAction::Replay, reason.to_owned())));
         }
         for batch in same_queue.chunks(BATCH_SIZE) {
-            let found = read_batch(&conn, &keyspace, batch).await?;
+            let found = read_batch(&conn, &keyspace, batch, actions).await?;
             links.extend(found.into_iter().map(|links| JobLinks { unsupported: unsupported.clone(), ..links }));
         }
     }
     Ok(links)
 }
 
-async fn read_batch(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Result<Vec<JobLinks>, Error> {
+async fn read_batch(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    jobs: &[Job],
+    actions: &[JobAction],
+) -> Result<Vec<JobLinks>, Error> {
     let mut commands = Pipeline::new();
     for job in jobs {
         // `rjk` names the job's schedule, and `gid` its group.
@@ -77,11 +88,78 @@ async fn read_batch(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Res
             let is_member = responses.next().as_ref().and_then(number);
             links.is_awaited = is_member.map_or(job.state != JobState::Completed, |is_member| is_member == 1);
         }
-        if let Some(schedule) = schedule {
+        if schedule.is_some() {
             let next_at = text(&conn.check(responses.next().unwrap_or_default())?);
-            links.is_next_run = next_at.is_some_and(|next_at| job.id == format!("repeat:{schedule}:{next_at}"));
+            links.is_next_run = next_at.is_some_and(|next_at| job.id.ends_with(&format!(":{next_at}")));
         }
         Ok(links)
     };
-    jobs.iter().zip(links).map(complete).collect()
+    let mut links: Vec<JobLinks> = jobs.iter().zip(links).map(complete).collect::<Result<_, Error>>()?;
+    let is_retry = actions.contains(&JobAction::Change(JobChange::Retry));
+    if is_retry {
+        read_failed_children(conn, keyspace, jobs, &mut links).await?;
+    }
+    if is_retry || actions.iter().any(|action| action.is_removal()) {
+        read_key_consequences(conn, keyspace, jobs, &mut links).await?;
+    }
+    Ok(links)
+}
+
+async fn read_failed_children(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    jobs: &[Job],
+    links: &mut [JobLinks],
+) -> Result<(), Error> {
+    let parents: Vec<_> = jobs.iter().zip(links).filter(|(_, links)| links.owns_children).collect();
+    let mut commands = Pipeline::new();
+    for (job, _) in &parents {
+        commands
+            .cmd("ZRANGE")
+            .arg(keyspace.key(&format!("{}:unsuccessful", job.id)))
+            .arg(0)
+            .arg(FAILED_CHILDREN_MAX - 1);
+    }
+    for ((_, links), children) in parents.into_iter().zip(query_if_any(conn, &commands).await?) {
+        let split = |hash: String| hash.rsplit_once(':').map(|(queue, id)| (queue.to_owned(), id.to_owned()));
+        links.failed_children = list(&children).iter().filter_map(text).filter_map(split).collect();
+    }
+    Ok(())
+}
+
+/// Finds the jobs that own a key with a deferred add, and those whose key another unfinished job holds.
+async fn read_key_consequences(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    jobs: &[Job],
+    links: &mut [JobLinks],
+) -> Result<(), Error> {
+    let keyed: Vec<_> =
+        jobs.iter().zip(links).filter_map(|(job, links)| Some((job, job.key.as_ref()?, links))).collect();
+    let mut commands = Pipeline::new();
+    for (_, key, _) in &keyed {
+        commands.cmd("MGET").arg(keyspace.dedup_key(key)).cmd("EXISTS").arg(keyspace.deferred_key(key));
+    }
+    let (responses, mut owners, mut twins) = (query_if_any(conn, &commands).await?, Pipeline::new(), Vec::new());
+    for ((job, key, links), responses) in keyed.into_iter().zip(responses.chunks(2)) {
+        match list(&responses[0]).first().and_then(text) {
+            Some(owner) if owner != job.id && !job.state.is_unfinished() => {
+                owners.cmd("HMGET").arg(keyspace.key(&owner)).arg(&["timestamp", "finishedOn"]);
+                twins.push((links, Consequence::RunsTwice { key: key.clone(), other_job: owner }));
+            }
+            Some(owner) if owner == job.id && number(&responses[1]) == Some(1) => {
+                links.consequences.push(Consequence::DeletesDeferredAdd);
+            }
+            _ => {}
+        }
+    }
+    for ((links, runs_twice), owner) in twins.into_iter().zip(query_if_any(conn, &owners).await?) {
+        let [exists, has_finished] = [0, 1].map(|index| list(&owner).get(index).and_then(text).is_some());
+        links.consequences.extend((exists && !has_finished).then_some(runs_twice));
+    }
+    Ok(())
+}
+
+async fn query_if_any(conn: &Connection, commands: &Pipeline) -> Result<Vec<Value>, Error> {
+    if commands.is_empty() { Ok(Vec::new()) } else { conn.query(commands).await }
 }

@@ -32,6 +32,7 @@ macro_rules! source {
             include_str!("scripts/access.lua"),
             include_str!("scripts/layout.lua"),
             include_str!("scripts/links.lua"),
+            include_str!("scripts/unchanged.lua"),
             include_str!(concat!("scripts/", $name)),
         )
     };

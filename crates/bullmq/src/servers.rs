@@ -5,6 +5,7 @@ use crate::address::{Address, Settings};
 use crate::connection::Connection;
 use crate::identify::{self, Identity, Mode};
 use crate::keyspace::Keyspace;
+use crate::pin::Pin;
 use crate::ranges::EVAL_COMMANDS;
 use crate::sentinel::Sentinels;
 use crate::topology::{Kind, Topology};
@@ -31,6 +32,7 @@ pub struct ServerInfo {
 pub struct Servers {
     /// Server information from the first connection.
     pub info: ServerInfo,
+    pub pin: Arc<Pin>,
     deployment: Deployment,
 }
 
@@ -39,6 +41,8 @@ impl Servers {
     pub async fn open(settings: &Settings) -> Result<Servers, Error> {
         let address = Address::new(settings)?;
         let (conn, identity) = identify::connect(&address, &settings.sentinel_login).await?;
+        let pin = Pin::new(identity.mode);
+        let conn = if identity.mode == Mode::Sentinel { conn } else { conn.pinned(&pin).await? };
         let (deployment, info) = match identity.mode {
             Mode::Single => {
                 let is_replica = identity.is_replica == Some(true);
@@ -50,18 +54,18 @@ impl Servers {
             Mode::Cluster => {
                 let kind = Kind::Cluster { is_seed_primary: identity.is_replica == Some(false) };
                 let info = ServerInfo::new(identity, &format!("at {address}"));
-                (Deployment::Managed(Topology::open(address, kind, &conn).await?), info)
+                (Deployment::Managed(Topology::open(address, kind, &pin, &conn).await?), info)
             }
             Mode::Sentinel => {
                 let sentinels = Sentinels::discover(conn.clone(), settings.master.as_deref()).await?;
                 // The primary's own address would be wrong after a failover.
                 let location = format!("at {address}#{} (Sentinel)", sentinels.master);
-                let topology = Topology::open(address, Kind::Sentinel(sentinels), &conn).await?;
+                let topology = Topology::open(address, Kind::Sentinel(sentinels), &pin, &conn).await?;
                 let identity = identify::identify(&topology.server_for("").await?).await?;
                 (Deployment::Managed(topology), ServerInfo::new(identity, &location))
             }
         };
-        Ok(Servers { info, deployment })
+        Ok(Servers { info, pin, deployment })
     }
 
     /// Returns the servers that hold queues now. On a cluster, this costs a round trip to each of them.

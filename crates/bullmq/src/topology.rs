@@ -4,6 +4,7 @@ use crate::address::{Address, Endpoint};
 use crate::cluster::{self, Announced};
 use crate::connection::{Connection, Retry, locked};
 use crate::error;
+use crate::pin::Pin;
 use crate::sentinel::Sentinels;
 use crate::value::text;
 use onceover_backend::{Error, ErrorKind};
@@ -24,6 +25,7 @@ pub struct Topology {
     /// The address that the user gave.
     address: Address,
     kind: Kind,
+    pub pin: Arc<Pin>,
     layout: Mutex<Layout>,
     /// One connection for each server, so that a refresh keeps sockets and caches.
     nodes: Mutex<HashMap<Endpoint, Connection>>,
@@ -51,8 +53,14 @@ pub struct Layout {
 
 impl Topology {
     /// Discovers the servers. `seed` is an open connection to `address`, which a cluster goes on using.
-    pub async fn open(address: Address, kind: Kind, seed: &Connection) -> Result<Arc<Topology>, Error> {
-        let topology = Arc::new(Topology { address, kind, layout: Mutex::default(), nodes: Mutex::default() });
+    pub async fn open(address: Address, kind: Kind, pin: &Arc<Pin>, seed: &Connection) -> Result<Arc<Topology>, Error> {
+        let topology = Arc::new(Topology {
+            address,
+            kind,
+            pin: Arc::clone(pin),
+            layout: Mutex::default(),
+            nodes: Mutex::default(),
+        });
         if topology.is_cluster() {
             locked(&topology.nodes).insert(seed.address.endpoint.clone(), seed.clone().within(&topology));
         }

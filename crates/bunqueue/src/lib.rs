@@ -10,11 +10,12 @@ use crate::background::Background;
 use crate::keys::KeyPages;
 use crate::live::LiveAdds;
 use onceover_backend::{
-    Add, AddResult, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job, JobAction,
-    JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy,
-    QueueUpdate, Schedule, System, async_trait,
+    Add, AddResult, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup, Error, ErrorKind,
+    IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages,
+    Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, Writer, async_trait,
 };
 use onceover_client::{Client, DEPENDENCIES_MAX, protocol_capabilities, single_page};
+use std::sync::Arc;
 
 const NO_ADD_LOG: &str =
     "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
@@ -88,49 +89,12 @@ impl Backend for Bunqueue {
         }
     }
 
-    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
-        let mut outcomes = Vec::with_capacity(keys.len());
-        let result = async {
-            for key in keys {
-                if let Some(owner) = &key.owner {
-                    // A cached owner would hide that its ID was reused.
-                    self.client.evict(&owner.id);
-                }
-                let current = keys::find(&self.client, &key.queue.name, &key.key, 0).await?;
-                outcomes.push(self.client.release(key, current).await?);
-            }
-            Ok(())
-        };
-        let result = result.await;
-        Outcome::complete(outcomes, keys.len(), result)
-    }
-
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
-        add::send(&self.client, &self.client.replay_command(job, data).await?).await
-    }
-
-    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
-        add::send(&self.client, &self.client.add_command(queue, job)?).await
-    }
-
     async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
         self.client.add_command(queue, job).map(drop)
     }
 
-    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
-        self.client.edit_data(job, data).await
-    }
-
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         self.client.job_links(jobs, actions).await
-    }
-
-    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
-        self.client.set_paused(queue, is_paused).await
-    }
-
-    async fn clean(&self, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
-        self.client.clean(queue, cleanup).await
     }
 
     async fn now(&self) -> Result<i64, Error> {
@@ -157,6 +121,10 @@ impl Backend for Bunqueue {
         self.client.queue_names(None).await
     }
 
+    fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
+        self.bulk_client.old_jobs(queue, cleanup)
+    }
+
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         self.client.jobs(query)
     }
@@ -176,8 +144,52 @@ impl Backend for Bunqueue {
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         self.client.schedules(queue)
     }
+}
+
+#[async_trait]
+impl Writer for Bunqueue {
+    fn identity(&self) -> Arc<IdentityCheck> {
+        self.client.identity()
+    }
+
+    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
+        let mut outcomes = Vec::with_capacity(keys.len());
+        let result = async {
+            for key in keys {
+                if let Some(owner) = &key.owner {
+                    // A cached owner would hide that its ID was reused.
+                    self.client.evict(&owner.id);
+                }
+                let current = keys::find(&self.client, &key.queue.name, &key.key, 0).await?;
+                outcomes.push(self.client.release(key, current).await?);
+            }
+            Ok(())
+        };
+        let result = result.await;
+        Outcome::complete(outcomes, keys.len(), result)
+    }
 
     async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
         self.client_for_change(jobs.len()).change_jobs(jobs, change).await
+    }
+
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
+        add::send(&self.client, &self.client.replay_command(job, data).await?).await
+    }
+
+    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
+        self.client.edit_data(job, data).await
+    }
+
+    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
+        add::send(&self.client, &self.client.add_command(queue, job)?).await
+    }
+
+    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
+        self.client.set_paused(queue, is_paused).await
+    }
+
+    async fn clean(&self, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
+        self.bulk_client.clean(batch).await
     }
 }

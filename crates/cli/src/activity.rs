@@ -4,7 +4,8 @@ use crate::adds::table_time;
 use crate::{FAILURE, note};
 use onceover_activity::{ActivityLog, Entry, Location, Outcome, Source};
 use onceover_args::activity::ActivityOptions;
-use onceover_connect::ServerUrl;
+use onceover_backend::QueueName;
+use onceover_connect::{ServerUrl, broker_address};
 use onceover_inspect::activity::{outcome_label, source_label};
 use onceover_terminal::{self as terminal, Style, Text};
 
@@ -39,8 +40,16 @@ pub fn list(options: &ActivityOptions) -> u8 {
 fn is_match(options: &ActivityOptions, entry: &Entry) -> bool {
     let is_on =
         |server: &ServerUrl| ServerUrl::parse(&entry.server.address).is_ok_and(|url| url.is_same_server(server));
-    options.queue.as_ref().is_none_or(|queue| entry.queue.as_ref() == Some(queue))
-        && options.server.as_ref().is_none_or(is_on)
+    options.queue.as_ref().is_none_or(|queue| is_in_queue(entry, queue)) && options.server.as_ref().is_none_or(is_on)
+}
+
+/// Compares queue names as other commands do: on Redis, a name without a prefix stands for that name under any prefix.
+fn is_in_queue(entry: &Entry, wanted: &str) -> bool {
+    let Some(queue) = entry.queue.as_deref() else { return false };
+    let is_redis = || ServerUrl::parse(&entry.server.address).is_ok_and(|url| matches!(broker_address(&url), Ok(None)));
+    let has_default_prefix = || wanted.split_once(':') == Some((QueueName::DEFAULT_PREFIX, queue));
+    let has_same_name = || queue.strip_suffix(wanted).is_some_and(|prefix| prefix.ends_with(':'));
+    queue == wanted || ((has_default_prefix() || has_same_name()) && is_redis())
 }
 
 fn cells(entry: &Entry) -> [Text; 5] {

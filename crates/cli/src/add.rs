@@ -5,7 +5,7 @@ use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::{CHANGED, FAILURE, note, print_result};
 use onceover_args::client::ReplayOptions;
 use onceover_args::queue::QueueOptions;
-use onceover_backend::{Backend, Content, Error, ErrorKind, NewJob};
+use onceover_backend::{AddJob, Backend, Content, Error, ErrorKind, Guarded, NewJob};
 use onceover_inspect::actions::{adds, jobs};
 use onceover_inspect::text::visible;
 use onceover_terminal::{self as terminal, Prompt};
@@ -17,7 +17,7 @@ const STDIN: &str = "-";
 /// The size of a protocol frame. BullMQ has no limit of its own.
 const STDIN_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
-pub async fn add(backend: &dyn Backend, args: &QueueOptions, job: NewJob) -> Result<u8, Error> {
+pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<u8, Error> {
     let prompt = prompt(Some(&job.data), args.yes)?;
     let job = NewJob { data: payload(job.data)?, ..job };
     adds::check_payload(&job.data)?;
@@ -27,10 +27,11 @@ pub async fn add(backend: &dyn Backend, args: &QueueOptions, job: NewJob) -> Res
     note(format!("{} {}", visible(&job.name), excerpt(&job.data.as_str().into(), PROMPT_BYTES_MAX)).trim_start());
     adds::describe_options(&job).inspect(|options| note(options));
     adds::new_queue_warning(backend, &target).await.inspect(|warning| terminal::warn(warning));
+    let plan = backend.plan(AddJob { queue: target.queue.clone(), job });
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Add the job?")) {
         return Ok(FAILURE);
     }
-    let report = match adds::add(backend, &target.queue, &job).await {
+    let report = match adds::add(backend, plan).await {
         Ok(report) => report,
         Err(error) => return exit_code(error),
     };
@@ -45,21 +46,21 @@ pub async fn add(backend: &dyn Backend, args: &QueueOptions, job: NewJob) -> Res
     Ok(0)
 }
 
-pub async fn replay(backend: &dyn Backend, args: ReplayOptions) -> Result<u8, Error> {
+pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error> {
     let prompt = prompt(args.data.as_deref(), args.yes)?;
     let data = args.data.map(payload).transpose()?;
     let job = match jobs::find(backend, &args.queue, &args.id).await {
         Ok(detail) => detail.job,
         Err(error) => return exit_code(error),
     };
-    adds::check_replay(backend, &job, data.as_deref()).await?;
+    let plan = adds::plan_replay(backend, &job, data.as_deref()).await?;
     let shown = data.as_deref().map(Content::from);
     note(&format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), backend.title()));
     note(&format!("{} {}", visible(&job.name), excerpt(shown.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Replay?")) {
         return Ok(FAILURE);
     }
-    let report = match adds::replay(backend, &job, data.as_deref()).await {
+    let report = match adds::replay(backend, plan).await {
         Ok(report) => report,
         Err(error) => return exit_code(error),
     };

@@ -101,6 +101,7 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> R
                     return Ok(if reported.is_some() { FAILURE } else { 0 });
                 }
             }
+            Err(error) if error.kind == ErrorKind::ServerChanged => return Err(error),
             Err(error) if has_started || error.kind == ErrorKind::Unreachable => {
                 if !was_disconnected {
                     note(&error.message);

@@ -4,10 +4,14 @@ use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_fil
 use crate::listing::Listing;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
 use onceover_args::client::ChangeOptions;
-use onceover_backend::{Backend, Error, ErrorKind, Job, JobChange, JobState, JobsQuery, Outcome, Refusal};
-use onceover_inspect::actions::jobs::{self as actions, CompletedJobs, Plan};
+use onceover_backend::{
+    Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Outcome, Refusal,
+    Selection, Target,
+};
+use onceover_inspect::actions::jobs::{self as actions, CompletedJobs};
 use onceover_inspect::actions::{ActionError, queue_name};
 use onceover_inspect::text::visible;
+use onceover_terminal as terminal;
 use serde_json::json;
 
 /// The number of jobs that the preview of a bulk change shows.
@@ -17,7 +21,7 @@ const SAMPLE_BYTES_MAX: usize = 60;
 const SKIPPED_JOBS_MAX: usize = 20;
 
 /// Applies a change to one job, or to every job of a queue that matches the options.
-pub async fn change(backend: &dyn Backend, args: &ChangeOptions) -> Result<u8, Error> {
+pub async fn change(backend: &Guarded, args: &ChangeOptions) -> Result<u8, Error> {
     let jobs = match &args.id {
         Some(id) => find_one(backend, args, id).await?,
         None => find_all(backend, args).await?,
@@ -26,16 +30,19 @@ pub async fn change(backend: &dyn Backend, args: &ChangeOptions) -> Result<u8, E
         return Ok(CHANGED);
     }
     // `args.states` includes `completed` only if the user asked for it.
-    let mut plan = actions::plan(backend, jobs, args.change, CompletedJobs::Retry).await?;
+    let selection = if args.id.is_some() { Selection::Named } else { Selection::Matching };
+    let plan = actions::plan(backend, jobs, args.change, selection, CompletedJobs::Retry).await?;
     preview(backend, args, &plan);
-    if args.id.is_none() && !plan.allowed.is_empty() {
-        // A schedule always has a next run, which `--all` is not meant to include.
-        plan.refused.retain(|(_, refusal)| *refusal != Refusal::NextRun);
-    }
-    if !plan.allowed.is_empty() && !args.yes && !is_confirmed(&question(&plan)) {
+    if !plan.targets.is_empty() && !args.yes && !is_confirmed(&question(&plan)) {
         return Ok(FAILURE);
     }
-    let (verb, total, mut done) = (actions::past_tense(args.change), plan.allowed.len() + plan.refused.len(), 0);
+    // A schedule always has a next run, which `--all` is not meant to include.
+    let ignores_next_runs = args.id.is_none() && !plan.targets.is_empty();
+    let is_reported = |refusal: &Refusal| {
+        !ignores_next_runs || !matches!(refusal, Refusal::NextRun | Refusal::NotNamed(Consequence::EndsSeries))
+    };
+    let total = plan.targets.len() + plan.skipped.iter().filter(|(_, refusal)| is_reported(refusal)).count();
+    let (verb, mut done) = (actions::past_tense(args.change), 0);
     let print = |job: &Job, outcome: &Outcome| {
         // Neither `true` nor `false` would be a fact for an unknown outcome.
         let is_applied = (!matches!(outcome, Outcome::Unknown(_))).then_some(*outcome == Outcome::Applied);
@@ -46,7 +53,7 @@ pub async fn change(backend: &dyn Backend, args: &ChangeOptions) -> Result<u8, E
         done += 1;
         progress(&format!("{done} of {total} jobs"));
     };
-    let report = actions::apply(backend, plan, print).await;
+    let report = actions::apply(backend, plan, is_reported, print).await;
     for (job, reason) in report.skipped.iter().take(SKIPPED_JOBS_MAX) {
         note(&format!("Skipped job {}: {}", visible(&job.id), reason.message("job")));
     }
@@ -72,23 +79,29 @@ pub fn exit_code(error: ActionError) -> Result<u8, Error> {
     Ok(code)
 }
 
-fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &Plan) {
-    let jobs: Vec<&Job> = plan.allowed.iter().chain(plan.refused.iter().map(|(job, _)| job)).collect();
+fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs) {
+    let jobs: Vec<&Job> =
+        plan.targets.iter().map(|target| &target.job).chain(plan.skipped.iter().map(|(job, _)| job)).collect();
     let queue = jobs.first().map_or_else(|| args.queue.clone(), |job| job.queue.to_string());
     let place = format!("in {} on {}", visible(&queue), backend.title());
     if let [job] = jobs[..] {
         note(&format!("Job {} ({}) {place}", visible(&job.id), job.state.as_str()));
-        return note(&name_and(job, &excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
+        note(&name_and(job, &excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
+        return plan
+            .targets
+            .iter()
+            .flat_map(|target| &target.consequences)
+            .for_each(|found| terminal::warn(&found.to_string()));
     }
     note(&format!("{} {} {place}", jobs.len(), describe(args)));
-    for job in plan.allowed.iter().take(SAMPLE_JOBS) {
+    for Target { job, .. } in plan.targets.iter().take(SAMPLE_JOBS) {
         let error = job.error.as_ref().map(|error| excerpt(error, SAMPLE_BYTES_MAX)).unwrap_or_default();
         note(format!("  {} ({}) {}", visible(&job.id), job.state.as_str(), name_and(job, &error)).trim_end());
     }
-    if plan.allowed.len() > SAMPLE_JOBS {
-        note(&format!("  and {} more", plan.allowed.len() - SAMPLE_JOBS));
+    if plan.targets.len() > SAMPLE_JOBS {
+        note(&format!("  and {} more", plan.targets.len() - SAMPLE_JOBS));
     }
-    actions::refusal_notes(plan).iter().for_each(|text| note(text));
+    actions::notes(plan).iter().for_each(|text| note(text));
 }
 
 /// Joins a job's name and the excerpt of its error or payload. Either can be empty.
@@ -97,8 +110,8 @@ fn name_and(job: &Job, excerpt: &str) -> String {
     format!("{}{separator}{excerpt}", visible(&job.name))
 }
 
-fn question(plan: &Plan) -> String {
-    match (plan.change, plan.allowed.len()) {
+fn question(plan: &ChangeJobs) -> String {
+    match (plan.change, plan.targets.len()) {
         (JobChange::Retry, 1) => "Retry?".to_owned(),
         (JobChange::Promote, 1) => "Promote?".to_owned(),
         (JobChange::Remove, 1) => "Remove the job and release any key that it holds?".to_owned(),

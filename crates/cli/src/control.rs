@@ -1,23 +1,24 @@
 //! `onceoverd pause`, `resume` and `clean`: changes a whole queue.
 
 use crate::change::exit_code;
-use crate::{FAILURE, is_confirmed, note, print_result};
+use crate::{FAILURE, is_confirmed, note, print_result, progress};
 use onceover_args::queue::{CleanOptions, QueueOptions};
-use onceover_backend::{Backend, Capability, Error, ErrorKind, Queue};
+use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Queue, SetPaused};
 use onceover_inspect::actions::queues as actions;
 use serde_json::json;
 
-pub async fn set_paused(backend: &dyn Backend, args: &QueueOptions, is_paused: bool) -> Result<u8, Error> {
+pub async fn set_paused(backend: &Guarded, args: &QueueOptions, is_paused: bool) -> Result<u8, Error> {
     backend.capabilities().require(Capability::Pause)?;
     let queue = find(backend, args).await?;
     let is_change = queue.is_paused != Some(is_paused);
     if is_change {
+        let plan = backend.plan(SetPaused { queue: queue.name.clone(), is_paused });
         note(&actions::pause_preview(&queue, is_paused));
         if !args.yes && !is_confirmed(if is_paused { "Pause the queue?" } else { "Resume the queue?" }) {
             return Ok(FAILURE);
         }
-        if let Err(error) = actions::set_paused(backend, &queue, is_paused).await {
-            return exit_code(error);
+        if let Err(error) = backend.set_paused(plan).await {
+            return exit_code(error.into());
         }
     }
     let name = &queue.name;
@@ -34,22 +35,43 @@ pub async fn set_paused(backend: &dyn Backend, args: &QueueOptions, is_paused: b
     Ok(0)
 }
 
-pub async fn clean(backend: &dyn Backend, args: &QueueOptions, options: &CleanOptions) -> Result<u8, Error> {
+/// Cleans in as many plans as it takes, each with its own preview and confirmation.
+pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOptions) -> Result<u8, Error> {
     let CleanOptions { state, older_than_ms, limit } = *options;
     let cleanup = actions::cleanup(backend, state, older_than_ms, limit).await?;
-    let queue = find(backend, args).await?;
-    let count = actions::count(backend, &queue, cleanup, older_than_ms > 0 && !args.yes).await?;
-    let cleaned = if count == Some(0) {
-        onceover_backend::Cleaned::default()
-    } else {
-        note(&actions::clean_preview(state, older_than_ms, count));
+    let (queue, mut cleaned) = (find(backend, args).await?, Cleaned::default());
+    loop {
+        progress("Finding the oldest jobs…");
+        let plan = match backend
+            .plan_clean(&queue.name, Cleanup { limit: cleanup.limit - cleaned.removed, ..cleanup }, None)
+            .await
+        {
+            Ok(plan) => plan,
+            Err(error) if cleaned.removed == 0 => return Err(error),
+            Err(error) => break cleaned.error = Some(error),
+        };
+        // Each plan meets the kept jobs again.
+        cleaned.kept = plan.kept;
+        if plan.targets.is_empty() {
+            break;
+        }
+        note(&actions::clean_preview(&plan, older_than_ms));
         if !args.yes && !is_confirmed("Remove the jobs?") {
+            if cleaned.removed > 0 {
+                note(&format!("In the earlier steps: {}", actions::clean_summary(state, &cleaned)));
+            }
             return Ok(FAILURE);
         }
-        backend.clean(&queue.name, cleanup).await
-    };
+        let has_more = plan.has_more;
+        let Cleaned { removed, skipped, error, .. } = backend.clean(plan).await;
+        cleaned = Cleaned { removed: cleaned.removed + removed, skipped: cleaned.skipped + skipped, error, ..cleaned };
+        if !has_more || removed == 0 || cleaned.error.is_some() {
+            break;
+        }
+    }
     let row = json!({
         "prefix": queue.name.prefix, "queue": queue.name.name, "state": state.as_str(), "removed": cleaned.removed, "kept": cleaned.kept,
+        "skipped": cleaned.skipped,
         "mayHaveRemovedMore": cleaned.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed),
     });
     print_result(args.json, &row);

@@ -32,6 +32,8 @@ use serde::Serialize;
 const FAILURE: u8 = 1;
 /// The exit code for a key, job or rule that is missing or has changed.
 const CHANGED: u8 = 3;
+/// The exit code with which a shell reports Ctrl-C.
+const INTERRUPTED: u8 = 130;
 
 /// Runs a command and returns its exit code.
 #[must_use]
@@ -50,13 +52,19 @@ pub fn run(request: Request) -> u8 {
 async fn execute(request: Request) -> Result<u8, Error> {
     let Some(change) = recorder::describe(&request.operation) else { return dispatch(request, None).await };
     let recorder = Recorder::new(Source::Cli, &request.address, change).await;
-    let result = dispatch(request, Some(&recorder)).await;
+    let result = tokio::select! {
+        result = dispatch(request, Some(&recorder)) => result,
+        () = recorder.watch_interrupts() => {
+            note(&format!("Interrupted after changing {}. More may have been changed.", recorder.abandon()));
+            return Ok(INTERRUPTED);
+        }
+    };
     recorder.finish(match &result {
         Ok(CHANGED) => Completion::Skipped,
         Ok(_) => Completion::Normal,
         Err(error) => Completion::Error(error.clone()),
     });
-    result
+    result.map(|code| if recorder.was_interrupted() { INTERRUPTED } else { code })
 }
 
 /// Connects to a server and prints its warnings. `hint` is added to the error if the server is unreachable.
@@ -77,7 +85,14 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
     };
     match operation {
         Operation::Keys(options) => keys::list(&connect().await?, &options).await,
-        Operation::Adds { queue, follow, json } => adds::list(&connect().await?, queue.as_deref(), follow, json).await,
+        Operation::Adds { queue, follow, json } => loop {
+            match adds::list(&connect().await?, queue.as_deref(), follow, json).await {
+                Err(error) if follow && error.kind == ErrorKind::ServerChanged => {
+                    note(&format!("{error} Reconnected."))
+                }
+                result => break result,
+            }
+        },
         Operation::Jobs { query, limit, json } => jobs::list(&connect().await?, query, limit, json).await,
         Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,

@@ -2,12 +2,14 @@
 
 use onceover_activity::{ActivityLog, Change, Ending, Location, Outcome, Recording, Server, Source, Verb};
 use onceover_args::client::{Operation, RuleAction};
-use onceover_backend::{ChangeCounter, Decision, Error, ErrorKind, Guarded, JobChange, Tally, WriteAccess};
+use onceover_backend::{ChangeCounter, Decision, Error, ErrorKind, Guarded, JobChange, QueueName, Tally, WriteAccess};
 use onceover_broker::common::config::data_file;
 use onceover_connect::ServerUrl;
 use onceover_inspect::actions::queues::clean_change;
 use onceover_terminal as terminal;
 use std::sync::{Arc, OnceLock};
+use tokio::signal::ctrl_c;
+use tokio::sync::Notify;
 
 const CHANGED: &str = "A key, job or rule was missing, had changed, or did not allow the change.";
 
@@ -15,6 +17,8 @@ const CHANGED: &str = "A key, job or rule was missing, had changed, or did not a
 pub struct Recorder {
     recording: Arc<Recording>,
     counter: Arc<ChangeCounter>,
+    /// Signals that a change is about to be sent.
+    sending: Arc<Notify>,
     /// Why the command refused its change without sending it.
     refusal: OnceLock<String>,
 }
@@ -45,8 +49,40 @@ impl Recorder {
         let log =
             ActivityLog::open(&Location::from_env(&env), fallback.as_deref(), source).with_warnings(terminal::warn);
         let recording = Arc::new(log.record(server, change));
-        let started = Arc::clone(&recording);
-        Recorder { recording, counter: Arc::new(ChangeCounter::new(move || started.start())), refusal: OnceLock::new() }
+        let (started, sending) = (Arc::clone(&recording), Arc::new(Notify::new()));
+        let sent = Arc::clone(&sending);
+        let counter = ChangeCounter::new(move |tally| {
+            started.resolve_queue(|_| tally.queue.as_ref().map(QueueName::short));
+            started.start();
+            sent.notify_one();
+        });
+        Recorder { recording, counter: Arc::new(counter), sending, refusal: OnceLock::new() }
+    }
+
+    /// Makes Ctrl-C stop the change after its current batch, so that the command can report what it has done. Returns at a second
+    /// Ctrl-C. Until the first change is sent, Ctrl-C ends the process as usual.
+    pub async fn watch_interrupts(&self) {
+        self.sending.notified().await;
+        if ctrl_c().await.is_ok() {
+            self.counter.interrupt();
+            terminal::note("Stopping after the current batch. Press Ctrl-C again to exit now.");
+            if ctrl_c().await.is_ok() {
+                return;
+            }
+        }
+        std::future::pending().await
+    }
+
+    pub fn was_interrupted(&self) -> bool {
+        self.counter.tally().error.is_some_and(|error| error.kind == ErrorKind::Interrupted)
+    }
+
+    /// Records a command that was ended while a change was in flight, and returns the number of items that it certainly changed.
+    pub fn abandon(&self) -> u64 {
+        let applied = self.counter.tally().applied;
+        let detail = format!("The command was interrupted after changing {applied}. More may have been changed.");
+        self.recording.finish(Ending { is_detail_safe: true, ..Ending::of_items(applied, true, true).because(detail) });
+        applied
     }
 
     /// Returns a handle that can make changes. This crate grants write access nowhere else.
@@ -73,9 +109,10 @@ impl Recorder {
     /// Records the outcome. A command that was declined, or had nothing to do, leaves no entry.
     pub fn finish(&self, completion: Completion) {
         let tally = self.counter.tally();
+        self.recording.resolve_queue(|_| tally.queue.as_ref().map(QueueName::short));
         let refusal = tally.refusal.as_ref().or(self.refusal.get()).map_or(CHANGED, String::as_str);
         let error = match completion {
-            Completion::Normal if !self.recording.is_started() => return,
+            Completion::Normal if !self.recording.is_started() && tally.error.is_none() => return,
             Completion::Normal => None,
             Completion::Skipped => Some(Error::new(ErrorKind::Forbidden, refusal)),
             Completion::Refused(message) => Some(Error::new(ErrorKind::Other, message)),
@@ -90,7 +127,13 @@ fn ending(tally: Tally) -> Ending {
         return Ending::of_add(&add.job, matches!(add.decision, Decision::Created | Decision::Replaced));
     }
     let ending = Ending::of_items(tally.applied, tally.error.is_some() || tally.skipped > 0, tally.is_unconfirmed());
-    let Some(error) = tally.error else { return ending };
+    let Some(error) = tally.error else {
+        let skipped = format!("Skipped {} that had changed since the preview.", tally.skipped);
+        return if tally.skipped > 0 { ending.because(skipped) } else { ending };
+    };
+    if error.kind == ErrorKind::ReadOnly && tally.applied == 0 {
+        return Ending::new(Outcome::ReadOnly);
+    }
     Ending {
         is_detail_safe: !matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::Other),
         ..ending.because(error)

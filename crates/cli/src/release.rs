@@ -4,7 +4,7 @@ use crate::change::exit_code;
 use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_args::client::ReleaseOptions;
-use onceover_backend::{Backend, Error};
+use onceover_backend::{Backend, Error, Guarded};
 use onceover_connect::ServerUrl;
 use onceover_inspect::actions::ActionError;
 use onceover_inspect::actions::keys::{self as actions, DeferredAdd};
@@ -13,7 +13,7 @@ use onceover_inspect::text::visible;
 use serde_json::json;
 
 pub async fn release(
-    backend: &dyn Backend,
+    backend: &Guarded,
     address: &ServerUrl,
     args: &ReleaseOptions,
     recorder: Option<&Recorder>,
@@ -33,11 +33,12 @@ pub async fn release(
         return Ok(CHANGED);
     }
     note(&format!("{} in {} on {}", visible(&args.key), visible(&key.queue.to_string()), backend.title()));
+    let plan = actions::plan_release(backend, std::slice::from_ref(&key), deferred);
     note(&actions::preview(&key, deferred));
     if !args.yes && !is_confirmed("Release the key?") {
         return Ok(FAILURE);
     }
-    let result = actions::release(backend, std::slice::from_ref(&key), deferred).await.into_result("key");
+    let result = actions::release(backend, plan).await.into_result("key");
     if matches!(result, Ok(()) | Err(ActionError::Refused(_))) {
         let (queue, owner) = (&key.queue, key.owner.as_ref().map(|owner| &owner.id));
         let row = json!({ "prefix": queue.prefix, "queue": queue.name, "key": key.key, "owner": owner, "released": result.is_ok() });

@@ -1,7 +1,7 @@
 //! Releases keys, and changes jobs and queues. The protocol has no conditional commands, so each change is checked against a recent read.
 
 use crate::{Client, parse};
-use onceover_backend::{Cleaned, Cleanup, Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal};
+use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal};
 use serde_json::json;
 
 pub const COMPLETED_NOT_REMOVABLE: &str =
@@ -43,7 +43,9 @@ impl Client {
 
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
         let record = self.record(&job.id).await?.unwrap_or_default();
-        if parse::job(&record).is_none_or(|current| current.version != job.version) {
+        let is_same =
+            |now: &Job| (&now.version, now.started_at, &now.links) == (&job.version, job.started_at, &job.links);
+        if !parse::job(&record).is_some_and(|now| is_same(&now) && now.may_have_data_of(job)) {
             return Ok(Outcome::Stale);
         }
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
@@ -63,7 +65,7 @@ impl Client {
             }
             (JobChange::Remove, _) => json!({ "cmd": "Cancel", "id": job.id }),
         };
-        Ok(match self.connection.execute(command).await? {
+        Ok(match self.connection.execute_now(command).await? {
             Ok(response) if response["count"] == 0 => self.explain_skipped_retry(job).await,
             Ok(response) if response["data"]["removed"] == false => Outcome::Stale,
             Ok(_) => Outcome::Applied,
@@ -88,17 +90,5 @@ impl Client {
             .execute(json!({ "cmd": if is_paused { "Pause" } else { "Resume" }, "queue": queue.name }))
             .await??;
         Ok(())
-    }
-
-    pub async fn clean(&self, queue: &QueueName, Cleanup { state, until, limit }: Cleanup) -> Cleaned {
-        let result = async {
-            let grace = self.now().await?.saturating_sub(until).max(0);
-            let command =
-                json!({ "cmd": "Clean", "queue": queue.name, "state": state.as_str(), "grace": grace, "limit": limit });
-            let response = self.connection.execute(command).await??;
-            response["ids"].as_array().into_iter().flatten().filter_map(|id| id.as_str()).for_each(|id| self.evict(id));
-            Ok::<_, Error>(Cleaned { removed: response["count"].as_u64().unwrap_or(0), ..Cleaned::default() })
-        };
-        result.await.unwrap_or_else(Cleaned::from)
     }
 }

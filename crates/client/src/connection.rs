@@ -1,6 +1,7 @@
 //! Sends requests and reads their responses, as MessagePack frames over TCP or as JSON over HTTP.
 
 use crate::address::{Address, Security};
+use crate::identity::{Identity, Pin};
 use crate::link::Link;
 use crate::pipeline;
 use crate::rate_limit;
@@ -22,7 +23,7 @@ use serde_json::{Value, json};
 use std::io;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Mutex;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 /// Accepts every response that the protocol allows.
 const ANY_SIZE: usize = usize::MAX;
@@ -35,6 +36,7 @@ const TLS_ALERT: [u8; 2] = [0x15, 0x03];
 pub struct Connection {
     address: Address,
     transport: Mutex<Option<Transport>>,
+    pub(crate) pin: Pin,
 }
 
 enum Transport {
@@ -72,12 +74,12 @@ impl Received {
 
 impl Connection {
     pub(crate) fn new(address: Address) -> Connection {
-        Connection { address, transport: Mutex::new(None) }
+        Connection { address, transport: Mutex::new(None), pin: Pin::default() }
     }
 
     /// Returns another connection to the same address.
     pub(crate) fn duplicate(&self) -> Connection {
-        Connection::new(self.address.clone())
+        Connection { pin: self.pin.sibling(), ..Connection::new(self.address.clone()) }
     }
 
     pub(crate) fn endpoint(&self) -> String {
@@ -123,6 +125,11 @@ impl Connection {
     /// Sends a command that changes state. It is not resent after a lost connection, so a ping checks the connection first.
     pub async fn execute(&self, command: Value) -> Result<Response, Error> {
         self.query(json!({ "cmd": "Ping" })).await?;
+        self.execute_now(command).await
+    }
+
+    /// Sends a command like [`Connection::execute`], on a connection that has just responded.
+    pub(crate) async fn execute_now(&self, command: Value) -> Result<Response, Error> {
         self.execute_command(Command::Tree(&command)).await
     }
 
@@ -188,12 +195,22 @@ impl Connection {
         request: Command<'_>,
         max_bytes: usize,
     ) -> Result<(Response, Bytes), Error> {
-        let transport = match (slot.take(), &self.address) {
-            (Some(transport), _) => transport,
-            (None, Address::Clients { at, token, security }) => {
-                self.connect_tcp(at, token.as_deref(), security).await?
-            }
-            (None, Address::Http(link)) => {
+        let transport = match slot.take() {
+            Some(transport) => transport,
+            None => self.open().await?,
+        };
+        let (transport, response) =
+            self.exchange(transport, request, max_bytes).await.map_err(|error| self.io_error(&error))?;
+        *slot = Some(transport);
+        response.classify()
+    }
+
+    /// Connects, and checks that the address still leads to the same broker.
+    async fn open(&self) -> Result<Transport, Error> {
+        self.pin.check.require_same()?;
+        let transport = match &self.address {
+            Address::Clients { at, token, security } => self.connect_tcp(at, token.as_deref(), security).await?,
+            Address::Http(link) => {
                 let (sender, connection) = handshake(TokioIo::new(link.connect().await?))
                     .await
                     .map_err(|error| self.io_error(&io::Error::other(error)))?;
@@ -202,10 +219,21 @@ impl Connection {
                 Transport::Http(sender)
             }
         };
-        let (transport, response) =
-            self.exchange(transport, request, max_bytes).await.map_err(|error| self.io_error(&error))?;
-        *slot = Some(transport);
-        response.classify()
+        let started = Instant::now();
+        let (transport, stats) = self.read_once(transport, "Stats").await?;
+        if let Some(identity) = Identity::reported(&stats) {
+            return self.pin.verify(identity).map(|()| transport);
+        }
+        let (transport, ping) = self.read_once(transport, "Ping").await?;
+        self.pin.verify(Identity::from_uptime(&stats, &ping, started.elapsed())).map(|()| transport)
+    }
+
+    /// Sends a command without fields. A rejection is returned as null.
+    async fn read_once(&self, transport: Transport, name: &str) -> Result<(Transport, Value), Error> {
+        let request = json!({ "cmd": name });
+        let exchange = self.exchange(transport, Command::Tree(&request), ANY_SIZE).await;
+        let (transport, response) = exchange.map_err(|error| self.io_error(&error))?;
+        Ok((transport, classify(response.tree)?.unwrap_or_default()))
     }
 
     /// Connects to the client port, and authenticates if there is a token.

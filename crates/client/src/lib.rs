@@ -8,9 +8,11 @@
 mod address;
 mod cache;
 mod change;
+mod clean;
 mod connection;
 mod dependencies;
 mod edit;
+mod identity;
 mod job;
 mod job_list;
 mod link;
@@ -43,7 +45,7 @@ pub use crate::subscription::{AddEvent, Subscription};
 
 use crate::cache::Cache;
 use crate::links::LinkCache;
-use onceover_backend::{Capabilities, Capability, Error, ErrorKind};
+use onceover_backend::{Capabilities, Capability, Error, ErrorKind, IdentityCheck};
 use serde_json::json;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -94,6 +96,11 @@ impl Client {
     #[must_use]
     pub fn with_own_connection(&self) -> Client {
         Client { connection: Arc::new(self.connection.duplicate()), ..self.clone() }
+    }
+
+    /// Returns the record of the reconnects of this client and its clones.
+    pub fn identity(&self) -> Arc<IdentityCheck> {
+        Arc::clone(&self.connection.pin.check)
     }
 
     pub fn kind(&self) -> ServerKind {

@@ -1,9 +1,9 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
 use crate::edit::FAILED_NOT_EDITABLE;
-use crate::{Client, parse, replay};
+use crate::{Client, ServerKind, parse, replay};
 use onceover_backend::budget::PageSize;
-use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState};
+use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
 use serde_json::{Value, json};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -27,8 +27,10 @@ pub struct LinkCache {
 
 impl Client {
     pub async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
-        let can_be_awaited = |job: &Job| job.state != JobState::Completed;
-        let needs_search = actions.contains(&JobAction::Change(JobChange::Remove)) && jobs.iter().any(can_be_awaited);
+        // Onceover's `Clean` keeps a completed job whose result a waiting parent needs.
+        let keeps_results = actions == [JobAction::Clean] && self.kind() == ServerKind::Onceover;
+        let can_be_awaited = |job: &Job| job.state != JobState::Completed || keeps_results;
+        let needs_search = actions.iter().any(|action| action.is_removal()) && jobs.iter().any(can_be_awaited);
         let awaited = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
         let mut links = Vec::with_capacity(jobs.len());
         for job in jobs {
@@ -37,10 +39,30 @@ impl Client {
             if job.state == JobState::Failed {
                 found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
             }
+            if actions.contains(&JobAction::Change(JobChange::Retry)) && !job.state.is_unfinished() {
+                found.failed_children = self.failed_dependencies(job).await?;
+            }
+            found.consequences.extend(job.links.has_deferred_add.then_some(Consequence::DeletesDeferredAdd));
+            found
+                .consequences
+                .extend((job.links.repeats && job.state.is_unfinished()).then_some(Consequence::EndsSeries));
             let is_awaited = can_be_awaited(job) && awaited.contains(&job.id);
             links.push(JobLinks { is_locked: job.state == JobState::Active, is_awaited, ..found });
         }
         Ok(links)
+    }
+
+    /// Returns the queue and ID of each failed dependency whose failure the job does not ignore.
+    async fn failed_dependencies(&self, job: &Job) -> Result<Vec<(String, String)>, Error> {
+        let mut failed = Vec::new();
+        for id in &job.links.depends_on {
+            let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
+            if response["state"] == JobState::Failed.as_str() {
+                let child = self.detail(id).await?.filter(|child| !child.may_fail);
+                failed.extend(child.map(|child| (child.job.queue.name, child.job.id)));
+            }
+        }
+        Ok(failed)
     }
 
     /// Returns whether the parent that a record names is waiting for its children.

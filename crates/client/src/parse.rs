@@ -1,6 +1,6 @@
 //! Converts responses to the types of `onceover_backend` (docs/protocol.md, "Job record").
 
-use onceover_backend::{Content, Dedup, Error, ErrorKind, Job, JobDetail, JobState, QueueName, Schedule};
+use onceover_backend::{Content, Dedup, Error, ErrorKind, Job, JobDetail, JobState, QueueName, RowLinks, Schedule};
 use serde_json::Value;
 
 /// Parses every element of an array. Fails if the value is not an array or any element is invalid.
@@ -59,6 +59,12 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         finished_at,
         error: string(&job["failedReason"]).map(Content::from),
         data: json(&job["data"]).unwrap_or_default().into(),
+        truncated_digest: None,
+        links: RowLinks {
+            depends_on: job["dependsOn"].as_array().into_iter().flatten().filter_map(string).collect(),
+            repeats: job["repeat"].is_object(),
+            has_deferred_add: job["hasDeferredAdd"] == true,
+        },
     })
 }
 

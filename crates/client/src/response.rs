@@ -52,7 +52,7 @@ pub fn classify(response: Value) -> Result<Response, Error> {
             "The token in this link is no longer valid. Copy the link from onceoverd again.",
         ),
         Some(reason) if reason.ends_with("is read-only") => (
-            ErrorKind::Forbidden,
+            ErrorKind::ReadOnly,
             "This link is read-only. To make changes, use the read-write link printed at startup.",
         ),
         reason => return Ok(Err(Rejection { reason: reason.unwrap_or("no reason given").to_owned() })),
@@ -69,7 +69,7 @@ mod tests {
     fn separates_connection_errors_from_rejections() {
         let error = |reason: &str| classify(json!({ "ok": false, "error": reason }));
         assert_eq!(error("Not authenticated").unwrap_err().kind, ErrorKind::Unauthenticated);
-        assert_eq!(error("This token is read-only").unwrap_err().kind, ErrorKind::Forbidden);
+        assert_eq!(error("This token is read-only").unwrap_err().kind, ErrorKind::ReadOnly);
         assert_eq!(error("Rate limit exceeded").unwrap_err(), rate_limit::error());
         assert!(error("Job not found").unwrap().unwrap_err().is_not_found());
         let rejection = error("Job not found or not delayed").unwrap().unwrap_err();

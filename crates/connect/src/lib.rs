@@ -24,7 +24,7 @@ pub use server_url::{AddressError, Protocol, Secrets, ServerUrl};
 pub use survey::{Survey, survey};
 
 use crate::server_url::{HostPort, Server};
-use onceover_backend::{Backend, Error, ErrorKind, Guarded, Result};
+use onceover_backend::{Error, ErrorKind, Guarded, Result, Writer};
 use onceover_bullmq::{BullMq, Endpoint, Login, Settings};
 use onceover_bunqueue::Bunqueue;
 use onceover_client::{Client, Link, Security, ServerKind};
@@ -42,7 +42,7 @@ enum Target {
 
 /// Connects to a server. The connection is read-only until [`Guarded::set_write_access`] is called.
 pub async fn open(url: &ServerUrl) -> Result<Guarded> {
-    let backend: Arc<dyn Backend> = match target(url)? {
+    let backend: Arc<dyn Writer> = match target(url)? {
         Target::Redis(settings) => Arc::new(BullMq::open(settings).await?),
         Target::Broker(address) => {
             let client = Client::connect(address).await?;

@@ -6,16 +6,17 @@ use crate::activity::{self, Viewer};
 use crate::adds;
 use crate::admin::overview::{self, StartupFailure};
 use crate::admin::settings::{self, Settings};
-use crate::admin::{self, clean, clients, queue_actions, queue_limits, queues, rules, schedules, webhooks};
+use crate::admin::{self, clean, clients, queue_actions, queue_limits, queue_plan, queues, rules, schedules, webhooks};
 use crate::alerts::local::{Alerts, Notifier};
 use crate::api::request::{
-    ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, QueueAction, QueueQuery,
-    QueueRef, Request,
+    ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, JobSelection, QueueAction,
+    QueueQuery, QueueRef, Request,
 };
-use crate::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
+use crate::api::view::{Action, ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
 use crate::history::hotspots;
 use crate::jobs;
+use crate::jobs::plan::LocalPlans;
 use crate::keys::health::HealthCache;
 use crate::keys::{self, alert_groups, bulk, release};
 use crate::playground::{self, Playgrounds};
@@ -23,7 +24,7 @@ use crate::query::core_access::{Outcome, read_core};
 use crate::remote::{Connections, Editor, build_address, parse_address};
 use crate::{whatif, why};
 use onceover_activity::{ActivityLog, Recording, Server};
-use onceover_backend::Instant;
+use onceover_backend::{Error, Instant, QueueName};
 use onceover_broker::{BrokerHandle, DataPlace};
 use onceover_connect::ServerUrl;
 use serde_json::Value;
@@ -36,6 +37,7 @@ pub struct Inspector {
     health: HealthCache,
     alerts: Alerts,
     playgrounds: Playgrounds,
+    plans: LocalPlans,
     settings: Settings,
     connections: Connections,
     activity: ActivityLog,
@@ -74,6 +76,7 @@ impl Inspector {
             health: HealthCache::default(),
             alerts,
             playgrounds: Playgrounds::default(),
+            plans: LocalPlans::default(),
             settings: Settings::default(),
             connections: Connections::default(),
             activity: ActivityLog::default(),
@@ -144,12 +147,12 @@ impl Inspector {
 
     /// Handles one request, given as the JSON of an `Envelope`.
     pub async fn call(&self, request: Value) -> Result<Value, ApiError> {
-        let Envelope { at, request } =
+        let Envelope { at, plan, epoch, request } =
             Envelope::parse(&request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;
         let recording = self.start_recording(at.as_deref(), &request);
         let reply = match at {
-            Some(address) => self.handle_remote(&address, request).await,
-            None => self.handle_local(request).await,
+            Some(address) => self.handle_remote(&address, request, plan.as_deref(), epoch).await,
+            None => self.handle_local(request, plan.as_deref()).await,
         };
         recording.inspect(|recording| recording.finish(activity::ending(&reply)));
         serde_json::to_value(&reply?).map_err(|cause| error(ApiErrorCode::Internal, cause))
@@ -174,6 +177,9 @@ impl Inspector {
             None => self.local_server(),
         };
         let recording = self.activity.record(server, change);
+        if let Some(connection) = at.and_then(|address| self.connections.get(address).ok()) {
+            recording.resolve_queue(|name| connection.cache().names.find(name).map(QueueName::short));
+        }
         recording.start();
         Some(recording)
     }
@@ -190,7 +196,13 @@ impl Inspector {
         activity::respond(&self.activity, &viewer, request)
     }
 
-    async fn handle_remote(&self, address: &str, mut request: Request) -> Result<Reply, ApiError> {
+    async fn handle_remote(
+        &self,
+        address: &str,
+        mut request: Request,
+        plan: Option<&str>,
+        epoch: Option<u32>,
+    ) -> Result<Reply, ApiError> {
         let read_only = self.settings.read_only();
         if read_only && !self.connections.is_home(address) {
             return Err(error(ApiErrorCode::ReadOnly, "Cannot connect to remote servers in read-only mode."));
@@ -207,23 +219,26 @@ impl Inspector {
             return Err(error(ApiErrorCode::ReadOnly, "Changes are not allowed in read-only mode."));
         }
         self.connections.limit_write_access(address, &mut request);
-        let connection = self.connections.get(address)?;
+        let connection = self.connections.current(address).await?;
+        if epoch.is_some_and(|epoch| epoch != connection.epoch) && !only_reads {
+            return Err(Error::server_changed().into());
+        }
         connection.use_tracker(&self.alerts.remote);
-        let mut reply = connection.handle(request).await?;
+        let mut reply = connection.handle(request, plan).await?;
         if let Reply::Overview(overview) = &mut reply {
             overview.read_only |= read_only;
         }
         Ok(reply)
     }
 
-    async fn handle_local(&self, request: Request) -> Result<Reply, ApiError> {
+    async fn handle_local(&self, request: Request, plan: Option<&str>) -> Result<Reply, ApiError> {
         let mut result = match request {
             Request::App(request) => return self.handle_app(request).await,
             Request::Activity(request) => return self.read_activity(None, request),
             Request::QueueQuery(query) => return self.query_queues(query).await,
             Request::BrokerQuery(query) => return self.query_broker(query).await,
-            Request::QueueAction(action) => self.change_queues(action).await?,
-            Request::BrokerAction(action) => self.change_broker(action).await?,
+            Request::QueueAction(action) => self.change_queues(action, plan).await?,
+            Request::BrokerAction(action) => self.change_broker(action, plan).await?,
             Request::Connection(_) => return Err(error(ApiErrorCode::BadRequest, "at: must be a server address")),
         };
         self.alerts.invalidate();
@@ -273,10 +288,18 @@ impl Inspector {
             QueueQuery::Jobs(query) => Reply::Jobs(jobs::row::page(broker?, &query).await?),
             QueueQuery::Job { id } => Reply::Job(Box::new(jobs::detail::get(broker?, id).await?)),
             QueueQuery::JobData { id, part, plain } => Reply::Text(jobs::detail::text(broker?, id, part, plain).await?),
-            QueueQuery::JobsPreview { action, jobs } => jobs::bulk::preview(broker?, action, jobs).await?.into(),
+            QueueQuery::JobsPreview {
+                action: action @ (Action::Drain | Action::Obliterate),
+                jobs: JobSelection::Matching { queue: Some(queue), .. },
+            } => queue_plan::preview(broker?, &self.plans, action, queue).await?.into(),
+            QueueQuery::JobsPreview { action, jobs } => {
+                jobs::bulk::preview(broker?, &self.plans, action, jobs).await?.into()
+            }
             QueueQuery::ReadAdd { text, origin } => Reply::AddRead(compose::parse_command(&text, origin).into()),
             QueueQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker?, &new).await?)),
-            QueueQuery::CleanPreview(request) => Reply::CleanPreview(clean::preview(broker?, request).await?),
+            QueueQuery::CleanPreview(request) => {
+                Reply::CleanPreview(clean::preview(broker?, &self.plans, request).await?)
+            }
             QueueQuery::Queues => Reply::Queues(read_core(broker?, queues::view).await?),
             QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
             QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
@@ -308,23 +331,23 @@ impl Inspector {
         })
     }
 
-    async fn change_queues(&self, action: QueueAction) -> Outcome {
-        let broker = self.writable_broker()?;
+    async fn change_queues(&self, action: QueueAction, plan: Option<&str>) -> Outcome {
+        let (broker, plans) = (self.writable_broker()?, &self.plans);
         match action {
             QueueAction::ReleaseKey(key) => keys::actions::release(broker, key).await,
             QueueAction::ReleaseKeys { keys, leave_out_active } => bulk::release(broker, keys, leave_out_active).await,
             QueueAction::RestoreKeys { keys } => bulk::restore(broker, keys).await,
-            QueueAction::RetryJob { id } => jobs::actions::retry(broker, id).await,
-            QueueAction::RemoveJob { id } => jobs::actions::remove(broker, id).await,
-            QueueAction::PromoteJob { id } => jobs::actions::promote(broker, id).await,
+            QueueAction::RetryJob { id } => jobs::actions::change(broker, plans, plan, Action::Retry, id).await,
+            QueueAction::RemoveJob { id } => jobs::actions::change(broker, plans, plan, Action::Remove, id).await,
+            QueueAction::PromoteJob { id } => jobs::actions::change(broker, plans, plan, Action::Promote, id).await,
             QueueAction::EditJobData { id, generation, data_mark, data_text } => {
                 jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
             }
             QueueAction::PauseQueue { queue } => queue_actions::pause(broker, queue).await,
             QueueAction::ResumeQueue { queue } => queue_actions::resume(broker, queue).await,
             QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new).await,
-            QueueAction::CleanQueue(request) => clean::clean(broker, request).await,
-            QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, action, jobs).await,
+            QueueAction::CleanQueue(request) => clean::clean(broker, plans, plan, request).await,
+            QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, plans, plan, action, jobs).await,
             QueueAction::MuteAlert { cause, muted } => self.alerts.mute_cause(broker, &self.health, cause, muted).await,
             QueueAction::MuteQueue { queue, muted, for_ms } => {
                 self.alerts.mute_queue(broker, &self.health, (queue, muted, for_ms)).await
@@ -332,7 +355,7 @@ impl Inspector {
         }
     }
 
-    async fn change_broker(&self, action: BrokerAction) -> Outcome {
+    async fn change_broker(&self, action: BrokerAction, plan: Option<&str>) -> Outcome {
         let toggles_read_only =
             matches!(action, BrokerAction::ChangeSetting { change: SettingChange::ReadOnly { .. } });
         let broker = if toggles_read_only { self.broker() } else { self.writable_broker() }?;
@@ -343,10 +366,14 @@ impl Inspector {
             BrokerAction::ChangeSetting { change } => settings::change(broker, &self.settings, change).await,
             BrokerAction::SetKeyWindow(window) => keys::actions::set_ttl(broker, window).await,
             BrokerAction::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
-            BrokerAction::FailJob { id } => jobs::actions::fail(broker, id).await,
+            BrokerAction::FailJob { id } => jobs::actions::change(broker, &self.plans, plan, Action::Fail, id).await,
             BrokerAction::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
-            BrokerAction::DrainQueue(QueueRef { queue }) => queue_actions::drain(broker, queue).await,
-            BrokerAction::ObliterateQueue(QueueRef { queue }) => queue_actions::obliterate(broker, queue).await,
+            BrokerAction::DrainQueue(QueueRef { queue }) => {
+                queue_plan::apply(broker, &self.plans, plan, Action::Drain, queue).await
+            }
+            BrokerAction::ObliterateQueue(QueueRef { queue }) => {
+                queue_plan::apply(broker, &self.plans, plan, Action::Obliterate, queue).await
+            }
             BrokerAction::ConfigureQueue(request) => queue_actions::configure(broker, request).await,
             BrokerAction::ActOnSchedule(request) => schedules::act(broker, request).await,
             BrokerAction::AddWebhook(new) => webhooks::add(broker, new).await,

@@ -10,11 +10,12 @@ pub use rules::RuleClient;
 use crate::adds::AddPages;
 use crate::keys::KeyPages;
 use onceover_backend::{
-    Add, AddResult, AddsMode, Backend, Capabilities, Cleaned, Cleanup, Decision, Error, Job, JobAction, JobChange,
-    JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate,
-    Schedule, System, async_trait,
+    Add, AddResult, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup, Decision, Error, IdentityCheck, Job,
+    JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName,
+    QueuePolicy, QueueUpdate, Schedule, System, Writer, async_trait,
 };
 use onceover_client::{Client, DEPENDENCIES_MAX, Push, protocol_capabilities};
+use std::sync::Arc;
 
 /// A connection to an Onceover server.
 pub struct RemoteOnceover {
@@ -79,44 +80,12 @@ impl Backend for RemoteOnceover {
         Box::new(AddPages::new(&self.client, queue, mode))
     }
 
-    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
-        let mut outcomes = Vec::with_capacity(keys.len());
-        let result = async {
-            for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
-                outcomes.push(self.client.release(key, current).await?);
-            }
-            Ok(())
-        };
-        let result = result.await;
-        Outcome::complete(outcomes, keys.len(), result)
-    }
-
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
-        self.send(&self.client.replay_command(job, data).await?).await
-    }
-
-    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
-        self.send(&self.client.add_command(queue, job)?).await
-    }
-
     async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
         self.client.add_command(queue, job)?.validate()
     }
 
-    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
-        self.client.edit_data(job, data).await
-    }
-
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         self.client.job_links(jobs, actions).await
-    }
-
-    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
-        self.client.set_paused(queue, is_paused).await
-    }
-
-    async fn clean(&self, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
-        self.client.clean(queue, cleanup).await
     }
 
     async fn now(&self) -> Result<i64, Error> {
@@ -143,6 +112,10 @@ impl Backend for RemoteOnceover {
         self.client.queue_names(None).await
     }
 
+    fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
+        self.client.old_jobs(queue, cleanup)
+    }
+
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         self.client.jobs(query)
     }
@@ -162,8 +135,47 @@ impl Backend for RemoteOnceover {
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         self.client.schedules(queue)
     }
+}
+
+#[async_trait]
+impl Writer for RemoteOnceover {
+    fn identity(&self) -> Arc<IdentityCheck> {
+        self.client.identity()
+    }
+
+    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
+        let mut outcomes = Vec::with_capacity(keys.len());
+        let result = async {
+            for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
+                outcomes.push(self.client.release(key, current).await?);
+            }
+            Ok(())
+        };
+        let result = result.await;
+        Outcome::complete(outcomes, keys.len(), result)
+    }
 
     async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
         self.client.change_jobs(jobs, change).await
+    }
+
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
+        self.send(&self.client.replay_command(job, data).await?).await
+    }
+
+    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
+        self.client.edit_data(job, data).await
+    }
+
+    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
+        self.send(&self.client.add_command(queue, job)?).await
+    }
+
+    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
+        self.client.set_paused(queue, is_paused).await
+    }
+
+    async fn clean(&self, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
+        self.client.clean(batch).await
     }
 }

@@ -160,6 +160,11 @@ pub trait Storage: Send {
         None
     }
 
+    /// Returns the database file, if there is one.
+    fn file(&self) -> Option<&Path> {
+        None
+    }
+
     /// Writes a whole copy of what is committed to `target`, which must not exist yet. Everybody waits meanwhile; where other
     /// connections are possible, use [`back_up`].
     ///
@@ -323,6 +328,10 @@ impl Storage for Box<dyn Storage> {
 
     fn look_again_in(&self) -> Option<Duration> {
         (**self).look_again_in()
+    }
+
+    fn file(&self) -> Option<&Path> {
+        (**self).file()
     }
 
     fn back_up(&self, target: &Path) -> Result<(), StoreError> {

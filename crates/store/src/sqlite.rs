@@ -232,6 +232,10 @@ impl Storage for SqliteStore {
         self.gave_space_at.map(|_| STEP_EVERY)
     }
 
+    fn file(&self) -> Option<&Path> {
+        Some(&self.file)
+    }
+
     fn back_up(&self, target: &Path) -> Result<(), StoreError> {
         backup::copy_whole(&self.conn, &self.file, target)
     }

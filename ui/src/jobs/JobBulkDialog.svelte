@@ -1,16 +1,16 @@
-<!-- @component The question before an action on many jobs: how many of which state, what becomes of them, the first few. Asked
-  anew while it is open; each job is then acted on for itself. -->
+<!-- @component Previews and confirms an action on many jobs. Only the previewed jobs are changed. -->
 <script lang="ts">
   import type { JobCounts } from '../bindings/JobCounts';
   import type { JobState } from '../bindings/JobState';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
   import SampleList from '../components/SampleList.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { count, plural, visible } from '../lib/format';
-  import { ask, followPulse, live } from '../lib/live.svelte';
+  import { ask } from '../lib/live.svelte';
   import { STATES } from '../lib/words';
   import { bulk } from './jobActions.svelte';
 
@@ -23,12 +23,6 @@
     ['completed', 'completed'],
     ['failed', 'failed'],
   ];
-
-  const SKIPPED: Record<string, string> = {
-    retry: 'A job can be retried only if it has finished and no other job holds its key.',
-    promote: 'Only delayed jobs can be run early.',
-    remove: 'Active jobs cannot be removed.',
-  };
 
   let { ondone }: { ondone: () => void } = $props();
 
@@ -49,14 +43,11 @@
   $effect(() => {
     if (bulk.jobs) void preview.load(fetchPreview, true);
   });
-  followPulse(1000, () => {
-    if (bulk.jobs) void preview.load(fetchPreview, false);
-  });
 
   async function run(send: Perform) {
     const jobs = bulk.jobs;
-    if (!jobs) return;
-    const result = await send({ type: 'bulkJobs', action: bulk.action, jobs });
+    if (!jobs || !seen) return;
+    const result = await send({ type: 'bulkJobs', action: bulk.action, jobs, plan: seen.plan });
     if (result) ondone();
   }
 </script>
@@ -66,7 +57,7 @@
   {title}
   {verb}
   danger={bulk.action === 'remove'}
-  off={seen && possible === 0 ? 'This action does not apply to any of the selected jobs.' : null}
+  off={!seen ? 'Counting…' : possible === 0 ? 'This action does not apply to any of the selected jobs.' : null}
   testid="jobs.bulk.dialog"
   {run}
 >
@@ -81,11 +72,7 @@
         {/if}
       {/each}
     </ul>
-    <!-- On a remote connection, the note has the reasons. -->
-    {#if possible < seen.total && !live.overview?.place}
-      <p class="warn">{plural(seen.total - possible, 'job')} will be skipped. {SKIPPED[bulk.action] ?? ''}</p>
-    {/if}
-    {#if seen.note ?? bulk.note}<p class="warn">{seen.note ?? bulk.note}</p>{/if}
+    {#if seen.note ?? bulk.note}<p class="warn"><Sentence text={seen.note ?? bulk.note ?? ''} /></p>{/if}
     <p>
       {#if bulk.action === 'retry'}Jobs return to waiting with the same IDs. Deduplication is skipped.
       {:else if bulk.action === 'promote'}The jobs run as soon as a worker is available.

@@ -14,7 +14,9 @@
   const row = $derived(job.row);
   const id = $derived(row.id);
   const name = $derived(middle(shortId(plainId(id)), 34));
-  const propsOf = (action: Action) => ({
+  const propsOf = <A extends Action>(action: A) => ({
+    action,
+    id,
     open: asking.what === action && asking.id === id,
     can: job.can.find((one) => one.action === action),
     testid: `jobs.${action}`,
@@ -22,20 +24,10 @@
   });
 </script>
 
-<ActionDialog
-  {...propsOf('retry')}
-  title="Retry job {name}?"
-  verb="Retry job"
-  run={(send) => send({ type: 'retryJob', id })}
->
+<ActionDialog {...propsOf('retry')} title="Retry job {name}?" verb="Retry job">
   <p>The job returns to waiting with the same ID and payload. Deduplication is skipped.</p>
 </ActionDialog>
-<ActionDialog
-  {...propsOf('promote')}
-  title="Run job {name} now?"
-  verb="Run now"
-  run={(send) => send({ type: 'promoteJob', id })}
->
+<ActionDialog {...propsOf('promote')} title="Run job {name} now?" verb="Run now">
   <p>The job skips its remaining delay and runs as soon as a worker is available.</p>
 </ActionDialog>
 <ActionDialog
@@ -44,21 +36,13 @@
   verb="Fail job"
   danger
   risky={row.state === 'active'}
-  run={(send) => send({ type: 'failJob', id })}
 >
   <p>
     The job moves to the dead-letter queue after {row.attemptsMade} of {row.attemptsMax} attempts. You can retry it later.
   </p>
   {#if row.state === 'active'}<p>The worker keeps running the job, but its result will be rejected.</p>{/if}
 </ActionDialog>
-<ActionDialog
-  {...propsOf('remove')}
-  title="Remove job {name}?"
-  verb="Remove job"
-  danger
-  risky={row.state === 'active'}
-  run={(send) => send({ type: 'removeJob', id })}
->
+<ActionDialog {...propsOf('remove')} title="Remove job {name}?" verb="Remove job" danger risky={row.state === 'active'}>
   <dl class="facts-list">
     <dt>To be deleted:</dt>
     <dd>The {jobInState(row.state)} and its payload, result and logs.</dd>

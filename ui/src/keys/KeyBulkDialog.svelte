@@ -18,6 +18,8 @@
   const preview = new Detail<Awaited<ReturnType<typeof fetchPreview>>>();
   const fetchPreview = () => ask({ type: 'keysPreview', keys: bulk.keys! });
   let leaveOut = $state(false);
+  /** Only the first preview knows which matching keys were left out. */
+  let firstNote = $state<string | null>();
   /** Which keys; those that match are settled when the question is asked, so that nothing unseen is released. */
   let asked = $state.raw(bulk.keys);
 
@@ -32,6 +34,7 @@
     leaveOut = false;
     void preview.load(fetchPreview, true).then(() => {
       const keys = preview.value?.keys;
+      firstNote = preview.value?.note;
       if (bulk.keys?.by === 'matching' && keys) asked = bulk.keys = { by: 'refs', keys };
     });
   });
@@ -40,8 +43,8 @@
   });
 
   async function run(send: Perform) {
-    if (bulk.keys?.by !== 'refs') return;
-    const result = await send({ type: 'releaseKeys', keys: bulk.keys.keys, leaveOutActive: leaveOut });
+    if (!seen) return;
+    const result = await send({ type: 'releaseKeys', keys: seen.keys, leaveOutActive: leaveOut });
     if (result) ondone();
   }
 </script>
@@ -85,7 +88,7 @@
         {count(seen.changed)} of the selected keys changed or expired and will be skipped.
       </p>
     {/if}
-    {#if seen.note}<p class="warn">{seen.note}</p>{/if}
+    {#if firstNote}<p class="warn">{firstNote}</p>{/if}
     {#if seen.outlook}<p>{seen.outlook}</p>{/if}
     <SampleList rows={seen.sample} total={held} rowKey={(row) => `${row.queue}/${row.key}`} columns="2.4fr 1fr 150px">
       {#snippet row(row)}

@@ -40,7 +40,8 @@
   danger
   risky={row.ownerState === 'active'}
   can={can('remove')}
-  run={(send) => send({ type: 'removeJob', id: fix('remove')?.job ?? row.ownerId })}
+  action="remove"
+  id={fix('remove')?.job ?? row.ownerId}
   {onclose}
 >
   <dl class="facts-list">
@@ -66,7 +67,8 @@
   verb="Retry job"
   testid="keys.retryJob"
   can={can('retry')}
-  run={(send) => send({ type: 'retryJob', id: fix('retry')?.job ?? row.ownerId })}
+  action="retry"
+  id={fix('retry')?.job ?? row.ownerId}
   {onclose}
 >
   <p><Sentence text={fix('retry')?.effect ?? 'The job runs again with its original payload.'} /></p>
@@ -77,7 +79,8 @@
     title="Retry child {nameOf(child.job)}?"
     verb="Retry child"
     testid="keys.retryChild"
-    run={(send) => send({ type: 'retryJob', id: child.job })}
+    action="retry"
+    id={child.job}
     {onclose}
   >
     <p><Sentence text={child.effect} /></p>

@@ -76,8 +76,8 @@
 
   async function release(send: Perform): Promise<void> {
     if (!seen) return;
-    const { queue, key, ownerId, generation } = seen;
-    const result = await send({ type: 'releaseKey', queue, key, ownerId, generation }, 'changed');
+    const { queue, key, ownerId, generation, ownerState } = seen;
+    const result = await send({ type: 'releaseKey', queue, key, ownerId, generation, ownerState }, 'changed');
     if (result?.ok && alsoReturn) await send({ type: 'returnJob', id: ownerId });
     if (result?.code !== 'changed') return;
     refusal = result.message;

@@ -41,9 +41,10 @@ export function runConfirmed(
   run: (send: Perform) => Promise<unknown>,
   allow = isLookingOnly(),
 ): Promise<void> {
+  const { serverChanges } = live;
   const confirmed = async () => {
     if (allow && target === currentTarget()) await allowChanges(target);
-    if (target !== currentTarget()) throw new Error(SWITCHED);
+    if (target !== currentTarget() || serverChanges !== live.serverChanges) throw new Error(SWITCHED);
     await run((request, silent) => perform(request, silent, target));
   };
   return said(confirmed());

@@ -8,7 +8,7 @@ import { HostError, theHost, type ActionRequest, type Link, type ReplyTo } from 
 import type { Request } from '../bindings/Request';
 import { brokerNow, forgetClock, learnClock } from './clock.svelte';
 import { pageUrl, reachable } from './endpoint';
-import { currentTarget, LOCAL, route, type Target } from './route.svelte';
+import { currentTarget, LOCAL, resetConnectionState, route, type Target } from './route.svelte';
 
 /** Least time between two looks at what has changed, in ms: what is on the screen moves in steps that can be followed. */
 const STEP_MS = 250;
@@ -42,6 +42,8 @@ class Live {
   home = $state.raw<Overview | null>(null);
   /** Whether the place that is looked at has to be opened first. */
   closed = $state(false);
+  /** How often the current address has led to another server. Each time, everything on the screen is created again. */
+  serverChanges = $state(0);
   /** Adds counted when the window was paused. */
   pausedAtAdds = $state(0);
 
@@ -235,6 +237,10 @@ class Live {
         return void this.loadOverview();
       }
       this.overview = now;
+      if (before?.place && now.place && before.place.epoch !== now.place.epoch) {
+        this.serverChanges += 1;
+        resetConnectionState();
+      }
       if (!at) this.home = now;
       if (now.revision !== before?.revision) this.stepIn(SETTLED_AFTER_MS);
       else if (now.staleAt !== null) this.stepIn(clamp(now.staleAt - brokerNow(), SETTLED_AFTER_MS, WAIT_MAX_MS));
@@ -291,7 +297,8 @@ export const SWITCHED = 'Canceled because you switched to another connection.';
 
 /** Runs an action, then shows its effect at once instead of with the next hint. */
 export async function act<R extends ActionRequest>(request: R, target = currentTarget()): Promise<ReplyTo<R['type']>> {
-  const result = await ask(request, target);
+  const epoch = target === currentTarget() ? live.overview?.place?.epoch : undefined;
+  const result = await ask(epoch === undefined ? request : { ...request, epoch }, target);
   live.refreshAll();
   return result;
 }

@@ -113,7 +113,12 @@ function set(place: Place, step: boolean): void {
 function enter(place: Place): void {
   const switches = (place.at ?? LOCAL) !== currentTarget();
   route.place = place;
-  if (switches) for (const listener of switchListeners) listener();
+  if (switches) resetConnectionState();
+}
+
+/** Discards the dialogs and other state that belong to the current server. */
+export function resetConnectionState(): void {
+  for (const listener of switchListeners) listener();
 }
 
 /** An item's two-part name in one parameter. */

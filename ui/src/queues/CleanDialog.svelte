@@ -36,10 +36,10 @@
   const error = $derived(preview.gone ? 'This queue no longer exists.' : preview.error);
   const blocked = $derived.by(() => {
     if (!preview.value) return error ?? 'Counting…';
-    return preview.value.exact && preview.value.matching === 0 ? 'No matching jobs.' : null;
+    return preview.value.matching === 0 ? 'No matching jobs.' : null;
   });
 
-  // The preview fixes the cutoff time, so it is not refreshed: jobs that age while the dialog is open are kept.
+  // The preview is not refreshed, because the confirmation applies exactly what it shows.
   $effect(() => {
     const request = { type: 'cleanPreview', queue, state: jobState, olderThanMs } as const;
     untrack(() => void preview.load(() => ask(request), true).then(() => (states = preview.value?.states ?? states)));
@@ -47,14 +47,14 @@
 
   async function clean(send: Perform): Promise<void> {
     if (!preview.value) return;
-    await send({ type: 'cleanQueue', queue, state: jobState, olderThanMs, until: preview.value.until });
+    await send({ type: 'cleanQueue', queue, state: jobState, olderThanMs, plan: preview.value.plan });
   }
 </script>
 
 <ConfirmDialog
   bind:open={() => true, close}
   title={`Clean queue "${visible(queue)}"`}
-  verb={preview.value?.exact ? `Delete ${plural(preview.value.matching, 'job')}` : 'Delete jobs'}
+  verb={preview.value ? `Delete ${plural(preview.value.matching, 'job')}` : 'Delete jobs'}
   off={blocked}
   testid="queues.clean.dialog"
   run={clean}

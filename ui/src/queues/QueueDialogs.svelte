@@ -1,6 +1,8 @@
-<!-- @component The dialogs of the queue actions. Each says what will change, with current counts. -->
+<!-- @component The dialogs of the queue actions. A drain or an obliteration removes only the jobs that it counted. -->
 <script lang="ts">
+  import type { JobsPreview } from '../bindings/JobsPreview';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { count, plural, visible } from '../lib/format';
   import { ask, followPulse } from '../lib/live.svelte';
@@ -15,12 +17,16 @@
   const name = $derived(queueAsking.queue);
   const row = $derived(queues.value?.rows.find((one) => one.name === name) ?? null);
   const gone = $derived(queues.value !== null && row === null ? 'This queue no longer exists.' : null);
-  const all = $derived(
-    row ? row.waiting + row.active + row.delayed + row.waitingChildren + row.failed + row.completed : 0,
-  );
+  const preview = new Detail<JobsPreview>();
+  const planned = $derived(preview.value);
+  const off = $derived(gone ?? preview.error ?? (planned ? null : 'Counting…'));
 
   $effect(() => {
-    if (queueAsking.what) void queues.load(fetchQueues, true);
+    const action = queueAsking.what;
+    if (action) void queues.load(fetchQueues, true);
+    if (action !== 'drain' && action !== 'obliterate') return;
+    const jobs = { by: 'matching', queue: name, state: null, filter: '', exactly: null } as const;
+    void preview.load(() => ask({ type: 'jobsPreview', action, jobs }), true);
   });
   followPulse(1000, () => {
     if (queueAsking.what) void queues.load(fetchQueues, false);
@@ -32,6 +38,10 @@
   };
 </script>
 
+{#snippet note()}
+  {#if planned?.note}<p class="warn after"><Sentence text={planned.note} /></p>{/if}
+{/snippet}
+
 <LimitsDialog />
 {#if row && queueAsking.what === 'settings'}
   <QueueSettings {name} config={row.config} {close} />
@@ -40,19 +50,22 @@
 <ConfirmDialog
   bind:open={isOpen('drain'), close}
   title={`Drain queue "${name}"`}
-  verb="Drain {plural((row?.waiting ?? 0) + (row?.delayed ?? 0), 'job')}"
+  verb="Drain {plural(planned?.possible ?? 0, 'job')}"
   typed={name}
-  off={gone}
+  {off}
   testid="queues.drain.dialog"
-  run={(send) => send({ type: 'drainQueue', queue: name })}
+  run={(send) => send({ type: 'drainQueue', queue: name, plan: planned?.plan })}
 >
-  {#if row}
+  {#if row && planned}
     <dl class="facts-list">
       <dt>To be deleted:</dt>
       <dd>
         <ul>
           <li>
-            {plural(row.waiting, 'waiting job')} and {plural(row.delayed, 'delayed job')}, including their payloads
+            {plural(planned.possible - planned.counts.delayed, 'waiting job')} and {plural(
+              planned.counts.delayed,
+              'delayed job',
+            )}, including their payloads
           </li>
           <li>The keys that these jobs hold</li>
         </ul>
@@ -69,7 +82,8 @@
         </ul>
       </dd>
     </dl>
-  {:else}<p>{gone ?? 'Counting…'}</p>{/if}
+    {@render note()}
+  {:else}<p>{off ?? 'Counting…'}</p>{/if}
 </ConfirmDialog>
 
 {#if queueAsking.what === 'clean'}<CleanDialog queue={name} {close} />{/if}
@@ -92,21 +106,23 @@
 <ConfirmDialog
   bind:open={isOpen('obliterate'), close}
   title={`Obliterate queue "${name}"`}
-  verb="Obliterate queue ({plural(all, 'job')})"
+  verb="Obliterate queue ({plural(planned?.possible ?? 0, 'job')})"
   typed={name}
-  off={gone}
+  {off}
   testid="queues.obliterate.dialog"
-  run={(send) => send({ type: 'obliterateQueue', queue: name })}
+  run={(send) => send({ type: 'obliterateQueue', queue: name, plan: planned?.plan })}
 >
-  {#if row}
+  {#if row && planned}
     <dl class="facts-list">
       <dt>To be deleted:</dt>
       <dd>
         <ul>
-          {#if all > 0}<li>{plural(all, 'job')}, including payloads, results and logs</li>{/if}
-          {#if row.active > 0}
+          {#if planned.possible > 0}<li>
+              {plural(planned.possible, 'job')}, including payloads, results and logs
+            </li>{/if}
+          {#if planned.counts.active > 0}
             <li class="warn">
-              {plural(row.active, 'active job')}: workers keep running, but their results will be rejected
+              {plural(planned.counts.active, 'active job')}: workers keep running, but their results will be rejected
             </li>
           {/if}
           {#if row.keys > 0}<li>{plural(row.keys, 'deduplication key')}</li>{/if}
@@ -120,8 +136,9 @@
         </ul>
       </dd>
     </dl>
+    {@render note()}
     <p class="after">Adding a job to <code>{name}</code> recreates the queue.</p>
-  {:else}<p>{gone ?? 'Counting…'}</p>{/if}
+  {:else}<p>{off ?? 'Counting…'}</p>{/if}
 </ConfirmDialog>
 
 <style>

@@ -18,7 +18,9 @@ use onceover_engine::model::schedule::{Schedule, Timing};
 use onceover_wire::encode::SPOKEN_VERSION;
 use onceover_wire::request::Monitor;
 use serde_json::{Map, Value, json};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, RandomState};
 use std::sync::Arc;
+use std::sync::LazyLock;
 
 /// Workers or schedules that an overview lists.
 const LISTED_MAX: usize = 100;
@@ -64,7 +66,19 @@ fn short_stats(core: &CoreView<'_>) -> Value {
         "uptime": figures.uptime().0,
         "pushPerSec": figures.pushed.per_second(core.now),
         "pullPerSec": figures.pulled.per_second(core.now),
+        "serverId": server_id(core),
     })
+}
+
+/// Identifies the database file by its creation time, so that the ID survives a restart. Without one, identifies the process.
+fn server_id(core: &CoreView<'_>) -> String {
+    static PROCESS: LazyLock<u64> = LazyLock::new(|| RandomState::new().hash_one(std::process::id()));
+    let created =
+        core.storage.file().and_then(|file| Some((file.canonicalize().ok()?, file.metadata().ok()?.created().ok()?)));
+    created.map_or_else(
+        || format!("{:016x}", *PROCESS),
+        |file| format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(file)),
+    )
 }
 
 fn metrics(core: &CoreView<'_>) -> Value {

@@ -1,28 +1,28 @@
 //! Retries, promotes and removes jobs as Bull's own methods do.
 
 use super::script;
-use crate::change::{SEARCH_DEPTH, outcome};
+use crate::change::{outcome, planned_args};
 use crate::connection::Connection;
 use crate::duplicates::is_scheduled;
 use crate::keyspace::Keyspace;
-use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState, Outcome, Refusal};
+use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState, Outcome};
+use redis::Value;
 
 const RETRY_COMPLETED: &str = "Bull can retry only failed jobs. To run the job again, remove it and add it again.";
 
-/// Applies a change to one job of a Bull queue.
-pub async fn change_job(conn: &Connection, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-    let (source, argument) = match (change, job.state) {
-        (JobChange::Retry, JobState::Failed) | (JobChange::Promote, JobState::Delayed) => {
-            (include_str!("scripts/run.lua"), crate::now(conn).await?.to_string())
-        }
-        (JobChange::Retry, JobState::Completed) => return Ok(Outcome::Refused(RETRY_COMPLETED.to_owned())),
-        (JobChange::Retry, state) => return Ok(Refusal::NotFinished(state).into()),
-        (JobChange::Promote, state) => return Ok(Refusal::NotDelayed(state).into()),
-        (JobChange::Remove, _) if is_next_run(job) => return Ok(Refusal::NextRun.into()),
-        (JobChange::Remove, _) => (include_str!("scripts/remove.lua"), SEARCH_DEPTH.to_owned()),
-    };
-    let args = [job.id.as_str(), &job.version, job.state.as_str(), &argument];
-    Ok(outcome(&script::run(conn, &Keyspace::from(&job.queue), source, &args).await?))
+/// Promotes a delayed job, or retries a failed one.
+pub async fn run_job(conn: &Connection, keyspace: &Keyspace, job: &Job) -> Result<Outcome, Error> {
+    if job.state == JobState::Completed {
+        return Ok(Outcome::Refused(RETRY_COMPLETED.to_owned()));
+    }
+    let (planned, now) = (planned_args(job), crate::now(conn).await?.to_string());
+    let args: Vec<&str> = planned.iter().chain([&now]).map(String::as_str).collect();
+    Ok(outcome(&script::run(conn, keyspace, include_str!("scripts/run.lua"), &args).await?))
+}
+
+/// Runs Bull's counterpart of `remove.lua`, which has the same arguments and response.
+pub async fn remove_jobs(conn: &Connection, keyspace: &Keyspace, args: &[&str]) -> Result<Value, Error> {
+    script::run(conn, keyspace, include_str!("scripts/remove.lua"), args).await
 }
 
 /// Corrects the links of a job that were read as a BullMQ job's.

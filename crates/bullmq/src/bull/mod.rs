@@ -18,8 +18,8 @@ mod subscription;
 
 pub use add::{add, add_problem, is_reserved_id, replay};
 pub use adds::AddsWithBull;
-pub use change::{change_job, complete_links};
-pub use control::{clean, set_paused};
+pub use change::{complete_links, remove_jobs, run_job};
+pub use control::set_paused;
 pub use detect::{Candidate, has_workers, recognize};
 pub use job_ids::KeysWithJobIds;
 pub use memory::Memory;

@@ -1,10 +1,10 @@
 -- Promotes a delayed job, or retries a failed or completed one.
--- KEYS: hash, the job's sorted set, wait, paused, prioritized, pc, marker, meta, events, active, repeat
--- ARGV: job ID, job version, name of the sorted set
+-- KEYS: hash, the job's sorted set, wait, paused, prioritized, pc, marker, meta, events, active, repeat, waiting-children, dependencies
+-- ARGV: the planned job, whose state is the name of the sorted set
 -- Returns 'applied', 'stale' or the name of a refusal.
-local id, from = ARGV[1], ARGV[3]
+local id, from = ARGV[1], ARGV[2]
 local job = redis.call('HMGET', KEYS[1], 'timestamp', 'finishedOn', 'parentKey', 'priority', 'opts', 'rjk', 'gid')
-if not job[1] or (job[2] or job[1]) ~= ARGV[2] then return 'stale' end
+if not is_unchanged(KEYS[1], planned_job(1)) then return 'stale' end
 if job[7] then return 'in-group' end
 if from == 'delayed' and is_next_run(KEYS[11], id, job[6]) then return 'next-run' end
 -- Redis does not roll a script back, so whatever can fail on unexpected data comes before the first write.
@@ -29,6 +29,8 @@ if parent and redis.call('EXISTS', parent) == 1 then
     recorded_in = outcomes
   end
 end
+-- BullMQ's own retry would run a parent at once, without the results of its unfinished children.
+local has_open_children = from ~= 'delayed' and redis.call('EXISTS', KEYS[13]) == 1
 local writes = 'ZREM ZADD XADD ' .. (from == 'delayed' and 'HSET ' or 'HDEL ') .. (priority > 0 and 'INCR' or push)
 local denied = denial(KEYS[8], writes .. (has_marker and ' LREM' or ''))
   or recorded_in and denial(parent, unrecord .. ' SADD')
@@ -41,15 +43,18 @@ if from == 'delayed' then
 else
   redis.call('HDEL', KEYS[1], 'finishedOn', 'processedOn', from == 'failed' and 'failedReason' or 'returnvalue')
 end
-if priority > 0 then
+if has_open_children then
+  redis.call('ZADD', KEYS[12], job[1] or 0, id)
+elseif priority > 0 then
   redis.call('ZADD', KEYS[5], priority * 2 ^ 32 + redis.call('INCR', KEYS[6]) % 2 ^ 32, id)
 else
   redis.call(push, list, id)
 end
-if is_available then redis.call('ZADD', KEYS[7], 0, '0') end
+if is_available and not has_open_children then redis.call('ZADD', KEYS[7], 0, '0') end
 if recorded_in then
   redis.call(unrecord, recorded_in, KEYS[1])
   redis.call('SADD', parent .. ':dependencies', KEYS[1])
 end
-redis.call('XADD', KEYS[9], 'MAXLEN', '~', meta[3] or 10000, '*', 'event', 'waiting', 'jobId', id, 'prev', from)
+local event = has_open_children and 'waiting-children' or 'waiting'
+redis.call('XADD', KEYS[9], 'MAXLEN', '~', meta[3] or 10000, '*', 'event', event, 'jobId', id, 'prev', from)
 return 'applied'

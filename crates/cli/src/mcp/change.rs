@@ -44,7 +44,8 @@ impl McpServer {
         let key = keys::find(&*self.backend, &self.address, &args.queue, &args.key, Some(&args.owner))
             .await
             .map_err(error_message)?;
-        keys::release(&*self.backend, &[key], DeferredAdd::Keep).await.into_result("key").map_err(error_message)?;
+        let plan = keys::plan_release(&self.backend, &[key], DeferredAdd::Keep);
+        keys::release(&self.backend, plan).await.into_result("key").map_err(error_message)?;
         Ok("Released.".to_owned())
     }
 
@@ -82,15 +83,17 @@ impl McpServer {
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
         let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
-        Ok(adds::replay(&*self.backend, &job, args.data.as_deref()).await.map_err(error_message)?.message)
+        let plan = adds::plan_replay(&self.backend, &job, args.data.as_deref()).await.map_err(error_message)?;
+        Ok(adds::replay(&self.backend, plan).await.map_err(error_message)?.message)
     }
 }
 
 impl McpServer {
     async fn change(&self, args: &JobArgs, change: JobChange, success: &str) -> Response {
         let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
-        jobs::apply_one(&*self.backend, job, change, CompletedJobs::Skip).await.map_err(error_message)?;
-        Ok(success.to_owned())
+        let consequences =
+            jobs::apply_one(&self.backend, job, change, CompletedJobs::Skip).await.map_err(error_message)?;
+        Ok(consequences.iter().fold(success.to_owned(), |text, consequence| format!("{text}\nWarning: {consequence}")))
     }
 }
 

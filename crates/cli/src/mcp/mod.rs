@@ -25,14 +25,19 @@ use rmcp::service::RequestContext;
 use rmcp::transport::stdio;
 use rmcp::{ErrorData, RoleServer, ServerHandler, ServiceExt, tool_handler};
 use std::sync::Arc;
-use tokio::sync::OnceCell;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::sync::Mutex;
 
 const INSTRUCTIONS: &str = "\
 Onceover explains the decision for each add (a request to create a job in a queue). An add with a deduplication key normally creates \
 no job while another job holds that key. A stuck key never expires, and blocks new jobs until it is released. Call explain_key first \
 if an add with a known key or job ID created no job. Call list_keys with stuck: true if jobs are missing.";
 
+const SERVER_CHANGED: &str = "The server at this address was restarted or replaced since this session began, so earlier \
+results may not apply to it. Changes are refused until the MCP server is restarted.";
+
 /// The tools of a connected server.
+#[derive(Clone)]
 struct McpServer {
     backend: Arc<Guarded>,
     address: ServerUrl,
@@ -43,13 +48,23 @@ struct Session {
     address: ServerUrl,
     address_hint: Option<&'static str>,
     tools: ToolRouter<McpServer>,
-    server: OnceCell<McpServer>,
+    server: Mutex<Option<McpServer>>,
+    /// The permission to make changes was given for the first server only.
+    has_server_changed: AtomicBool,
 }
 
 impl Session {
+    /// Returns the connection. Opens one if there is none yet, or if its server has changed.
     async fn connect(&self) -> Result<McpServer, Error> {
+        let mut server = self.server.lock().await;
+        if server.take_if(|server| server.backend.has_server_changed()).is_some() {
+            self.has_server_changed.store(true, Ordering::Relaxed);
+        }
+        if let Some(server) = &*server {
+            return Ok(server.clone());
+        }
         let backend = crate::open(&self.address, self.address_hint).await?;
-        Ok(McpServer { backend: Arc::new(backend), address: self.address.clone() })
+        Ok(server.insert(McpServer { backend: Arc::new(backend), address: self.address.clone() }).clone())
     }
 
     /// Prepares the activity log's entry for a call, if its tool makes changes.
@@ -68,7 +83,7 @@ impl Session {
         context: RequestContext<RoleServer>,
         recorder: Option<Recorder>,
     ) -> Result<CallToolResponse, ErrorData> {
-        let server = match self.server.get_or_try_init(|| self.connect()).await {
+        let server = match self.connect().await {
             Ok(server) => server,
             Err(error) => {
                 recorder.inspect(|recorder| recorder.finish(Completion::Error(error.clone())));
@@ -76,8 +91,20 @@ impl Session {
             }
         };
         let Some(recorder) = recorder else {
-            return self.tools.call(ToolCallContext::new(server, request, context)).await;
+            let response = self.tools.call(ToolCallContext::new(&server, request.clone(), context.clone())).await;
+            if !server.backend.has_server_changed() {
+                return response;
+            }
+            // A read is safe to repeat on the new server.
+            return match self.connect().await {
+                Ok(server) => self.tools.call(ToolCallContext::new(&server, request, context)).await,
+                Err(error) => Ok(error_response(error.message)),
+            };
         };
+        if self.has_server_changed.load(Ordering::Relaxed) {
+            recorder.refuse_as_read_only();
+            return Ok(error_response(SERVER_CHANGED.to_owned()));
+        }
         let server = McpServer { backend: Arc::new(recorder.writable(&server.backend)), address: self.address.clone() };
         let response = self.tools.call(ToolCallContext::new(&server, request, context)).await;
         recorder.finish(match &response {
@@ -123,7 +150,9 @@ impl ServerHandler for Session {
                 result.content.iter().filter_map(|block| Some(block.as_text()?.text.clone())).collect();
             // An assistant does not see stderr, and a warning can mean that a list is incomplete.
             if tool.annotations.as_ref().is_some_and(|hints| hints.read_only_hint == Some(true)) {
-                let warnings = self.server.get().map(|server| server.backend.warnings()).unwrap_or_default();
+                let mut warnings =
+                    self.server.lock().await.as_ref().map(|server| server.backend.warnings()).unwrap_or_default();
+                warnings.extend(self.has_server_changed.load(Ordering::Relaxed).then(|| SERVER_CHANGED.to_owned()));
                 texts.extend(warnings.iter().map(|warning| format!("Warning: {warning}")));
             }
             result.content = vec![ContentBlock::text(size::limit(terminal::escape(&texts.join("\n"))))];
@@ -145,7 +174,7 @@ pub async fn serve(address: ServerUrl, address_hint: Option<&'static str>, allow
     for route in tools.map.values_mut() {
         route.attr.input_schema = Arc::new(arguments::portable(&route.attr.input_schema));
     }
-    let session = Session { address, address_hint, tools, server: OnceCell::new() };
+    let session = Session { address, address_hint, tools, server: Mutex::default(), has_server_changed: false.into() };
     let error_message =
         |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
     let service = session.serve(stdio()).await.map_err(|error| error_message(&error))?;

@@ -146,6 +146,12 @@ impl Engine {
         self.woken.push(id);
     }
 
+    /// Deletes a queue that has no jobs, with its keys and settings.
+    pub(crate) fn obliterate_now(&mut self, now: Timestamp, queue: &Arc<str>, effects: &mut Effects) {
+        let mut work = ChunkedWork::Empty { queue: Arc::clone(queue), all: true, count: 0, seen: None };
+        while !self.part(now, &mut work, effects) {}
+    }
+
     /// Runs one chunk. Returns true after the last one.
     fn part(&mut self, now: Timestamp, work: &mut ChunkedWork, effects: &mut Effects) -> bool {
         let most = self.chunked.most;

@@ -61,7 +61,12 @@ impl Engine {
         Ok(Some(reply))
     }
 
-    fn change_job(&mut self, now: Timestamp, change: JobCommand, effects: &mut Effects) -> Result<Reply, Rejection> {
+    pub(crate) fn change_job(
+        &mut self,
+        now: Timestamp,
+        change: JobCommand,
+        effects: &mut Effects,
+    ) -> Result<Reply, Rejection> {
         match change {
             JobCommand::Progress { id, progress, message } => self.set_progress(now, &id, progress, message, effects),
             JobCommand::Update { id, data } => self.update_data(&id, data),
@@ -79,6 +84,7 @@ impl Engine {
             }
             JobCommand::EditData { id, generation, seen, data } => self.edit_by_hand(now, &id, generation, seen, data),
             JobCommand::RetryJob { id } => self.retry_by_hand(now, &id),
+            JobCommand::ApplyPlan { change, jobs } => Ok(self.apply_plan(now, &change, &jobs, effects)),
             JobCommand::AddLog { id, message, level } => self.add_log(now, &id, message, level),
             JobCommand::ClearLogs { id, keep } => Ok(self.clear_logs(&id, keep)),
         }

@@ -34,6 +34,7 @@ mod lock;
 pub(crate) mod notify;
 mod park;
 mod plan;
+mod planned;
 mod query;
 mod queue_control;
 mod reset;

@@ -142,6 +142,7 @@ fn notify_of_job(at: Timestamp, change: &JobCommand, effects: &mut Effects) {
         | JobCommand::RemoveJob { .. }
         | JobCommand::EditData { .. }
         | JobCommand::RetryJob { .. }
+        | JobCommand::ApplyPlan { .. }
         | JobCommand::AddLog { .. }
         | JobCommand::ClearLogs { .. } => {}
     }

@@ -3,16 +3,22 @@
 use super::keys::{self, DeferredAdd};
 use super::*;
 use crate::remote::testing::{Fake, key};
-use onceover_backend::{Error, ErrorKind, JobState, Outcome};
+use onceover_backend::{Error, ErrorKind, JobState, Key, Outcome, WriteAccess};
+
+async fn release(fake: &Fake, all: &[Key], deferred: DeferredAdd) -> Report<Key> {
+    let backend = fake.open().backend;
+    backend.set_write_access(WriteAccess::Always);
+    keys::release(&backend, keys::plan_release(&backend, all, deferred)).await
+}
 
 #[tokio::test(start_paused = true)]
 async fn keys_are_released_in_batches_and_stale_ones_are_skipped() {
     let all: Vec<_> = (0..250).map(|number| key(&number.to_string(), JobState::Gone, None)).collect();
     let fake = Fake::with(all[1..].to_vec());
-    let report = keys::release(&fake, &all, DeferredAdd::Keep).await;
+    let report = release(&fake, &all, DeferredAdd::Keep).await;
     assert_eq!((report.applied.len(), report.has_failed()), (249, false));
     assert_eq!(report.skipped, [(all[0].clone(), SkipReason::Stale)]);
-    fake.change(|content| assert_eq!(content.requests, 3));
+    fake.change(|content| assert_eq!(content.requests, 1 + 3));
 }
 
 #[tokio::test(start_paused = true)]
@@ -20,7 +26,7 @@ async fn an_error_stops_the_remaining_batches() {
     let all = [key("held", JobState::Waiting, None), key("stuck", JobState::Gone, None)];
     let fake = Fake::with(all.to_vec());
     fake.change(|content| content.is_unreachable = true);
-    let report = keys::release(&fake, &all, DeferredAdd::DiscardIfOrphaned).await;
+    let report = release(&fake, &all, DeferredAdd::DiscardIfOrphaned).await;
     assert!(matches!(report.into_result("key"), Err(ActionError::Backend(_))));
     fake.change(|content| assert_eq!(content.requests, 1));
 }

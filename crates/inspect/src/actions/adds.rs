@@ -3,7 +3,9 @@
 use crate::actions::{ActionError, jobs, queue_name};
 use crate::text::decision::add_result_sentence;
 use crate::text::words::{code, exact_duration};
-use onceover_backend::{AddResult, AddTarget, Backend, Decision, Error, ErrorKind, Job, JobAction, NewJob, QueueName};
+use onceover_backend::{
+    AddJob, AddResult, AddTarget, Backend, Decision, Error, ErrorKind, Guarded, Job, JobAction, NewJob, Plan, ReplayJob,
+};
 use onceover_engine::time::Millis;
 use serde::de::IgnoredAny;
 
@@ -82,30 +84,32 @@ pub async fn new_queue_warning(backend: &dyn Backend, target: &AddTarget) -> Opt
     Some(queue_name::with_suggestion(backend, &target.queue.name, warning).await.message)
 }
 
-/// Adds a job to the queue that [`Backend::add_target`] returned.
+/// Sends a planned add.
 ///
 /// # Errors
 /// The job is invalid, or the add failed or may have been applied.
-pub async fn add(backend: &dyn Backend, queue: &QueueName, job: &NewJob) -> Result<AddReport, ActionError> {
-    check_payload(&job.data)?;
-    Ok(backend.add(queue, job).await?.into())
+pub async fn add(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, ActionError> {
+    check_payload(&plan.job.data)?;
+    Ok(backend.add(plan).await?.into())
 }
 
-/// Checks that a job can be replayed, with `payload` instead of its own if given. Changes nothing.
+/// Plans to send a job's add again, with `payload` (JSON) instead of its own if given. Changes nothing.
 ///
 /// # Errors
 /// The payload is not valid JSON, the job cannot be replayed, or the request failed.
-pub async fn check_replay(backend: &dyn Backend, job: &Job, payload: Option<&str>) -> Result<(), Error> {
+pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) -> Result<Plan<ReplayJob>, Error> {
     payload.map(check_payload).transpose()?;
     let [refusal] = jobs::refusals(backend, job, [JobAction::Replay]).await?;
-    refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
+    refusal.map_or(Ok(()), |refusal| Err(Error::from(refusal)))?;
+    Ok(backend.plan(ReplayJob { job: job.clone(), data: payload.map(str::to_owned) }))
 }
 
-/// Sends a job's add again, with `payload` (JSON) instead of its own if given. Deduplication applies as to any other add.
+/// Sends a planned replay. Deduplication applies as to any other add.
 ///
 /// # Errors
-/// [`check_replay`] failed, or the add failed or may have been applied.
-pub async fn replay(backend: &dyn Backend, job: &Job, payload: Option<&str>) -> Result<AddReport, ActionError> {
-    check_replay(backend, job, payload).await?;
-    Ok(backend.replay(job, payload).await?.into())
+/// The job has changed, or the add failed or may have been applied.
+pub async fn replay(backend: &Guarded, plan: Plan<ReplayJob>) -> Result<AddReport, ActionError> {
+    let changed =
+        || ActionError::Refused("Nothing was added. The job was edited or removed after it was loaded.".to_owned());
+    Ok(backend.replay(plan).await?.ok_or_else(changed)?.into())
 }

@@ -1,10 +1,13 @@
 //! Retries, promotes and removes jobs.
 
-use crate::actions::{ActionError, Report, SkipReason, queue_name};
+use crate::actions::report::stop_note;
+use crate::actions::{ActionError, Report, queue_name};
 use crate::jobs::bulk::{BulkAction, count_with_verb};
-use crate::query::limits::REMOTE_BATCH_SIZE;
-use crate::text::words::{self, plural, visible};
-use onceover_backend::{Backend, Error, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Refusal, System};
+use crate::text::words::{self, visible};
+use onceover_backend::{
+    Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Plan, Refusal,
+    Selection, System,
+};
 
 pub use crate::jobs::row::is_job_filter;
 
@@ -13,14 +16,6 @@ pub use crate::jobs::row::is_job_filter;
 pub enum CompletedJobs {
     Skip,
     Retry,
-}
-
-/// The jobs that a user selected, divided by whether they allow a change.
-#[derive(Debug)]
-pub struct Plan {
-    pub change: JobChange,
-    pub allowed: Vec<Job>,
-    pub refused: Vec<(Job, Refusal)>,
 }
 
 /// Reads a job that must exist.
@@ -72,81 +67,67 @@ pub async fn refusals<const N: usize>(
     Ok(actions.map(|action| action.refusal(&capabilities, job, &links)))
 }
 
-/// Checks which of the jobs allow a change. Changes nothing.
+/// Plans a change to the jobs that allow it. Changes nothing.
 ///
 /// # Errors
 /// The jobs' links cannot be read.
 pub async fn plan(
-    backend: &dyn Backend,
+    backend: &Guarded,
     jobs: Vec<Job>,
     change: JobChange,
+    selection: Selection,
     completed: CompletedJobs,
-) -> Result<Plan, Error> {
-    let (action, capabilities) = (JobAction::Change(change), backend.capabilities());
-    let (mut plan, mut candidates) = (Plan { change, allowed: Vec::new(), refused: Vec::new() }, Vec::new());
-    for job in jobs {
-        let is_skipped = (change, job.state, completed) == (JobChange::Retry, JobState::Completed, CompletedJobs::Skip);
-        match action.refusal_by_state(&capabilities, &job).or(is_skipped.then_some(Refusal::Completed)) {
-            Some(refusal) => plan.refused.push((job, refusal)),
-            None => candidates.push(job),
-        }
-    }
-    let links = if candidates.is_empty() { Vec::new() } else { backend.job_links(&candidates, &[action]).await? };
-    for (job, links) in candidates.into_iter().zip(links) {
-        match action.refusal(&capabilities, &job, &links) {
-            Some(refusal) => plan.refused.push((job, refusal)),
-            None => plan.allowed.push(job),
-        }
-    }
-    Ok(plan)
+) -> Result<Plan<ChangeJobs>, Error> {
+    let is_skipped =
+        |job: &Job| (change, job.state, completed) == (JobChange::Retry, JobState::Completed, CompletedJobs::Skip);
+    backend.plan_jobs(jobs, change, selection, |job| is_skipped(job).then_some(Refusal::Completed)).await
 }
 
-/// Returns one sentence for each reason why jobs of a plan will be skipped.
-pub fn refusal_notes(plan: &Plan) -> Vec<String> {
-    let mut counts: Vec<(&Refusal, u64)> = Vec::new();
-    for (_, refusal) in &plan.refused {
-        match counts.iter_mut().find(|(counted, _)| *counted == refusal) {
-            Some((_, count)) => *count += 1,
-            None => counts.push((refusal, 1)),
-        }
-    }
-    counts.into_iter().map(|(refusal, count)| format!("{} will be skipped: {refusal}", plural(count, "job"))).collect()
+/// Returns the sentences of a preview about a plan's consequences and the jobs that it skips.
+pub fn notes(plan: &ChangeJobs) -> Vec<String> {
+    crate::text::plan::notes(&plan.targets, &plan.skipped, |job| job.id.clone())
 }
 
-/// Applies a plan's change to each allowed job that has not changed since it was read.
+/// Applies a plan's change to each of its jobs that has not changed since it was read.
 ///
-/// Calls `on_outcome` for each refused job, and after each batch for every job that was attempted.
-pub async fn apply(backend: &dyn Backend, plan: Plan, mut on_outcome: impl FnMut(&Job, &Outcome)) -> Report<Job> {
+/// Calls `on_outcome` for every job that was attempted, and for each one that the plan skips if its refusal `is_reported`.
+pub async fn apply(
+    backend: &Guarded,
+    plan: Plan<ChangeJobs>,
+    is_reported: impl Fn(&Refusal) -> bool,
+    mut on_outcome: impl FnMut(&Job, &Outcome),
+) -> Report<Job> {
     let mut report = Report::new();
-    for (job, refusal) in plan.refused {
-        let reason = refusal.to_string();
-        on_outcome(&job, &refusal.into());
-        report.skipped.push((job, SkipReason::Refused(reason)));
-    }
-    for batch in plan.allowed.chunks(REMOTE_BATCH_SIZE) {
-        let response = backend.change_jobs(batch, plan.change).await;
-        let outcomes = batch.iter().zip(response.iter().flatten());
-        outcomes
-            .filter(|(_, outcome)| !matches!(outcome, Outcome::Failed(_)))
-            .for_each(|(job, outcome)| on_outcome(job, outcome));
-        if !report.record(batch, response) {
-            break;
+    let mut record = |job: Job, outcome: Outcome| {
+        if !matches!(outcome, Outcome::Failed(_)) {
+            on_outcome(&job, &outcome);
         }
+        report.record_one(job, outcome);
+    };
+    for (job, refusal) in plan.skipped.iter().filter(|(_, refusal)| is_reported(refusal)) {
+        record(job.clone(), refusal.clone().into());
+    }
+    if !plan.targets.is_empty()
+        && let Err(error) = backend.change_jobs(plan, record).await
+    {
+        report.error = Some(error);
     }
     report
 }
 
-/// Checks and applies a change to one job.
+/// Plans and applies a change to one job, and returns the sentences about its consequences.
 ///
 /// # Errors
 /// The change was not applied, or may not have been.
 pub async fn apply_one(
-    backend: &dyn Backend,
+    backend: &Guarded,
     job: Job,
     change: JobChange,
     completed: CompletedJobs,
-) -> Result<(), ActionError> {
-    apply(backend, plan(backend, vec![job], change, completed).await?, |_, _| {}).await.into_result("job")
+) -> Result<Vec<String>, ActionError> {
+    let plan = plan(backend, vec![job], change, Selection::Named, completed).await?;
+    let notes = notes(&plan);
+    apply(backend, plan, |_| true, |_, _| {}).await.into_result("job").map(|()| notes)
 }
 
 /// Summarizes a report, for example "Retried 3 jobs. 1 was skipped."
@@ -162,7 +143,7 @@ pub fn summary(report: &Report<Job>, change: JobChange) -> String {
     }
     text += &report.unknown_note("job");
     if let Some(error) = &report.error {
-        text += &format!(" Stopped after an error: {error}");
+        text += &stop_note(error);
     }
     text
 }

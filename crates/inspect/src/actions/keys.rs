@@ -1,10 +1,12 @@
 //! Releases and restores deduplication keys.
 
 use crate::actions::{ActionError, Report, SkipReason, queue_name};
-use crate::query::limits::REMOTE_BATCH_SIZE;
 use crate::text::words::{code, visible};
 use crate::text::{key, shell};
-use onceover_backend::{Backend, Capabilities, Capability, Error, JobAction, JobChange, Key, KeyKind, Verdict};
+use onceover_backend::{
+    Backend, Capabilities, Capability, Error, Guarded, JobAction, JobChange, Key, KeyKind, Plan, ReleaseKeys,
+    RestoreKeys, Verdict,
+};
 use onceover_connect::ServerUrl;
 
 /// What a release does with an add that is deferred until the key's owner finishes.
@@ -19,7 +21,7 @@ pub enum DeferredAdd {
 }
 
 impl DeferredAdd {
-    fn is_discarded(self, key: &Key) -> bool {
+    pub(crate) fn is_discarded(self, key: &Key) -> bool {
         match self {
             DeferredAdd::Keep => false,
             DeferredAdd::Discard => true,
@@ -95,27 +97,31 @@ pub fn can_restore(backend: &dyn Backend, key: &Key) -> bool {
         && matches!(key.verdict(), Verdict::Held | Verdict::HeldUntilExpiry)
 }
 
-/// Releases each key that has not changed since it was read.
-pub async fn release(backend: &dyn Backend, keys: &[Key], deferred: DeferredAdd) -> Report<Key> {
-    let mut report = Report::new();
+/// The release of keys as they were read, in one plan for each way to treat a deferred add.
+pub struct ReleasePlan(Vec<Plan<ReleaseKeys>>);
+
+pub fn plan_release(backend: &Guarded, keys: &[Key], deferred: DeferredAdd) -> ReleasePlan {
     let (discarding, keeping): (Vec<Key>, Vec<Key>) = keys.iter().cloned().partition(|key| deferred.is_discarded(key));
-    for (group, discard) in [(keeping, false), (discarding, true)] {
-        for batch in group.chunks(REMOTE_BATCH_SIZE) {
-            if !report.record(batch, backend.release(batch, discard).await) {
-                return report;
-            }
+    let groups = [(keeping, false), (discarding, true)].into_iter().filter(|(keys, _)| !keys.is_empty());
+    ReleasePlan(groups.map(|(keys, drop_deferred)| backend.plan(ReleaseKeys { keys, drop_deferred })).collect())
+}
+
+/// Releases each key that has not changed since it was read.
+pub async fn release(backend: &Guarded, plan: ReleasePlan) -> Report<Key> {
+    let mut report = Report::new();
+    for plan in plan.0 {
+        if !report.record(&plan.keys.clone(), backend.release(plan).await) {
+            break;
         }
     }
     report
 }
 
-/// Returns released keys to their owners. `keys` are the values that were passed to [`release`].
-pub async fn restore(backend: &dyn Backend, keys: &[Key]) -> Report<Key> {
+/// Returns released keys to their owners. `keys` are the values that were passed to [`plan_release`].
+pub async fn restore(backend: &Guarded, keys: &[Key]) -> Report<Key> {
     let mut report = Report::new();
-    for batch in keys.chunks(REMOTE_BATCH_SIZE) {
-        if !report.record(batch, backend.restore(batch).await) {
-            break;
-        }
+    if !keys.is_empty() {
+        report.record(keys, backend.restore(backend.plan(RestoreKeys(keys.to_vec()))).await);
     }
     report
 }
@@ -125,12 +131,11 @@ pub(crate) fn stale_release_message(name: &str, current: Option<&Key>) -> String
     match current.map(|key| key.owner.as_ref()) {
         None => format!("Key {} is already free. Nothing was changed.", code(name)),
         Some(None) => format!("Key {} is no longer held. Nothing was changed.", code(name)),
-        Some(Some(owner)) => {
-            format!(
-                "The key changed after it was loaded and now belongs to job {}. It was not released.",
-                code(&owner.id)
-            )
-        }
+        Some(Some(owner)) => format!(
+            "The key changed after it was loaded and now belongs to job {} ({}). It was not released.",
+            code(&owner.id),
+            owner.state.as_str()
+        ),
     }
 }
 

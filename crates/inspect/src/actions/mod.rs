@@ -1,7 +1,7 @@
 //! Guarded changes on a backend, shared by the UI, the command line and MCP.
 //!
-//! A front end reads the keys or jobs, previews the change for its user, and passes them in exactly as they were read. The
-//! backend applies each change only if its target is still the same. The result is a [`Report`].
+//! A front end reads the keys or jobs, makes a [`Plan`](onceover_backend::Plan) for them, shows it to its user, and then applies it.
+//! A target that has changed since it was read is skipped. The result is a [`Report`].
 
 pub mod adds;
 pub mod jobs;

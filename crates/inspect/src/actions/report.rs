@@ -48,20 +48,22 @@ impl<T: Clone> Report<T> {
     pub(super) fn record(&mut self, batch: &[T], response: Result<Vec<Outcome>, Error>) -> bool {
         match response {
             Ok(outcomes) => {
-                for (target, outcome) in batch.iter().cloned().zip(outcomes) {
-                    match outcome {
-                        Outcome::Applied => self.applied.push(target),
-                        Outcome::Stale => self.skipped.push((target, SkipReason::Stale)),
-                        Outcome::Refused(reason) => self.skipped.push((target, SkipReason::Refused(reason))),
-                        Outcome::Unknown(cause) => self.unknown.push((target, cause)),
-                        Outcome::Failed(error) if error.kind == ErrorKind::Unconfirmed => {}
-                        Outcome::Failed(error) => self.error = Some(error),
-                    }
-                }
+                batch.iter().cloned().zip(outcomes).for_each(|(target, outcome)| self.record_one(target, outcome))
             }
             Err(error) => self.error = Some(error),
         }
         !self.has_failed()
+    }
+
+    pub(super) fn record_one(&mut self, target: T, outcome: Outcome) {
+        match outcome {
+            Outcome::Applied => self.applied.push(target),
+            Outcome::Stale => self.skipped.push((target, SkipReason::Stale)),
+            Outcome::Refused(reason) => self.skipped.push((target, SkipReason::Refused(reason))),
+            Outcome::Unknown(cause) => self.unknown.push((target, cause)),
+            Outcome::Failed(error) if error.kind == ErrorKind::Unconfirmed => {}
+            Outcome::Failed(error) => self.error = Some(error),
+        }
     }
 
     /// Returns whether the action was stopped by an error or left an outcome unknown.
@@ -93,7 +95,7 @@ impl<T: Clone> Report<T> {
     /// The change was not applied, or may not have been.
     pub fn into_result(mut self, noun: &str) -> Result<(), ActionError> {
         if let Some(error) = self.error {
-            Err(ActionError::Backend(error))
+            Err(error.into())
         } else if let Some((_, cause)) = self.unknown.pop() {
             Err(Error::new(ErrorKind::Unconfirmed, cause).into())
         } else if self.applied.is_empty() {
@@ -102,6 +104,14 @@ impl<T: Clone> Report<T> {
         } else {
             Ok(())
         }
+    }
+}
+
+/// Returns a sentence, with a leading space, about the error that stopped an action.
+pub(super) fn stop_note(error: &Error) -> String {
+    match error.kind {
+        ErrorKind::Interrupted => format!(" {error} The remaining jobs were not changed."),
+        _ => format!(" Stopped after an error: {error}"),
     }
 }
 
@@ -120,6 +130,9 @@ impl From<Error> for ActionError {
         match error.kind {
             ErrorKind::Unconfirmed => {
                 ActionError::Unknown(format!("The change may have been applied. {error} Check before you repeat it."))
+            }
+            ErrorKind::ServerChanged => {
+                ActionError::Backend(Error::new(error.kind, format!("Nothing was changed. {error}")))
             }
             _ => ActionError::Backend(error),
         }

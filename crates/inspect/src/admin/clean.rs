@@ -1,20 +1,17 @@
 //! Cleans a queue of the local broker, and words the preview for every server.
 
 use crate::admin::queue_actions::refuse_if_missing;
+use crate::admin::queue_plan::{self, Scan};
 use crate::api::request::CleanRequest;
-use crate::api::view::{ActionResult, ApiError, CleanPreview, CleanableState, JobState, RefusalCode};
+use crate::api::view::{ApiError, CleanPreview, CleanableState, JobState};
 use crate::jobs::bulk::bad_request;
-use crate::query::core_access::{Outcome, act_with_reply, done, read_core, refused, run_search};
+use crate::jobs::plan::{LocalPlan, LocalPlans};
+use crate::query::core_access::{Outcome, read_core};
+use crate::query::plan_store::Subject;
 use crate::text::words::{code, count, plural, state_name, state_word};
-use onceover_activity::Ending;
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::api::command::{ChunkedCommand, Command};
-use onceover_engine::api::reply::Reply;
-use onceover_engine::api::view::{JobsQuery, Look};
-use onceover_engine::model::job::{Job, StoredState};
+use onceover_engine::api::command::PlannedChange;
 use onceover_engine::model::job_state::CleanState;
-use onceover_engine::model::limits::CLEANED_MAX;
-use onceover_engine::time::Millis;
 use std::sync::Arc;
 
 const STATES: [(JobState, CleanState); 5] = [
@@ -25,40 +22,30 @@ const STATES: [(JobState, CleanState); 5] = [
     (JobState::Prioritized, CleanState::Prioritized),
 ];
 
-/// Removes the selected jobs.
-pub async fn clean(broker: &BrokerHandle, request: CleanRequest) -> Outcome {
-    let (state, queue) = (clean_state(request.state)?, Arc::<str>::from(&*request.queue));
-    if let Some(refusal) = refuse_if_missing(broker, &queue).await? {
+/// Removes the jobs of a preview, or without one the jobs that are old enough now.
+pub async fn clean(broker: &BrokerHandle, plans: &LocalPlans, plan_id: Option<&str>, request: CleanRequest) -> Outcome {
+    clean_state(request.state)?;
+    if let Some(refusal) = refuse_if_missing(broker, &Arc::from(&*request.queue)).await? {
         return Ok(refusal);
     }
-    let (until, mut removed) = (request.cutoff(broker.now().0), 0);
-    let error = loop {
-        let grace = Millis(broker.now().0.saturating_sub(until).max(0));
-        let command = ChunkedCommand::Clean { queue: Arc::clone(&queue), grace, state, limit: CLEANED_MAX };
-        match act_with_reply(broker, Command::Chunked(command)).await? {
-            Ok(Reply::Cleaned(jobs)) => {
-                removed += jobs.len() as u64;
-                if jobs.len() < CLEANED_MAX {
-                    break None;
-                }
-            }
-            Ok(_) => break None,
-            Err(text) => break Some(text),
-        }
+    let plan = match plans.take(plan_id, &Subject::clean(&request))? {
+        Some(plan) => plan,
+        None => plan(broker, &request, broker.now().0).await?,
     };
-    let ending = Some(Ending::of_items(removed, error.is_some(), false));
-    let result = match error {
-        Some(text) if removed == 0 => refused(RefusalCode::NotPossible, text),
-        Some(text) => refused(RefusalCode::NotPossible, format!("{} {text}", summary(&queue, removed))),
-        None => done(summary(&queue, removed)),
-    };
-    Ok(ActionResult { ending, ..result })
+    let applied = plan.apply(broker).await?;
+    Ok(queue_plan::result(summary(&request.queue, applied.changed, plan.kept + applied.stale), plan.kept, &applied))
 }
 
-/// Describes a cleanup that removed this many jobs.
-pub fn summary(queue: &str, removed: u64) -> String {
-    match removed {
-        0 => "No jobs are that old. Nothing was removed.".to_owned(),
+async fn plan(broker: &BrokerHandle, request: &CleanRequest, now: i64) -> Result<LocalPlan, ApiError> {
+    let queue = Arc::<str>::from(&*request.queue);
+    let change = PlannedChange::Clean { queue: Arc::clone(&queue), state: clean_state(request.state)? };
+    Ok(Scan::run(broker, change, &queue, &[state_name(request.state)], request.cutoff(now)).await?.plan)
+}
+
+/// Describes a cleanup that removed this many jobs, and left that many old ones.
+pub fn summary(queue: &str, removed: u64, left: u64) -> String {
+    match (removed, left) {
+        (0, 0) => "No jobs are that old. Nothing was removed.".to_owned(),
         _ => format!("Cleaned {}: {} removed.", code(queue), plural(removed, "job")),
     }
 }
@@ -69,60 +56,31 @@ pub fn clean_state(state: JobState) -> Result<CleanState, ApiError> {
     found.ok_or_else(|| bad_request("state: must be completed, failed, waiting, prioritized or delayed"))
 }
 
-/// Counts the jobs that [`clean`] would remove.
-pub async fn preview(broker: &BrokerHandle, request: CleanRequest) -> Result<CleanPreview, ApiError> {
-    clean_state(request.state)?;
+/// Plans a cleanup and describes it.
+pub async fn preview(
+    broker: &BrokerHandle,
+    plans: &LocalPlans,
+    request: CleanRequest,
+) -> Result<CleanPreview, ApiError> {
     let (now, queue) = (broker.now().0, Arc::<str>::from(&*request.queue));
-    let query = JobsQuery { queue: Some(Arc::clone(&queue)), state: state_name(request.state), after: None, limit: 1 };
-    let search = Search { query, until: request.cutoff(now), matching: 0 };
-    let search = run_search(broker, search, Search::step, Search::is_done).await?;
+    let plan = plan(broker, &request, now).await?;
     let read = move |core: &CoreView<'_>| {
         let jobs = |state| Some(core.engine.listed_len(Some(&queue), state_name(state)) as u64);
         let states = STATES.map(|(state, _)| CleanableState { state, allowed: true, reason: None, jobs: jobs(state) });
         (core.revision, states.to_vec())
     };
     let (revision, states) = read_core(broker, read).await?;
-    Ok(CleanPreview { revision, ..describe(&request, now, states, (search.matching, search.is_done())) })
+    let preview = describe(&request, now, states, (plan.jobs.len() as u64, true), plan.kept);
+    Ok(CleanPreview { revision, plan: plans.insert(Subject::clean(&request), plan.jobs.len(), plan), ..preview })
 }
 
-struct Search {
-    query: JobsQuery,
-    until: i64,
-    matching: u64,
-}
-
-impl Search {
-    fn step(mut self, core: &CoreView<'_>) -> Search {
-        let mut check = |job: &Job| {
-            self.matching += u64::from(is_cleanable(core, job, self.until));
-            Look::Pass
-        };
-        self.query.after = core.engine.jobs_page(&self.query, core.now, &mut check).next;
-        self
-    }
-
-    fn is_done(&self) -> bool {
-        self.query.after.is_none()
-    }
-}
-
-fn is_cleanable(core: &CoreView<'_>, job: &Job, until: i64) -> bool {
-    match job.state {
-        StoredState::Completed => {
-            let is_needed = || core.engine.dependants(&job.id).any(|parent| parent.state == StoredState::Blocked);
-            job.completed_at.unwrap_or(job.created_at).0 <= until && !is_needed()
-        }
-        StoredState::Failed => job.failure().map_or(job.created_at, |failure| failure.entered_at).0 <= until,
-        StoredState::Queued | StoredState::Blocked | StoredState::Active => job.created_at.0 <= until,
-    }
-}
-
-/// Builds a preview without its revision, from the number of matching jobs and whether that is exact.
+/// Builds a preview without its revision and plan. `exact` means that the plan has all matching jobs, apart from `needed` ones.
 pub fn describe(
     request: &CleanRequest,
     now: i64,
     states: Vec<CleanableState>,
     (matching, exact): (u64, bool),
+    needed: u64,
 ) -> CleanPreview {
     let total = states.iter().find(|row| row.state == request.state).and_then(|row| row.jobs);
     // Jobs can be removed between the two counts.
@@ -137,12 +95,27 @@ pub fn describe(
     let deleted = match (exact, matching) {
         (true, 0) => "Nothing.".to_owned(),
         (true, _) => format!("{share}. {effect}"),
-        (false, _) => format!("At least {share}. There are too many to count them all. {effect}"),
+        (false, _) => format!("The oldest {share}. {effect} Clean again to remove more."),
     };
     let kept = match total.filter(|_| exact).map(|total| total - matching) {
         Some(0) => "All jobs in other states.".to_owned(),
         Some(rest) => format!("{}, and all jobs in other states.", plural(rest, &noun)),
         None => format!("Newer {noun}s, and all jobs in other states."),
     };
-    CleanPreview { revision: 0, now, until: request.cutoff(now), states, total, matching, exact, deleted, kept }
+    let kept = match needed {
+        0 => kept,
+        _ => format!("{kept} This includes {} that {}.", plural(needed, "old job"), queue_plan::STILL_NEEDED),
+    };
+    CleanPreview {
+        revision: 0,
+        plan: String::new(),
+        now,
+        until: request.cutoff(now),
+        states,
+        total,
+        matching,
+        exact,
+        deleted,
+        kept,
+    }
 }

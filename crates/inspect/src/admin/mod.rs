@@ -9,6 +9,7 @@ pub(crate) mod listen;
 pub(crate) mod overview;
 pub(crate) mod queue_actions;
 pub(crate) mod queue_limits;
+pub(crate) mod queue_plan;
 pub(crate) mod queues;
 pub(crate) mod rules;
 pub(crate) mod schedules;

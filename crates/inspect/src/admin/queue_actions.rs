@@ -1,11 +1,10 @@
 //! Actions on an entire queue, executed with the same commands that clients use.
 
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, ConfigureQueue, RefusalCode};
-use crate::query::core_access::{CommandResult, Outcome, act, act_with_reply, done, read_core, refused};
-use crate::text::words::{code, plural};
+use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
+use crate::text::words::code;
 use onceover_broker::BrokerHandle;
-use onceover_engine::api::command::{ChunkedCommand, Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
-use onceover_engine::api::reply::Reply;
+use onceover_engine::api::command::{Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
@@ -56,22 +55,6 @@ pub(crate) async fn refuse_if_missing(
     Ok((!exists).then(refusal))
 }
 
-/// Removes waiting and delayed jobs.
-pub async fn drain(broker: &BrokerHandle, queue: String) -> Outcome {
-    let name: Arc<str> = Arc::from(queue);
-    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
-        return Ok(refusal);
-    }
-    let result =
-        match act_with_reply(broker, Command::Chunked(ChunkedCommand::Drain { queue: Arc::clone(&name) })).await? {
-            Ok(Reply::Count(0)) => done(format!("{} has no waiting jobs. Nothing was removed.", code(&name))),
-            Ok(Reply::Count(jobs)) => done(format!("Drained {}: {} removed.", code(&name), plural(jobs, "job"))),
-            Ok(_) => done(format!("Drained {}.", code(&name))),
-            Err(text) => refused(RefusalCode::NotPossible, text),
-        };
-    Ok(result)
-}
-
 /// Sets the queue's stall and dead letter options. `dead_max` must be at least 1.
 pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcome {
     let ConfigureQueue { queue, config } = request;
@@ -108,10 +91,4 @@ pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcom
         }
     };
     Ok(result)
-}
-
-/// Deletes a queue with all its jobs, results and keys.
-pub async fn obliterate(broker: &BrokerHandle, queue: String) -> Outcome {
-    let message = format!("Obliterated {}: its jobs, results and keys were deleted.", code(&queue));
-    run_on_queue(broker, queue, message, |queue| Command::Chunked(ChunkedCommand::Obliterate { queue })).await
 }

@@ -1,12 +1,15 @@
 //! Actions on a single job. Each runs an engine command the same way as a client's command and describes the result.
 
-use crate::api::view::{ActionResult, RefusalCode};
+use crate::api::request::JobSelection;
+use crate::api::view::{Action, ActionResult, RefusalCode};
 use crate::compose;
-use crate::jobs::allowed::{
-    edit_refusal, fail_refusal, promote_refusal, remove_refusal, retry_refusal, return_refusal,
-};
+use crate::jobs::allowed::{edit_refusal, return_refusal};
+use crate::jobs::bulk;
+use crate::jobs::plan::LocalPlans;
 use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
 use crate::query::data::job_data;
+use crate::query::plan_store::Subject;
+use crate::text::plan::joined;
 use crate::text::words::short_id;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
@@ -17,45 +20,55 @@ use onceover_engine::model::job::Job;
 /// Returns the reason why an action is not currently allowed on a job.
 type RefusalCheck = fn(&CoreView<'_>, &Job) -> Option<String>;
 
-/// Moves a finished job back to waiting.
-pub async fn retry(broker: &BrokerHandle, id: String) -> Outcome {
-    let job = JobId::parse(&id);
-    let label = short_id(&job);
-    let result = match act(broker, Command::Job(JobCommand::RetryJob { id: job.clone() })).await? {
-        CommandResult::Applied => ActionResult { job_id: Some(id), ..done(format!("Job {label} is waiting again.")) },
-        CommandResult::Rejected(text) => read_core(broker, move |core| retry_refused(core, &job, &text)).await?,
+/// Retries, promotes, removes or fails a job.
+pub async fn change(
+    broker: &BrokerHandle,
+    plans: &LocalPlans,
+    plan: Option<&str>,
+    action: Action,
+    id: String,
+) -> Outcome {
+    let is_previewed = plan.is_some();
+    let plan = match plans.take(plan, &Subject::job(action, &id))? {
+        Some(plan) => plan,
+        None => bulk::plan(broker, action, JobSelection::Ids { ids: vec![id.clone()] }).await?.0,
     };
-    Ok(result)
+    let (job, applied) = (JobId::parse(&id), plan.apply(broker).await?);
+    if let Some(error) = applied.error {
+        return Ok(refused(RefusalCode::NotPossible, error));
+    }
+    if applied.changed == 0 {
+        return read_core(broker, move |core| explain_skipped(core, action, &job)).await;
+    }
+    let label = short_id(&job);
+    let message = match action {
+        Action::Retry => format!("Job {label} is waiting again."),
+        Action::Promote => format!("Job {label} is ready to run."),
+        Action::Fail => format!("Marked job {label} as failed."),
+        _ => format!("Removed job {label}."),
+    };
+    Ok(ActionResult { job_id: Some(id), detail: joined(plan.notes).filter(|_| !is_previewed), ..done(message) })
 }
 
-fn retry_refused(core: &CoreView<'_>, id: &JobId, text: &str) -> ActionResult {
+fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId) -> ActionResult {
     let Some(job) = core.engine.job_by_id(id) else { return job_gone(id) };
-    let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now));
-    let reason = retry_refusal(core, job).unwrap_or_else(|| format!("{text}."));
+    let Some(reason) = bulk::refusal(core, action, job) else {
+        return refused(
+            RefusalCode::Changed,
+            format!("Job {} changed after the preview. Nothing was changed.", short_id(id)),
+        );
+    };
+    if action != Action::Retry {
+        return refused(RefusalCode::NotPossible, reason);
+    }
     let message = format!("Cannot retry job {}. {reason}", short_id(id));
+    let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now));
     match holder.filter(|entry| entry.owner != job.key && !job.is_live()) {
         Some(entry) => {
             ActionResult { job_id: Some(entry.owner_id.to_string()), ..refused(RefusalCode::KeyTaken, message) }
         }
         None => refused(RefusalCode::NotPossible, message),
     }
-}
-
-/// Removes a job and releases the key that it holds.
-pub async fn remove(broker: &BrokerHandle, id: String) -> Outcome {
-    let job = JobId::parse(&id);
-    let message = format!("Removed job {}.", short_id(&job));
-    run_command(broker, Command::Job(JobCommand::RemoveJob { id: job.clone() }), job, message, |_, job| {
-        remove_refusal(job)
-    })
-    .await
-}
-
-/// Makes a delayed job ready to run.
-pub async fn promote(broker: &BrokerHandle, id: String) -> Outcome {
-    let job = JobId::parse(&id);
-    let message = format!("Job {} is ready to run.", short_id(&job));
-    run_command(broker, Command::Job(JobCommand::Promote { id: job.clone() }), job, message, promote_refusal).await
 }
 
 /// Replaces the payload of a job that has not started. Refuses if `generation` or the payload's `version` is out of
@@ -98,14 +111,6 @@ fn edit_refused(core: &CoreView<'_>, id: &JobId, generation: u64, text: &str) ->
         Some(reason) => refused(RefusalCode::NotPossible, format!("Nothing was saved. {reason}")),
         None => refused(RefusalCode::Changed, format!("Nothing was saved. {text}.")),
     }
-}
-
-/// Fails a job permanently.
-pub async fn fail(broker: &BrokerHandle, id: String) -> Outcome {
-    let job = JobId::parse(&id);
-    let claim = current_claim(broker, &job).await?;
-    let message = format!("Marked job {} as failed.", short_id(&job));
-    run_command(broker, Command::Job(JobCommand::Discard { claim }), job, message, fail_refusal).await
 }
 
 /// Moves an active job back to waiting if its worker has disconnected.

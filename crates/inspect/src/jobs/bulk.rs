@@ -4,19 +4,21 @@
 use crate::api::request::{JobSelection, JobsQuery};
 use crate::api::view::{Action, ActionResult, ApiError, ApiErrorCode, JobCounts, JobsPreview, RefusalCode, Skipped};
 use crate::jobs::actions::job_gone;
-use crate::jobs::allowed::{promote_refusal, remove_refusal, retry_refusal};
+use crate::jobs::allowed::{fail_refusal, promote_refusal, remove_refusal, retry_refusal};
+use crate::jobs::plan::{self, Applied, LocalPlan, LocalPlans, links, planned};
 use crate::jobs::row::{self, MatchAll, ParsedQuery};
 use crate::query::core_access::{Outcome, done, read_core, refused};
 use crate::query::key_alerts::KeyInspector;
-use crate::query::limits::{BULK_BATCH_SIZE, BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use crate::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use crate::query::plan_store::Subject;
+use crate::text::plan::{joined, notes};
 use crate::text::words::{count, plural};
 use onceover_activity::Ending;
+use onceover_backend::{Candidate, Consequence, JobAction, JobChange, Refusal, Target, Targets};
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::api::command::{Command, JobCommand};
-use onceover_engine::api::reply::Reply;
+use onceover_engine::api::command::PlannedChange;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
-use onceover_engine::model::job_state::JobState;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BulkAction {
@@ -48,22 +50,6 @@ impl BulkAction {
             | Action::Drain
             | Action::Clean
             | Action::Obliterate => Err(bad_request("action: must be retry, remove or promote")),
-        }
-    }
-
-    fn refusal(self, core: &CoreView<'_>, job: &Job) -> Option<String> {
-        match self {
-            BulkAction::Retry => retry_refusal(core, job),
-            BulkAction::Remove => remove_refusal(job),
-            BulkAction::Promote => promote_refusal(core, job),
-        }
-    }
-
-    fn command(self, id: JobId) -> Command {
-        match self {
-            BulkAction::Retry => Command::Job(JobCommand::RetryJob { id }),
-            BulkAction::Remove => Command::Job(JobCommand::RemoveJob { id }),
-            BulkAction::Promote => Command::Job(JobCommand::Promote { id }),
         }
     }
 
@@ -113,91 +99,140 @@ async fn resolve(broker: &BrokerHandle, selection: Selection) -> Result<(Vec<Job
     Ok((ids.await?, more))
 }
 
-/// Returns what the action would do, without changing anything.
-pub async fn preview(broker: &BrokerHandle, action: Action, jobs: JobSelection) -> Result<JobsPreview, ApiError> {
-    let (action, jobs) = (BulkAction::from_action(action)?, parse_selection(jobs)?);
-    let (ids, more) = resolve(broker, jobs).await?;
-    read_core(broker, move |core| build_preview(core, action, &ids, more)).await
-}
-
-fn build_preview(core: &CoreView<'_>, action: BulkAction, ids: &[JobId], more: bool) -> JobsPreview {
-    let found: Vec<&Job> = ids.iter().filter_map(|id| core.engine.job_by_id(id)).collect();
-    let inspector = KeyInspector::new(core);
-    JobsPreview {
-        revision: core.revision,
-        now: core.now.0,
-        total: found.len() as u64,
-        possible: found.iter().filter(|job| action.refusal(core, job).is_none()).count() as u64,
-        counts: counts(core, &found),
-        keys: found.iter().filter(|job| core.engine.holds_key(job)).count() as u64,
-        sample: found.iter().take(SAMPLE_ROWS).map(|job| row::row(core, &inspector, job)).collect(),
-        note: more
-            .then(|| format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64))),
+/// Returns why the job does not allow the action.
+pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String> {
+    match action {
+        Action::Retry => retry_refusal(core, job),
+        Action::Promote => promote_refusal(core, job),
+        Action::Fail => fail_refusal(core, job),
+        _ => remove_refusal(job),
     }
 }
 
-fn counts(core: &CoreView<'_>, found: &[&Job]) -> JobCounts {
-    let mut counts = JobCounts { all: found.len() as u64, ..JobCounts::default() };
-    for job in found {
-        *match job.state_name(core.now) {
-            JobState::Waiting => &mut counts.waiting,
-            JobState::Prioritized => &mut counts.prioritized,
-            JobState::Delayed => &mut counts.delayed,
-            JobState::Active => &mut counts.active,
-            JobState::WaitingChildren => &mut counts.waiting_children,
-            JobState::Completed => &mut counts.completed,
-            JobState::Failed => &mut counts.failed,
-        } += 1;
-    }
-    counts
-}
-
-pub async fn apply(broker: &BrokerHandle, action: Action, jobs: JobSelection) -> Outcome {
-    run(broker, BulkAction::from_action(action)?, parse_selection(jobs)?).await
-}
-
-async fn run(broker: &BrokerHandle, action: BulkAction, selection: Selection) -> Outcome {
-    let (ids, has_more) = resolve(broker, selection).await?;
-    let mut changed = 0_u64;
-    let mut refused_ids = Vec::new();
-    for batch in ids.chunks(BULK_BATCH_SIZE) {
-        // Send the whole batch before awaiting the first reply, so that its commands share a commit.
-        let pending: Vec<_> = batch.iter().map(|id| broker.begin(action.command(id.clone()))).collect();
-        for (id, response) in batch.iter().zip(pending) {
-            match response.await.reply {
-                Ok(Reply::Rejected(_)) => refused_ids.push(id.clone()),
-                Ok(_) => changed += 1,
-                Err(error) => return Ok(partial_failure(action, changed, &error.to_string())),
-            }
+/// Plans a retry, a promotion, a removal or a forced failure. The preview lacks the plan's ID.
+pub async fn plan(
+    broker: &BrokerHandle,
+    action: Action,
+    jobs: JobSelection,
+) -> Result<(LocalPlan, JobsPreview), ApiError> {
+    // A forced failure is like an edit in that it has no consequences that a plan tracks.
+    let (change, kind) = match action {
+        Action::Fail => (PlannedChange::Fail, JobAction::Edit),
+        _ => match BulkAction::from_action(action)? {
+            BulkAction::Retry => (PlannedChange::Retry, JobAction::Change(JobChange::Retry)),
+            BulkAction::Remove => (PlannedChange::Remove, JobAction::Change(JobChange::Remove)),
+            BulkAction::Promote => (PlannedChange::Promote, JobAction::Change(JobChange::Promote)),
+        },
+    };
+    let selection = selection_kind(&jobs);
+    let (ids, has_more) = resolve(broker, parse_selection(jobs)?).await?;
+    let build = move |core: &CoreView<'_>| {
+        let found: Vec<&Job> = ids.iter().filter_map(|id| core.engine.job_by_id(id)).collect();
+        let candidates = found.iter().map(|job| Candidate {
+            job: *job,
+            queue: job.spec.queue.to_string(),
+            id: job.id.to_string(),
+            key: job.dedup_key.as_deref().map(str::to_owned),
+            links: links(core, job),
+            refusal: refusal(core, action, job).map(Refusal::Unsupported),
+        });
+        let Targets { targets, skipped } = Targets::select(kind, selection, candidates.collect());
+        let mut plan = LocalPlan {
+            has_more,
+            notes: notes(&targets, &skipped, |job| job.id.to_string()),
+            ..LocalPlan::new(change)
+        };
+        for Target { job, consequences, .. } in &targets {
+            let is_awaited = kind.is_removal() && core.engine.waiting_for(job).next().is_some();
+            plan.jobs.push(planned(core, job, is_awaited || consequences.contains(&Consequence::RunsWithoutChild)));
+            plan.ids.push(job.id.clone());
         }
+        let gone =
+            ids.iter().filter(|id| core.engine.job_by_id(id).is_none()).map(|id| (id.clone(), job_gone(id).message));
+        plan.skipped = skipped.iter().map(|(job, refusal)| (job.id.clone(), refusal.to_string())).chain(gone).collect();
+        let (inspector, mut counts) = (KeyInspector::new(core), JobCounts::default());
+        found.iter().for_each(|job| plan::count(&mut counts, job.state_name(core.now)));
+        let preview = JobsPreview {
+            revision: core.revision,
+            now: core.now.0,
+            total: found.len() as u64,
+            possible: targets.len() as u64,
+            counts,
+            keys: targets.iter().filter(|target| core.engine.holds_key(target.job)).count() as u64,
+            sample: found.iter().take(SAMPLE_ROWS).map(|job| row::row(core, &inspector, job)).collect(),
+            note: joined(has_more.then(too_many_note).into_iter().chain(plan.notes.clone())),
+            plan: String::new(),
+        };
+        (plan, preview)
+    };
+    read_core(broker, build).await
+}
+
+pub fn selection_kind(jobs: &JobSelection) -> onceover_backend::Selection {
+    match jobs {
+        JobSelection::Ids { .. } => onceover_backend::Selection::Named,
+        JobSelection::Matching { .. } => onceover_backend::Selection::Matching,
     }
-    let skipped_count = refused_ids.len() as u64;
-    let skipped = read_core(broker, move |core| skipped_rows(core, action, &refused_ids)).await?;
+}
+
+pub fn too_many_note() -> String {
+    format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64))
+}
+
+/// Returns what the action would do, and stores its plan.
+pub async fn preview(
+    broker: &BrokerHandle,
+    plans: &LocalPlans,
+    action: Action,
+    jobs: JobSelection,
+) -> Result<JobsPreview, ApiError> {
+    let (plan, preview) = plan(broker, action, jobs.clone()).await?;
+    Ok(JobsPreview { plan: plans.insert(Subject::Jobs(action, jobs), plan.jobs.len(), plan), ..preview })
+}
+
+pub async fn apply(
+    broker: &BrokerHandle,
+    plans: &LocalPlans,
+    plan_id: Option<&str>,
+    action: Action,
+    jobs: JobSelection,
+) -> Outcome {
+    let bulk_action = BulkAction::from_action(action)?;
+    let plan = match plans.take(plan_id, &Subject::Jobs(action, jobs.clone()))? {
+        Some(plan) => plan,
+        None => plan(broker, action, jobs).await?.0,
+    };
+    let Applied { changed, stale, stale_ids, error } = plan.apply(broker).await?;
+    if let Some(error) = error {
+        let message = format!("{} The action then stopped with an error: {error}", bulk_action.message(changed));
+        return Ok(ActionResult {
+            ending: Some(Ending::of_items(changed, true, false)),
+            ..refused(RefusalCode::NotPossible, message)
+        });
+    }
+    let skipped_count = stale + plan.skipped.len() as u64;
     let message = match skipped_count {
-        0 => action.message(changed),
-        skipped_count => format!("{} {} skipped.", action.message(changed), count_with_verb(skipped_count)),
+        0 => bulk_action.message(changed),
+        _ => format!("{} {} skipped.", bulk_action.message(changed), count_with_verb(skipped_count)),
     };
     let result =
         if changed == 0 && skipped_count > 0 { refused(RefusalCode::NotPossible, message) } else { done(message) };
-    let ending = Some(Ending::of_items(changed, skipped_count > 0 || has_more, false));
-    Ok(ActionResult { left_alone: skipped, ending, ..result })
+    let ending = Some(Ending::of_items(changed, skipped_count > 0 || plan.has_more, false));
+    let list_skipped = move |core: &CoreView<'_>| {
+        let reason = |id: &JobId| match core.engine.job_by_id(id) {
+            None => job_gone(id).message,
+            Some(job) => refusal(core, action, job).unwrap_or_else(|| "The job changed after the preview.".to_owned()),
+        };
+        let skipped = plan.skipped.into_iter().chain(stale_ids.iter().map(|id| (id.clone(), reason(id))));
+        skipped
+            .take(SKIPPED_ROWS_MAX)
+            .map(|(id, reason)| Skipped { id: id.to_string(), queue: String::new(), reason })
+            .collect()
+    };
+    Ok(ActionResult { left_alone: read_core(broker, list_skipped).await?, ending, ..result })
 }
 
 /// Formats `1 was` or `3 were`.
 pub fn count_with_verb(number: u64) -> String {
     format!("{} {}", count(number), if number == 1 { "was" } else { "were" })
-}
-
-fn skipped_rows(core: &CoreView<'_>, action: BulkAction, ids: &[JobId]) -> Vec<Skipped> {
-    let skip_reason = |id: &JobId| match core.engine.job_by_id(id) {
-        None => job_gone(id).message,
-        Some(job) => action.refusal(core, job).unwrap_or_else(|| "The job changed before the action ran.".to_owned()),
-    };
-    let first = ids.iter().take(SKIPPED_ROWS_MAX);
-    first.map(|id| Skipped { id: id.to_string(), queue: String::new(), reason: skip_reason(id) }).collect()
-}
-
-fn partial_failure(action: BulkAction, changed: u64, error: &str) -> ActionResult {
-    let message = format!("{} The action then stopped with an error: {error}", action.message(changed));
-    ActionResult { ending: Some(Ending::of_items(changed, true, false)), ..refused(RefusalCode::NotPossible, message) }
 }

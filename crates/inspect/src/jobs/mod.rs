@@ -8,5 +8,6 @@ pub(crate) mod excerpt;
 mod family;
 pub(crate) mod flow;
 pub(crate) mod lifecycle;
+pub(crate) mod plan;
 mod record;
 pub(crate) mod row;

@@ -2,17 +2,32 @@
 //! since is not affected. Bulk actions are in `bulk.rs`.
 
 use crate::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request};
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, JobState, RefusalCode};
 use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
 use crate::query::limits::KEY_TTL_MS_MAX;
-use crate::text::words::{ago, code, exact_duration, remaining_time, short_id};
+use crate::text::words::{ago, code, exact_duration, remaining_time, short_id, state_view};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, KeyCommand, WindowChange};
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
+pub const OWNER_STATE_CHANGED: &str =
+    "The key was not released, because the state of its job changed after the preview.";
+
 impl KeyRef {
+    /// Returns the current state of the owner that this reference names.
+    pub(crate) fn current_state(&self, core: &CoreView<'_>) -> JobState {
+        state_view(core.engine.job_by_key(Generation(self.generation)).map(|job| job.state_name(core.now)))
+    }
+
+    /// Returns whether the owner still holds the key, but has left the state in which the preview showed it.
+    pub(crate) fn has_other_state(&self, core: &CoreView<'_>) -> bool {
+        let entry = core.engine.key(&self.queue, &self.key, core.now);
+        entry.is_some_and(|entry| entry.owner == Generation(self.generation))
+            && self.owner_state.is_some_and(|seen| seen != self.current_state(core))
+    }
+
     /// Returns the command that releases the key if its owner has not changed.
     pub fn release(&self) -> Command {
         Command::Key(KeyCommand::ReleaseKey {
@@ -46,7 +61,11 @@ fn validate(key: KeyRef) -> Result<KeyRef, ApiError> {
 
 /// Releases a key. The result includes an undo request.
 pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
-    let key = validate(key)?;
+    let seen = validate(key)?;
+    let key = KeyRef { owner_state: None, ..seen.clone() };
+    if read_core(broker, move |core| seen.has_other_state(core)).await? {
+        return Ok(refused(RefusalCode::Changed, OWNER_STATE_CHANGED.to_owned()));
+    }
     let result = match act(broker, key.release()).await? {
         CommandResult::Applied => {
             let message = format!("Released {}.", code(&key.key));
@@ -113,8 +132,13 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
     if request.ttl_ms.is_some_and(|ttl| !(1..=KEY_TTL_MS_MAX).contains(&ttl)) {
         return Err(out_of_range("ttlMs"));
     }
-    let key =
-        KeyRef { queue: request.queue, key: request.key, owner_id: request.owner_id, generation: request.generation };
+    let key = KeyRef {
+        queue: request.queue,
+        key: request.key,
+        owner_id: request.owner_id,
+        generation: request.generation,
+        owner_state: None,
+    };
     let lookup = key.clone();
     let (now, previous) = read_core(broker, move |core| {
         let entry = core.engine.key(&lookup.queue, &lookup.key, core.now);
@@ -149,7 +173,7 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
 
 impl KeyRef {
     fn ttl_request(&self, ttl: Option<Millis>, until: Option<Timestamp>) -> KeyTtl {
-        let KeyRef { queue, key, owner_id, generation } = self.clone();
+        let KeyRef { queue, key, owner_id, generation, .. } = self.clone();
         KeyTtl {
             queue,
             key,

@@ -3,7 +3,7 @@
 
 use crate::api::request::{KeyRef, KeySelection, KeysQuery, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, KeyGroup, KeysPreview, RefusalCode, Skipped};
-use crate::keys::actions::{self, change_refused, restore_refused};
+use crate::keys::actions::{self, OWNER_STATE_CHANGED, change_refused, restore_refused};
 use crate::keys::health::HealthCache;
 use crate::keys::row::{self, HeldKey, ParsedQuery};
 use crate::keys::search::MatchAll;
@@ -81,7 +81,8 @@ pub async fn preview(broker: &BrokerHandle, keys: KeySelection, health: &HealthC
     .await
 }
 
-fn build_preview(core: &CoreView<'_>, entries: &[&KeyEntry], keys: Vec<KeyRef>, more: bool) -> KeysPreview {
+fn build_preview(core: &CoreView<'_>, entries: &[&KeyEntry], mut keys: Vec<KeyRef>, more: bool) -> KeysPreview {
+    keys.iter_mut().for_each(|key| key.owner_state = Some(key.current_state(core)));
     let inspector = KeyInspector::new(core);
     let mut by_state: BTreeMap<u8, (Option<JobState>, u64)> = BTreeMap::new();
     for entry in entries {
@@ -113,6 +114,7 @@ fn to_key_ref(inspector: &KeyInspector<'_>, entry: &KeyEntry) -> KeyRef {
         key: entry.key.to_string(),
         owner_id: entry.owner_id.to_string(),
         generation: entry.owner.0,
+        owner_state: None,
     }
 }
 
@@ -225,19 +227,28 @@ pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, skip_active: bool
         .await?;
         active = (requested - keys.len()) as u64;
     }
+    let partition = move |core: &CoreView<'_>| keys.into_iter().partition::<Vec<_>, _>(|key| key.has_other_state(core));
+    let (moved_on, mut keys) = read_core(broker, partition).await?;
+    keys.iter_mut().for_each(|key| key.owner_state = None);
     let (released, changed, error) = run(broker, &keys, KeyRef::release).await;
-    let summary =
-        ReleaseSummary { keys: released.len() as u64, active, changed: changed.len() as u64, error: error.as_deref() };
+    let requested = keys.len() + moved_on.len();
+    let summary = ReleaseSummary {
+        keys: released.len() as u64,
+        active,
+        changed: (changed.len() + moved_on.len()) as u64,
+        error: error.as_deref(),
+    };
     let message = summary.message();
     let skipped = read_core(broker, move |core| {
         let to_row = |(key_ref, text): &(KeyRef, String)| {
             skipped_row(key_ref, change_refused(core, key_ref, text.clone()).message)
         };
-        changed.iter().take(SKIPPED_ROWS_MAX).map(to_row).collect()
+        let moved_on = moved_on.iter().map(|key| skipped_row(key, OWNER_STATE_CHANGED.to_owned()));
+        moved_on.chain(changed.iter().map(to_row)).take(SKIPPED_ROWS_MAX).collect()
     })
     .await?;
-    let ending = Some(Ending::of_items(released.len() as u64, released.len() < keys.len(), false));
-    let all_skipped = released.is_empty() && error.is_none() && !keys.is_empty();
+    let ending = Some(Ending::of_items(released.len() as u64, released.len() < requested, false));
+    let all_skipped = released.is_empty() && error.is_none() && requested > 0;
     let result = match error.is_some() || all_skipped {
         true => refused(RefusalCode::Changed, message),
         false => done(message),

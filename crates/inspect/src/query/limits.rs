@@ -39,7 +39,10 @@ pub const COMPARED_BYTES_MAX: usize = 16 * 1024;
 pub const PROBLEMS_MAX: usize = 100;
 /// Jobs per bulk action (1 to 2s of core time, split into batches).
 pub const BULK_JOBS_MAX: usize = 10_000;
-/// Commands of a bulk action that are sent together so that they share a commit.
+/// Plans that are kept for open previews, and their total number of jobs. The newest plan is always kept.
+pub const STORED_PLANS_MAX: usize = 32;
+pub const STORED_PLAN_JOBS_MAX: usize = 200_000;
+/// Jobs or keys of a bulk action that share a commit.
 pub const BULK_BATCH_SIZE: usize = 500;
 /// Skipped jobs or keys listed in the result of a bulk action.
 pub const SKIPPED_ROWS_MAX: usize = 100;
@@ -73,6 +76,8 @@ pub const REMOTE_ROW_BYTES_MAX: usize = 1_024;
 pub const REMOTE_BATCH_SIZE: usize = 100;
 /// Time spent polling a backend per request, so that the response is not delayed for long.
 pub const REMOTE_POLL_TIME_MAX: Duration = Duration::from_millis(400);
+/// Time after which the preview of a remote cleanup offers only the jobs that it has read so far.
+pub const CLEAN_PREVIEW_TIME_MAX: Duration = Duration::from_secs(10);
 /// Jobs shown for a local flow (2 to 3ms).
 pub const FLOW_JOBS_MAX: usize = 5_000;
 /// Jobs shown for a remote flow, where each job costs several requests.

@@ -11,4 +11,5 @@ pub(crate) mod key_alerts;
 pub(crate) mod limits;
 pub(crate) mod local_key;
 pub(crate) mod paging;
+pub(crate) mod plan_store;
 pub(crate) mod worker;

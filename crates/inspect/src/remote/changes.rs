@@ -4,23 +4,39 @@ use crate::actions::jobs::{self as actions, CompletedJobs};
 use crate::actions::{ActionError, Report, adds};
 use crate::api::request::{JobSelection, JobsQuery, ReplayJob};
 use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped};
-use crate::jobs::bulk::{BulkAction, bad_request};
+use crate::jobs::bulk::{BulkAction, bad_request, selection_kind, too_many_note};
 use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use crate::query::plan_store::Subject;
 use crate::remote::connection::{Connection, locked};
 use crate::remote::history::record_removed;
 use crate::remote::job::read;
 use crate::remote::jobs::{JobItem, backend_query, missing_jobs_note, parse_filter};
 use crate::remote::keys::state;
 use crate::remote::names::qualified_id;
+use crate::text::plan::{joined, notes};
 use crate::text::words::count;
 use onceover_activity::{Ending, Outcome};
-use onceover_backend::{Backend, ErrorKind, Job, JobChange};
+use onceover_backend::{Backend, Capability, ChangeJobs, ErrorKind, Job, JobChange, Plan};
 use serde_json::Value;
 
+/// A previewed change to jobs.
+pub struct JobsPlan {
+    plan: Plan<ChangeJobs>,
+    /// More jobs match than one action takes.
+    has_more: bool,
+    /// Explains why other jobs may match too.
+    missing: Option<String>,
+}
+
 /// Applies an action to one job.
-pub async fn apply_one(connection: &Connection, action: Action, name: String) -> Result<ActionResult, ApiError> {
-    let result = apply(connection, action, JobSelection::Ids { ids: vec![name.clone()] }).await?;
+pub async fn apply_one(
+    connection: &Connection,
+    plan: Option<&str>,
+    action: Action,
+    name: String,
+) -> Result<ActionResult, ApiError> {
+    let result = apply(connection, plan, action, JobSelection::Ids { ids: vec![name.clone()] }).await?;
     let message = match result.left_alone.first() {
         Some(skipped) => skipped.reason.clone(),
         None => result.message,
@@ -28,13 +44,36 @@ pub async fn apply_one(connection: &Connection, action: Action, name: String) ->
     Ok(ActionResult { message, job_id: Some(name), left_alone: Vec::new(), ..result })
 }
 
-/// Applies an action to the selected jobs.
-pub async fn apply(connection: &Connection, action: Action, selection: JobSelection) -> Result<ActionResult, ApiError> {
+async fn plan(
+    connection: &Connection,
+    action: Action,
+    selection: &JobSelection,
+    matches: Matches,
+) -> Result<JobsPlan, ApiError> {
+    let (kind, completed) = (selection_kind(selection), completed_jobs(selection));
+    let plan = actions::plan(&connection.backend, matches.jobs, job_change(action)?, kind, completed).await?;
+    Ok(JobsPlan { plan, has_more: matches.has_more, missing: matches.missing })
+}
+
+/// Applies an action to the jobs of a preview, or without one to the selected jobs.
+pub async fn apply(
+    connection: &Connection,
+    plan_id: Option<&str>,
+    action: Action,
+    selection: JobSelection,
+) -> Result<ActionResult, ApiError> {
     let change = job_change(action)?;
-    let completed = completed_jobs(&selection);
-    let Matches { jobs, has_more, missing } = find(connection, selection).await?;
-    let plan = actions::plan(&connection.backend, jobs, change, completed).await?;
-    let report = require_write_access(actions::apply(&connection.backend, plan, |_, _| {}).await)?;
+    if plan_id.is_some() {
+        // The plan remains available until changes are allowed.
+        connection.backend.check_write(Capability::ChangeJobs)?;
+    }
+    let JobsPlan { plan, has_more, missing } =
+        match connection.job_plans.take(plan_id, &Subject::Jobs(action, selection.clone()))? {
+            Some(plan) => plan,
+            None => plan(connection, action, &selection, find(connection, selection.clone()).await?).await?,
+        };
+    let unseen_consequences = joined(notes(&plan.targets, &[], |job| job.id.clone())).filter(|_| plan_id.is_none());
+    let report = require_write_access(actions::apply(&connection.backend, plan, |_| true, |_, _| {}).await)?;
     record_removed(connection, report.applied.iter());
     // Cached job lists are now out of date.
     locked(&connection.searches).clear();
@@ -53,7 +92,8 @@ pub async fn apply(connection: &Connection, action: Action, selection: JobSelect
         queue: String::new(),
         reason: reason.message("job"),
     });
-    Ok(ActionResult { left_alone: skipped.collect(), ending: Some(report.ending(has_more)), ..result })
+    let detail = unseen_consequences.filter(|_| !report.applied.is_empty());
+    Ok(ActionResult { detail, left_alone: skipped.collect(), ending: Some(report.ending(has_more)), ..result })
 }
 
 /// A retry includes completed jobs only if they were selected individually or by their state.
@@ -98,18 +138,24 @@ pub fn failed_change(error: ActionError) -> Result<ActionResult, ApiError> {
     }
 }
 
-/// Counts the selected jobs, and those that allow the action.
+/// Plans an action on the selected jobs, and describes it.
 pub async fn preview(
     connection: &Connection,
     action: Action,
     selection: JobSelection,
 ) -> Result<JobsPreview, ApiError> {
-    let change = job_change(action)?;
-    let completed = completed_jobs(&selection);
-    let Matches { jobs, has_more, missing } = find(connection, selection).await?;
-    let plan = actions::plan(&connection.backend, jobs.clone(), change, completed).await?;
-    let more = has_more
-        .then(|| format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64)));
+    job_change(action)?;
+    let matches = match &selection {
+        // The dialog for one job shows it as it is now, which a cached list may not.
+        JobSelection::Ids { ids } if ids.len() == 1 => Matches {
+            jobs: vec![read(connection, &ids[0]).await?.job.truncated(REMOTE_ROW_BYTES_MAX)],
+            ..Matches::default()
+        },
+        _ => find(connection, selection.clone()).await?,
+    };
+    let jobs = matches.jobs.clone();
+    let planned = plan(connection, action, &selection, matches).await?;
+    let targets = &planned.plan.targets;
     let cache = connection.cache();
     let mut counts = JobCounts { all: jobs.len() as u64, ..JobCounts::default() };
     for job in &jobs {
@@ -124,20 +170,18 @@ pub async fn preview(
             JobState::Gone => {}
         }
     }
-    let rows: Vec<_> = jobs.iter().map(|job| cache.job_row(job, &Value::Null)).collect();
+    let row = |job: &Job| cache.job_row(job, &Value::Null);
+    let more = planned.has_more.then(too_many_note);
     Ok(JobsPreview {
         revision: cache.revision,
         now: cache.now(),
         total: jobs.len() as u64,
-        possible: plan.allowed.len() as u64,
+        possible: targets.len() as u64,
         counts,
-        keys: rows.iter().filter(|row| row.key.as_ref().is_some_and(|key| key.held)).count() as u64,
-        sample: rows.into_iter().take(SAMPLE_ROWS).collect(),
-        note: more
-            .into_iter()
-            .chain(actions::refusal_notes(&plan))
-            .chain(missing)
-            .reduce(|first, second| format!("{first} {second}")),
+        keys: targets.iter().filter(|target| row(&target.job).key.is_some_and(|key| key.held)).count() as u64,
+        sample: jobs.iter().take(SAMPLE_ROWS).map(row).collect(),
+        note: joined(more.into_iter().chain(actions::notes(&planned.plan)).chain(planned.missing.clone())),
+        plan: connection.job_plans.insert(Subject::Jobs(action, selection), jobs.len(), planned),
     })
 }
 
@@ -202,7 +246,9 @@ fn cached_job(connection: &Connection, name: &str) -> Option<Job> {
 pub async fn replay(connection: &Connection, request: ReplayJob) -> Result<ActionResult, ApiError> {
     let ReplayJob { id, data_text } = request;
     let job = read(connection, &id).await?.job;
-    let report = match adds::replay(&connection.backend, &job, data_text.as_deref()).await {
+    let backend = &connection.backend;
+    let replay = async { adds::replay(backend, adds::plan_replay(backend, &job, data_text.as_deref()).await?).await };
+    let report = match replay.await {
         Ok(report) => report,
         Err(error) => return failed_change(error),
     };

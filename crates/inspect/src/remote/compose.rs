@@ -23,7 +23,8 @@ pub async fn send(connection: &Connection, add: &NewAdd) -> Outcome {
         Ok(prepared) => prepared,
         Err(Invalid { message, .. }) => return Ok(refused(RefusalCode::Rejected, message)),
     };
-    let report = match adds::add(&connection.backend, &target.queue, &job).await {
+    let plan = connection.backend.plan(onceover_backend::AddJob { queue: target.queue.clone(), job });
+    let report = match adds::add(&connection.backend, plan).await {
         Ok(report) => report,
         Err(error) => return failed_change(error),
     };

@@ -9,6 +9,7 @@ use crate::api::view::{
 use crate::compose::parse_command;
 use crate::query::core_access::done;
 use crate::query::limits::REMOTE_BATCH_SIZE;
+use crate::query::plan_store::PlanStore;
 use crate::remote::cache::{Cache, key_name};
 use crate::remote::edit::{self, LoadedPayloads};
 use crate::remote::jobs::Search;
@@ -18,7 +19,9 @@ use crate::remote::{adds, changes, compose, control, flow, history, job, jobs, k
 use crate::text::key::stuck_rows;
 use crate::text::words::{count, duration, plural, recent_period};
 use onceover_activity::{Ending, Outcome};
-use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Instant, Key, KeyKind, Verdict, WriteAccess};
+use onceover_backend::{
+    Backend, Capability, CleanJobs, ErrorKind, Guarded, Instant, Key, KeyKind, Plan, Verdict, WriteAccess,
+};
 use onceover_engine::time::Millis;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -26,6 +29,8 @@ use std::time::Duration;
 /// Poll interval, in ms, while another client is polling this connection.
 const CONTENDED_POLL_MS: u32 = 500;
 const CAPTURE_MAX_MS: u64 = 1_800_000;
+/// How long the notice about a changed server is shown.
+const NOTICE_TIME: Duration = Duration::from_secs(300);
 /// Period over which the add rate is averaged, in ms.
 const RATE_PERIOD_MS: i64 = 10_000;
 
@@ -34,6 +39,12 @@ pub struct Connection {
     /// Without secrets.
     pub address: String,
     pub backend: Guarded,
+    /// How often this window has found another server at the address.
+    pub epoch: u32,
+    /// When this connection replaced one whose server had changed.
+    replaced_at: Option<Instant>,
+    pub job_plans: PlanStore<changes::JobsPlan>,
+    pub clean_plans: PlanStore<Plan<CleanJobs>>,
     /// When the live capture that this window started ends.
     own_capture: Mutex<Option<Instant>>,
     pub loaded_payloads: Mutex<LoadedPayloads>,
@@ -52,6 +63,10 @@ impl Connection {
         Connection {
             address,
             backend,
+            epoch: 0,
+            replaced_at: None,
+            job_plans: PlanStore::default(),
+            clean_plans: PlanStore::default(),
             own_capture: Mutex::default(),
             loaded_payloads: Mutex::default(),
             cache: Arc::default(),
@@ -64,14 +79,22 @@ impl Connection {
     /// Returns a read-only connection for another window, so that two windows do not read the server twice.
     pub fn share(&self) -> Connection {
         Connection {
-            address: self.address.clone(),
-            backend: self.backend.share(),
-            own_capture: Mutex::default(),
-            loaded_payloads: Mutex::default(),
             cache: Arc::clone(&self.cache),
             poller: Arc::clone(&self.poller),
             searches: Arc::clone(&self.searches),
             sample: Arc::clone(&self.sample),
+            ..Connection::new(self.address.clone(), self.backend.share())
+        }
+    }
+
+    /// Continues the epochs and revisions of the connection that this one replaces in a window.
+    pub fn succeeding(self, previous: &Connection) -> Connection {
+        let has_changed = previous.backend.has_server_changed();
+        self.cache().revision = previous.cache().revision + 1;
+        Connection {
+            epoch: previous.epoch + u32::from(has_changed),
+            replaced_at: has_changed.then(Instant::now),
+            ..self
         }
     }
 
@@ -100,16 +123,16 @@ impl Connection {
         }
     }
 
-    /// Handles a request that targets this connection.
-    pub async fn handle(&self, request: Request) -> Result<Reply, ApiError> {
+    /// Handles a request that targets this connection. `plan` is the ID that its preview returned.
+    pub async fn handle(&self, request: Request, plan: Option<&str>) -> Result<Reply, ApiError> {
         let mut result = match request {
             Request::QueueQuery(query) => return self.query_queues(query).await,
             // Muting is no reason to read the server again.
             Request::QueueAction(action @ (QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. })) => {
-                self.change_queues(action).await?
+                self.change_queues(action, plan).await?
             }
             Request::QueueAction(action) => {
-                let result = self.change_queues(action).await;
+                let result = self.change_queues(action, plan).await;
                 self.cache().activity.record_own_change();
                 self.refresh_alerts();
                 result?
@@ -157,24 +180,24 @@ impl Connection {
         })
     }
 
-    async fn change_queues(&self, action: QueueAction) -> Result<ActionResult, ApiError> {
+    async fn change_queues(&self, action: QueueAction, plan: Option<&str>) -> Result<ActionResult, ApiError> {
         Ok(match action {
             QueueAction::ReleaseKey(key) => release::release_one(self, key).await?,
             QueueAction::ReleaseKeys { keys, leave_out_active } => {
                 release::release_many(self, keys, leave_out_active).await?
             }
             QueueAction::RestoreKeys { keys } => release::restore(self, keys).await?,
-            QueueAction::RetryJob { id } => changes::apply_one(self, Action::Retry, id).await?,
-            QueueAction::PromoteJob { id } => changes::apply_one(self, Action::Promote, id).await?,
-            QueueAction::RemoveJob { id } => changes::apply_one(self, Action::Remove, id).await?,
+            QueueAction::RetryJob { id } => changes::apply_one(self, plan, Action::Retry, id).await?,
+            QueueAction::PromoteJob { id } => changes::apply_one(self, plan, Action::Promote, id).await?,
+            QueueAction::RemoveJob { id } => changes::apply_one(self, plan, Action::Remove, id).await?,
             QueueAction::SendAdd(add) => compose::send(self, &add).await?,
             QueueAction::EditJobData { id, data_mark, data_text, generation: _ } => {
                 edit::edit_data(self, id, &data_mark, &data_text).await?
             }
             QueueAction::PauseQueue { queue } => control::set_paused(self, &queue, true).await?,
             QueueAction::ResumeQueue { queue } => control::set_paused(self, &queue, false).await?,
-            QueueAction::CleanQueue(request) => control::clean(self, request).await?,
-            QueueAction::BulkJobs { action, jobs } => changes::apply(self, action, jobs).await?,
+            QueueAction::CleanQueue(request) => control::clean(self, plan, request).await?,
+            QueueAction::BulkJobs { action, jobs } => changes::apply(self, plan, action, jobs).await?,
             QueueAction::MuteAlert { cause, muted } => self.mute_cause(cause, muted),
             QueueAction::MuteQueue { queue, muted, for_ms } => self.mute_queue(queue, muted, for_ms)?,
         })
@@ -286,6 +309,7 @@ impl Connection {
             address: self.address.clone(),
             title: self.backend.title().to_owned(),
             rule_set: self.backend.system().into(),
+            epoch: self.epoch,
             may_change: self.backend.write_access() != WriteAccess::Denied,
             change_ms_left,
             capabilities: self.backend.capabilities().into(),
@@ -297,7 +321,7 @@ impl Connection {
                 ms_left: cache.capture_remaining().map(|left| u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
                 trouble: cache.capture_error.clone(),
             }),
-            warnings: self.backend.warnings(),
+            warnings: self.server_change_notice().into_iter().chain(self.backend.warnings()).collect(),
             trouble: cache.outage().map(|outage| ConnectionProblem {
                 since: outage.since,
                 away: is_disconnected(&outage.error),
@@ -309,6 +333,13 @@ impl Connection {
             incomplete: cache.incomplete_lists(),
             idle: cache.is_idle().then_some(true),
         }
+    }
+
+    fn server_change_notice(&self) -> Option<String> {
+        let is_current =
+            |at: &Instant| at.elapsed() < NOTICE_TIME && self.backend.write_access() == WriteAccess::Denied;
+        let effects = "Open confirmations were canceled, the connection is read-only, and everything was read again.";
+        self.replaced_at.filter(is_current).map(|_| format!("{} {effects}", onceover_backend::Error::server_changed()))
     }
 
     /// Returns the actions that remote connections offer, each with the reason if this server does not support it.
@@ -443,9 +474,12 @@ impl From<onceover_backend::Error> for ApiError {
             ErrorKind::Unauthenticated => ApiErrorCode::Password,
             ErrorKind::ReadOnly => ApiErrorCode::LookingOnly,
             ErrorKind::InvalidInput => ApiErrorCode::NotFound,
-            ErrorKind::Forbidden | ErrorKind::TooLarge | ErrorKind::Unconfirmed | ErrorKind::Other => {
-                ApiErrorCode::Refused
-            }
+            ErrorKind::Forbidden
+            | ErrorKind::TooLarge
+            | ErrorKind::Unconfirmed
+            | ErrorKind::ServerChanged
+            | ErrorKind::Interrupted
+            | ErrorKind::Other => ApiErrorCode::Refused,
         };
         ApiError { code, message: error.message }
     }

@@ -8,14 +8,14 @@ use onceover_backend::{Add, Decision, JobState};
 
 async fn keys(connection: &Connection, chip: KeysChip) -> KeysPage {
     let query = KeysQuery { chip, limit: 100, ..KeysQuery::default() };
-    match connection.handle(Request::QueueQuery(QueueQuery::Keys(query))).await {
+    match connection.handle(Request::QueueQuery(QueueQuery::Keys(query)), None).await {
         Ok(Reply::Keys(page)) => page,
         other => panic!("no page: {other:?}"),
     }
 }
 
 async fn run_action(connection: &Connection, request: Request) -> ActionResult {
-    match connection.handle(request).await {
+    match connection.handle(request, None).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),
     }
@@ -27,7 +27,7 @@ fn view(connection: &Connection) -> ConnectionView {
 
 fn reference(row: &KeyRow) -> KeyRef {
     let KeyRow { queue, key, owner_id, generation, .. } = row.clone();
-    KeyRef { queue, key, owner_id, generation }
+    KeyRef { queue, key, owner_id, generation, owner_state: None }
 }
 
 async fn allow_changes(connection: &Connection) {
@@ -73,7 +73,7 @@ async fn a_release_needs_write_access_and_can_be_undone() {
     connection.poll().await;
     let target = reference(&keys(&connection, KeysChip::All).await.rows[0]);
     let refused = connection
-        .handle(Request::QueueAction(QueueAction::ReleaseKey(target.clone())))
+        .handle(Request::QueueAction(QueueAction::ReleaseKey(target.clone())), None)
         .await
         .expect_err("the connection is read-only");
     assert_eq!(refused.code, ApiErrorCode::LookingOnly);
@@ -97,7 +97,7 @@ async fn a_bulk_release_of_stuck_keys_skips_changed_ones_and_has_no_undo() {
     allow_changes(&connection).await;
     let chosen = KeySelection::Matching { filter: String::new(), chip: KeysChip::Attention };
     let Ok(Reply::KeysPreview(preview)) =
-        connection.handle(Request::QueueQuery(QueueQuery::KeysPreview { keys: chosen })).await
+        connection.handle(Request::QueueQuery(QueueQuery::KeysPreview { keys: chosen }), None).await
     else {
         panic!("no preview");
     };
@@ -171,8 +171,10 @@ async fn unsupported_features_are_explained() {
     connection.poll().await;
     assert_eq!(view(&connection).pass.text, "No keys found.");
     assert_eq!(view(&connection).unknown.as_deref(), Some("Clients are not recorded."));
-    let refused =
-        connection.handle(Request::BrokerAction(BrokerAction::ClearLog)).await.expect_err("the log is the broker's");
+    let refused = connection
+        .handle(Request::BrokerAction(BrokerAction::ClearLog), None)
+        .await
+        .expect_err("the log is the broker's");
     assert_eq!(
         (refused.code, refused.message.as_str()),
         (ApiErrorCode::Refused, "This action is not supported on Somewhere.")

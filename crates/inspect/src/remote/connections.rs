@@ -263,11 +263,31 @@ impl Connections {
     }
 
     fn register(&self, login: Login, backend: Guarded, saved: Option<&Record>) -> ConnectionOpened {
-        let address = login.url.to_string();
-        let connection = Arc::new(Connection::new(address.clone(), backend));
+        let (address, mut entries) = (login.url.to_string(), locked(&self.shared.open));
+        let mut connection = Connection::new(address.clone(), backend);
+        if let Some(previous) = entries.get(&(self.window.clone(), address.clone())) {
+            connection = connection.succeeding(&previous.connection);
+        }
         let opened = opened(&connection, &login.url, saved);
-        self.insert(&mut locked(&self.shared.open), &address, connection, login);
+        self.insert(&mut entries, &address, Arc::new(connection), login);
         opened
+    }
+
+    /// Returns an open connection like [`Connections::get`]. If its address now leads to another server, first replaces it with a
+    /// read-only connection to that one.
+    ///
+    /// # Errors
+    /// This window has not opened the address, or its connection has expired.
+    pub async fn current(&self, address: &str) -> Result<Arc<Connection>, ApiError> {
+        let changed = self.find(address).filter(|(connection, _)| connection.backend.has_server_changed());
+        // If the new server cannot be opened, the old connection reports the change, and the next request tries again.
+        if let Some((_, login)) = changed
+            && let Ok(backend) = self.connect(login.url.clone()).await
+            && self.get(address)?.backend.has_server_changed()
+        {
+            self.register(login, backend, None);
+        }
+        self.get(address)
     }
 
     /// Returns the passwords with which this window, or the command line, logs in to the server at `url`.

@@ -1,46 +1,55 @@
 //! Handles the UI's requests to pause, resume and clean a remote queue.
 
-use crate::actions::queues as actions;
+use crate::actions::{ActionError, queues as actions};
 use crate::admin::clean;
 use crate::admin::queue_actions::pause_message;
+use crate::admin::queue_plan::leftover_note;
 use crate::api::request::CleanRequest;
 use crate::api::view::{ActionResult, ApiError, CleanPreview, CleanableState, RefusalCode};
 use crate::query::core_access::{Outcome, done, refused};
+use crate::query::limits::CLEAN_PREVIEW_TIME_MAX;
+use crate::query::plan_store::Subject;
 use crate::remote::changes::failed_change;
 use crate::remote::connection::{Connection, locked};
 use crate::remote::keys::state;
-use crate::text::words::{code, plural};
+use crate::text::words::code;
 use onceover_activity::Ending;
-use onceover_backend::{Backend, Capability, Cleanup, ErrorKind, JobState, Queue, QueueName};
+use onceover_backend::{Backend, Capability, Cleanup, ErrorKind, Instant, JobState, Queue, QueueName, SetPaused};
 
 pub async fn set_paused(connection: &Connection, name: &str, is_paused: bool) -> Outcome {
     connection.backend.check_write(Capability::Pause)?;
     let Some(queue) = find(connection, name).await? else { return Ok(queue_gone(name)) };
-    let result = actions::set_paused(&connection.backend, &queue, is_paused).await;
+    let plan = connection.backend.plan(SetPaused { queue: queue.name.clone(), is_paused });
+    let result = connection.backend.set_paused(plan).await.map_err(ActionError::from);
     refresh(connection, &queue.name).await;
     result.map_or_else(failed_change, |()| Ok(done(pause_message(name, is_paused))))
 }
 
-pub async fn clean(connection: &Connection, request: CleanRequest) -> Outcome {
-    let state = backend_state(&request)?;
-    connection.backend.check_write(cleanup(state, 0).capability())?;
-    let Some(queue) = find(connection, &request.queue).await? else { return Ok(queue_gone(&request.queue)) };
-    let until = request.cutoff(connection.backend.now().await?);
-    let cleaned = connection.backend.clean(&queue.name, cleanup(state, until)).await;
-    refresh(connection, &queue.name).await;
-    let result = match (&cleaned.error, cleaned.kept) {
-        (Some(_), _) => refused(RefusalCode::NotPossible, actions::clean_summary(state, &cleaned)),
-        (None, 0) => done(clean::summary(&request.queue, cleaned.removed)),
-        (None, kept) => done(format!(
-            "Cleaned {}: {} removed. Kept {} that a flow, a schedule or a group still needs.",
-            code(&request.queue),
-            plural(cleaned.removed, "job"),
-            plural(kept, "job")
-        )),
+/// Removes the jobs of a preview, or without one the jobs that are old enough now.
+pub async fn clean(connection: &Connection, plan_id: Option<&str>, request: CleanRequest) -> Outcome {
+    let (backend, state) = (&connection.backend, backend_state(&request)?);
+    backend.check_write(cleanup(state, 0).capability())?;
+    let plan = match connection.clean_plans.take(plan_id, &Subject::clean(&request))? {
+        Some(plan) => plan,
+        None => {
+            let Some(queue) = find(connection, &request.queue).await? else { return Ok(queue_gone(&request.queue)) };
+            backend.plan_clean(&queue.name, cleanup(state, request.cutoff(backend.now().await?)), None).await?
+        }
+    };
+    let (queue, more) = (
+        plan.queue.clone(),
+        if plan.has_more { " More jobs may be old enough. Clean again to remove them." } else { "" },
+    );
+    let cleaned = backend.clean(plan).await;
+    refresh(connection, &queue).await;
+    let summary = clean::summary(&request.queue, cleaned.removed, cleaned.kept + cleaned.skipped);
+    let result = match cleaned.error {
+        Some(_) => refused(RefusalCode::NotPossible, actions::clean_summary(state, &cleaned)),
+        None => done(format!("{summary}{}{more}", leftover_note(cleaned.kept, cleaned.skipped))),
     };
     let is_unconfirmed = cleaned.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
     Ok(ActionResult {
-        ending: Some(Ending::of_items(cleaned.removed, cleaned.error.is_some(), is_unconfirmed)),
+        ending: Some(Ending::of_items(cleaned.removed, cleaned.error.is_some() || cleaned.skipped > 0, is_unconfirmed)),
         ..result
     })
 }
@@ -51,7 +60,8 @@ pub async fn clean_preview(connection: &Connection, request: CleanRequest) -> Re
     capabilities.require(cleanup(selected, 0).capability())?;
     let name = connection.cache().names.qualified(&request.queue);
     let (queue, now) = (backend.queue(&name).await?, backend.now().await?);
-    let matching = actions::count_matching(backend, &queue, cleanup(selected, request.cutoff(now))).await?;
+    let deadline = Some(Instant::now() + CLEAN_PREVIEW_TIME_MAX);
+    let plan = backend.plan_clean(&queue.name, cleanup(selected, request.cutoff(now)), deadline).await?;
     let states = Cleanup::STATES.map(|listed| {
         let reason = capabilities.reason(cleanup(listed, 0).capability()).map(str::to_owned);
         CleanableState {
@@ -61,10 +71,10 @@ pub async fn clean_preview(connection: &Connection, request: CleanRequest) -> Re
             jobs: queue.counts.get(&listed).copied(),
         }
     });
-    Ok(CleanPreview {
-        revision: connection.cache().revision,
-        ..clean::describe(&request, now, states.to_vec(), matching)
-    })
+    let jobs = plan.targets.len();
+    let preview = clean::describe(&request, now, states.to_vec(), (jobs as u64, !plan.has_more), plan.kept);
+    let plan = connection.clean_plans.insert(Subject::clean(&request), jobs, plan);
+    Ok(CleanPreview { revision: connection.cache().revision, plan, ..preview })
 }
 
 /// Rereads a queue after a change, so that the next view shows its effect. If that fails, the next poll reports the error.

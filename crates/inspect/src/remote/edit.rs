@@ -8,7 +8,7 @@ use crate::remote::changes::failed_change;
 use crate::remote::connection::{Connection, locked};
 use crate::remote::job::load;
 use crate::text::words::code;
-use onceover_backend::{self as backend, Backend, Capability, Job, JobAction, JobField};
+use onceover_backend::{self as backend, Capability, EditJob, Job, JobAction, JobField};
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -64,8 +64,8 @@ pub async fn edit_data(connection: &Connection, name: String, mark: &str, text: 
         return not_saved(RefusalCode::NotPossible, &refusal.to_string());
     }
     let is_unchanged = locked(&connection.loaded_payloads).complete(mark) == data_mark(&job);
-    let outcome =
-        if is_unchanged { connection.backend.edit_data(&job, &data).await } else { Ok(backend::Outcome::Stale) };
+    let plan = connection.backend.plan(EditJob { job: job.clone(), data });
+    let outcome = if is_unchanged { connection.backend.edit_data(plan).await } else { Ok(backend::Outcome::Stale) };
     locked(&connection.searches).clear();
     connection.cache().revision += 1;
     match outcome.and_then(|outcome| outcome.error().map_or(Ok(outcome), Err)) {

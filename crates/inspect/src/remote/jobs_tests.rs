@@ -17,6 +17,8 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         attempts: Some(1),
         added_at: Some(NOW - 5_000),
         runs_at: None,
+        truncated_digest: None,
+        links: onceover_backend::RowLinks::default(),
         started_at: None,
         finished_at: None,
         error: (state == JobState::Failed).then(|| "no stock\n  at ship".into()),
@@ -50,7 +52,7 @@ async fn open() -> (Fake, Connection) {
     });
     let connection = fake.open();
     connection
-        .handle(Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None }))
+        .handle(Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None }), None)
         .await
         .expect("the connection is open");
     (fake, connection)
@@ -63,7 +65,7 @@ async fn listed(connection: &Connection, text: &str) -> JobsPage {
 }
 
 async fn done(connection: &Connection, request: Request) -> ActionResult {
-    match connection.handle(request).await {
+    match connection.handle(request, None).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),
     }
@@ -101,7 +103,7 @@ async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
 async fn a_job_is_shown_in_full() {
     let (_, connection) = open().await;
     let name = listed(&connection, "id:2").await.rows[0].id.clone();
-    let Ok(Reply::Job(job)) = connection.handle(Request::QueueQuery(QueueQuery::Job { id: name })).await else {
+    let Ok(Reply::Job(job)) = connection.handle(Request::QueueQuery(QueueQuery::Job { id: name }), None).await else {
         panic!("no job")
     };
     assert_eq!(
@@ -117,7 +119,7 @@ async fn ineligible_jobs_are_skipped() {
     let (fake, connection) = open().await;
     let all = JobSelection::Matching { queue: None, state: None, filter: String::new(), exactly: None };
     let Ok(Reply::JobsPreview(preview)) = connection
-        .handle(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() }))
+        .handle(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() }), None)
         .await
     else {
         panic!("no preview")

@@ -18,11 +18,11 @@ async fn overfull() -> (Fake, Connection) {
 }
 
 async fn poll(connection: &Connection) {
-    connection.handle(Request::Connection(ConnectionRequest::Poll)).await.expect("a poll does not fail");
+    connection.handle(Request::Connection(ConnectionRequest::Poll), None).await.expect("a poll does not fail");
 }
 
 async fn view(connection: &Connection) -> ConnectionView {
-    match connection.handle(Request::QueueQuery(QueueQuery::Overview)).await {
+    match connection.handle(Request::QueueQuery(QueueQuery::Overview), None).await {
         Ok(Reply::Overview(overview)) => *overview.place.expect("the overview describes a connection"),
         other => panic!("no overview: {other:?}"),
     }

@@ -105,7 +105,7 @@ impl Poller {
             Ok(()) if self.is_busy() => BUSY_MS,
             Ok(()) => IDLE_MS,
             Err(error) => {
-                let needs_user = error.kind != ErrorKind::Unreachable;
+                let needs_user = !matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged);
                 if is_disconnected(&error) {
                     // The server may come back with different data.
                     self.schedule_scan();
@@ -328,5 +328,5 @@ fn is_due(last: Option<Instant>, interval: Duration) -> bool {
 
 /// Returns whether every other request would fail too.
 pub fn is_disconnected(error: &Error) -> bool {
-    matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated)
+    matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated | ErrorKind::ServerChanged)
 }

@@ -23,18 +23,36 @@ const HOUR_MS: i64 = 3_600_000;
 pub async fn preview(connection: &Connection, selection: KeySelection) -> Result<KeysPreview, ApiError> {
     let cache = connection.cache();
     let unlisted = matches!(selection, KeySelection::Matching { .. }).then(|| cache.unlisted_keys_warning()).flatten();
-    let (keys, refs, more) = match selection {
+    let mut protected = 0;
+    let (keys, refs, more): (Vec<Key>, Vec<KeyRef>, bool) = match selection {
         KeySelection::Refs { keys } => {
-            let refs = check_limit(keys)?;
+            let mut refs = check_limit(keys)?;
+            for key in &mut refs {
+                key.owner_state = cache.unchanged(key).map(|held| owner_state(&held.key));
+            }
             let keys = refs.iter().filter_map(|key| cache.unchanged(key)).map(|held| held.key.clone());
             (keys.filter(|key| key.kind == KeyKind::Key).collect(), refs, false)
         }
         KeySelection::Matching { filter, chip } => {
             let parsed = parse_query(&KeysQuery { filter, chip, ..KeysQuery::default() })?;
-            let (keys, more) = cache.matching(&parsed, BULK_KEYS_MAX);
-            let refs = keys.iter().map(|key| reference(&cache, key)).collect();
+            let (mut keys, more) = cache.matching(&parsed, BULK_KEYS_MAX);
+            protected = keys.extract_if(.., |key| loses_deferred_add(key)).count() as u64;
+            let refs = keys
+                .iter()
+                .map(|key| KeyRef { owner_state: Some(owner_state(key)), ..reference(&cache, key) })
+                .collect();
             (keys, refs, more)
         }
+    };
+    let deferred_note = match (protected, keys.iter().filter(|key| loses_deferred_add(key)).count() as u64) {
+        (0, 0) => None,
+        (0, adds) => {
+            Some(format!("The release also deletes {}, whose payload has not run.", plural(adds, "deferred add")))
+        }
+        (keys, _) => Some(format!(
+            "{} will be skipped, because a release would delete a deferred add. To release such a key anyway, select it individually.",
+            plural(keys, "key")
+        )),
     };
     let active = keys.iter().filter(|key| is_active(key)).count() as u64;
     Ok(KeysPreview {
@@ -47,6 +65,7 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
         note: more
             .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64)))
             .into_iter()
+            .chain(deferred_note)
             .chain(unlisted)
             .reduce(|first, second| format!("{first} {second}")),
         outlook: forecast(&cache, &keys),
@@ -61,7 +80,16 @@ fn reference(cache: &Cache, key: &Key) -> KeyRef {
         key: key.key.clone(),
         owner_id: key.owner.as_ref().map_or_else(String::new, |owner| owner.id.clone()),
         generation: generation(key),
+        owner_state: None,
     }
+}
+
+fn owner_state(key: &Key) -> crate::api::view::JobState {
+    state(key.owner.as_ref().map_or(JobState::Gone, |owner| owner.state))
+}
+
+fn loses_deferred_add(key: &Key) -> bool {
+    key.has_deferred_add && DeferredAdd::DiscardIfOrphaned.is_discarded(key)
 }
 
 fn is_active(key: &Key) -> bool {
@@ -136,7 +164,9 @@ pub async fn release_one(connection: &Connection, key: KeyRef) -> Result<ActionR
         Err(error) => refused(RefusalCode::NotPossible, error.to_string()),
     };
     Ok(ActionResult {
-        undo: is_undoable.then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: vec![key] }))),
+        undo: is_undoable.then(|| {
+            Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: vec![KeyRef { owner_state: None, ..key }] }))
+        }),
         ending,
         ..result
     })
@@ -183,12 +213,14 @@ async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key
             Some(held) if held.key.kind == KeyKind::JobId => {
                 skipped.push(skipped_row(key, JOB_ID_NOT_RELEASABLE.to_owned()));
             }
-            Some(held) => keys.push(held.key.clone()),
-            None => skipped.push(stale(&cache, key)),
+            Some(held) if key.owner_state.is_none_or(|seen| seen == owner_state(&held.key)) => {
+                keys.push(held.key.clone())
+            }
+            _ => skipped.push(stale(&cache, key)),
         }
     }
-    let report =
-        require_write_access(actions::release(&connection.backend, &keys, DeferredAdd::DiscardIfOrphaned).await)?;
+    let plan = actions::plan_release(&connection.backend, &keys, DeferredAdd::DiscardIfOrphaned);
+    let report = require_write_access(actions::release(&connection.backend, plan).await)?;
     for key in &report.applied {
         connection.cache().record_release(key.clone());
     }

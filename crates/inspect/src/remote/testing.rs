@@ -2,8 +2,9 @@
 
 use crate::remote::connection::Connection;
 use onceover_backend::{
-    Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail,
-    JobState, JobsQuery, Key, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule, System, async_trait,
+    Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, IdentityCheck, Job,
+    JobChange, JobDetail, JobState, JobsQuery, Key, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule, System,
+    Writer, async_trait,
 };
 use std::sync::{Arc, Mutex};
 
@@ -157,6 +158,17 @@ impl Backend for Fake {
         self.rows(|_| Vec::new(), true)
     }
 
+    async fn explain_empty(&self, _: Option<&str>) -> Result<String, Error> {
+        self.respond(|_| "No keys found.".to_owned())
+    }
+}
+
+#[async_trait]
+impl Writer for Fake {
+    fn identity(&self) -> Arc<IdentityCheck> {
+        Arc::default()
+    }
+
     async fn release(&self, keys: &[Key], _: bool) -> Result<Vec<Outcome>, Error> {
         self.respond(|content| {
             let mut outcome = |key: &Key| match content.keys.iter().position(|held| held == key) {
@@ -186,9 +198,5 @@ impl Backend for Fake {
 
     async fn replay(&self, job: &Job, _: Option<&str>) -> Result<AddResult, Error> {
         self.respond(|_| AddResult { decision: Decision::Created, job: format!("{}0", job.id) })
-    }
-
-    async fn explain_empty(&self, _: Option<&str>) -> Result<String, Error> {
-        self.respond(|_| "No keys found.".to_owned())
     }
 }

@@ -9,6 +9,7 @@ pub(crate) mod hidden;
 pub mod key;
 pub(crate) mod notes;
 pub(crate) mod options;
+pub(crate) mod plan;
 pub mod queue;
 pub mod rule;
 pub(crate) mod schedule;

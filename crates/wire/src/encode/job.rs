@@ -81,6 +81,9 @@ pub fn record(out: &mut BytesMut, record: &JobRecord, extras: Extras, ctx: Encod
     timeline(map.key("timeline"), job);
     if extras == Extras::StateAndOutcome {
         map.str("state", record.state.as_str());
+        if job.has_deferred_add() {
+            map.bool("hasDeferredAdd", true);
+        }
     }
     if extras != Extras::None {
         if let Blob::InMemory(result) = &job.result {

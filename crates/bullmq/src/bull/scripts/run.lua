@@ -1,8 +1,8 @@
 -- Promotes a delayed job, or retries a failed one.
--- ARGV: job ID, job version, "delayed" or "failed", now
+-- ARGV: the planned job, now
 -- Returns "applied", "stale" or "locked".
-local id, set = ARGV[1], ARGV[3]
-if not exists(id) or version(id) ~= ARGV[2] or not redis.call('ZSCORE', base .. set, id) then return 'stale' end
+local id, set = ARGV[1], ARGV[2]
+if not is_unchanged(base .. id, planned_job(1)) or not redis.call('ZSCORE', base .. set, id) then return 'stale' end
 local job = redis.call('HMGET', base .. id, 'priority', 'opts')
 write('ZREM', base .. set, id)
 if set == 'delayed' then
@@ -15,7 +15,7 @@ local is_json, options = pcall(cjson.decode, job[2] or '{}')
 local lifo = is_json and type(options) == 'table' and options.lifo
 local is_lifo = lifo and lifo ~= cjson.null and lifo ~= 0 and lifo ~= ''
 write('HDEL', base .. id, 'finishedOn', 'processedOn', 'failedReason')
-write('HSET', base .. id, 'retriedOn', ARGV[4])
+write('HSET', base .. id, 'retriedOn', ARGV[6])
 -- Bull ignores the priority of a retried job.
 enqueue(id, 0, is_lifo and 'RPUSH' or 'LPUSH')
 return commit('applied')

@@ -23,12 +23,6 @@ end
 
 local function exists(name) return redis.call('EXISTS', base .. name) == 1 end
 
--- Returns the token that `job_version` computes.
-local function version(id)
-  local job = redis.call('HMGET', base .. id, 'timestamp', 'finishedOn')
-  return job[2] or job[1] or '0'
-end
-
 -- Plans to make a job ready. Workers take from the right end of the list, where the prioritized jobs are kept in order.
 local function enqueue(id, priority, push)
   local list = base .. (exists('meta-paused') and 'paused' or 'wait')
@@ -51,8 +45,8 @@ end
 -- Plans to delete a job that is no longer in a list or set.
 local function delete_job(id, with_key)
   local key = with_key and redis.call('HMGET', base .. id, 'deid')[1]
-  -- Bull deletes the job's debounce key even if a newer job holds it.
-  if key then write('DEL', base .. 'de:' .. key) end
+  -- Bull deletes the job's debounce key even if a newer job holds it. That job's key is kept here.
+  if key and redis.call('GET', base .. 'de:' .. key) == id then write('DEL', base .. 'de:' .. key) end
   write('ZREM', base .. 'priority', id)
   write('DEL', base .. id, base .. id .. ':logs')
   local limited = redis.call('HMGET', base .. 'limiter:index', id)[1]

@@ -3,7 +3,9 @@
 use crate::api::worker_command::Claim;
 use crate::model::ids::{Generation, JobId};
 use crate::model::job_spec::Payload;
+use crate::model::job_state::CleanState;
 use crate::time::{Millis, Timestamp};
+use std::sync::Arc;
 
 /// A change of one job. Each variant names its wire command; those of the app say so.
 #[derive(Clone, Debug, PartialEq)]
@@ -95,4 +97,39 @@ pub enum JobCommand {
     RetryJob {
         id: JobId,
     },
+    /// Applies a confirmed change, in order, to each job that is unchanged since the preview.
+    ApplyPlan {
+        change: PlannedChange,
+        jobs: Vec<PlannedJob>,
+    },
+}
+
+/// What [`JobCommand::ApplyPlan`] does to each job.
+#[derive(Clone, Debug, PartialEq)]
+pub enum PlannedChange {
+    Retry,
+    Promote,
+    Remove,
+    Fail,
+    Clean {
+        queue: Arc<str>,
+        state: CleanState,
+    },
+    Drain {
+        queue: Arc<str>,
+    },
+    /// Removes even active jobs, and the queue itself if no job remains.
+    Obliterate {
+        queue: Arc<str>,
+    },
+}
+
+/// A job as a preview showed it.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct PlannedJob {
+    pub generation: Generation,
+    /// See [`Job::version`](crate::model::job::Job::version).
+    pub version: u64,
+    /// Whether the job may be removed although another one waits for it, or retried although a dependency has failed.
+    pub may_affect_flow: bool,
 }

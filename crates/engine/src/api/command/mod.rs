@@ -24,7 +24,7 @@ pub use import::{
     ImportItem, ImportOutcome, ImportedDependency, ImportedJob, ImportedSchedule, ImportedSetting, ImportedState,
     SourceJob,
 };
-pub use job::JobCommand;
+pub use job::{JobCommand, PlannedChange, PlannedJob};
 pub use key::{KeyCommand, WindowChange};
 pub use limit::LimitCommand;
 pub use query::Query;

@@ -12,6 +12,12 @@ pub struct Envelope {
     /// The address of an open connection. Absent for the local broker.
     #[cfg_attr(test, ts(optional))]
     pub at: Option<String>,
+    /// The `plan` of the preview that the user confirmed. Without it, a change is planned and applied in one step.
+    #[cfg_attr(test, ts(optional))]
+    pub plan: Option<String>,
+    /// The connection's `epoch` as the user saw it. The request is refused if the server has changed since.
+    #[cfg_attr(test, ts(optional))]
+    pub epoch: Option<u32>,
     #[cfg_attr(test, ts(flatten))]
     pub request: Request,
 }
@@ -38,7 +44,10 @@ impl Envelope {
             Value::String(address) => Some(address.clone()).filter(|address| !address.is_empty()),
             _ => return Err("at: must be a server address".to_owned()),
         };
-        Ok(Envelope { at, request: Request::parse(value)? })
+        let plan = Option::deserialize(&value["plan"]).map_err(|_| "plan: must be the ID that a preview returned")?;
+        let epoch =
+            Option::deserialize(&value["epoch"]).map_err(|_| "epoch: must be the number that the overview returned")?;
+        Ok(Envelope { at, plan, epoch, request: Request::parse(value)? })
     }
 }
 

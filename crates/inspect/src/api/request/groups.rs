@@ -51,7 +51,8 @@ pub enum QueueQuery {
         #[serde(default)]
         plain: bool,
     },
-    /// Returns a `JobsPreview`. `action` is `retry`, `remove` or `promote`.
+    /// Returns a `JobsPreview`. `action` is `retry`, `remove` or `promote`. On the local broker, it can also be `fail`, or
+    /// `drain` or `obliterate` for the selection's queue.
     JobsPreview { action: Action, jobs: JobSelection },
     /// Returns the `FlowView` of the flow that contains this job.
     Flow { id: String },

@@ -129,7 +129,7 @@ pub enum JobSelection {
     Ids {
         ids: Vec<String>,
     },
-    /// All jobs that match when the action runs.
+    /// All jobs that match when the plan is made.
     Matching {
         queue: Option<String>,
         state: Option<JobState>,
@@ -148,6 +148,10 @@ pub struct KeyRef {
     pub key: String,
     pub owner_id: String,
     pub generation: u64,
+    /// The owner's state in the preview. A release is also refused if that has changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub owner_state: Option<JobState>,
 }
 
 /// A new TTL for a key, which is identified as in [`KeyRef`].

@@ -9,14 +9,16 @@ use serde::{Deserialize, Serialize};
 pub struct CleanPreview {
     pub revision: u64,
     pub now: i64,
-    /// The cutoff time, to be passed to `cleanQueue`.
+    /// Identifies the jobs that will be deleted. The confirmation sends it back.
+    pub plan: String,
+    /// The cutoff time.
     pub until: i64,
     pub states: Vec<CleanableState>,
     /// The jobs in the selected state. Absent if the server does not report it.
     pub total: Option<u64>,
     /// The jobs that will be deleted.
     pub matching: u64,
-    /// If false, `matching` is a lower bound.
+    /// If false, more jobs may be old enough than one cleanup takes.
     pub exact: bool,
     /// Describes what will be deleted.
     pub deleted: String,

@@ -15,6 +15,8 @@ pub struct ConnectionView {
     pub title: String,
     /// The playground rules that match this server.
     pub rule_set: RuleSet,
+    /// How often the address has led to another server. A preview from an earlier epoch cannot be confirmed.
+    pub epoch: u32,
     pub may_change: bool,
     /// The time until write permission expires, if it does.
     pub change_ms_left: Option<u64>,

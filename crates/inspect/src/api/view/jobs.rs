@@ -261,6 +261,8 @@ pub struct JobsPreview {
     /// The number of jobs that hold a key.
     pub keys: u64,
     pub sample: Vec<JobRow>,
-    /// Set if more jobs match than one action can change.
+    /// What the action does to other work, which jobs it skips, and whether more jobs match than it can change.
     pub note: Option<String>,
+    /// Identifies these jobs in their current states. The confirmation sends it back.
+    pub plan: String,
 }

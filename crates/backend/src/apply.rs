@@ -1,0 +1,214 @@
+//! Applies plans. These methods are the only callers of [`Writer`](crate::Writer).
+
+use crate::budget::BATCH_SIZE;
+use crate::tally::Counted;
+use crate::{
+    AddJob, AddResult, Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, EditJob, Error, ErrorKind,
+    Guarded, Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, ReplayJob, RestoreKeys, Result,
+    SetPaused, Target,
+};
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// Job changes start with a small batch, which doubles while a batch takes less than [`QUICK_BATCH`]. An interrupt takes effect
+/// between batches, so it is prompt on a slow connection too.
+const FIRST_JOB_BATCH: usize = 10;
+const QUICK_BATCH: Duration = Duration::from_millis(500);
+
+impl Guarded {
+    /// Releases each key that has not changed since it was read.
+    pub async fn release(&self, plan: Plan<ReleaseKeys>) -> Result<Vec<Outcome>> {
+        if let Some(id) = plan.keys.iter().find(|key| key.kind == KeyKind::JobId) {
+            let message = format!("{} is a job ID, which cannot be released. Remove the job instead.", id.key);
+            return Err(Error::new(ErrorKind::InvalidInput, message));
+        }
+        let ReleaseKeys { keys, drop_deferred } = self.open(plan, Capability::Release).await?;
+        self.write(Capability::Release, &keys, |batch| self.backend.release(batch, drop_deferred)).await
+    }
+
+    /// Restores each key that is still free.
+    pub async fn restore(&self, plan: Plan<RestoreKeys>) -> Result<Vec<Outcome>> {
+        let RestoreKeys(keys) = self.open(plan, Capability::Restore).await?;
+        self.write(Capability::Restore, &keys, |batch| self.backend.restore(batch)).await
+    }
+
+    pub async fn set_paused(&self, plan: Plan<SetPaused>) -> Result<()> {
+        let SetPaused { queue, is_paused } = self.open(plan, Capability::Pause).await?;
+        self.write_one(Capability::Pause, self.backend.set_paused(&queue, is_paused)).await
+    }
+
+    pub async fn add(&self, plan: Plan<AddJob>) -> Result<AddResult> {
+        let AddJob { queue, job } = self.open(plan, Capability::Add).await?;
+        self.write_one(Capability::Add, self.backend.add(&queue, &job)).await
+    }
+
+    /// Replays an add. Returns `None` if the job is gone, its ID has been reused, or the payload to be sent has been edited.
+    pub async fn replay(&self, plan: Plan<ReplayJob>) -> Result<Option<AddResult>> {
+        let ReplayJob { job, data } = self.open(plan, Capability::Replay).await?;
+        let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
+        if !current.is_some_and(|now| now.added_at == job.added_at && (data.is_some() || now.may_have_data_of(&job))) {
+            return Ok(None);
+        }
+        self.write_one(Capability::Replay, self.backend.replay(&job, data.as_deref())).await.map(Some)
+    }
+
+    pub async fn edit_data(&self, plan: Plan<EditJob>) -> Result<Outcome> {
+        if !plan.job.data.is_loaded() {
+            return Err(Error::new(ErrorKind::TooLarge, "The job's payload is too large to be loaded and edited."));
+        }
+        let EditJob { job, data } = self.open(plan, Capability::EditData).await?;
+        self.write_one(Capability::EditData, self.backend.edit_data(&job, &data)).await
+    }
+
+    /// Changes each target that is still as it was read, and calls `on_outcome` for it. Stops after a batch with an unknown or failed
+    /// outcome, or with an error before a batch. The remaining targets get no outcome.
+    pub async fn change_jobs(&self, plan: Plan<ChangeJobs>, mut on_outcome: impl FnMut(Job, Outcome)) -> Result<()> {
+        let ChangeJobs { change, targets, .. } = self.open(plan, Capability::ChangeJobs).await?;
+        let mut size = FIRST_JOB_BATCH;
+        for mut level in targets.chunk_by(|a, b| a.level == b.level) {
+            while !level.is_empty() {
+                let (started, batch) = (Instant::now(), &level[..size.min(level.len())]);
+                level = &level[batch.len()..];
+                let jobs = self.unchanged(JobAction::Change(change), batch, &mut on_outcome).await?;
+                let outcomes =
+                    self.write(Capability::ChangeJobs, &jobs, |batch| self.backend.change_jobs(batch, change)).await?;
+                let has_failed = outcomes.iter().any(|outcome| outcome.error().is_some());
+                jobs.into_iter().zip(outcomes).for_each(|(job, outcome)| on_outcome(job, outcome));
+                if has_failed {
+                    return Ok(());
+                }
+                if started.elapsed() < QUICK_BATCH {
+                    size = BATCH_SIZE.min(2 * size);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes each target that is still as it was read.
+    pub async fn clean(&self, plan: Plan<CleanJobs>) -> Cleaned {
+        let (mut total, capability) = (Cleaned { kept: plan.kept, ..Cleaned::default() }, plan.cleanup.capability());
+        let result = async {
+            let CleanJobs { queue, cleanup, targets, .. } = self.open(plan, capability).await?;
+            for (index, targets_of_batch) in targets.chunks(BATCH_SIZE).enumerate() {
+                let jobs = self.unchanged(JobAction::Clean, targets_of_batch, |_, _| total.skipped += 1).await?;
+                let is_last = (index + 1) * BATCH_SIZE >= targets.len();
+                let batch = CleanBatch {
+                    queue: &queue,
+                    state: cleanup.state,
+                    jobs: &jobs,
+                    removed_before: total.removed,
+                    is_last,
+                };
+                let cleaned = self.write_one(capability, self.backend.clean(batch)).await?;
+                (total.removed, total.skipped) = (total.removed + cleaned.removed, total.skipped + cleaned.skipped);
+                cleaned.error.map_or(Ok(()), Err)?;
+            }
+            Ok(())
+        };
+        let error = result.await.err();
+        Cleaned { error, ..total }
+    }
+
+    /// Returns a plan's change if changes are allowed and the plan was made for this server.
+    async fn open<C>(&self, plan: Plan<C>, capability: Capability) -> Result<C> {
+        self.check_write(capability)?;
+        // A connection that was lost during the confirmation shows only when it is used.
+        self.counted_error(self.now().await)?;
+        let (backend, reconnects) = self.plan_server();
+        self.counted_error(match plan.server {
+            (planned, _) if planned != backend => Err(Error::server_changed()),
+            (_, planned) if planned != reconnects => Err(Error::new(
+                ErrorKind::Other,
+                "The connection was lost after the preview, and the server does not report its identity. Try again.",
+            )),
+            _ => Ok(plan.change),
+        })
+    }
+
+    /// Reads the targets' links again, and returns the jobs for which the preview still holds. A backend checks the jobs themselves.
+    async fn unchanged(
+        &self,
+        action: JobAction,
+        targets: &[Target<Job>],
+        mut on_skipped: impl FnMut(Job, Outcome),
+    ) -> Result<Vec<Job>> {
+        let jobs: Vec<Job> = targets.iter().map(|target| target.job.clone()).collect();
+        let (links, capabilities) = (self.counted_error(self.job_links(&jobs, &[action]).await)?, self.capabilities());
+        let skip_reason = |target: &Target<Job>, links: &JobLinks| {
+            let is_named = |found| target.consequences.iter().any(|named| named.is_same_kind(found));
+            let has_new_consequence = !action.consequences(links).iter().all(is_named);
+            action
+                .refusal(&capabilities, &target.job, links)
+                .map(Outcome::from)
+                .or(has_new_consequence.then_some(Outcome::Stale))
+        };
+        let mut unchanged = Vec::with_capacity(jobs.len());
+        for ((job, target), links) in jobs.into_iter().zip(targets).zip(&links) {
+            match skip_reason(target, links) {
+                Some(outcome) => {
+                    self.counter.iter().for_each(|counter| counter.record(&outcome));
+                    on_skipped(job, outcome);
+                }
+                None => unchanged.push(job),
+            }
+        }
+        Ok(unchanged)
+    }
+
+    /// Reports an error that stops a change to the counter.
+    fn counted_error<T>(&self, result: Result<T>) -> Result<T> {
+        result.inspect_err(|error| {
+            self.counter.iter().for_each(|counter| counter.record(&Outcome::Failed(error.clone())))
+        })
+    }
+
+    /// Sends one change. A timeout is [`ErrorKind::Unconfirmed`], because `Unreachable` would invite a retry.
+    async fn write_one<T: Counted>(
+        &self,
+        capability: Capability,
+        change: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
+        self.check_write(capability)?;
+        let timed_out = |_| Err(Error::new(ErrorKind::Unconfirmed, self.timed_out().message));
+        let change = async { timeout(self.time_limit, change).await.unwrap_or_else(timed_out) };
+        match &self.counter {
+            Some(counter) => counter.count(change).await,
+            None => change.await,
+        }
+    }
+
+    /// Applies a change in batches, and stops at the first error. The call fails only if nothing was changed, because an error would
+    /// hide the earlier outcomes.
+    async fn write<'a, T, F: Future<Output = Result<Vec<Outcome>>>>(
+        &self,
+        capability: Capability,
+        items: &'a [T],
+        apply: impl Fn(&'a [T]) -> F,
+    ) -> Result<Vec<Outcome>> {
+        self.check_write(capability)?;
+        let mut outcomes = Vec::with_capacity(items.len());
+        for batch in items.chunks(BATCH_SIZE) {
+            let error = match self.write_one(capability, async { apply(batch).await }).await {
+                Ok(results) if results.len() == batch.len() => {
+                    let error = results.iter().rev().find_map(Outcome::error);
+                    outcomes.extend(results);
+                    let Some(error) = error else { continue };
+                    outcomes.resize(items.len(), Outcome::Failed(error));
+                    break;
+                }
+                Ok(results) => Error::new(
+                    ErrorKind::Unconfirmed,
+                    format!("{} returned {} results for {} changes.", self.title(), results.len(), batch.len()),
+                ),
+                Err(error) => error,
+            };
+            if error.kind == ErrorKind::Unconfirmed {
+                // `complete` marks the batch's last item.
+                outcomes.resize(outcomes.len() + batch.len() - 1, Outcome::Unknown(error.message.clone()));
+            }
+            return Outcome::complete(outcomes, items.len(), Err(error));
+        }
+        Ok(outcomes)
+    }
+}

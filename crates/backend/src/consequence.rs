@@ -1,0 +1,146 @@
+//! What a change to a job does to other work, and which of the selected jobs a plan therefore includes.
+
+use crate::{JobAction, JobChange, JobLinks, Refusal};
+use std::collections::{HashMap, HashSet};
+use std::fmt;
+use std::mem::discriminant;
+
+/// An effect of a change that goes beyond the job itself. Displays as a sentence.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Consequence {
+    /// A removal also deletes the add that is deferred until the job finishes.
+    DeletesDeferredAdd,
+    /// A removal leaves another job waiting for this one.
+    LeavesParentWaiting,
+    /// A removal ends the series that this job would continue.
+    EndsSeries,
+    /// A retry queues the job beside another one with the same key.
+    RunsTwice { key: String, other_job: String },
+    /// A retry runs the job although one of its children or dependencies has failed.
+    RunsWithoutChild,
+}
+
+impl Consequence {
+    pub fn is_same_kind(&self, other: &Consequence) -> bool {
+        discriminant(self) == discriminant(other)
+    }
+}
+
+impl fmt::Display for Consequence {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Consequence::DeletesDeferredAdd => {
+                "Removing the job also deletes a deferred add, which has a newer payload and has not run."
+            }
+            Consequence::LeavesParentWaiting => "Removing the job leaves the job that depends on it waiting forever.",
+            Consequence::EndsSeries => {
+                "The job is the next run of a repeating job, so removing it stops all later runs."
+            }
+            Consequence::RunsTwice { key, other_job } => {
+                return write!(formatter, "Job `{other_job}` has the same key, `{key}`, so the work would run twice.");
+            }
+            Consequence::RunsWithoutChild => {
+                "A child of the job has failed, so the job would run without that child's result."
+            }
+        })
+    }
+}
+
+impl JobAction {
+    /// Returns the consequences of the action on a job with these links.
+    pub fn consequences(self, links: &JobLinks) -> Vec<Consequence> {
+        let is_retry = self == JobAction::Change(JobChange::Retry);
+        let applies = |consequence: &&Consequence| match consequence {
+            Consequence::DeletesDeferredAdd | Consequence::LeavesParentWaiting | Consequence::EndsSeries => {
+                self.is_removal()
+            }
+            Consequence::RunsTwice { .. } | Consequence::RunsWithoutChild => is_retry,
+        };
+        let without_child = (is_retry && !links.failed_children.is_empty()).then_some(Consequence::RunsWithoutChild);
+        links.consequences.iter().filter(applies).cloned().chain(without_child).collect()
+    }
+}
+
+/// How the user chose the jobs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Selection {
+    /// Individually. The plan includes jobs whose change has consequences.
+    Named,
+    /// By a state or a filter. The plan skips jobs whose change has consequences.
+    Matching,
+}
+
+/// A selected job. `T` is whatever the caller needs in order to change it.
+pub struct Candidate<T> {
+    pub job: T,
+    pub queue: String,
+    pub id: String,
+    pub key: Option<String>,
+    pub links: JobLinks,
+    pub refusal: Option<Refusal>,
+}
+
+/// A job that a plan changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Target<T> {
+    pub job: T,
+    /// The consequences that the preview names. A job that has gained another one since then is skipped.
+    pub consequences: Vec<Consequence>,
+    /// All targets of a lower level are changed first. A parent's level is above those of its children.
+    pub level: u32,
+}
+
+/// The selected jobs, divided into those that will be changed, in order, and those that will be skipped.
+#[derive(Debug)]
+pub struct Targets<T> {
+    pub targets: Vec<Target<T>>,
+    pub skipped: Vec<(T, Refusal)>,
+}
+
+impl<T> Targets<T> {
+    /// Decides which of the candidates the action changes, and in which order.
+    pub fn select(action: JobAction, selection: Selection, candidates: Vec<Candidate<T>>) -> Targets<T> {
+        let is_retry = action == JobAction::Change(JobChange::Retry);
+        let mut selected = Targets { targets: Vec::new(), skipped: Vec::new() };
+        let (mut planned, mut planned_keys) = (HashSet::new(), HashMap::new());
+        let (mut remaining, mut level) = (candidates, 0);
+        while !remaining.is_empty() {
+            let name = |job: &Candidate<T>| (job.queue.clone(), job.id.clone());
+            let undecided: HashSet<_> = remaining.iter().filter(|_| is_retry).map(name).collect();
+            let is_ready =
+                |job: &Candidate<T>| !job.links.failed_children.iter().any(|child| undecided.contains(child));
+            // Jobs that depend on each other are decided together.
+            let is_cycle = !remaining.iter().any(is_ready);
+            let ready;
+            (ready, remaining) = remaining.into_iter().partition::<Vec<_>, _>(|job| is_cycle || is_ready(job));
+            for Candidate { job, queue, id, key, mut links, refusal } in ready {
+                links.failed_children.retain(|child| !planned.contains(child));
+                let mut consequences = action.consequences(&links);
+                let key = key.filter(|_| is_retry).map(|key| (queue.clone(), key));
+                let has_twin = consequences.iter().any(|known| matches!(known, Consequence::RunsTwice { .. }));
+                if let Some(((_, key), other)) = key.as_ref().and_then(|key| planned_keys.get_key_value(key))
+                    && !has_twin
+                {
+                    consequences
+                        .push(Consequence::RunsTwice { key: String::clone(key), other_job: String::clone(other) });
+                }
+                let unnamed = consequences.first().filter(|_| selection == Selection::Matching);
+                if let Some(refusal) = refusal.or_else(|| unnamed.cloned().map(Refusal::NotNamed)) {
+                    selected.skipped.push((job, refusal));
+                    continue;
+                }
+                if is_retry {
+                    planned_keys.extend(key.map(|key| (key, id.clone())));
+                    planned.insert((queue, id));
+                }
+                selected.targets.push(Target { job, consequences, level });
+            }
+            level += 1;
+        }
+        selected
+    }
+}
+
+#[cfg(test)]
+#[path = "consequence_tests.rs"]
+mod consequence_tests;

@@ -1,0 +1,189 @@
+//! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
+
+use crate::{
+    Backend, Candidate, Cleanup, Guarded, Instant, Job, JobAction, JobChange, Key, NewJob, QueueName, Refusal, Result,
+    Selection, Target, Targets,
+};
+use std::collections::HashSet;
+use std::ops::Deref;
+
+/// A change with its exact targets, as they were read from one server. It cannot be modified or copied, and is applied at most once.
+#[derive(Debug)]
+pub struct Plan<C> {
+    /// The backend's number and its count of unverified reconnects.
+    pub(crate) server: (u64, u64),
+    pub(crate) change: C,
+}
+
+impl<C> Deref for Plan<C> {
+    type Target = C;
+
+    fn deref(&self) -> &C {
+        &self.change
+    }
+}
+
+/// The content of a [`Plan`].
+pub trait Change {
+    /// Returns the queue of the first target.
+    fn queue(&self) -> Option<&QueueName>;
+}
+
+/// Releases keys from their owners.
+#[derive(Debug)]
+pub struct ReleaseKeys {
+    pub keys: Vec<Key>,
+    /// Whether the keys' deferred adds are deleted too.
+    pub drop_deferred: bool,
+}
+
+/// Returns released keys to their owners. The keys are the values that were released.
+#[derive(Debug)]
+pub struct RestoreKeys(pub Vec<Key>);
+
+/// Pauses or resumes a queue.
+#[derive(Debug)]
+pub struct SetPaused {
+    pub queue: QueueName,
+    pub is_paused: bool,
+}
+
+/// Adds a job, and creates the queue if necessary.
+#[derive(Debug)]
+pub struct AddJob {
+    pub queue: QueueName,
+    pub job: NewJob,
+}
+
+/// Sends a job's add again, optionally with another JSON payload.
+#[derive(Debug)]
+pub struct ReplayJob {
+    pub job: Job,
+    pub data: Option<String>,
+}
+
+/// Replaces a job's payload with JSON.
+#[derive(Debug)]
+pub struct EditJob {
+    pub job: Job,
+    pub data: String,
+}
+
+/// Retries, promotes or removes jobs. Only [`Guarded::plan_jobs`] creates one.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct ChangeJobs {
+    pub change: JobChange,
+    pub targets: Vec<Target<Job>>,
+    pub skipped: Vec<(Job, Refusal)>,
+}
+
+/// Removes old jobs, oldest first. Only [`Guarded::plan_clean`] creates one.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct CleanJobs {
+    pub queue: QueueName,
+    pub cleanup: Cleanup,
+    pub targets: Vec<Target<Job>>,
+    /// The number of old jobs that other work still needs.
+    pub kept: u64,
+    /// Whether more jobs may be old enough than this plan could include.
+    pub has_more: bool,
+}
+
+macro_rules! queue_of {
+    ($($change:ty: |$plan:ident| $queue:expr,)*) => {$(
+        impl Change for $change {
+            fn queue(&self) -> Option<&QueueName> {
+                let $plan = self;
+                $queue
+            }
+        }
+    )*};
+}
+
+queue_of! {
+    ReleaseKeys: |plan| plan.keys.first().map(|key| &key.queue),
+    RestoreKeys: |plan| plan.0.first().map(|key| &key.queue),
+    SetPaused: |plan| Some(&plan.queue),
+    AddJob: |plan| Some(&plan.queue),
+    ReplayJob: |plan| Some(&plan.job.queue),
+    EditJob: |plan| Some(&plan.job.queue),
+    ChangeJobs: |plan| plan.targets.first().map(|target| &target.job).or(plan.skipped.first().map(|(job, _)| job)).map(|job| &job.queue),
+    CleanJobs: |plan| Some(&plan.queue),
+}
+
+impl Guarded {
+    /// Binds a change to this server. Its targets must have been read through this backend.
+    pub fn plan<C: Change>(&self, change: C) -> Plan<C> {
+        if let Some((counter, queue)) = self.counter.as_ref().zip(change.queue()) {
+            counter.record_queue(queue);
+        }
+        Plan { server: self.plan_server(), change }
+    }
+
+    /// Plans a change to the jobs that allow it. `refusal` can exclude further jobs before their links are read.
+    pub async fn plan_jobs(
+        &self,
+        jobs: Vec<Job>,
+        change: JobChange,
+        selection: Selection,
+        refusal: impl Fn(&Job) -> Option<Refusal>,
+    ) -> Result<Plan<ChangeJobs>> {
+        let (action, capabilities) = (JobAction::Change(change), self.capabilities());
+        let (mut skipped, mut open) = (Vec::new(), Vec::new());
+        for job in jobs {
+            match action.refusal_by_state(&capabilities, &job).or_else(|| refusal(&job)) {
+                Some(refusal) => skipped.push((job, refusal)),
+                None => open.push(job),
+            }
+        }
+        let selected = self.select(action, selection, open).await?;
+        skipped.extend(selected.skipped);
+        Ok(self.plan(ChangeJobs { change, targets: selected.targets, skipped }))
+    }
+
+    /// Plans the removal of a queue's oldest jobs, at most [`Cleanup::PLAN_JOBS_MAX`]. Once the plan has a job, reading stops at the
+    /// `deadline`.
+    pub async fn plan_clean(
+        &self,
+        queue: &QueueName,
+        cleanup: Cleanup,
+        deadline: Option<Instant>,
+    ) -> Result<Plan<CleanJobs>> {
+        self.capabilities().require(cleanup.capability())?;
+        let limit = usize::try_from(cleanup.limit).unwrap_or(usize::MAX);
+        let mut plan = CleanJobs { queue: queue.clone(), cleanup, targets: Vec::new(), kept: 0, has_more: false };
+        let (mut pages, mut planned) = (self.old_jobs(queue, cleanup), HashSet::new());
+        while let Some(mut page) = pages.next().await? {
+            // A list that changes while it is read can return a job twice.
+            page.rows.retain(|job| planned.insert(job.id.clone()));
+            let selected = self.select(JobAction::Clean, Selection::Matching, page.rows).await?;
+            plan.kept += selected.skipped.len() as u64;
+            plan.targets.extend(selected.targets);
+            let is_late = !plan.targets.is_empty() && deadline.is_some_and(|deadline| deadline <= Instant::now());
+            let is_cut_short = is_late || plan.targets.len() > Cleanup::PLAN_JOBS_MAX;
+            if is_cut_short || plan.targets.len() >= limit {
+                plan.targets.truncate(limit.min(Cleanup::PLAN_JOBS_MAX));
+                plan.has_more = plan.targets.len() < limit && (!is_late || pages.next().await?.is_some());
+                return Ok(self.plan(plan));
+            }
+        }
+        plan.has_more = !pages.omissions().is_empty();
+        Ok(self.plan(plan))
+    }
+
+    async fn select(&self, action: JobAction, selection: Selection, jobs: Vec<Job>) -> Result<Targets<Job>> {
+        let links = if jobs.is_empty() { Vec::new() } else { self.job_links(&jobs, &[action]).await? };
+        let capabilities = self.capabilities();
+        let candidates = jobs.into_iter().zip(links).map(|(job, links)| Candidate {
+            queue: job.queue.to_string(),
+            id: job.id.clone(),
+            key: job.key.clone(),
+            refusal: action.refusal(&capabilities, &job, &links),
+            links,
+            job,
+        });
+        Ok(Targets::select(action, selection, candidates.collect()))
+    }
+}

@@ -1,0 +1,60 @@
+//! The changes that a backend can make.
+
+use crate::{
+    AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, Key, NewJob, Outcome,
+    QueueName, Result, async_trait,
+};
+use std::sync::Arc;
+
+/// The part of a backend that changes the server. Only [`Guarded`](crate::Guarded) calls it, with the targets of a plan.
+///
+/// Each change takes a [`Key`] or [`Job`] as it was read, and is applied only if that is still unchanged. For a job, this covers
+/// its state, [`Job::version`], [`Job::started_at`] and [`Job::data_digest`].
+#[async_trait]
+pub trait Writer: Backend {
+    /// Returns the record of this backend's reconnects.
+    fn identity(&self) -> Arc<IdentityCheck>;
+
+    /// Releases keys from their owners. `drop_deferred` also removes their deferred adds. [`Guarded`](crate::Guarded) rejects job IDs.
+    async fn release(&self, _keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>> {
+        Err(self.capabilities().unsupported(Capability::Release))
+    }
+
+    /// Returns released keys to their owners with their remaining TTL. Refuses keys that would be stuck, and does not restore deferred
+    /// adds.
+    async fn restore(&self, _keys: &[Key]) -> Result<Vec<Outcome>> {
+        Err(self.capabilities().unsupported(Capability::Restore))
+    }
+
+    /// Applies the same change to each job. The caller has checked [`JobAction::refusal`](crate::JobAction::refusal).
+    async fn change_jobs(&self, _jobs: &[Job], _change: JobChange) -> Result<Vec<Outcome>> {
+        Err(self.capabilities().unsupported(Capability::ChangeJobs))
+    }
+
+    /// Sends a job's add again, optionally with other JSON data. The add is deduplicated like any other. The caller has checked
+    /// [`JobAction::refusal`](crate::JobAction::refusal).
+    async fn replay(&self, _job: &Job, _data: Option<&str>) -> Result<AddResult> {
+        Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
+    /// Replaces a job's payload with JSON, unless the job or its payload has changed. [`Job::data`] is loaded, and the caller has
+    /// checked [`JobAction::refusal`](crate::JobAction::refusal).
+    async fn edit_data(&self, _job: &Job, _data: &str) -> Result<Outcome> {
+        Err(self.capabilities().unsupported(Capability::EditData))
+    }
+
+    /// Adds a job, and creates the queue if necessary. The caller has checked that the payload is JSON.
+    async fn add(&self, _queue: &QueueName, _job: &NewJob) -> Result<AddResult> {
+        Err(self.capabilities().unsupported(Capability::Add))
+    }
+
+    /// Pauses or resumes a queue. Active jobs continue, and adds are still accepted.
+    async fn set_paused(&self, _queue: &QueueName, _is_paused: bool) -> Result<()> {
+        Err(self.capabilities().unsupported(Capability::Pause))
+    }
+
+    /// Removes jobs from [`Backend::old_jobs`] as the server's own cleanup would, and releases their keys.
+    async fn clean(&self, _batch: CleanBatch<'_>) -> Result<Cleaned> {
+        Err(self.capabilities().unsupported(Capability::Clean))
+    }
+}

@@ -1,0 +1,117 @@
+//! Applies a change that the user has confirmed to the jobs that are still as the preview showed them.
+
+use crate::api::command::{ChunkedCommand, Command, JobCommand, PlannedChange, PlannedJob};
+use crate::api::effects::Effects;
+use crate::api::reply::Reply;
+use crate::api::worker_command::Claim;
+use crate::model::ids::JobId;
+use crate::model::job::{Job, StoredState};
+use crate::model::key::FreedBy;
+use crate::rules::notify::notify_of;
+use crate::state::Engine;
+use crate::time::{Millis, Timestamp};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+
+impl Job {
+    /// Returns a value that changes with the job's state, its attempts, its payload and its deferred add.
+    pub fn version(&self, now: Timestamp) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        let times = [Some(self.created_at), self.started_at, self.completed_at].map(|at| at.map(|at| at.0));
+        (self.state_name(now).as_str(), self.attempts, times, self.fingerprint, self.has_deferred_add())
+            .hash(&mut hasher);
+        hasher.finish()
+    }
+
+    /// Returns whether an add with `keepLastIfActive` will become a job when this one finishes.
+    pub fn has_deferred_add(&self) -> bool {
+        self.rare().is_some_and(|rare| rare.stored_next.is_some())
+    }
+}
+
+impl Engine {
+    /// Returns the jobs that cannot run until this one completes, or that need its result.
+    pub fn waiting_for<'a>(&'a self, job: &'a Job) -> impl Iterator<Item = &'a Job> {
+        let is_waiting = |parent: &&Job| match job.state {
+            StoredState::Completed => parent.state == StoredState::Blocked,
+            _ => self.is_open(parent.key, &job.id),
+        };
+        self.dependants(&job.id).filter(is_waiting)
+    }
+
+    /// Returns the failed dependencies that a retry of this job would not wait for, and whose failure it does not ignore.
+    pub fn failed_dependencies<'a>(&'a self, job: &'a Job) -> impl Iterator<Item = &'a Job> {
+        let may_fail = |child: &Job| {
+            child.spec.rare.as_ref().is_some_and(|rare| {
+                rare.ignore_dependency_on_failure
+                    || rare.remove_dependency_on_failure
+                    || rare.continue_parent_on_failure
+            })
+        };
+        let dependencies = job.depends_on().iter().filter_map(|id| self.jobs.by_id(id));
+        dependencies.filter(move |child| child.state == StoredState::Failed && !may_fail(child))
+    }
+
+    /// Returns [`Reply::Cleaned`] with the IDs of the jobs that were changed.
+    pub(crate) fn apply_plan(
+        &mut self,
+        now: Timestamp,
+        change: &PlannedChange,
+        jobs: &[PlannedJob],
+        effects: &mut Effects,
+    ) -> Reply {
+        let reply = Reply::Cleaned(jobs.iter().filter_map(|job| self.apply_to(now, change, job, effects)).collect());
+        effects.handled += jobs.len();
+        let like = match change {
+            PlannedChange::Clean { queue, state } => {
+                ChunkedCommand::Clean { queue: Arc::clone(queue), state: *state, grace: Millis(0), limit: jobs.len() }
+            }
+            PlannedChange::Drain { queue } => ChunkedCommand::Drain { queue: Arc::clone(queue) },
+            PlannedChange::Obliterate { queue } if self.listed_len(Some(queue), None) == 0 => {
+                self.obliterate_now(now, queue, effects);
+                ChunkedCommand::Obliterate { queue: Arc::clone(queue) }
+            }
+            _ => return reply,
+        };
+        notify_of(now, &Command::Chunked(like), &reply, effects);
+        reply
+    }
+
+    fn apply_to(
+        &mut self,
+        now: Timestamp,
+        change: &PlannedChange,
+        planned: &PlannedJob,
+        effects: &mut Effects,
+    ) -> Option<JobId> {
+        let job = self.jobs.get(planned.generation).filter(|job| job.version(now) == planned.version)?;
+        let affects_flow = match change {
+            PlannedChange::Retry => self.failed_dependencies(job).next().is_some(),
+            PlannedChange::Promote | PlannedChange::Fail => false,
+            _ => self.waiting_for(job).next().is_some(),
+        };
+        if affects_flow && !planned.may_affect_flow {
+            return None;
+        }
+        let (id, key) = (job.id.clone(), job.key);
+        let remove = |engine: &mut Engine, by| {
+            engine.remove_job(key, Some(by), now);
+            Some(id.clone())
+        };
+        let command = match change {
+            PlannedChange::Clean { .. } => return remove(self, FreedBy::Cleaned),
+            PlannedChange::Drain { .. } => return remove(self, FreedBy::Drained),
+            PlannedChange::Obliterate { .. } => return remove(self, FreedBy::Obliterated),
+            PlannedChange::Retry => JobCommand::RetryJob { id: id.clone() },
+            PlannedChange::Promote => JobCommand::Promote { id: id.clone() },
+            PlannedChange::Remove => JobCommand::RemoveJob { id: id.clone() },
+            PlannedChange::Fail => {
+                let lock = job.delivery.as_deref().and_then(|delivery| delivery.lock.as_ref());
+                JobCommand::Discard { claim: Claim { id: id.clone(), token: lock.map(|lock| lock.token.to_string()) } }
+            }
+        };
+        let reply = self.change_job(now, command.clone(), effects).ok()?;
+        notify_of(now, &Command::Job(command), &reply, effects);
+        Some(id)
+    }
+}

@@ -1,0 +1,107 @@
+//! Plans for the jobs of the local broker. The engine compares each job with the plan in the same step that changes it.
+
+use crate::api::view::{ApiError, JobCounts};
+use crate::query::core_access::act_with_reply;
+use crate::query::limits::BULK_BATCH_SIZE;
+use crate::query::plan_store::PlanStore;
+use onceover_backend::{Consequence, JobLinks};
+use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJob};
+use onceover_engine::api::reply::Reply;
+use onceover_engine::model::ids::JobId;
+use onceover_engine::model::job::{Job, StoredState};
+use onceover_engine::model::job_state::JobState;
+
+pub type LocalPlans = PlanStore<LocalPlan>;
+
+/// A change and its jobs, as a preview showed them.
+pub struct LocalPlan {
+    pub change: PlannedChange,
+    pub jobs: Vec<PlannedJob>,
+    /// The IDs of `jobs`, for reporting the skipped ones. Empty in a plan for a whole queue.
+    pub ids: Vec<JobId>,
+    /// The selected jobs that the plan leaves out, each with the reason. Empty in a plan for a whole queue.
+    pub skipped: Vec<(JobId, String)>,
+    /// The number of jobs that a plan for a whole queue leaves out.
+    pub kept: u64,
+    /// Whether more jobs matched than one plan takes.
+    pub has_more: bool,
+    /// The preview's sentences about consequences and skipped jobs.
+    pub notes: Vec<String>,
+}
+
+/// What became of a plan's jobs.
+#[derive(Default)]
+pub struct Applied {
+    pub changed: u64,
+    /// The number of jobs that had changed since the preview.
+    pub stale: u64,
+    /// Their IDs, if the plan has IDs.
+    pub stale_ids: Vec<JobId>,
+    /// The error that stopped the change.
+    pub error: Option<String>,
+}
+
+impl LocalPlan {
+    pub fn new(change: PlannedChange) -> LocalPlan {
+        let (jobs, ids, skipped, notes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        LocalPlan { change, jobs, ids, skipped, kept: 0, has_more: false, notes }
+    }
+
+    /// Applies the plan in batches, so that clients are served in between.
+    pub async fn apply(&self, broker: &BrokerHandle) -> Result<Applied, ApiError> {
+        let mut applied = Applied::default();
+        // An empty batch still obliterates a queue that has no jobs.
+        let batches = self.jobs.chunks(BULK_BATCH_SIZE).chain(self.jobs.is_empty().then_some(&[][..]));
+        for (index, jobs) in batches.enumerate() {
+            let command = JobCommand::ApplyPlan { change: self.change.clone(), jobs: jobs.to_vec() };
+            let changed = match act_with_reply(broker, Command::Job(command)).await {
+                Ok(Ok(Reply::Cleaned(ids))) => ids,
+                Ok(Ok(_)) => Vec::new(),
+                Ok(Err(text)) => return Ok(Applied { error: Some(text), ..applied }),
+                Err(error) if applied.changed > 0 => return Ok(Applied { error: Some(error.message), ..applied }),
+                Err(error) => return Err(error),
+            };
+            let ids = self.ids.iter().skip(index * BULK_BATCH_SIZE).take(jobs.len());
+            applied.stale_ids.extend(ids.filter(|id| !changed.contains(id)).cloned());
+            applied.changed += changed.len() as u64;
+            applied.stale += (jobs.len() - changed.len()) as u64;
+        }
+        Ok(applied)
+    }
+}
+
+/// Records a job as it is now.
+pub fn planned(core: &CoreView<'_>, job: &Job, may_affect_flow: bool) -> PlannedJob {
+    PlannedJob { generation: job.key, version: job.version(core.now), may_affect_flow }
+}
+
+/// Returns what a removal or a retry of the job would do to other work.
+pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
+    let is_awaited = job.state != StoredState::Completed && core.engine.waiting_for(job).next().is_some();
+    let consequences = [
+        job.has_deferred_add().then_some(Consequence::DeletesDeferredAdd),
+        is_awaited.then_some(Consequence::LeavesParentWaiting),
+        (job.is_live() && job.repeats()).then_some(Consequence::EndsSeries),
+    ];
+    let failed = core.engine.failed_dependencies(job).map(|child| (child.spec.queue.to_string(), child.id.to_string()));
+    JobLinks {
+        consequences: consequences.into_iter().flatten().collect(),
+        failed_children: failed.collect(),
+        ..JobLinks::default()
+    }
+}
+
+/// Adds a job to the counts of a preview.
+pub fn count(counts: &mut JobCounts, state: JobState) {
+    counts.all += 1;
+    *match state {
+        JobState::Waiting => &mut counts.waiting,
+        JobState::Prioritized => &mut counts.prioritized,
+        JobState::Delayed => &mut counts.delayed,
+        JobState::Active => &mut counts.active,
+        JobState::WaitingChildren => &mut counts.waiting_children,
+        JobState::Completed => &mut counts.completed,
+        JobState::Failed => &mut counts.failed,
+    } += 1;
+}

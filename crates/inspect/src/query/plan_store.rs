@@ -1,0 +1,77 @@
+//! Keeps the plans of open previews until the UI confirms one.
+
+use crate::api::request::{CleanRequest, JobSelection};
+use crate::api::view::{Action, ApiError, ApiErrorCode, JobState};
+use crate::query::limits::{STORED_PLAN_JOBS_MAX, STORED_PLANS_MAX};
+use std::collections::VecDeque;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// What a plan was requested for. Only a request with the same subject can apply it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Subject {
+    Jobs(Action, JobSelection),
+    Clean {
+        queue: String,
+        state: JobState,
+        older_than_ms: u64,
+    },
+    /// A drain or an obliteration.
+    Queue(Action, String),
+}
+
+impl Subject {
+    pub fn job(action: Action, id: &str) -> Subject {
+        Subject::Jobs(action, JobSelection::Ids { ids: vec![id.to_owned()] })
+    }
+
+    pub fn clean(request: &CleanRequest) -> Subject {
+        Subject::Clean { queue: request.queue.clone(), state: request.state, older_than_ms: request.older_than_ms }
+    }
+}
+
+struct Stored<T> {
+    id: String,
+    subject: Subject,
+    jobs: usize,
+    plan: T,
+}
+
+/// The newest plans, oldest first. Clones share them.
+pub struct PlanStore<T>(Arc<Mutex<VecDeque<Stored<T>>>>);
+
+impl<T> Default for PlanStore<T> {
+    fn default() -> PlanStore<T> {
+        PlanStore(Arc::default())
+    }
+}
+
+impl<T> Clone for PlanStore<T> {
+    fn clone(&self) -> PlanStore<T> {
+        PlanStore(Arc::clone(&self.0))
+    }
+}
+
+impl<T> PlanStore<T> {
+    /// Stores a plan with this many jobs, and returns its ID. The ID is random, so it means nothing to another process or connection.
+    pub fn insert(&self, subject: Subject, jobs: usize, plan: T) -> String {
+        let id = format!("{:016x}", RandomState::new().hash_one(jobs));
+        let mut plans = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let total = |plans: &VecDeque<Stored<T>>| plans.iter().map(|stored| stored.jobs).sum::<usize>() + jobs;
+        while plans.len() >= STORED_PLANS_MAX || (!plans.is_empty() && total(&plans) > STORED_PLAN_JOBS_MAX) {
+            plans.pop_front();
+        }
+        plans.push_back(Stored { id: id.clone(), subject, jobs, plan });
+        id
+    }
+
+    /// Removes and returns the plan that a request names. A request without one plans and applies in one step.
+    pub fn take(&self, id: Option<&str>, subject: &Subject) -> Result<Option<T>, ApiError> {
+        let Some(id) = id else { return Ok(None) };
+        let mut plans = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let index = plans.iter().position(|stored| stored.id == id && stored.subject == *subject);
+        let message = "Nothing was changed, because the preview has expired or was already confirmed. Open it again.";
+        let expired = || ApiError { code: ApiErrorCode::Refused, message: message.to_owned() };
+        index.and_then(|index| plans.remove(index)).map(|stored| Some(stored.plan)).ok_or_else(expired)
+    }
+}

@@ -1,0 +1,233 @@
+"""A preview names what a change does to other work, and a bulk action skips such a job."""
+import json
+import re
+import signal
+
+import pytest
+
+from conformance.driver_bull import Bull
+from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover
+from conformance.session import Session
+from kit.assertions import contains, same
+from kit.prompt import Prompt
+from kit.proxy import Proxy
+
+BULLMQ = [pytest.param((BullMq, package), id=package) for package in ("bullmq5", "bullmq6")]
+ONCEOVER, BUNQUEUE, BULL = (pytest.param(args, id=args[0].__name__) for args in ((Onceover,), (Bunqueue,), (Bull, "bull4")))
+MATCHING = {"by": "matching", "queue": "q", "filter": "", "exactly": None}
+
+
+@pytest.fixture
+def t(server, running, broker):
+    driver = running(*server)
+    driver.clear()
+    with Proxy(driver.port) as proxy:
+        yield Session(broker, driver, proxy, "q")
+
+
+def ask(t, *args):
+    return Prompt(*t.command(*args)[1:])
+
+
+def local(t):
+    """Returns a session with the UI of the Onceover broker itself."""
+    return Session(t.server.broker, t.server, t.proxy, t.queue)
+
+
+def add_deferred(t):
+    """Adds a job that waits for its second attempt while a newer add is deferred."""
+    if isinstance(t.server, BullMq):
+        options = {"deduplication": {"id": "user:2", "keepLastIfActive": True}, "attempts": 2, "backoff": HOUR}
+        add = lambda version: t.server.add("q", data={"v": version}, **options)  # noqa: E731
+    else:
+        options = {"uniqueKey": "user:2", "dedup": {"keepLastIfActive": True}, "maxAttempts": 2, "backoff": HOUR}
+        add = lambda version: t.server.wire.call("PUSH", queue="q", data={"v": version}, **options)["id"]  # noqa: E731
+    job = add(1)
+    t.server.take("q")
+    add(2)
+    t.server.fail("q", job)
+    return job
+
+
+@pytest.mark.parametrize("server", [*BULLMQ, ONCEOVER])
+def test_deferred_add(t):
+    job = add_deferred(t)
+    contains(ask(t, "remove", "--all", "--state", "delayed").preview, "will be skipped", "deferred add")
+    same([(row["removed"], row["kept"]) for row in t.cli("clean", "--state", "delayed", "--yes")], [(0, 1)])
+    if isinstance(t.server, Onceover):
+        ui = local(t)
+        contains(ui.change("drainQueue", queue="q")["message"], "Kept 1 job")
+        contains(ui.rpc("jobsPreview", action="remove", jobs={"by": "ids", "ids": [job]})["note"], "deferred add")
+    same(t.server.state("q", job), "delayed")
+    named = ask(t, "remove", job)
+    contains(named.preview, "deletes a deferred add")
+    same((named.confirm()[0], t.server.state("q", job)), (0, None))
+
+
+@pytest.mark.parametrize("server", [ONCEOVER])
+def test_waiting_parent(t):
+    """also if the parent is added while the prompt is open"""
+    early, late, free = [t.server.add("q") for _ in range(3)]
+    t.server.add("parents", dependsOn=[early])
+    prompt, ui = ask(t, "clean", "--state", "waiting"), local(t)
+    contains(prompt.preview, "Up to 2 waiting jobs", "1 job that a flow")
+    plan = ui.rpc("jobsPreview", action="remove", jobs={"by": "ids", "ids": [late]})["plan"]
+    t.server.add("parents", dependsOn=[late])
+    same(ui.refusal("removeJob", id=late, plan=plan), "changed")
+    same(json.loads(prompt.confirm()[1])["removed"], 1)
+    ui.change("cleanQueue", queue="q", state="waiting", olderThanMs=0)
+    ui.refusal("bulkJobs", action="remove", jobs=MATCHING | {"state": "waiting"})
+    ui.refusal("obliterateQueue", queue="q")
+    same([t.server.state("q", job) for job in (early, late, free)], ["waiting", "waiting", None])
+    contains(ui.change("removeJob", id=early)["detail"], "waiting forever")
+
+
+@pytest.mark.parametrize("server", [BULL])
+def test_key_of_another_job(t):
+    old = t.server.add_in_state("q", "completed", key="user:7")
+    new = t.server.add("q", key="user:7")
+    t.cli("remove", old, "--yes")
+    same((t.server.state("q", old), t.server.owner("q", "user:7")), (None, new))
+
+
+@pytest.mark.parametrize("server", BULLMQ[:1])
+@pytest.mark.parametrize("key", [None, "nightly", "tenant:42:report"])
+def test_next_run_of_a_repeatable_job(t, key):
+    next_run = t.server.add("q", repeat={"pattern": "0 7 1 1 *", **({"key": key} if key else {})})
+    for command in (("clean",), ("remove", "--all"), ("promote", "--all")):
+        t.server.add_in_state("q", "delayed")
+        t.cli(*command, "--state", "delayed", "--yes")
+        same([row["id"] for row in t.cli("jobs", "--state", "delayed")], [next_run])
+
+
+@pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
+def test_next_run_of_a_series(t):
+    next_run, plain = t.server.add("q", delay=HOUR, repeat={"every": HOUR}), t.server.add_in_state("q", "delayed")
+    t.cli("remove", "--all", "--state", "delayed", "--yes")
+    same([t.server.state("q", job) for job in (next_run, plain)], ["delayed", None])
+    named = ask(t, "remove", next_run)
+    contains(named.preview, "stops all later runs")
+    named.finish()
+
+
+@pytest.mark.parametrize("server", BULLMQ)
+def test_retry_beside_the_owner(t):
+    older, failed = [t.server.add_in_state("q", "failed", key="card:7") for _ in range(2)]
+    prompt = ask(t, "retry", "--all")
+    contains(prompt.preview, "will be skipped", "would run twice")
+    owner = t.server.add("q", key="card:7")
+    same(prompt.confirm()[0], 3)
+    same([t.server.state("q", job) for job in (older, failed)], ["failed", "failed"])
+    named = ask(t, "retry", failed)
+    contains(named.preview, f"Job `{owner}` has the same key, `card:7`, so the work would run twice")
+    same((named.confirm()[0], t.server.state("q", failed)), (0, "waiting"))
+    with t.mcp("--allow-changes") as mcp:
+        contains(mcp.call("retry_job", queue="q", id=older)[1], "would run twice")
+
+
+def fail_flow(t):
+    """Returns a parent that has failed with its child."""
+    if isinstance(t.server, BullMq):
+        child = {"name": "child", "queueName": "q", "opts": {"jobId": "child", "failParentOnFailure": True}}
+        parent = t.server._call("flow", "q", tree={"name": "parent", "queueName": "q", "children": [child]})
+        for job in ("child", parent):
+            same(t.server.take("q"), job)
+            t.server.fail("q", job)
+        return parent, "child"
+    child = {"name": "child", "data": {"__parentId": "parent", "__parentQueue": "q"}, "parentId": "parent", "maxAttempts": 1, "failParentOnFailure": True}
+    parent = {"name": "parent", "data": {"__childrenIds": ["child"]}, "dependsOn": ["child"], "childrenIds": ["child"]}
+    t.server._call("PUSHF", jobs=[{"id": "child", "queue": "q", "input": child}, {"id": "parent", "queue": "q", "input": parent}])
+    t.server.fail("q", t.server.take("q"))
+    return "parent", "child"
+
+
+@pytest.mark.parametrize(("server", "front_end"), [*((case.values[0], "cli") for case in (*BULLMQ, ONCEOVER)), ((Onceover,), "ui")])
+def test_retry_flow(t, front_end):
+    """the parent waits for its retried child, and is not retried without it"""
+    parent, child = fail_flow(t)
+    same([t.server.state("q", job) for job in (parent, child)], ["failed", "failed"])
+    if front_end == "cli":
+        alone = ask(t, "retry", parent)
+        contains(alone.preview, "without that child's result")
+        alone.finish()
+        t.cli("retry", "--all", "--yes")
+    else:
+        local(t).change("bulkJobs", action="retry", jobs=MATCHING | {"state": "failed"})
+    same([t.server.state("q", job) for job in (parent, child)], ["waiting-children", "waiting"])
+    t.server.complete("q", t.server.take("q"))
+    same(t.server.take("q"), parent)
+    t.server.complete("q", parent)
+
+
+@pytest.mark.parametrize("server", [BULLMQ[0], BULL, ONCEOVER, BUNQUEUE])
+def test_edited_payload(t):
+    """a job whose payload was corrected after the preview is neither removed nor replayed"""
+    padding = "x" * 5_000
+    fixed, bad = [t.server.add("q", data={"padding": padding, "mail": "bad"}) for _ in range(2)]
+    removal, replay = ask(t, "remove", "--all", "--find", "bad"), ask(t, "replay", fixed)
+    data = {"padding": padding, "mail": "ada"}
+    if isinstance(t.server, BullMq):
+        t.server.redis("HSET", f"bull:q:{fixed}", "data", json.dumps(data, separators=(",", ":")))
+    else:
+        t.server.wire.call("Update", id=fixed, data=data)
+    same([removal.confirm()[0], replay.confirm()[0]], [3, 3])
+    same(([row["id"] for row in t.cli("jobs")], t.server.state("q", bad)), ([fixed], None))
+
+
+@pytest.mark.parametrize("server", [BULLMQ[0], ONCEOVER])
+@pytest.mark.parametrize("command", [("clean",), ("remove", "--all"), ("promote", "--all")])
+def test_interrupt(t, command):
+    """Ctrl-C stops a bulk change after its batch, and the command and the activity log count what was done"""
+    jobs = [t.server.add_in_state("q", "delayed") for _ in range(250)]
+    prompt = ask(t, *command, "--state", "delayed")
+
+    def interrupt(chunk):
+        if any(write in chunk for write in (b"\r\nEVAL\r\n", b"Cancel", b"Promote")):
+            t.proxy.on_request = None
+            prompt.process.send_signal(signal.SIGINT)
+            prompt.read_until("Stopping")
+
+    t.proxy.on_request = interrupt
+    prompt.send_yes()
+    prompt.process.wait()
+    code, _, message = prompt.finish()
+    changed = sum(t.server.state("q", job) != "delayed" for job in jobs)
+    assert 0 < changed < len(jobs)
+    contains(message, f" {changed} ", "interrupted")
+    entry = json.loads(Prompt("activity", "--json").finish()[1].splitlines()[0])
+    same((code, entry["outcome"], f" {changed} " in entry["summary"]), (130, "partial", True))
+
+
+@pytest.mark.parametrize("server", BULLMQ[:1])
+def test_large_clean(t):
+    """a cleanup of more jobs than one plan takes asks for each plan, and removes the oldest first"""
+    fill = """for n = ARGV[1], ARGV[2] do
+        redis.call('HSET', 'bull:q:' .. n, 'timestamp', 1, 'finishedOn', n) redis.call('ZADD', 'bull:q:completed', n, n) end"""
+    t.server._call("open", "q")
+    t.server.redis("EVAL", fill, 0, 1, 100_050)
+    prompt = Prompt("clean", t.server.address(), "q", "--json")
+    contains(prompt.preview, "Up to 100,000 completed jobs", "The next step")
+    prompt.send_yes()
+    contains(prompt.read_until("[y/N]"), "Up to 50 completed jobs")
+    same(t.server.redis("ZRANGE", "bull:q:completed", 0, 0), ["100001"])
+    same((json.loads(prompt.confirm()[1])["removed"], t.server.redis("EXISTS", "bull:q:completed")), (100_050, 0))
+
+
+@pytest.mark.parametrize("server", BULLMQ[:1])
+def test_activity_has_one_name_for_each_queue(t):
+    t.server.add("orders", key="k")
+    t.server.program.ask("send", "bullmq5", "shop", "mail")
+    for command, queue, *args in (("release", "bull:orders", "k"), ("pause", "orders"), ("pause", "mail"), ("resume", "shop:mail")):
+        same(Prompt(command, t.address, "--queue", queue, *args).confirm()[0], 0)
+    for names, logged in ((("orders", "bull:orders"), "orders"), (("mail", "shop:mail"), "shop:mail")):
+        for name in names:
+            entries = [json.loads(line) for line in Prompt("activity", t.address, "--queue", name, "--json").finish()[1].splitlines()]
+            same([(entry["queue"], f"`{logged}`" in entry["summary"]) for entry in entries], [(logged, True)] * 2)
+
+
+def test_activity_of_a_read_only_link(broker):
+    with broker.connect() as wire:
+        wire.call("PUSH", queue="q", data={})
+    link = re.search(r"only to look at (\S+)", "".join(broker.output))[1]
+    same(Prompt("pause", link, "q").confirm()[0], 1)
+    same(json.loads(Prompt("activity", "--json").finish()[1])["outcome"], "readOnly")
