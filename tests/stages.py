@@ -44,7 +44,7 @@ MAIN = [
     Stage("kill", "Acknowledged changes survive kill -9", ["kill"]),
     Stage("browser", "The main flows of the web UI in Chromium", files("browser", "browser settings fields")),
     Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
-    Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row")),
+    Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row confirmations")),
     Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover", ["conformance"]),
     Stage("dedup", "Deduplication scenarios", ["dedup"]),
 ]
@@ -63,7 +63,7 @@ EXTENDED = [
     Stage("hostile", "Abusive clients cannot block other clients or exhaust memory", ["hostile"]),
     Stage("looks", "Every UI view is legible, with no clipping or overflow", files("browser", "looks")),
     Stage("attach-fixes", "Changes to BullMQ and Bull queues leave the same data as the libraries do",
-          files("attach", "changes paused bull_changes commands other_libraries")),
+          files("attach", "changes paused bull_changes commands other_libraries large_clean")),
     Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
           files("attach", "keys adds stuck reads bull large_values")),
     Stage("attach-ui", "The web UI connected to each type of server", files("attach", "connections window history alerts addresses targets")),

@@ -132,8 +132,10 @@ def test_keys(redis, bullmq):
     compare(queue, [
         (("release", "released"), [("release", {"key": "released"})]), *[replay(owners["released"], debounce={"id": "released"})] * 2,
         (("release", "timed"), [("release", {"key": "timed"})]), replay(timed, debounce={"id": "timed", "ttl": HOUR}),
-        *(on_job("remove", job) for job in (owners["removed"], owners["limited"], older)),
+        *(on_job("remove", job) for job in (owners["removed"], owners["limited"])),
     ])
+    # Bull would also delete the key that the newer job holds.
+    same((queue.run("remove", older, "--yes")[0], redis("GET", f"{queue.base}:de:shared")), (0, owners["shared"]))
 
 
 @pytest.mark.parametrize("version", VERSIONS)

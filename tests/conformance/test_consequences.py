@@ -52,7 +52,7 @@ def add_deferred(t):
 @pytest.mark.parametrize("server", [*BULLMQ, ONCEOVER])
 def test_deferred_add(t):
     job = add_deferred(t)
-    contains(ask(t, "remove", "--all", "--state", "delayed").preview, "will be skipped", "deferred add")
+    contains(ask(t, "remove", "--all", "--state", "delayed").preview, "Skipped", "deferred add")
     same([(row["removed"], row["kept"]) for row in t.cli("clean", "--state", "delayed", "--yes")], [(0, 1)])
     if isinstance(t.server, Onceover):
         ui = local(t)
@@ -130,9 +130,10 @@ def fail_flow(t):
     if isinstance(t.server, BullMq):
         child = {"name": "child", "queueName": "q", "opts": {"jobId": "child", "failParentOnFailure": True}}
         parent = t.server._call("flow", "q", tree={"name": "parent", "queueName": "q", "children": [child]})
-        for job in ("child", parent):
-            same(t.server.take("q"), job)
-            t.server.fail("q", job)
+        t.server.fail("q", t.server.take("q"))
+        # BullMQ 5 fails the parent when a worker takes it, and BullMQ 6 leaves that to the worker.
+        if t.server.take("q"):
+            t.server.fail("q", parent)
         return parent, "child"
     child = {"name": "child", "data": {"__parentId": "parent", "__parentQueue": "q"}, "parentId": "parent", "maxAttempts": 1, "failParentOnFailure": True}
     parent = {"name": "parent", "data": {"__childrenIds": ["child"]}, "dependsOn": ["child"], "childrenIds": ["child"]}
@@ -196,21 +197,6 @@ def test_interrupt(t, command):
     contains(message, f" {changed} ", "interrupted")
     entry = json.loads(Prompt("activity", "--json").finish()[1].splitlines()[0])
     same((code, entry["outcome"], f" {changed} " in entry["summary"]), (130, "partial", True))
-
-
-@pytest.mark.parametrize("server", BULLMQ[:1])
-def test_large_clean(t):
-    """a cleanup of more jobs than one plan takes asks for each plan, and removes the oldest first"""
-    fill = """for n = ARGV[1], ARGV[2] do
-        redis.call('HSET', 'bull:q:' .. n, 'timestamp', 1, 'finishedOn', n) redis.call('ZADD', 'bull:q:completed', n, n) end"""
-    t.server._call("open", "q")
-    t.server.redis("EVAL", fill, 0, 1, 100_050)
-    prompt = Prompt("clean", t.server.address(), "q", "--json")
-    contains(prompt.preview, "Up to 100,000 completed jobs", "The next step")
-    prompt.send_yes()
-    contains(prompt.read_until("[y/N]"), "Up to 50 completed jobs")
-    same(t.server.redis("ZRANGE", "bull:q:completed", 0, 0), ["100001"])
-    same((json.loads(prompt.confirm()[1])["removed"], t.server.redis("EXISTS", "bull:q:completed")), (100_050, 0))
 
 
 @pytest.mark.parametrize("server", BULLMQ[:1])

@@ -3,7 +3,11 @@ import type { CleanableState } from "./CleanableState";
 
 export type CleanPreview = { revision: number, now: number, 
 /**
- * The cutoff time, to be passed to `cleanQueue`.
+ * Identifies the jobs that will be deleted. The confirmation sends it back.
+ */
+plan: string, 
+/**
+ * The cutoff time.
  */
 until: number, states: Array<CleanableState>, 
 /**
@@ -15,7 +19,7 @@ total: number | null,
  */
 matching: number, 
 /**
- * If false, `matching` is a lower bound.
+ * If false, more jobs may be old enough than one cleanup takes.
  */
 exact: boolean, 
 /**

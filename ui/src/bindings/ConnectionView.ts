@@ -24,7 +24,11 @@ title: string,
 /**
  * The playground rules that match this server.
  */
-ruleSet: RuleSet, mayChange: boolean, 
+ruleSet: RuleSet, 
+/**
+ * How often the address has led to another server. A preview from an earlier epoch cannot be confirmed.
+ */
+epoch: number, mayChange: boolean, 
 /**
  * The time until write permission expires, if it does.
  */

@@ -14,4 +14,12 @@ export type Envelope = {
 /**
  * The address of an open connection. Absent for the local broker.
  */
-at?: string, } & (QueueQuery | QueueAction | BrokerQuery | BrokerAction | ConnectionRequest | AppRequest | ActivityRequest);
+at?: string, 
+/**
+ * The `plan` of the preview that the user confirmed. Without it, a change is planned and applied in one step.
+ */
+plan?: string, 
+/**
+ * The connection's `epoch` as the user saw it. The request is refused if the server has changed since.
+ */
+epoch?: number, } & (QueueQuery | QueueAction | BrokerQuery | BrokerAction | ConnectionRequest | AppRequest | ActivityRequest);

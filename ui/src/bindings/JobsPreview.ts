@@ -19,6 +19,10 @@ possible: number, counts: JobCounts,
  */
 keys: number, sample: Array<JobRow>, 
 /**
- * Set if more jobs match than one action can change.
+ * What the action does to other work, which jobs it skips, and whether more jobs match than it can change.
  */
-note: string | null, };
+note: string | null, 
+/**
+ * Identifies these jobs in their current states. The confirmation sends it back.
+ */
+plan: string, };

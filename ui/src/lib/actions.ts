@@ -5,7 +5,7 @@ import type { RefusalCode } from '../bindings/RefusalCode';
 import type { ActionRequest } from '../platform';
 import { openLogged } from './composer.svelte';
 import { showLeftAlone } from './leftAlone.svelte';
-import { act, SWITCHED } from './live.svelte';
+import { act, live, SWITCHED } from './live.svelte';
 import { allowChanges, isLookingOnly, mayChange, withPermission } from './places.svelte';
 import { currentTarget, goAt, LOCAL, type Target } from './route.svelte';
 import { toasts, type ToastOffer } from './toasts.svelte';

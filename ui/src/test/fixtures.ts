@@ -62,6 +62,7 @@ const NO = { supported: false, reason: 'Not supported.' };
 export function placeView(over: Partial<ConnectionView> = {}): ConnectionView {
   return {
     address: 'redis://shop:6380',
+    epoch: 0,
     title: 'Redis 7.0.15 at shop:6380',
     ruleSet: 'bullmq',
     mayChange: false,

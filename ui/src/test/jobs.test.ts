@@ -38,7 +38,8 @@ beforeEach(() => {
       counts: { ...jobsPage([active, waiting]).counts },
       keys: 1,
       sample: [active, waiting],
-      note: null,
+      note: '1 job will be skipped: The job is active.',
+      plan: 'p1',
     }),
     bulkJobs: () =>
       done('Removed 1 job. 1 was left alone.', {
@@ -127,7 +128,7 @@ it('many jobs are removed only after a question, and those left alone are listed
   expect(verb.textContent).toBe('Remove 1 job');
   await user.click(verb);
   expect(host.sent('bulkJobs')).toEqual([
-    { type: 'bulkJobs', action: 'remove', jobs: { by: 'ids', ids: [active.id, waiting.id] } },
+    { type: 'bulkJobs', action: 'remove', jobs: { by: 'ids', ids: [active.id, waiting.id] }, plan: 'p1' },
   ]);
   const offer = await screen.findByTestId('toast.offer');
   await user.click(offer);

@@ -125,7 +125,7 @@ it('says that more job ids match than one removal takes', async () => {
   const rows = Array.from({ length: 200 }, (_, i) => keyRow({ key: `order-${i}`, kind: 'jobId' }));
   host.handlers.keys = (request) => keysPage(rows, { total: 10_001, next: String(Number(request.after ?? 0) + 1) });
   host.handlers.jobsPreview = () => ({
-    ...{ revision: 1, now: NOW, total: 10_000, possible: 10_000, keys: 0, sample: [], note: null },
+    ...{ revision: 1, now: NOW, total: 10_000, possible: 10_000, keys: 0, sample: [], note: null, plan: 'p1' },
     counts: { ...NO_JOBS, all: 10_000, waiting: 10_000 },
   });
   const user = setupUser();

@@ -121,7 +121,11 @@ fn bulk_action_reports_skipped_jobs() {
     let preview = bench.call(json!({ "type": "jobsPreview", "action": "remove", "jobs": all }));
     assert_eq!(
         (&preview["total"], &preview["possible"], &preview["note"]),
-        (&json!(1_201), &json!(1_200), &Value::Null)
+        (
+            &json!(1_201),
+            &json!(1_200),
+            &json!("1 job will be skipped: The job is active. Wait for it to finish, or mark it as failed first.")
+        )
     );
     assert_eq!((&preview["counts"]["delayed"], &preview["counts"]["active"]), (&json!(1_200), &json!(1)));
     assert_eq!(preview["sample"].as_array().unwrap().len(), 5);

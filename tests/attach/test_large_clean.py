@@ -1,0 +1,19 @@
+"""A cleanup of more jobs than one plan takes."""
+import json
+
+from kit.assertions import contains, same
+from kit.prompt import Prompt
+
+FILL = "for n = 1, ARGV[1] do redis.call('HSET', 'bull:q:' .. n, 'timestamp', 1, 'finishedOn', n) redis.call('ZADD', 'bull:q:completed', n, n) end"
+
+
+def test_each_plan_is_confirmed(redis):
+    """the oldest 100,000 jobs are previewed and removed before any others are read"""
+    redis("HSET", "bull:q:meta", "version", "bullmq:5.81.6", "opts.maxLenEvents", 10_000)
+    redis("EVAL", FILL, 0, 100_500)
+    prompt = Prompt("clean", redis.url, "q", "--json")
+    contains(prompt.preview, "Up to 100,000 completed jobs", "The next step")
+    prompt.send_yes()
+    contains(prompt.read_until("[y/N]"), "Up to 500 completed jobs")
+    same(redis("ZRANGE", "bull:q:completed", 0, 0), ["100001"])
+    same((json.loads(prompt.confirm()[1])["removed"], redis("EXISTS", "bull:q:completed")), (100_500, 0))
