@@ -19,7 +19,7 @@ OURS = {
     "onceover-wire": {"onceover-engine"},
     "onceover-store": {"onceover-engine"},
     "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover-migrate": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker", "onceover-backend", "onceover-client", "onceover-connect"},
+    "onceover-migrate": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-store", "onceover-broker", "onceover-backend", "onceover-client", "onceover-connect"},
     "onceover-activity": {"onceover-broker"},
     "onceover-backend": set(),
     "onceover-tls": {"onceover-backend"},

@@ -65,7 +65,8 @@ fn maintain(command: Maintenance, target: TargetFlags, launch: &Launch) -> ExitC
         Ok(saved) => settings_file::merge(launch, &saved),
         Err(text) => return fail(&text, FAILURE),
     };
-    match maintenance::run(command, target, config) {
+    // Only a move needs a confirmation, and this program has no such command.
+    match maintenance::run(command, target, config, |_| false) {
         Ok(report) => print(&report),
         Err(error @ (maintenance::Error::Target(_) | maintenance::Error::Ephemeral)) => fail(&error.to_string(), USAGE),
         Err(error @ maintenance::Error::Interrupted(_)) => fail(&error.to_string(), INTERRUPTED),

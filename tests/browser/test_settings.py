@@ -151,3 +151,16 @@ def test_read_only_broker(page, broker):
         with pytest.raises(urllib.error.HTTPError) as refusal:
             broker.rpc({"type": "changeSetting", "change": change})
         same(json.load(refusal.value)["code"], "readOnly")
+
+
+def test_reset_of_another_database(page):
+    """a reset is refused if the database was replaced while its dialog was open"""
+    page.show("settings")
+    expect_connected(page.page)
+    page.at("settings.startAfresh").click()
+    same(page.broker.rpc({"type": "changeSetting", "change": {"setting": "data", "data": {"kind": "temporary"}}})["ok"], True)
+    page.add("q")
+    expect(page.at("settings.dataFile")).not_to_contain_text(page.broker.data)
+    page.at("settings.startAfresh.dialog.confirm").click()
+    expect(page.at("settings.startAfresh.done")).to_contain_text("Nothing was changed")
+    same(count_jobs(page), 1)

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from faults.jobs import accepted, add, expect, expect_after_kill, expect_no_trouble, expect_trouble, told
-from kit.assertions import contains
+from kit.assertions import contains, same
 from kit.broker import Broker
 
 
@@ -22,6 +22,16 @@ class SmallDisk:
         self.folder, self.pid, self.namespaces = folder, pid, namespaces
         self.libc = ctypes.CDLL(None, use_errno=True)
         self.ballast = Path(f"/proc/{pid}/root{folder}/ballast")
+
+    def fill(self, leave=0):
+        with open(self.ballast, "wb", buffering=0) as file:
+            with contextlib.suppress(OSError):
+                while True:
+                    file.write(b"\0" * 4096)
+            file.truncate(max(0, file.tell() - leave))
+
+    def files(self):
+        return sorted(os.listdir(self.ballast.parent))
 
     def broker(self):
         return Broker(data=str(self.folder), setup=self._enter_namespaces)
@@ -64,11 +74,31 @@ def test_full_disk(disk):
 def test_full_disk_without_clients(disk):
     """the broker notices free space even if no client sends a command"""
     with disk.broker() as broker:
-        with open(disk.ballast, "wb", buffering=0) as file, contextlib.suppress(OSError):
-            while True:
-                file.write(b"\0" * 4096)
+        disk.fill()
         ids, error = add(broker, 500, 2000)
         contains(error, "disk is full")
         disk.ballast.unlink()
         expect_no_trouble(broker)
         expect_after_kill(broker, ids)
+
+
+@pytest.mark.parametrize("setting", ["startAfresh", "restore"])
+def test_replacing_the_database(disk, tmp_path_factory, setting):
+    """however little space is left, a reset or a restore either works, or names the full disk and changes nothing"""
+    backup = str(tmp_path_factory.mktemp("backups") / "empty.db")
+    with disk.broker() as broker:
+        same(broker.rpc({"type": "changeSetting", "change": {"setting": "backUp", "path": backup}})["ok"], True)
+        ids = accepted(broker, 20, 2000)
+        for free in range(0, 2_000_000, 16_384):
+            disk.fill(leave=free)
+            files = disk.files()
+            result = broker.rpc({"type": "changeSetting", "change": {"setting": setting, "path": backup}})
+            if result["ok"]:
+                break
+            contains(result["message"], "nothing was changed", "onceover.db: the disk is full")
+            same(disk.files(), files)
+            expect(broker, ids)
+        assert result["ok"] and free > 0, (free, result)
+        same([name for name in disk.files() if name not in files and ".kept" not in name], [])
+        disk.ballast.unlink()
+        expect_after_kill(broker, accepted(broker))

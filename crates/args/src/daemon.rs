@@ -209,7 +209,7 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
             }
             Command::Move { address, queue, yes, location } => {
                 let token = environment::auth_tokens(env).into_iter().next();
-                let command = Maintenance::Move(Move { address, token, queue, dry_run: false });
+                let command = Maintenance::Move(Move { address, token, queue });
                 maintain(command, yes, location.data_place(env)?, location.target(false))
             }
         }

@@ -9,18 +9,34 @@ use crate::core::message::{Message, Opening, Switch};
 use crate::core::{AnyCore, Core};
 use crate::handle::BrokerHandle;
 use onceover_engine::EngineConfig;
-use onceover_store::{Draft, SqliteStore, StoreError};
+use onceover_store::{Access, Draft, Reserve, SqliteStore, StoreError};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use tokio::sync::{MutexGuard, oneshot};
 
 /// The file that keeps the previous data, or the reason why the database was not replaced.
 type Outcome = Result<PathBuf, DataError>;
 
 impl BrokerHandle {
+    /// Returns an opaque token for this broker process and the database that it has open. A reset, a restore or a switch to
+    /// another database changes it.
+    #[must_use]
+    pub fn data_id(&self) -> String {
+        format!("{:016x}", self.0.data_id.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn renew_data_id(&self) {
+        self.0.data_id.store(random_seed(), Ordering::Relaxed);
+    }
+
     /// Prevents the database from being replaced, and other imports or moves from starting, until the guard is dropped. Clients are
-    /// not blocked.
-    pub async fn lock_data(&self) -> MutexGuard<'_, ()> {
-        self.0.switching.lock().await
+    /// not blocked. `seen` is the [`data_id`](BrokerHandle::data_id) from before the user was asked to confirm, if they were.
+    ///
+    /// # Errors
+    /// The broker has another database than the one that was seen.
+    pub async fn lock_data(&self, seen: Option<&str>) -> Result<MutexGuard<'_, ()>, DataError> {
+        let guard = self.0.switching.lock().await;
+        if seen.is_some_and(|seen| seen != self.data_id()) { Err(DataError::Replaced) } else { Ok(guard) }
     }
 
     /// Copies the database to `target` while the broker keeps running. The copy is readable only by this account, and includes
@@ -50,40 +66,43 @@ impl BrokerHandle {
     /// connections, as a restart does.
     ///
     /// # Errors
-    /// The backup cannot be used, or `progress` was canceled. The broker keeps its data.
-    pub async fn restore(&self, backup: PathBuf, progress: Progress) -> Result<PathBuf, DataError> {
-        self.expect_file()?;
-        let _exclusive = self.lock_data().await;
-        let (file, engine, time) = (self.data_file(), self.0.engine.clone(), self.0.time);
-        let draft = self.0.runtime.spawn_blocking(move || checked_draft(&backup, &file, engine, time));
-        let draft = draft.await.map_err(|_| self.down())??;
-        self.exchange(Some(draft), progress).await
+    /// The backup cannot be used, the disk is full, `seen` is out of date, or `progress` was canceled. The broker keeps its data.
+    pub async fn restore(&self, backup: PathBuf, seen: Option<&str>, progress: Progress) -> Outcome {
+        self.replace(Some(backup), seen, progress).await
     }
 
     /// Replaces the database with an empty one, and returns the file that keeps the previous data. Closes the clients'
     /// connections, as a restart does.
     ///
     /// # Errors
-    /// The file cannot be moved aside, or `progress` was canceled. The broker keeps its data.
-    pub async fn reset(&self, progress: Progress) -> Result<PathBuf, DataError> {
-        self.expect_file()?;
-        let _exclusive = self.lock_data().await;
-        self.exchange(None, progress).await
+    /// The disk is full, `seen` is out of date, or `progress` was canceled. The broker keeps its data.
+    pub async fn reset(&self, seen: Option<&str>, progress: Progress) -> Outcome {
+        self.replace(None, seen, progress).await
     }
 
-    async fn exchange(&self, next: Option<Draft>, progress: Progress) -> Result<PathBuf, DataError> {
+    async fn replace(&self, backup: Option<PathBuf>, seen: Option<&str>, progress: Progress) -> Outcome {
+        self.expect_file()?;
+        let _exclusive = self.lock_data(seen).await?;
+        let (file, engine, time) = (self.data_file(), self.0.engine.clone(), self.0.time);
+        let prepared = self.aside(move || prepare(backup.as_deref(), &file, engine, time)).await??;
         if progress.is_canceled() {
             return Err(DataError::Canceled);
         }
-        let (file, engine, time) = (self.data_file(), self.0.engine.clone(), self.0.time);
+        let (file, engine, time, broker) = (self.data_file(), self.0.engine.clone(), self.0.time, self.clone());
         let (outcome_sender, outcome) = oneshot::channel();
         let next: Opening = Box::new(move || {
+            let (reserve, draft) = prepared;
+            drop(reserve);
             // Checked again, because a busy core may reach this message long after it was sent.
             let (core, outcome) = if progress.is_canceled() {
-                (open_file(&file, engine, time)?, Err(DataError::Canceled))
+                drop(draft);
+                (reopen(&file, &engine, time)?, Err(DataError::Canceled))
             } else {
-                exchange(&file, next, &engine, time)?
+                exchange(&file, draft, &engine, time)?
             };
+            if outcome.is_ok() {
+                broker.renew_data_id();
+            }
             // The caller may have stopped waiting.
             let _ = outcome_sender.send(outcome);
             Ok(core)
@@ -95,24 +114,65 @@ impl BrokerHandle {
     }
 }
 
+/// Does everything that needs disk space while the current database is still open. Closing it can use up the rest of the disk.
+fn prepare(
+    backup: Option<&Path>,
+    file: &Path,
+    engine: EngineConfig,
+    time: TimeSource,
+) -> Result<(Reserve, Draft), StartError> {
+    let prepare = || {
+        let reserve = Reserve::beside(file)?;
+        let draft = match backup {
+            Some(backup) => checked_draft(backup, file, engine, time)?,
+            None => {
+                let draft = Draft::empty(file);
+                open_file(draft.path(), engine, time)?.close()?;
+                draft
+            }
+        };
+        Ok((reserve, draft))
+    };
+    prepare().map_err(|error| match error {
+        // The original names a temporary file.
+        StartError::Data(StoreError::Full { .. }) => {
+            StoreError::Full { operation: "replace", file: file.into() }.into()
+        }
+        other => other,
+    })
+}
+
 /// Replaces the file and opens it, or reopens the previous one if that fails. Runs on the core's thread, after it has closed
 /// the database.
 fn exchange(
     file: &Path,
-    next: Option<Draft>,
+    next: Draft,
     engine: &EngineConfig,
     time: TimeSource,
 ) -> Result<(AnyCore, Outcome), CoreFailure> {
-    let previous = match onceover_store::exchange(file, next) {
+    let previous = match onceover_store::exchange(file, Some(next)) {
         Ok(previous) => previous.unwrap_or_default(),
-        Err(error) => return Ok((open_file(file, engine.clone(), time)?, Err(error.into()))),
+        Err(error) => return Ok((reopen(file, engine, time)?, Err(error.into()))),
     };
     match open_file(file, engine.clone(), time) {
         Ok(core) => Ok((core, Ok(previous))),
         Err(error) => {
             onceover_store::put_back(&previous, file).map_err(CoreFailure::Store)?;
-            Ok((open_file(file, engine.clone(), time)?, Err(StartError::from(error).into())))
+            Ok((reopen(file, engine, time)?, Err(StartError::from(error).into())))
         }
+    }
+}
+
+/// Opens the previous database again. If another program has just filled the disk, exclusive access still works, because it
+/// keeps the log's index in memory.
+fn reopen(file: &Path, engine: &EngineConfig, time: TimeSource) -> Result<AnyCore, CoreFailure> {
+    match open_file(file, engine.clone(), time) {
+        Err(CoreFailure::Store(StoreError::Full { .. })) => {
+            tracing::warn!("the disk is full, so other programs cannot read the database until the broker restarts");
+            let store = SqliteStore::open_as(file, |_| Access::Exclusive).map_err(CoreFailure::Store)?;
+            Core::open(Box::new(store), engine.clone(), random_seed(), time.now())
+        }
+        opened => opened,
     }
 }
 

@@ -73,6 +73,8 @@ pub(crate) struct Shared {
     changes: watch::Receiver<u64>,
     /// Of the newest answer.
     revision: AtomicU64,
+    /// See [`BrokerHandle::data_id`].
+    pub(crate) data_id: AtomicU64,
     started_at: Timestamp,
     pub(crate) time: TimeSource,
     pub(crate) clock_offset: ClockOffset,
@@ -421,6 +423,7 @@ impl Shared {
             engine,
             changes,
             revision: AtomicU64::new(0),
+            data_id: AtomicU64::new(crate::broker::random_seed()),
             started_at: config.time.now(),
             time: config.time,
             clock_offset: ClockOffset::default(),

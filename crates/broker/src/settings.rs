@@ -152,6 +152,7 @@ impl BrokerHandle {
         self.0.inbox.send(switch).map_err(|_| self.down())?;
         answered.await.map_err(|_| self.down())?;
         self.0.state().data = Data { place, file };
+        self.renew_data_id();
         before.place.let_go();
         Ok(())
     }

@@ -65,7 +65,7 @@ impl BrokerHandle {
     /// # Errors
     /// The broker is not ephemeral, or has stopped.
     pub async fn reset_in_memory(&self) -> Result<ClockState, TestingError> {
-        let _exclusive = self.lock_data().await;
+        let _exclusive = self.0.switching.lock().await;
         self.control(|core, now, outbox| {
             let state = ClockState { now: now.minus(core.clock_offset.get()), offset: Millis(0) };
             Ok(core.reset(now, random_seed(), outbox)?.map(|()| state))

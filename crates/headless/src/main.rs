@@ -20,7 +20,6 @@ use onceover_broker::{
 use onceover_connect::ServerUrl;
 use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, RemoteAccess, Sockets};
 use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
-use onceover_maintenance::Move;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use onceover_terminal as terminal;
 use std::io;
@@ -75,15 +74,15 @@ fn check_health(HealthCheck { plan, token, ignored }: HealthCheck) -> u8 {
 
 /// Runs a maintenance command. A move is previewed first, and has to be confirmed unless `yes` is set.
 fn maintain(command: Maintenance, yes: bool, target: TargetFlags, config: &BrokerConfig) -> u8 {
-    let run = |command| match maintenance::run(command, target, config.clone()).map_err(Error::from) {
-        Ok(report) => succeed(report),
-        Err(error) => fail(&error.to_string(), error.exit_code()),
+    let confirm = |preview: &str| {
+        terminal::print(preview.to_owned());
+        yes || terminal::is_confirmed("Move?")
     };
-    let Maintenance::Move(request) = &command else { return run(command) };
-    match run(Maintenance::Move(Move { dry_run: true, ..request.clone() })) {
-        0 if yes || terminal::is_confirmed("Move?") => run(command),
-        0 => FAILURE,
-        failed => failed,
+    match maintenance::run(command, target, config.clone(), confirm).map_err(Error::from) {
+        Ok(report) => succeed(report),
+        // The prompt has said so.
+        Err(Error::Maintenance(maintenance::Error::Declined)) => FAILURE,
+        Err(error) => fail(&error.to_string(), error.exit_code()),
     }
 }
 

@@ -1,9 +1,11 @@
 //! The caller's side: finds a running broker, and sends it a command.
 
-use crate::command::Maintenance;
+use crate::command::{Maintenance, Report, Step};
 use crate::control_file::Credentials;
 use crate::error::Error;
-use crate::protocol::{Connection, HANDSHAKE_TIMEOUT, Hello, Location, Response, Welcome, address_socket};
+use crate::protocol::{
+    Confirmation, Connection, HANDSHAKE_TIMEOUT, Hello, Location, Response, Welcome, address_socket,
+};
 use crate::socket;
 use onceover_broker::common::secret::same_secret;
 use onceover_broker::{DataPlace, Progress};
@@ -58,11 +60,31 @@ impl Client {
         Ok(Client { connection, database: database.to_owned(), address: welcome.address })
     }
 
-    /// Sends the command and waits for its report. Copies the broker's progress into `progress`, and passes a cancellation on.
-    pub(crate) async fn run(mut self, command: &Maintenance, progress: &Progress) -> Result<String, Error> {
-        self.connection.send(command).await?;
-        let mut cancel_sent = false;
-        loop {
+    /// Sends the command, and waits for its report or its preview.
+    pub(crate) async fn run(mut self, command: &Maintenance, progress: &Progress) -> Step<(String, Client)> {
+        match self.connection.send(command).await {
+            Ok(()) => self.wait(command, progress, None).await,
+            Err(error) => Step::Ended(Err(Error::System(error)).into()),
+        }
+    }
+
+    /// Has the broker apply the plan that it has previewed on this connection.
+    pub(crate) async fn confirm(mut self, command: &Maintenance, progress: &Progress) -> Step<(String, Client)> {
+        // If this fails, the connection is closed, which the next read reports.
+        let _ = self.connection.send(&Confirmation::Confirm).await;
+        self.wait(command, progress, Some(Error::Outdated("the broker was stopped"))).await
+    }
+
+    /// Copies the broker's progress into `progress`, and passes a cancellation on. `if_not_started` is the error for a connection
+    /// that closes before the broker has begun.
+    async fn wait(
+        mut self,
+        command: &Maintenance,
+        progress: &Progress,
+        mut if_not_started: Option<Error>,
+    ) -> Step<(String, Client)> {
+        let (mut cancel_sent, mut record) = (false, None);
+        let result = loop {
             if progress.is_canceled() && !std::mem::replace(&mut cancel_sent, true) {
                 // If this fails, the connection is closed, which the next read reports.
                 let _ = self.connection.send(&"cancel").await;
@@ -70,16 +92,25 @@ impl Client {
             let Ok(response) = timeout(POLL_INTERVAL, self.connection.receive()).await else { continue };
             match response {
                 Ok(Response::Waiting) => terminal::progress("Waiting for another maintenance command to finish"),
-                Ok(Response::Started) => terminal::progress(""),
+                Ok(Response::Started) => {
+                    if_not_started = None;
+                    terminal::progress("");
+                }
                 Ok(Response::Progress { done, total }) => {
                     progress.set_total(total);
                     progress.advance(done.saturating_sub(progress.counts().map_or(0, |(known, _)| known)));
                 }
-                Ok(Response::Done(report)) => return Ok(report),
-                Ok(Response::Failed(message)) => return Err(Error::Failed(message)),
-                Err(_) => return Err(Error::Disconnected { file: self.database, advice: command.advice_if_unknown() }),
+                Ok(Response::Preview(preview)) => return Step::NeedsConfirmation(Box::new((preview, self))),
+                Ok(Response::Record(sent)) => record = Some(sent),
+                Ok(Response::Done(report)) => break Ok(report),
+                Ok(Response::Failed(message)) => break Err(Error::Failed(message)),
+                Err(_) => {
+                    let unknown = Error::Disconnected { file: self.database, advice: command.advice_if_unknown() };
+                    break Err(if_not_started.unwrap_or(unknown));
+                }
             }
-        }
+        };
+        Step::Ended(Report { result, record })
     }
 }
 

@@ -1,12 +1,12 @@
 //! The maintenance commands, and how a broker executes them.
 
+use crate::error::Error;
 use onceover_activity::Change;
 use onceover_broker::{BrokerHandle, Progress};
 use onceover_connect::ServerUrl;
-use onceover_migrate::{Import, Move};
+use onceover_migrate::{Finished, Import, Move, MovePlan, Record};
 use onceover_store::check_backup_source;
 use serde::{Deserialize, Serialize};
-use std::error::Error;
 use std::path::{Path, PathBuf};
 
 /// A maintenance command. Its paths are absolute, because the broker has another working directory than the caller.
@@ -21,8 +21,38 @@ pub enum Maintenance {
     Reset,
     /// Imports a bunqueue database.
     Import(Import),
-    /// Moves queues to a bunqueue server.
+    /// Previews a move to a bunqueue server, and applies its plan once that is confirmed.
     Move(Move),
+}
+
+/// How a command ended.
+pub(crate) struct Report {
+    /// The text for the user.
+    pub(crate) result: Result<String, Error>,
+    /// What an import or a move has changed.
+    pub(crate) record: Option<Record>,
+}
+
+impl From<Result<String, Error>> for Report {
+    fn from(result: Result<String, Error>) -> Report {
+        Report { result, record: None }
+    }
+}
+
+impl From<Result<Finished, onceover_migrate::Error>> for Report {
+    fn from(result: Result<Finished, onceover_migrate::Error>) -> Report {
+        match result {
+            Ok(Finished { report, record }) => Report { result: Ok(report), record: Some(record) },
+            Err(error) => Report { record: error.record().cloned(), result: Err(failed(error)) },
+        }
+    }
+}
+
+/// The result of a command's first step.
+pub(crate) enum Step<Plan> {
+    Ended(Report),
+    /// Nothing has changed yet.
+    NeedsConfirmation(Box<Plan>),
 }
 
 impl Maintenance {
@@ -33,28 +63,26 @@ impl Maintenance {
             Maintenance::Restore(_) => "restore",
             Maintenance::Reset => "reset",
             Maintenance::Import(_) => "import",
-            Maintenance::Move(request) if request.dry_run => "move preview",
             Maintenance::Move(_) => "move",
         }
     }
 
-    /// Describes the command for the activity log, unless it is a preview.
-    pub(crate) fn change(&self) -> Option<Change> {
-        Some(match self {
+    /// Describes the command for the activity log.
+    pub(crate) fn change(&self) -> Change {
+        match self {
             Maintenance::Backup(file) => Change::backup(file),
             Maintenance::Restore(file) => Change::restore(file),
             Maintenance::Reset => Change::reset(),
             Maintenance::Import(import) => Change::import(&import.file),
-            Maintenance::Move(request) if request.dry_run => return None,
             Maintenance::Move(Move { address, queue, .. }) => {
                 Change::move_out(queue.as_deref(), ServerUrl::parse(address).ok().map(|url| url.to_string()))
             }
-        })
+        }
     }
 
     /// Returns whether the command works in batches, so that it has progress to show and a partial result to report.
     pub(crate) fn is_incremental(&self) -> bool {
-        matches!(self, Maintenance::Import(_) | Maintenance::Move(Move { dry_run: false, .. }))
+        matches!(self, Maintenance::Import(_) | Maintenance::Move(_))
     }
 
     /// Returns what to do if the result of the command is unknown.
@@ -68,28 +96,37 @@ impl Maintenance {
         }
     }
 
-    /// Executes the command on an open broker, and returns the report for the user.
-    pub(crate) async fn execute(
-        self,
-        broker: &BrokerHandle,
-        progress: Progress,
-    ) -> Result<String, Box<dyn Error + Send + Sync>> {
+    /// Executes the command on an open broker. A move is only planned.
+    pub(crate) async fn execute(self, broker: &BrokerHandle, progress: Progress) -> Step<MovePlan> {
         let file = broker.data_file();
-        Ok(match self {
+        let result = match self {
             Maintenance::Backup(target) => {
-                broker.back_up(target.clone()).await?;
-                backup_report(&file, &target)
+                broker.back_up(target.clone()).await.map(|()| backup_report(&file, &target)).map_err(failed)
             }
-            Maintenance::Restore(backup) => {
-                check_backup_source(&backup)?;
-                let kept = broker.restore(backup.clone(), progress).await?;
-                restore_report(&file, &backup, Some(&kept))
+            Maintenance::Restore(backup) => match check_backup_source(&backup) {
+                Ok(()) => {
+                    let kept = broker.restore(backup.clone(), None, progress).await;
+                    kept.map(|kept| restore_report(&file, &backup, Some(&kept))).map_err(failed)
+                }
+                Err(error) => Err(failed(error)),
+            },
+            Maintenance::Reset => {
+                broker.reset(None, progress).await.map(|kept| reset_report(&file, Some(&kept))).map_err(failed)
             }
-            Maintenance::Reset => reset_report(&file, Some(&broker.reset(progress).await?)),
-            Maintenance::Import(import) => onceover_migrate::import(broker, import, progress).await?.to_string(),
-            Maintenance::Move(request) => onceover_migrate::move_out(broker, request, progress).await?,
-        })
+            Maintenance::Import(import) => {
+                return Step::Ended(onceover_migrate::import(broker, import, None, progress).await.into());
+            }
+            Maintenance::Move(request) => match onceover_migrate::plan_move(broker, request, progress).await {
+                Ok(plan) => return Step::NeedsConfirmation(Box::new(plan)),
+                Err(error) => Err(failed(error)),
+            },
+        };
+        Step::Ended(result.into())
     }
+}
+
+fn failed(error: impl std::error::Error) -> Error {
+    Error::Failed(error.to_string())
 }
 
 pub(crate) fn backup_report(file: &Path, target: &Path) -> String {

@@ -18,9 +18,18 @@ pub enum Error {
     /// The command ran and failed.
     #[error("{0}")]
     Failed(String),
+    /// The user did not confirm a move.
+    #[error("the move was not confirmed. Nothing was changed.")]
+    Declined,
+    /// The broker or database of a preview is no longer the same at its confirmation.
+    #[error("{0} after the preview. Nothing was changed. Repeat the command.")]
+    Outdated(&'static str),
     /// A signal stopped the command. The message says how far it got.
     #[error("{0}")]
     Interrupted(String),
+    /// The caller stopped waiting for the result, which is therefore unknown.
+    #[error("{0}")]
+    Abandoned(String),
     /// The flags do not identify exactly one broker.
     #[error("{0}")]
     Target(String),

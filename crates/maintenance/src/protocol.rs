@@ -2,8 +2,12 @@
 //!
 //! The caller sends [`Hello`], receives [`Welcome`], sends one [`Maintenance`](crate::Maintenance) command and receives
 //! [`Response`]s until the last one. If the caller sends anything more or disconnects, the command is canceled.
+//!
+//! A move first ends with [`Response::Preview`]. Its plan stays with the connection, so it cannot reach another broker. The caller
+//! then sends [`Confirmation`] and receives responses again, or disconnects.
 
 use crate::socket::Stream;
+use onceover_migrate::Record;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::io;
@@ -41,8 +45,17 @@ pub(crate) enum Response {
         done: u64,
         total: u64,
     },
+    Preview(String),
+    /// Precedes the last response of an import or a move.
+    Record(Record),
     Done(String),
     Failed(String),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Confirmation {
+    Confirm,
 }
 
 /// The first message of an address socket: the database of the broker that listens on that address.

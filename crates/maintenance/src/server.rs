@@ -1,8 +1,10 @@
 //! The broker's side: accepts maintenance commands, runs them one at a time, and cancels those whose caller has gone.
 
-use crate::command::Maintenance;
+use crate::command::{Maintenance, Report, Step};
 use crate::control_file::{self, Credentials};
-use crate::protocol::{Connection, HANDSHAKE_TIMEOUT, Health, Hello, Location, Response, Welcome, address_socket};
+use crate::protocol::{
+    Confirmation, Connection, HANDSHAKE_TIMEOUT, Health, Hello, Location, Response, Welcome, address_socket,
+};
 use crate::socket::{Listener, NEEDS_FILE, Stream};
 use onceover_broker::common::secret::same_secret;
 use onceover_broker::observe::monitor;
@@ -15,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
-use tokio::sync::{Mutex, Semaphore, oneshot};
+use tokio::sync::{Mutex, MutexGuard, Semaphore, oneshot};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 /// How often the server checks that the control file exists, and whether the broker has changed its database or address.
@@ -199,6 +201,26 @@ impl Shared {
 
     async fn serve(&self, mut connection: Connection) -> io::Result<()> {
         let (database, command) = timeout(HANDSHAKE_TIMEOUT, self.handshake(&mut connection)).await??;
+        let (name, progress) = (command.name(), Progress::default());
+        let first_name = if matches!(command, Maintenance::Move(_)) { "move preview" } else { name };
+        let Some(running) = self.take_turn(&database, &mut connection).await? else { return Ok(()) };
+        let step = watch(first_name, command.execute(&self.broker, progress.clone()), &progress, &mut connection).await;
+        drop(running);
+        let plan = match step {
+            Step::Ended(report) => return send_report(first_name, report, &mut connection).await,
+            Step::NeedsConfirmation(plan) => plan,
+        };
+        // Other commands can run while the user decides. The plan refuses a database that one of them has replaced.
+        connection.send(&Response::Preview(plan.preview().to_owned())).await?;
+        let Confirmation::Confirm = connection.receive().await?;
+        let Some(running) = self.take_turn(&database, &mut connection).await? else { return Ok(()) };
+        let result = watch(name, plan.apply(&self.broker, progress.clone()), &progress, &mut connection).await;
+        drop(running);
+        send_report(name, result.into(), &mut connection).await
+    }
+
+    /// Waits for earlier commands. Returns `None` if this one must not run, after telling the caller why.
+    async fn take_turn(&self, database: &Path, connection: &mut Connection) -> io::Result<Option<MutexGuard<'_, ()>>> {
         let running = match self.running.try_lock() {
             Ok(running) => running,
             Err(_) => {
@@ -207,7 +229,7 @@ impl Shared {
                     biased;
                     _ = connection.receive::<IgnoredAny>() => {
                         let message = "canceled while waiting for another command. Nothing was changed.";
-                        return connection.send(&Response::Failed(message.to_owned())).await;
+                        return connection.send(&Response::Failed(message.to_owned())).await.map(|()| None);
                     }
                     running = self.running.lock() => running,
                 }
@@ -215,13 +237,11 @@ impl Shared {
         };
         if self.broker.data_file() != database {
             let message = "the broker has switched to another database. Nothing was changed.";
-            return connection.send(&Response::Failed(message.to_owned())).await;
+            return connection.send(&Response::Failed(message.to_owned())).await.map(|()| None);
         }
         // Fails if the caller has gone since it sent the command, for example while this process was suspended.
         connection.send(&Response::Started).await?;
-        let response = self.execute(command, &mut connection).await;
-        drop(running);
-        connection.send(&response).await
+        Ok(Some(running))
     }
 
     /// Authenticates both sides, and returns the command with the database that it is meant for.
@@ -235,35 +255,41 @@ impl Shared {
         connection.send(&Welcome { secret: self.credentials.server_secret.clone(), address: self.address() }).await?;
         Ok((database, connection.receive().await?))
     }
+}
 
-    /// Runs the command until it ends, which after a cancellation is at its next safe point.
-    async fn execute(&self, command: Maintenance, connection: &mut Connection) -> Response {
-        let (name, progress) = (command.name(), Progress::default());
-        tracing::info!("{name} started");
-        let (finish, finished) = oneshot::channel::<()>();
-        let work = async {
-            let result = command.execute(&self.broker, progress.clone()).await;
-            drop(finish);
-            result
-        };
-        let watch = async {
-            if is_abandoned(connection, &progress, finished).await {
-                progress.cancel();
-                tracing::info!("{name} is being canceled: its caller was interrupted");
-            }
-        };
-        let (result, ()) = tokio::join!(work, watch);
-        match result {
-            Ok(report) => {
-                tracing::info!("{name} finished: {}", report.escape_debug());
-                Response::Done(report)
-            }
-            Err(error) => {
-                tracing::warn!("{name} did not finish: {}", error.to_string().escape_debug());
-                Response::Failed(error.to_string())
-            }
+/// Runs `work` until it ends, which after a cancellation is at its next safe point.
+async fn watch<T>(name: &str, work: impl Future<Output = T>, progress: &Progress, connection: &mut Connection) -> T {
+    tracing::info!("{name} started");
+    let (finish, finished) = oneshot::channel::<()>();
+    let work = async {
+        let result = work.await;
+        drop(finish);
+        result
+    };
+    let watch = async {
+        if is_abandoned(connection, progress, finished).await {
+            progress.cancel();
+            tracing::info!("{name} is being canceled: its caller was interrupted");
         }
+    };
+    tokio::join!(work, watch).0
+}
+
+async fn send_report(name: &str, Report { result, record }: Report, connection: &mut Connection) -> io::Result<()> {
+    let response = match result {
+        Ok(report) => {
+            tracing::info!("{name} finished: {}", report.escape_debug());
+            Response::Done(report)
+        }
+        Err(error) => {
+            tracing::warn!("{name} did not finish: {}", error.to_string().escape_debug());
+            Response::Failed(error.to_string())
+        }
+    };
+    if let Some(record) = record {
+        connection.send(&Response::Record(record)).await?;
     }
+    connection.send(&response).await
 }
 
 /// Reports progress until the command has `finished`, and returns whether the caller canceled or disconnected before that.

@@ -13,10 +13,10 @@ mod report;
 mod schedules;
 mod settings;
 
-pub use report::ImportReport;
-
-use crate::Error;
+use crate::plural::counted;
+use crate::{Error, Finished, Record};
 use database::{BunqueueError, BunqueueFile};
+use onceover_activity::{Outcome, quoted};
 use onceover_broker::{BrokerDown, BrokerHandle, CoreView, Progress};
 use onceover_engine::api::command::{Command, ImportItem, ImportedState, SourceJob};
 use onceover_engine::api::reply::Reply;
@@ -25,6 +25,7 @@ use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogE
 use onceover_store::StoreError;
 use queue_names::QueueNames;
 use reader::{Content, Entry, Stop};
+use report::ImportReport;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -56,26 +57,52 @@ enum ImportError {
     Down(#[from] BrokerDown),
 }
 
-/// Imports everything in a bunqueue database that has not been imported yet. The database is not changed.
+/// Imports everything in a bunqueue database that has not been imported yet. The database is not changed. For `seen`, see
+/// [`BrokerHandle::lock_data`].
 ///
 /// # Errors
 /// The import cannot start, is canceled or fails partway. The message includes what was imported until then.
-pub async fn import(broker: &BrokerHandle, import: Import, progress: Progress) -> Result<ImportReport, Error> {
-    // A restore or a second import must not come between reading the import log and writing to it.
-    let _exclusive = broker.lock_data().await;
+pub async fn import(
+    broker: &BrokerHandle,
+    import: Import,
+    seen: Option<&str>,
+    progress: Progress,
+) -> Result<Finished, Error> {
     let file = import.file.display().to_string();
-    let (source, names) = prepare(broker, import, &progress)
-        .await
-        .map_err(|error| Error::Import(format!("cannot import {file}: {error} Nothing was imported.")))?;
+    let refused = |cause: String| {
+        let message = format!("cannot import {file}: {cause} Nothing was imported.");
+        Error::unchanged(message.clone(), message)
+    };
+    // A restore or a second import must not come between reading the import log and writing to it.
+    let _exclusive = broker.lock_data(seen).await.map_err(|error| refused(error.to_string()))?;
+    let (source, names) = prepare(broker, import, &progress).await.map_err(|error| refused(error.to_string()))?;
     let mut report = ImportReport::new(names.renames());
-    match run(broker, source, names, &progress, &mut report).await {
-        Ok(()) => Ok(report),
-        Err(error) => Err(Error::Import(format!(
-            "the import of {file} stopped: {}.\nRepeat the command to continue. No job is imported twice.\n{}",
-            error.to_string().trim_end_matches('.'),
-            report.incomplete(),
-        ))),
+    let result = run(broker, source, names, &progress, &mut report).await;
+    let record = record(&file, &report, result.as_ref().err());
+    match result {
+        Ok(()) => Ok(Finished { report: report.to_string(), record }),
+        Err(error) => {
+            let message = format!(
+                "the import of {file} stopped: {}.\nRepeat the command to continue. No job is imported twice.\n{}",
+                error.to_string().trim_end_matches('.'),
+                report.incomplete(),
+            );
+            Err(Error::Stopped { message, record })
+        }
     }
+}
+
+fn record(file: &str, report: &ImportReport, error: Option<&ImportError>) -> Record {
+    let imported = report.imported();
+    let stopped = error.map(|error| format!("The import stopped: {}.", error.to_string().trim_end_matches('.')));
+    let skipped = counted(&[(report.skipped(), "item")]).map(|items| format!("Skipped {items}."));
+    let detail = skipped.into_iter().chain(stopped).reduce(|first, second| format!("{first} {second}"));
+    // A broker that stops may have committed the batch that it did not answer.
+    let is_unknown = matches!(error, Some(ImportError::Down(BrokerDown::Stopped | BrokerDown::Failed { .. })));
+    let outcome = Outcome::of_items(imported.is_some().into(), detail.is_some(), is_unknown && imported.is_none());
+    let imported = imported.or_else(|| (outcome == Outcome::Done).then(|| "nothing new".to_owned()));
+    let summary = imported.map(|items| format!("Imported {items} from the bunqueue database {}", quoted(file)));
+    Record { outcome, summary, detail }
 }
 
 /// Removes schedules from the import log, so that they can be imported again after a move to bunqueue.

@@ -5,7 +5,7 @@
 
 use crate::connect::{BUSY_WAIT, create_folder, open_existing, sync_folder};
 use crate::error::StoreError;
-use crate::identify::{Found, identify, open_alone};
+use crate::identify::{Found, identify, is_in_log_mode, open_alone};
 use crate::lock_file::{FileLock, beside, private};
 use crate::schema::{self, APPLICATION_ID};
 use crate::seal::{Log, log_of};
@@ -13,11 +13,16 @@ use crate::{rights, space};
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 use std::fs;
-use std::io;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 /// A database, and its log beside it.
 const FILE_AND_LOG: [&str; 2] = ["", "-wal"];
+
+/// Between a backup's name and the process ID in the name of its unfinished copy.
+const PART: &str = ".part-";
+/// Several times what the log and its index take when a database is opened.
+const RESERVE_BYTES: usize = 256 * 1024;
 
 /// Writes a whole copy of the database at `file` to `target`, readable by this account only. A broker may be running with it.
 ///
@@ -44,14 +49,62 @@ pub fn is_in_use(file: &Path) -> bool {
 /// The same over a connection that is there.
 pub(crate) fn copy_whole(conn: &Connection, file: &Path, target: &Path) -> Result<(), StoreError> {
     let exists = || StoreError::Exists { file: target.to_owned() };
+    remove_abandoned_parts(target);
     if fs::symlink_metadata(target).is_ok() {
         return Err(exists());
     }
-    let draft = Draft::beside(target, &format!(".part-{}", std::process::id()));
+    let part = beside(target, &format!("{PART}{}", std::process::id()));
+    // Tells other backups that this one is running. Where a folder has no locks, they remove nothing.
+    let _lock = match FileLock::take(&part) {
+        Err(StoreError::InUse { .. }) => return Err(exists()),
+        taken => taken.ok(),
+    };
+    let draft = Draft(part);
     draft.fill(conn, file)?;
     match name_once(&draft.0, target) {
         Err(cause) if cause.kind() == io::ErrorKind::AlreadyExists => Err(exists()),
         named => named.and_then(|()| sync_folder(target)).map_err(|cause| StoreError::from_io("write", target, cause)),
+    }
+}
+
+/// Removes what killed backups have left in the folder of `target`. The name alone is no proof, because `split` produces such
+/// names too: the file must also have a journal or a lock that nobody holds.
+fn remove_abandoned_parts(target: &Path) {
+    let Some(Ok(entries)) = target.parent().map(|folder| fs::read_dir(Path::new(".").join(folder))) else { return };
+    for entry in entries.flatten() {
+        let name = entry.file_name();
+        let Some(name) = name.to_str().and_then(|name| name.strip_suffix(".lock").or(name.strip_suffix("-journal")))
+        else {
+            continue;
+        };
+        let part = target.with_file_name(name);
+        // A broker may have used a database with such a name. An unfinished copy is never in WAL mode.
+        if name.rsplit_once(PART).is_some_and(|(_, process)| process.parse::<u32>().is_ok())
+            && let Ok(_lock) = FileLock::take(&part)
+            && !is_in_log_mode(&part)
+        {
+            drop(Draft(part));
+        }
+    }
+}
+
+/// Disk space that is set aside while a broker closes its database, so that it can open one afterward. Dropping it frees the space.
+#[derive(Debug)]
+pub struct Reserve {
+    _file: Draft,
+}
+
+impl Reserve {
+    /// Sets the space aside next to the database `file`.
+    ///
+    /// # Errors
+    /// The disk is full, or the folder cannot be written.
+    pub fn beside(file: &Path) -> Result<Reserve, StoreError> {
+        let (draft, failed) = (Draft::beside(file, ".reserve"), |cause| StoreError::from_io("replace", file, cause));
+        create_folder(file).map_err(failed)?;
+        let mut out = private().write(true).create_new(true).open(&draft.0).map_err(failed)?;
+        out.write_all(&vec![1; RESERVE_BYTES]).and_then(|()| out.sync_all()).map_err(failed)?;
+        Ok(Reserve { _file: draft })
     }
 }
 
@@ -75,6 +128,12 @@ impl Draft {
         let draft = Draft::beside(file, ".restored");
         draft.fill(&open_at_rest(backup)?, backup)?;
         Ok(draft)
+    }
+
+    /// Returns the place for an empty database that is to replace `file`. Opening it creates the database.
+    #[must_use]
+    pub fn empty(file: &Path) -> Draft {
+        Draft::beside(file, ".empty")
     }
 
     /// None yet, and what an earlier one left is removed.
@@ -132,20 +191,25 @@ pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, Sto
     }
     let _lock = FileLock::take(file)?;
     let (kept, owner) = (free_name(file), rights::owner(file));
-    for suffix in FILE_AND_LOG {
-        name_too(&beside(file, suffix), &beside(&kept, suffix)).map_err(failed)?;
+    let replace = || {
+        for suffix in FILE_AND_LOG {
+            name_too(&beside(file, suffix), &beside(&kept, suffix))?;
+        }
+        match &next {
+            Some(next) => fs::rename(&next.0, file)?,
+            None => remove(file)?,
+        }
+        // SQLite would play the log into the new database.
+        for suffix in ["-wal", "-shm"] {
+            remove(&beside(file, suffix))?;
+        }
+        rights::give_to(owner, &[file, &beside(file, ".lock")]);
+        sync_folder(file)
+    };
+    if let Err(cause) = replace() {
+        rename_back(&kept, file).map_err(|cause| StoreError::from_io("move back", &kept, cause))?;
+        return Err(failed(cause));
     }
-    match &next {
-        Some(next) => fs::rename(&next.0, file),
-        None => remove(file),
-    }
-    .map_err(failed)?;
-    // SQLite would play the log into the new database.
-    for suffix in ["-wal", "-shm"] {
-        remove(&beside(file, suffix)).map_err(failed)?;
-    }
-    rights::give_to(owner, &[file, &beside(file, ".lock")]);
-    sync_folder(file).map_err(failed)?;
     crate::alerts::delete_local_samples(file);
     Ok(kept.exists().then_some(kept))
 }
@@ -160,13 +224,19 @@ pub fn put_back(kept: &Path, file: &Path) -> Result<(), StoreError> {
     for suffix in ["-wal", "-shm"] {
         remove(&beside(file, suffix)).map_err(failed)?;
     }
+    rename_back(kept, file).and_then(|()| sync_folder(file)).map_err(failed)
+}
+
+fn rename_back(kept: &Path, file: &Path) -> io::Result<()> {
     for suffix in ["-wal", ""] {
         match fs::rename(beside(kept, suffix), beside(file, suffix)) {
-            Err(cause) if cause.kind() != io::ErrorKind::NotFound => return Err(failed(cause)),
-            Ok(()) | Err(_) => {}
+            Err(cause) if cause.kind() != io::ErrorKind::NotFound => return Err(cause),
+            Err(_) => {}
+            // A rename does nothing if both names lead to the same file.
+            Ok(()) => remove(&beside(kept, suffix))?,
         }
     }
-    sync_folder(file).map_err(failed)
+    Ok(())
 }
 
 /// For a database that no broker has open. Whether what lies beside it belongs to it has to be known before SQLite takes it in.

@@ -82,3 +82,32 @@ fn nothing_is_exchanged_under_a_broker() {
     drop(store);
     assert!(!is_in_use(&folder.file()));
 }
+
+#[test]
+fn a_backup_removes_only_abandoned_parts() {
+    let (folder, backups) = (Folder::new(), Folder::new());
+    let store = SqliteStore::open(&folder.file()).unwrap();
+    let abandoned = ["a.db.part-7", "a.db.part-7-journal", "b.db.part-8", "b.db.part-8.lock", "b.db.part-9.lock"];
+    let others = ["a.db.part-00", "a.db.part-x", "a.db.part-x.lock", "running.db.part-6", "running.db.part-6.lock"];
+    for name in abandoned.iter().chain(&others) {
+        fs::write(backups.path().join(name), "x").unwrap();
+    }
+    let _running = FileLock::take(&backups.path().join("running.db.part-6")).unwrap();
+    store.back_up(&backups.path().join("z.db")).unwrap();
+    let mut names = backups.names();
+    names.sort();
+    assert_eq!(names, [&others[..], &["z.db"]].concat());
+}
+
+#[test]
+fn an_exchange_that_fails_keeps_the_database_and_leaves_nothing() {
+    let folder = Folder::new();
+    let mut store = SqliteStore::open(&folder.file()).unwrap();
+    add(&mut store, 1..10);
+    Box::new(store).close().unwrap();
+    let before = folder.names();
+    // The draft was never created, so it cannot be renamed.
+    assert!(exchange(&folder.file(), Some(Draft::empty(&folder.file()))).is_err());
+    assert_eq!(folder.names(), before);
+    expect_jobs(&folder.file(), 1..10);
+}

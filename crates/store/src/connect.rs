@@ -1,8 +1,9 @@
 //! How the database file is made and connected to.
 
+use crate::backup::Draft;
 use crate::checkpoint::Checkpoints;
 use crate::error::StoreError;
-use crate::lock_file::{beside, private};
+use crate::lock_file::private;
 use crate::place::Place;
 use crate::volume::Access;
 use crate::{schema, space};
@@ -48,17 +49,13 @@ pub(crate) fn create_folder(file: &Path) -> io::Result<()> {
 /// Makes the database under another name and moves it into place whole: a file at `file` bears our mark from its first moment,
 /// so that one left by a crash can always be told from a stranger's.
 pub(crate) fn create(file: &Path) -> Result<(), StoreError> {
-    let draft = beside(file, ".new");
+    let draft = Draft::beside(file, ".new");
     let failed = |cause| StoreError::from_io("create", file, cause);
-    match fs::remove_file(&draft) {
-        Err(cause) if cause.kind() != io::ErrorKind::NotFound => return Err(failed(cause)),
-        Ok(()) | Err(_) => {}
-    }
-    let made = private().write(true).create_new(true).open(&draft).map_err(failed)?;
-    fill(&draft)?;
+    let made = private().write(true).create_new(true).open(draft.path()).map_err(failed)?;
+    fill(draft.path())?;
     made.sync_all().map_err(failed)?;
     drop(made);
-    fs::rename(&draft, file).map_err(failed)?;
+    fs::rename(draft.path(), file).map_err(failed)?;
     sync_folder(file).map_err(failed)?;
     tracing::info!(file = %file.display(), "created");
     Ok(())

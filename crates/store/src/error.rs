@@ -1,6 +1,7 @@
 //! What can go wrong with the file. Every text says what was tried, on which file, and what to do about it.
 
 use rusqlite::ErrorCode;
+use rusqlite::ffi::SQLITE_IOERR_SHMSIZE;
 use std::error::Error;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -170,7 +171,10 @@ impl StoreError {
 
     pub(crate) fn from_sqlite(operation: &'static str, file: &Path, source: rusqlite::Error) -> StoreError {
         let file = file.to_owned();
+        // SQLite reports no cause if it cannot write the log's index, which it does only to allocate disk space.
+        let is_index_full = source.sqlite_error().is_some_and(|error| error.extended_code == SQLITE_IOERR_SHMSIZE);
         match source.sqlite_error_code() {
+            _ if is_index_full => StoreError::Full { operation, file },
             Some(ErrorCode::DiskFull) => StoreError::Full { operation, file },
             Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked) => StoreError::Busy { operation, file },
             Some(ErrorCode::ReadOnly | ErrorCode::PermissionDenied | ErrorCode::AuthorizationForStatementDenied) => {

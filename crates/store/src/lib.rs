@@ -44,7 +44,7 @@ mod taken_key_tests;
 #[cfg(test)]
 mod taken_list_tests;
 
-pub use backup::{Draft, back_up, exchange, is_in_use, is_same, put_back, remove};
+pub use backup::{Draft, Reserve, back_up, exchange, is_in_use, is_same, put_back, remove};
 pub use backup_path::{BackupPathError, check_backup_source, check_backup_target};
 pub use connect::real_path;
 pub use error::{StoreError, program};

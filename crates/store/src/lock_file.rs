@@ -30,7 +30,8 @@ impl FileLock {
         let mut file = private().read(true).write(true).create(true).truncate(false).open(&path).map_err(failed)?;
         match try_lock(&file) {
             Ok(()) => {
-                write_holder(&mut file).map_err(failed)?;
+                // The process ID is only a hint, and a full disk must not prevent a broker from locking its database again.
+                let _ = write_holder(&mut file);
                 Ok(FileLock { held: file, path })
             }
             Err(TryLockError::WouldBlock) => {

@@ -18,8 +18,16 @@
   const queues = $derived(plural(counts.queues, 'queue'));
   const jobs = $derived(plural(counts.jobs, 'job'));
 
+  /** Identifies the database that was open when the dialog was opened. */
+  let dataId = '';
+
+  function ask(dialog: keyof typeof dialogs): void {
+    dataId = view.dataId;
+    dialogs[dialog] = true;
+  }
+
   async function reset(send: Perform): Promise<void> {
-    report = await send({ type: 'changeSetting', change: { setting: 'startAfresh' } }, true);
+    report = await send({ type: 'changeSetting', change: { setting: 'startAfresh', dataId } }, true);
   }
 </script>
 
@@ -33,7 +41,7 @@
       type="button"
       disabled={!live.canAct || counts.queues === 0}
       data-testid="settings.data.empty"
-      onclick={() => (dialogs.queues = true)}>Delete queues…</button
+      onclick={() => ask('queues')}>Delete queues…</button
     >
   </SettingRow>
   <SettingRow label="Reset data" description="Switch the local broker to an empty database.">
@@ -42,7 +50,7 @@
       type="button"
       disabled={!live.canAct}
       data-testid="settings.startAfresh"
-      onclick={() => (dialogs.reset = true)}>Reset data…</button
+      onclick={() => ask('reset')}>Reset data…</button
     >
   </SettingRow>
 </SettingsGroup>
@@ -54,7 +62,7 @@
   verb="Delete {queues}"
   typed="delete"
   testid="settings.empty.dialog"
-  run={(send) => send({ type: 'changeSetting', change: { setting: 'empty' } })}
+  run={(send) => send({ type: 'changeSetting', change: { setting: 'empty', dataId } })}
 >
   <dl class="facts-list">
     <dt>To be deleted:</dt>

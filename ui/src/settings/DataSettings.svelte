@@ -23,6 +23,7 @@
   const { shell } = theHost();
   let task = $state<FileTask | null>(null);
   let path = $state('');
+  let dataId = $state('');
   let dialogs = $state({ move: false, temporary: false });
   let report = $state.raw<ChangeResult | null>(null);
   let busy = $state(false);
@@ -63,6 +64,7 @@
   /** The desktop app starts with the system's file dialog, and falls back to the path field if that cannot be shown. */
   async function begin(next: FileTask): Promise<void> {
     if (busy) return;
+    dataId = view.dataId;
     const start = next === 'import' ? '' : folder;
     const suggestion = next === 'backUp' ? (folder || '~/') + backupName(new Date()) : start;
     if (!shell) return askForPath(next, suggestion);
@@ -72,7 +74,7 @@
       if (chosen === null) return;
       // A backup needs no confirmation, because the Save dialog asks before it returns an existing file.
       if (next !== 'backUp') askForPath(next, chosen);
-      else report = await changeSetting(FILE_TASKS.backUp.change(chosen));
+      else report = await changeSetting(FILE_TASKS.backUp.change(chosen, dataId));
     } catch (reason) {
       showError(reason);
       askForPath(next, suggestion);
@@ -129,6 +131,7 @@
   <FileTaskDialog
     {task}
     bind:path
+    {dataId}
     ondone={(message) => (report = { ok: true, message })}
     onclose={() => (task = null)}
   />

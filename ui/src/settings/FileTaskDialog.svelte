@@ -10,10 +10,12 @@
   interface Props {
     task: FileTask;
     path: string;
+    /** Identifies the database that was open when the task began. */
+    dataId: string;
     ondone: (report: string) => void;
     onclose: () => void;
   }
-  let { task, path = $bindable(), ondone, onclose }: Props = $props();
+  let { task, path = $bindable(), dataId, ondone, onclose }: Props = $props();
 
   const { shell } = theHost();
   const id = $props.id();
@@ -39,7 +41,7 @@
   title={spec.title}
   verb={spec.verb}
   testid="settings.{task}.dialog"
-  change={spec.change(file)}
+  change={spec.change(file, dataId)}
   {problem}
   {ondone}
   {onclose}

@@ -9,22 +9,23 @@
   let address = $state('');
   let queue = $state('');
   let moving = $state(false);
-  /** The last preview, and what was typed for it. */
-  let seen = $state.raw<{ typed: string; result: ChangeResult } | null>(null);
+  /** The last preview, what was typed for it, and the name of its plan. */
+  let seen = $state.raw<{ typed: string; plan: string; result: ChangeResult } | null>(null);
   const typed = $derived(JSON.stringify([address, queue]));
   const preview = $derived(seen?.typed === typed ? seen.result : null);
 
-  const send = (preview: boolean) =>
-    changeSetting({ setting: 'moveOut', address, queue: queue.trim() || null, preview });
+  const send = (preview: boolean, plan = '') =>
+    changeSetting({ setting: 'moveOut', address, queue: queue.trim() || null, preview, plan });
 
   async function look(event: SubmitEvent) {
     event.preventDefault();
-    seen = { typed, result: await send(true) };
+    const plan = String(Math.random());
+    seen = { typed, plan, result: await send(true, plan) };
   }
 
   async function move() {
     moving = true;
-    const result = await send(false);
+    const result = await send(false, seen?.plan);
     [moving, seen] = [false, null];
     ondone(result);
   }

@@ -12,7 +12,7 @@ interface FileTaskSpec {
   description: string;
   /** Whether the task replaces the database, which disconnects clients. */
   restarts: boolean;
-  change: (path: string) => SettingChange;
+  change: (path: string, dataId: string) => SettingChange;
 }
 
 export const FILE_TASKS: Record<FileTask, FileTaskSpec> = {
@@ -31,7 +31,7 @@ export const FILE_TASKS: Record<FileTask, FileTaskSpec> = {
     description:
       'Replaces the database with a copy of the backup. The current database is kept, and its location is shown afterward.',
     restarts: true,
-    change: (path) => ({ setting: 'restore', path }),
+    change: (path, dataId) => ({ setting: 'restore', path, dataId }),
   },
   import: {
     title: 'Import from bunqueue',
@@ -41,7 +41,7 @@ export const FILE_TASKS: Record<FileTask, FileTaskSpec> = {
       "Copies the database's jobs, keys, schedules and settings to this broker. Jobs that were imported earlier are skipped. " +
       'Stop bunqueue first. Its database is not changed.',
     restarts: false,
-    change: (path) => ({ setting: 'import', path }),
+    change: (path, dataId) => ({ setting: 'import', path, dataId }),
   },
   open: {
     title: 'Open another database',

@@ -14,7 +14,7 @@ const VIEW: SettingsView = {
   ...{ revision: 1, now: NOW, host: '127.0.0.1', port: 6789, loopback: true, tls: false },
   ...{ authTokenCount: 0, authTokens: [], data: 'file', dataFile: '/data/onceover.db', dataBytes: 4096 },
   ...{ dedupWindow: 'ttl', dedupWindowNext: 'ttl', readOnly: false, readOnlyLocked: false },
-  ...{ httpUrl: null, pageLink: null, kept: true, pinned: ['port', 'authTokens'] },
+  ...{ httpUrl: null, dataId: 'd1', pageLink: null, kept: true, pinned: ['port', 'authTokens'] },
 };
 
 let host: FakeHost;
@@ -58,7 +58,7 @@ it.each(['restore', 'import'])('asks before it runs %s with the file chosen in t
   expect(dialogs).toMatchObject([{ type: 'chooseFile' }]);
   expect(changes()).toEqual([]);
   await click(`settings.${setting}.dialog.confirm`);
-  await waitFor(() => expect(changes()).toEqual([{ setting, path: '/backups/a.db' }]));
+  await waitFor(() => expect(changes()).toEqual([{ setting, path: '/backups/a.db', dataId: 'd1' }]));
 });
 
 it('offers a path field if the file dialog fails', async () => {

@@ -159,6 +159,11 @@ pub enum DataError {
     /// The caller canceled a restore or a reset before it took effect.
     #[error("the command was canceled. The data was not replaced.")]
     Canceled,
+    /// The caller's [`data_id`](crate::BrokerHandle::data_id) is out of date.
+    #[error(
+        "the local broker was restarted, or its database was replaced, after you started this action. Start it again."
+    )]
+    Replaced,
     /// The operation needs a database file.
     #[error(
         "this broker is ephemeral, so it cannot open a database file. Start a broker without --ephemeral to do that."

@@ -26,11 +26,11 @@ async fn data_is_backed_up_restored_and_begun_anew_where_nobody_else_can_read_it
     handle.back_up(backup.clone()).await.unwrap();
     assert!(handle.back_up(backup.clone()).await.is_err(), "it exists");
     add();
-    let kept = handle.reset(Progress::default()).await.unwrap();
+    let kept = handle.reset(None, Progress::default()).await.unwrap();
     assert_eq!(count(), 0);
-    handle.restore(backup, Progress::default()).await.unwrap();
+    handle.restore(backup, None, Progress::default()).await.unwrap();
     assert_eq!(count(), 1);
-    handle.restore(kept, Progress::default()).await.unwrap();
+    handle.restore(kept, None, Progress::default()).await.unwrap();
     assert_eq!(count(), 2);
     broker.stop();
 }

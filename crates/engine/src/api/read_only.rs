@@ -44,7 +44,10 @@ impl Command {
             },
             Command::Schedule(request) => match request {
                 ScheduleCommand::Get { .. } | ScheduleCommand::List => true,
-                ScheduleCommand::Save(_) | ScheduleCommand::Delete { .. } | ScheduleCommand::RunNow { .. } => false,
+                ScheduleCommand::Save(_)
+                | ScheduleCommand::Delete { .. }
+                | ScheduleCommand::RemoveMoved { .. }
+                | ScheduleCommand::RunNow { .. } => false,
             },
             Command::Webhook(request) => match request {
                 WebhookCommand::List => true,

@@ -14,6 +14,7 @@ pub mod job_state;
 pub mod key;
 pub mod limits;
 pub mod links;
+pub mod moving;
 pub mod rows;
 pub mod rule_set;
 pub mod schedule;

@@ -79,9 +79,7 @@ impl Engine {
             JobCommand::Cancel { id } => self.cancel(now, &id, effects),
             JobCommand::Discard { claim } => self.discard(now, &claim, effects),
             JobCommand::RemoveJob { id } => self.remove_by_hand(now, &id, effects),
-            JobCommand::CancelUnchanged { id, generation, fingerprint, priority, run_at } => {
-                self.cancel_unchanged(now, &id, (generation, fingerprint, priority, run_at), effects)
-            }
+            JobCommand::RemoveMoved { id, copied } => self.remove_moved(now, &id, copied, effects),
             JobCommand::EditData { id, generation, seen, data } => self.edit_by_hand(now, &id, generation, seen, data),
             JobCommand::RetryJob { id } => self.retry_by_hand(now, &id),
             JobCommand::ApplyPlan { change, jobs } => Ok(self.apply_plan(now, &change, &jobs, effects)),

@@ -224,21 +224,6 @@ impl Engine {
         Ok(Reply::Ok)
     }
 
-    /// Cancels a queued job outside a flow if it still has this generation, payload fingerprint, priority and run time.
-    pub(crate) fn cancel_unchanged(
-        &mut self,
-        now: Timestamp,
-        id: &JobId,
-        expected: (Generation, u64, i32, Timestamp),
-        effects: &mut Effects,
-    ) -> Result<Reply, Rejection> {
-        let job = self.jobs.by_id(id).filter(|job| job.state == StoredState::Queued && !self.is_in_flow(job));
-        match job.is_some_and(|job| (job.key, job.fingerprint, job.priority, job.run_at) == expected) {
-            true => self.cancel(now, id, effects),
-            false => Err(Rejection::CannotCancel),
-        }
-    }
-
     /// The app's Remove: any job but an active one.
     pub(crate) fn remove_by_hand(
         &mut self,

@@ -31,6 +31,7 @@ mod key_stats;
 mod keys;
 mod limit;
 mod lock;
+mod moving;
 pub(crate) mod notify;
 mod park;
 mod plan;

@@ -138,7 +138,7 @@ fn notify_of_job(at: Timestamp, change: &JobCommand, effects: &mut Effects) {
         | JobCommand::MoveToWait { .. }
         | JobCommand::MoveToWaitingChildren { .. }
         | JobCommand::Cancel { .. }
-        | JobCommand::CancelUnchanged { .. }
+        | JobCommand::RemoveMoved { .. }
         | JobCommand::RemoveJob { .. }
         | JobCommand::EditData { .. }
         | JobCommand::RetryJob { .. }

@@ -52,6 +52,14 @@ impl Engine {
                 self.forget_schedule(now, schedule.id, effects);
                 Ok(Reply::Ok)
             }
+            ScheduleCommand::RemoveMoved { rule, data } => {
+                let schedule = found(self, &rule.name)?;
+                if (schedule.rule, schedule.data) != (rule, data) {
+                    return Err(Rejection::Schedule(ScheduleRefusal::NotFound));
+                }
+                self.forget_schedule(now, schedule.id, effects);
+                Ok(Reply::Ok)
+            }
             ScheduleCommand::RunNow { name } => {
                 let schedule = found(self, &name)?;
                 self.add_run(schedule.id, now, effects);

@@ -99,7 +99,10 @@ fn is_engine_query(command: &Command) -> bool {
         )
         | Command::Dead(DeadLetterCommand::Remove { .. } | DeadLetterCommand::Configure { .. })
         | Command::Schedule(
-            ScheduleCommand::Save(_) | ScheduleCommand::Delete { .. } | ScheduleCommand::RunNow { .. },
+            ScheduleCommand::Save(_)
+            | ScheduleCommand::Delete { .. }
+            | ScheduleCommand::RemoveMoved { .. }
+            | ScheduleCommand::RunNow { .. },
         )
         | Command::Rule(RuleCommand::Set(_) | RuleCommand::Remove { .. }) => false,
     }

@@ -153,13 +153,13 @@ fn setting(setting: &SettingChange) -> Option<Change> {
         SettingChange::Tokens { .. } => Change::new(change, "the client tokens").confidential(),
         SettingChange::Data { data: DataChoice::File { path } } => Change::named(open, "the database", path),
         SettingChange::Data { data: DataChoice::Temporary } => Change::new(open, "a temporary database"),
-        SettingChange::Empty => Change::new(Verb::new("obliterate", "Obliterate", "Obliterated"), "all queues"),
+        SettingChange::Empty { .. } => Change::new(Verb::new("obliterate", "Obliterate", "Obliterated"), "all queues"),
         SettingChange::BackUp { path } => Change::backup(Path::new(path)),
-        SettingChange::Restore { path } => Change::restore(Path::new(path)),
-        SettingChange::StartAfresh => Change::reset(),
-        SettingChange::Import { path } => Change::import(Path::new(path)),
+        SettingChange::Restore { path, .. } => Change::restore(Path::new(path)),
+        SettingChange::StartAfresh { .. } => Change::reset(),
+        SettingChange::Import { path, .. } => Change::import(Path::new(path)),
         SettingChange::MoveOut { preview: true, .. } => return None,
-        SettingChange::MoveOut { address, queue, preview: false } => {
+        SettingChange::MoveOut { address, queue, preview: false, .. } => {
             Change::move_out(queue.as_deref(), ServerUrl::parse(address).ok().map(|url| url.to_string()))
         }
         SettingChange::ReadOnly { on } => Change::new(switch(*on), "read-only mode"),
@@ -193,6 +193,9 @@ pub fn ending(response: &Result<Reply, ApiError>) -> Ending {
             let outcome = Outcome::of_items(u64::from(result.ok), !result.ok || !result.left_alone.is_empty(), false);
             let ending = result.ending.clone().unwrap_or_else(|| Ending::new(outcome));
             let is_about_state = matches!(result.code, Some(RefusalCode::Changed | RefusalCode::Gone));
+            if ending.is_detail_safe && ending.detail.is_some() {
+                return ending;
+            }
             Ending { is_detail_safe: ending.is_detail_safe || is_about_state, ..ending }.because(&result.message)
         }
         Ok(_) => Ending::new(Outcome::Done),

@@ -43,12 +43,12 @@ pub async fn back_up(broker: &BrokerHandle, target: &Path, may_replace: bool) ->
 ///
 /// # Errors
 /// The message says why the database is unchanged.
-pub async fn restore(broker: &BrokerHandle, backup: PathBuf) -> Result<PathBuf, String> {
+pub async fn restore(broker: &BrokerHandle, backup: PathBuf, seen: Option<&str>) -> Result<PathBuf, String> {
     // An ephemeral broker refuses every restore, and says so.
     if !broker.is_ephemeral() {
         check_backup_source(&backup).map_err(|error| error.to_string())?;
     }
-    broker.restore(backup, Progress::default()).await.map_err(|error| error.to_string())
+    broker.restore(backup, seen, Progress::default()).await.map_err(|error| error.to_string())
 }
 
 /// Returns whether `path` is the `live` database, another database that a broker or SQLite has opened, or a companion file of one.

@@ -14,4 +14,5 @@ pub(crate) mod queues;
 pub(crate) mod rules;
 pub(crate) mod schedules;
 pub(crate) mod settings;
+mod transfer;
 pub(crate) mod webhooks;

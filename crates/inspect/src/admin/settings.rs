@@ -4,16 +4,16 @@
 //! for the next start.
 
 use crate::admin::http::{self, HttpHost};
+use crate::admin::transfer::{self, MovePlans};
 use crate::admin::{backup, ephemeral};
 use crate::api::view::{
     ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
 };
 use crate::query::core_access::{Outcome, act, done, read_core, refused};
 use crate::text::words::{code, plural};
-use onceover_activity::Ending;
 use onceover_broker::Progress;
 use onceover_broker::common::config::parse_path;
-use onceover_broker::{BrokerHandle, BrokerStatus, DataPlace};
+use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use onceover_migrate::{Import, Move};
 use serde::{Deserialize, Serialize};
@@ -66,6 +66,7 @@ struct Inner {
     http: OnceLock<Weak<dyn HttpHost>>,
     /// The file that the next backup may replace. No request can set it, so the web UI cannot overwrite files.
     replaceable: Mutex<Option<PathBuf>>,
+    move_plans: MovePlans,
 }
 
 impl Settings {
@@ -165,6 +166,7 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
             DataPlace::Memory => DataKind::Memory,
         },
         data_file: broker.data_file().display().to_string(),
+        data_id: broker.data_id(),
         data_bytes,
         dedup_window,
         dedup_window_next: saved.dedup_window.unwrap_or(dedup_window),
@@ -206,7 +208,10 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
             Err(error) => refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
         },
         SettingChange::Data { data } => open_data(broker, settings, data).await?,
-        SettingChange::Empty => clear_workspace(broker).await?,
+        SettingChange::Empty { data_id } => match broker.lock_data(data_id.as_deref()).await {
+            Ok(_exclusive) => clear_workspace(broker).await?,
+            Err(error) => database_result(Err(error)),
+        },
         SettingChange::BackUp { path } => {
             let target = absolute_path(&path)?;
             let may_replace = settings.swap_replaceable(None).as_ref() == Some(&target);
@@ -217,28 +222,32 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
                 }
             }
         }
-        SettingChange::Restore { path } => {
-            let restored = backup::restore(broker, absolute_path(&path)?).await;
+        SettingChange::Restore { path, data_id } => {
+            let restored = backup::restore(broker, absolute_path(&path)?, data_id.as_deref()).await;
             database_result(
                 restored.map(|previous| format!("Restored the backup. {}", previous_database_note(&previous))),
             )
         }
-        SettingChange::StartAfresh if broker.is_ephemeral() => ephemeral::reset(broker).await?,
-        SettingChange::StartAfresh => database_result(
+        SettingChange::StartAfresh { data_id } if broker.is_ephemeral() => match data_id {
+            Some(seen) if seen != broker.data_id() => database_result(Err(DataError::Replaced)),
+            Some(_) | None => ephemeral::reset(broker).await?,
+        },
+        SettingChange::StartAfresh { data_id } => database_result(
             broker
-                .reset(Progress::default())
+                .reset(data_id.as_deref(), Progress::default())
                 .await
                 .map(|previous| format!("Reset the database. {}", previous_database_note(&previous))),
         ),
-        SettingChange::Import { path } => {
+        SettingChange::Import { path, data_id } => {
             let import = Import { file: absolute_path(&path)?, rename_queues: Vec::new() };
-            let progress = Progress::default();
-            transfer_result(onceover_migrate::import(broker, import, progress.clone()).await, &progress)
+            transfer::report(onceover_migrate::import(broker, import, data_id.as_deref(), Progress::default()).await)
         }
-        SettingChange::MoveOut { address, queue, preview } => {
-            let request = Move { address, token: None, queue, dry_run: preview };
-            let progress = Progress::default();
-            transfer_result(onceover_migrate::move_out(broker, request, progress.clone()).await, &progress)
+        SettingChange::MoveOut { address, queue, preview, plan } => {
+            let (request, plans) = (Move { address, token: None, queue }, &settings.0.move_plans);
+            match preview {
+                true => plans.preview(broker, plan, request).await,
+                false => plans.confirm(broker, plan.as_deref(), &request).await,
+            }
         }
         SettingChange::Http { on } => http::switch(settings, on),
         SettingChange::ReadOnly { on } => set_read_only(settings, on),
@@ -261,7 +270,7 @@ fn bad_request(message: &str) -> ApiError {
 }
 
 /// Capitalizes a broker error, which starts in lowercase for the log.
-fn capitalize(text: &str) -> String {
+pub(super) fn capitalize(text: &str) -> String {
     let mut chars = text.chars();
     chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).collect())
 }
@@ -295,17 +304,6 @@ fn absolute_path(text: &str) -> Result<PathBuf, ApiError> {
 
 fn previous_database_note(file: &Path) -> String {
     format!("The previous database was saved as {}.", code(&file.display().to_string()))
-}
-
-/// Converts the result of an import or a move, which can fail after it has transferred some jobs.
-fn transfer_result(result: Result<impl ToString, onceover_migrate::Error>, progress: &Progress) -> ActionResult {
-    match result {
-        Ok(report) => done(report.to_string()),
-        Err(error) => ActionResult {
-            ending: Some(Ending::of_items(progress.counts().map_or(0, |(done, _)| done), true, false)),
-            ..refused(RefusalCode::NotPossible, capitalize(&error.to_string()))
-        },
-    }
 }
 
 fn database_result(result: Result<String, impl ToString>) -> ActionResult {

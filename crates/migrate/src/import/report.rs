@@ -227,7 +227,13 @@ impl ImportReport {
         format!("Imported so far: {imported}.{}", self.details())
     }
 
-    fn imported(&self) -> Option<String> {
+    /// Returns the number of jobs, schedules and settings that could not be imported.
+    pub(super) fn skipped(&self) -> u64 {
+        let skipped = self.notes.iter().filter(|((reason, _), _)| reason.describe().0 == Heading::Skipped);
+        skipped.map(|(_, tally)| tally.count).sum()
+    }
+
+    pub(super) fn imported(&self) -> Option<String> {
         counted(&[
             (self.waiting, "waiting job"),
             (self.delayed, "delayed job"),

@@ -75,7 +75,11 @@ impl Journal {
             out.write_all(&serde_json::to_vec(self)?)?;
             out.sync_all()
         });
-        written.and_then(|()| fs::rename(&temporary, &file)).map_err(failed(&file))?;
+        if let Err(error) = written.and_then(|()| fs::rename(&temporary, &file)) {
+            // The first error is the one to report.
+            let _ = remove(&temporary);
+            return Err(failed(&file)(error));
+        }
         // Makes the rename durable. Not every system can open a directory.
         if let Some(directory) = file.parent().and_then(|directory| File::open(directory).ok()) {
             let _ = directory.sync_all();

@@ -1,13 +1,14 @@
 //! Local jobs encoded for the server, and their comparison with what the server has stored.
 
+use super::plan::PlannedJob;
 use super::server::{MAX_BYTES, MAX_REQUESTS};
 use crate::Error;
 use bytes::BytesMut;
 use onceover_broker::CoreView;
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::model::ids::Generation;
-use onceover_engine::model::job::{Job, StoredState};
-use onceover_engine::model::key::KeyEntry;
+use onceover_engine::model::job::Job;
+use onceover_engine::model::moving::MoveVersion;
 use onceover_wire::encode::command::batch_entry;
 use onceover_wire::json::to_tree;
 use serde_json::Value;
@@ -30,6 +31,10 @@ const OPTIONS: [&str; 9] = [
     "removeOnFail",
 ];
 
+/// The same for options that the server fills in if they are absent. A key is absent once it has expired locally.
+const OPTIONS_IF_SENT: [&str; 6] =
+    ["uniqueKey", "stackTraceLimit", "keepLogs", "sizeLimit", "debounceId", "debounceTtl"];
+
 /// The names of a job on the server.
 pub(super) struct JobRef {
     pub(super) generation: Generation,
@@ -37,6 +42,19 @@ pub(super) struct JobRef {
     pub(super) queue: Arc<str>,
     /// The deduplication key that the job holds.
     pub(super) key: Option<String>,
+    pub(super) version: MoveVersion,
+    /// Whether it has errors or progress from earlier attempts, which are not copied.
+    pub(super) has_history: bool,
+}
+
+/// Planned jobs with their queues, in the order in which they move.
+pub(super) type Remaining = VecDeque<(Arc<str>, PlannedJob)>;
+
+#[derive(Default)]
+pub(super) struct Batch {
+    pub(super) jobs: Vec<OutgoingJob>,
+    /// Jobs that are no longer as they were planned.
+    pub(super) changed: Remaining,
 }
 
 pub(super) struct OutgoingJob {
@@ -83,6 +101,7 @@ impl OutgoingJob {
         let tags = |job: &Value| job["tags"].as_array().cloned().unwrap_or_default();
         let is_identical = stored["data"] == sent["data"]
             && OPTIONS.iter().all(|option| stored[option] == sent[option])
+            && OPTIONS_IF_SENT.iter().all(|option| sent[option].is_null() || stored[option] == sent[option])
             && stored["backoff"] == *sent["backoff"].get("delay").unwrap_or(&sent["backoff"])
             && tags(stored) == tags(&sent)
             && (has_run || stored["runAt"].as_i64() == run_at);
@@ -90,50 +109,42 @@ impl OutgoingJob {
     }
 }
 
-/// Returns the names of those jobs that can still move.
-pub(super) fn refs(core: &CoreView<'_>, jobs: &[Generation]) -> Vec<JobRef> {
-    jobs.iter().filter_map(|job| movable(core, *job)).map(|job| job_ref(core, job)).collect()
+/// Returns the names of a job, if it can move.
+pub(super) fn job_ref(core: &CoreView<'_>, job: &Job) -> Option<JobRef> {
+    Some(JobRef {
+        version: core.engine.move_version(job, core.now).ok()?,
+        generation: job.key,
+        id: job.id.to_string(),
+        queue: Arc::clone(&job.spec.queue),
+        key: core.engine.key_held_by(job, core.now).map(|key| String::from(&*key.key)),
+        has_history: job.attempts > 0 || job.progress > 0.0 || job.failed_reason().is_some(),
+    })
 }
 
-/// Takes as many jobs from the front as fit in one round trip, and encodes those that can still move.
-pub(super) fn next_batch(core: &CoreView<'_>, jobs: &mut VecDeque<Generation>) -> Result<Vec<OutgoingJob>, Error> {
-    let (mut batch, mut bytes) = (Vec::new(), 0);
+/// Takes as many jobs from the front as fit in one round trip, and encodes those that have not changed.
+pub(super) fn next_batch(core: &CoreView<'_>, jobs: &mut Remaining) -> Result<Batch, Error> {
+    let (mut batch, mut bytes) = (Batch::default(), 0);
     for _ in 0..MAX_REQUESTS {
-        let Some(generation) = jobs.pop_front() else { break };
-        let Some(job) = encode(core, generation)? else { continue };
+        let Some((queue, planned)) = jobs.pop_front() else { break };
+        let Some(job) = encode(core, planned.generation, planned.version)? else {
+            batch.changed.push_back((queue, planned));
+            continue;
+        };
         bytes += job.record_bytes();
-        if bytes > MAX_BYTES && !batch.is_empty() {
-            jobs.push_front(generation);
+        if bytes > MAX_BYTES && !batch.jobs.is_empty() {
+            jobs.push_front((queue, planned));
             break;
         }
-        batch.push(job);
+        batch.jobs.push(job);
     }
     Ok(batch)
 }
 
-pub(super) fn encode(core: &CoreView<'_>, generation: Generation) -> Result<Option<OutgoingJob>, Error> {
-    let Some(job) = movable(core, generation) else { return Ok(None) };
-    let entry = batch_entry(job, core.payload_of(job)?.as_deref(), held_key(core, job), core.now);
-    let removal = Command::Job(JobCommand::CancelUnchanged {
-        id: job.id.clone(),
-        generation,
-        fingerprint: job.fingerprint,
-        priority: job.priority,
-        run_at: job.run_at,
-    });
-    Ok(Some(OutgoingJob { local: job_ref(core, job), entry, removal }))
-}
-
-fn movable<'a>(core: &'a CoreView<'_>, generation: Generation) -> Option<&'a Job> {
-    core.engine.job_by_key(generation).filter(|job| job.state == StoredState::Queued && !core.engine.is_in_flow(job))
-}
-
-fn held_key<'a>(core: &'a CoreView<'_>, job: &Job) -> Option<&'a KeyEntry> {
-    let key = core.engine.key(&job.spec.queue, job.dedup_key.as_ref()?, core.now)?;
-    (key.owner == job.key).then_some(key)
-}
-
-fn job_ref(core: &CoreView<'_>, job: &Job) -> JobRef {
-    let key = held_key(core, job).map(|key| String::from(&*key.key));
-    JobRef { generation: job.key, id: job.id.to_string(), queue: Arc::clone(&job.spec.queue), key }
+/// Returns `None` if the job is no longer as it was `seen`.
+pub(super) fn encode(core: &CoreView<'_>, job: Generation, seen: MoveVersion) -> Result<Option<OutgoingJob>, Error> {
+    let Some(job) = core.engine.job_by_key(job) else { return Ok(None) };
+    let Some(local) = job_ref(core, job).filter(|now| seen.covers(now.version)) else { return Ok(None) };
+    let entry = batch_entry(job, core.payload_of(job)?.as_deref(), core.engine.key_held_by(job, core.now), core.now);
+    let removal = Command::Job(JobCommand::RemoveMoved { id: job.id.clone(), copied: local.version });
+    Ok(Some(OutgoingJob { local, entry, removal }))
 }

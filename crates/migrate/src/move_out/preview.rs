@@ -2,28 +2,35 @@
 
 use super::journal::Journal;
 use super::outgoing::{self, JobRef};
+use super::plan::PlannedJob;
+use super::report::Problem;
 use super::server::MAX_REQUESTS;
 use super::survey::Survey;
 use super::{LocalQueue, Mover, queues};
 use crate::Error;
-use onceover_engine::model::ids::Generation;
+use crate::plural::counted;
+use onceover_engine::model::ids::{Generation, JobId};
 use serde_json::json;
+use std::sync::Arc;
 
 /// No command of bunqueue reveals whether it has a data path.
 const MEMORY_WARNING: &str = "Warning: a bunqueue server without a data path keeps jobs only in memory and loses them when it restarts. \
     Onceover cannot detect this. Check that the server has BUNQUEUE_DATA_PATH or BUNQUEUE_POSTGRES_URL set.";
 
 impl Mover {
+    /// Fills in the targets, and returns the text of the preview.
     pub(super) async fn preview(
         &mut self,
-        queues: Vec<LocalQueue>,
+        queues: &[LocalQueue],
         mut interrupted: Option<Journal>,
     ) -> Result<String, Error> {
-        let queue_count = queues.len() as u64;
         let survey =
             self.survey(Survey::of_everything(queues.iter().map(|queue| queue.name.clone()).collect())).await?;
-        self.progress.advance(survey.jobs_in_flows());
         let mut notes = survey.notes();
+        (self.report, self.targets.seen_jobs) = (survey.report, survey.seen);
+        if let Some(journal) = &interrupted {
+            self.report_sent_jobs(survey.kept, &journal.queue_names()).await?;
+        }
         for round in queues::rounds(queues, interrupted.as_ref()) {
             self.check_canceled()?;
             let journal = match interrupted.take() {
@@ -36,6 +43,8 @@ impl Mover {
                 }
                 None => self.new_journal(&round).await?,
             };
+            let paused = journal.queues.iter().filter(|state| state.paused_here);
+            self.targets.paused.extend(paused.map(|state| Arc::clone(&state.queue)));
             self.report_pause_collisions(&journal.queues);
             self.copy_settings(&round, true).await?;
             self.preview_schedules(&round, &journal.schedules).await?;
@@ -43,11 +52,28 @@ impl Mover {
         for jobs in Vec::from_iter(survey.jobs).chunks(MAX_REQUESTS) {
             self.check_canceled()?;
             self.preview_jobs(jobs.to_vec()).await?;
-            self.progress.advance(jobs.len() as u64);
         }
         self.check_canceled()?;
+        let with_history = counted(&[(self.report.with_history, "job with an earlier attempt")]);
+        notes.extend(
+            with_history.map(|jobs| format!("{jobs} will move without the errors and progress of that attempt.")),
+        );
         notes.push(MEMORY_WARNING.to_owned());
-        Ok(format!("{}\n{}", self.report.preview(self.server.title(), queue_count), notes.join("\n")))
+        Ok(format!("{}\n{}", self.report.preview(self.server.title(), queues.len() as u64), notes.join("\n")))
+    }
+
+    /// Reports the `kept` jobs that an interrupted move of these queues may have sent while they could still move.
+    async fn report_sent_jobs(&mut self, mut kept: Vec<(String, Arc<str>)>, queues: &[Arc<str>]) -> Result<(), Error> {
+        kept.retain(|(_, queue)| queues.contains(queue));
+        for jobs in kept.chunks(MAX_REQUESTS) {
+            self.check_canceled()?;
+            let ids: Vec<&str> = jobs.iter().map(|(id, _)| &**id).collect();
+            let taken = self.inventory.has_ids(&mut self.server, &ids).await?;
+            for ((id, queue), _) in jobs.iter().zip(taken).filter(|(_, is_taken)| *is_taken) {
+                self.report.skip_id(Problem::OnBothSides, id, queue, "");
+            }
+        }
+        Ok(())
     }
 
     fn check_canceled(&self) -> Result<(), Error> {
@@ -58,26 +84,45 @@ impl Mover {
     }
 
     async fn preview_jobs(&mut self, jobs: Vec<Generation>) -> Result<(), Error> {
-        let jobs = self.broker.view(move |core| outgoing::refs(core, &jobs)).await?;
+        let found = self.broker.view(move |core| {
+            let find = |job| core.engine.job_by_key(job).and_then(|job| outgoing::job_ref(core, job)).ok_or(job);
+            jobs.into_iter().map(find).collect::<Vec<_>>()
+        });
+        let mut jobs = Vec::new();
+        for job in found.await? {
+            match job {
+                Ok(job) => jobs.push(job),
+                // It has changed since the survey, so the preview does not show it.
+                Err(generation) => drop(self.targets.seen_jobs.remove(&generation)),
+            }
+        }
         let ids: Vec<&str> = jobs.iter().map(|job| &*job.id).collect();
         let taken = self.inventory.has_ids(&mut self.server, &ids).await?;
         let mut with_key = Vec::new();
         for (job, is_taken) in jobs.into_iter().zip(taken) {
             if is_taken {
                 self.check_canceled()?;
-                let generation = job.generation;
-                if let Some(encoded) = self.broker.view(move |core| outgoing::encode(core, generation)).await??
+                let (generation, version) = (job.generation, job.version);
+                if let Some(encoded) =
+                    self.broker.view(move |core| outgoing::encode(core, generation, version)).await??
                     && self.is_already_stored(&encoded).await?
                 {
-                    self.report.count_job(&job);
+                    self.plan_job(&job, true);
                 }
             } else if job.key.as_ref().is_some_and(|key| self.inventory.may_have_key(&job.queue, key)) {
                 with_key.push(job);
             } else {
-                self.report.count_job(&job);
+                self.plan_job(&job, false);
             }
         }
         self.preview_keys(with_key).await
+    }
+
+    fn plan_job(&mut self, job: &JobRef, is_on_server: bool) {
+        self.report.count_job(job);
+        let (generation, id, version) = (job.generation, JobId::parse(&job.id), job.version);
+        let planned = PlannedJob { generation, id, version, is_on_server };
+        self.targets.jobs.entry(Arc::clone(&job.queue)).or_default().push(planned);
     }
 
     async fn preview_keys(&mut self, jobs: Vec<JobRef>) -> Result<(), Error> {
@@ -91,7 +136,7 @@ impl Mover {
         for (job, owner) in jobs.iter().zip(owners) {
             match owner {
                 Some(owner) if exists.next() == Some(true) => self.report.skip_job_with_key(job, owner),
-                _ => self.report.count_job(job),
+                _ => self.plan_job(job, false),
             }
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use super::outgoing::JobRef;
 use crate::plural::counted;
+use onceover_engine::model::moving::Obstacle;
 use std::collections::BTreeMap;
 
 /// Items listed for each kind of problem.
@@ -12,17 +13,29 @@ const MAX_LINE_CHARS: usize = 300;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Problem {
     OnBothSides,
+    DeferredAdd,
+    Repeats,
+    LogLines,
+    UnknownOption,
+    InFlow,
     IdTaken,
     KeyTaken,
     Refused,
     NotStored,
     Altered,
     Changed,
+    ChangedAfterPreview,
+    NotPreviewed,
+    QueuePaused,
+    QueueNotPreviewed,
+    ScheduleOption,
+    ScheduleNotPreviewed,
     ScheduleNameTaken,
     ScheduleRefused,
     ScheduleChanged,
     SettingDiffers,
     SettingRefused,
+    SettingNotPreviewed,
 }
 
 impl Problem {
@@ -32,6 +45,28 @@ impl Problem {
             Problem::OnBothSides => {
                 ("Changed during the move and may exist on both sides; check before running", "job")
             }
+            Problem::DeferredAdd => {
+                ("Kept locally because the job has a deferred add, which bunqueue cannot store", "job")
+            }
+            Problem::Repeats => {
+                ("Kept locally because the job repeats; add it on the server, then remove it here", "job")
+            }
+            Problem::LogLines => ("Kept locally because the job has log lines, which cannot be moved", "job"),
+            Problem::UnknownOption => ("Kept locally because bunqueue does not store an option of the job", "job"),
+            Problem::InFlow => ("Kept locally because the job is part of a flow", "job"),
+            Problem::ChangedAfterPreview => {
+                ("Not moved because the job was changed, started or removed after the preview", "job")
+            }
+            Problem::NotPreviewed => ("Kept locally because the job was added or requeued after the preview", "job"),
+            Problem::QueuePaused => ("Not moved because the queue was paused after the preview", "queue"),
+            Problem::QueueNotPreviewed => ("Not moved because the queue was created after the preview", "queue"),
+            Problem::ScheduleOption => {
+                ("Kept locally because bunqueue does not store an option of the schedule", "schedule")
+            }
+            Problem::ScheduleNotPreviewed => {
+                ("Not moved because the schedule was created, changed or removed after the preview", "schedule")
+            }
+            Problem::SettingNotPreviewed => ("Not copied because the setting was changed after the preview", "setting"),
             Problem::IdTaken => ("Kept locally because the ID collides with a different job on the server", "job"),
             Problem::KeyTaken => {
                 ("Kept locally because the deduplication key collides with a job on the server", "job")
@@ -53,23 +88,46 @@ impl Problem {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Report {
     jobs: u64,
     keys: u64,
+    pub(super) with_history: u64,
     pub(super) schedules: u64,
+    /// Settings that were copied.
+    pub(super) settings: u64,
     skipped: BTreeMap<Problem, Skipped>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Skipped {
     count: u64,
     lines: Vec<String>,
 }
 
 impl Report {
+    /// Keeps only the lists. The result of a move repeats what its preview has said would stay.
+    pub(super) fn without_counts(self) -> Report {
+        Report { skipped: self.skipped, ..Report::default() }
+    }
+
+    /// Returns what has changed, such as `3 jobs and 1 schedule`.
+    pub(super) fn changes(&self) -> Option<String> {
+        counted(&[(self.jobs, "job"), (self.schedules, "schedule"), (self.settings, "setting")])
+    }
+
+    /// Returns what is listed as not moved, such as `3 jobs and 1 schedule`.
+    pub(super) fn not_moved(&self) -> Option<String> {
+        let count = |noun| {
+            let lists = self.skipped.iter().filter(|(problem, _)| problem.heading().1 == noun);
+            (lists.map(|(_, skipped)| skipped.count).sum(), noun)
+        };
+        counted(&["queue", "job", "schedule", "setting"].map(count))
+    }
+
     pub(super) fn count_job(&mut self, job: &JobRef) {
         self.jobs += 1;
+        self.with_history += u64::from(job.has_history);
         self.keys += u64::from(job.key.is_some());
     }
 
@@ -84,7 +142,23 @@ impl Report {
     }
 
     pub(super) fn skip_job(&mut self, problem: Problem, job: &JobRef, detail: &str) {
-        self.skip(problem, &format!("{:?} in queue {:?}", job.id, job.queue), detail);
+        self.skip_id(problem, &job.id, &job.queue, detail);
+    }
+
+    pub(super) fn skip_id(&mut self, problem: Problem, id: &str, queue: &str, detail: &str) {
+        self.skip(problem, &format!("{id:?} in queue {queue:?}"), detail);
+    }
+
+    pub(super) fn keep_job(&mut self, obstacle: Obstacle, id: &str, queue: &str) {
+        let (problem, detail) = match obstacle {
+            Obstacle::NotQueued => (Problem::Changed, ""),
+            Obstacle::Flow => (Problem::InFlow, ""),
+            Obstacle::DeferredAdd => (Problem::DeferredAdd, ""),
+            Obstacle::Repeats => (Problem::Repeats, ""),
+            Obstacle::LogLines => (Problem::LogLines, ""),
+            Obstacle::Option(name) => (Problem::UnknownOption, name),
+        };
+        self.skip_id(problem, id, queue, detail);
     }
 
     pub(super) fn skip_job_with_key(&mut self, job: &JobRef, owner: &str) {

@@ -6,6 +6,8 @@ use super::{Mover, rejected_locally, survey};
 use crate::Error;
 use crate::import::forget_imported_schedules;
 use onceover_engine::api::command::{Command, ScheduleCommand};
+use onceover_engine::api::rejection::Rejection;
+use onceover_engine::model::moving::Obstacle;
 use onceover_engine::model::schedule::Schedule;
 use onceover_wire::encode::command::cron;
 use onceover_wire::json::to_tree;
@@ -24,14 +26,41 @@ struct Movable {
 
 impl Mover {
     pub(super) async fn preview_schedules(&mut self, queues: &[Arc<str>], sent: &[Arc<str>]) -> Result<(), Error> {
-        let schedules = self.local_schedules(queues).await?;
+        let mut schedules = self.local_schedules(queues).await?;
+        self.targets.schedules.extend(schedules.iter().map(|schedule| (Arc::clone(&schedule.rule.name), None)));
+        schedules.retain(|schedule| {
+            let option = unknown_option(schedule);
+            option.inspect(|option| self.report.skip(Problem::ScheduleOption, &label(schedule), option)).is_none()
+        });
         let movable = self.check_names(&schedules, sent).await?;
-        self.report.schedules += (movable.new.len() + movable.already_stored.len()) as u64;
+        for schedule in movable.new.into_iter().chain(movable.already_stored) {
+            self.report.schedules += 1;
+            self.targets.schedules.insert(Arc::clone(&schedule.rule.name), Some(schedule));
+        }
+        Ok(())
+    }
+
+    /// Reports the schedules that were created, changed or deleted after the preview.
+    pub(super) async fn report_new_schedules(&mut self, queues: &[Arc<str>]) -> Result<(), Error> {
+        for schedule in self.local_schedules(queues).await? {
+            let seen = self.targets.schedules.remove(&schedule.rule.name);
+            if seen.is_none_or(|planned| planned.is_some_and(|planned| !is_same(&planned, &schedule))) {
+                self.report.skip(Problem::ScheduleNotPreviewed, &label(&schedule), "");
+            }
+        }
+        for schedule in self.targets.schedules.values().flatten() {
+            self.report.skip(Problem::ScheduleNotPreviewed, &label(schedule), "");
+        }
         Ok(())
     }
 
     pub(super) async fn move_schedules(&mut self, queues: &[Arc<str>], journal: &mut Journal) -> Result<(), Error> {
-        for schedules in self.local_schedules(queues).await?.chunks(BATCH) {
+        let mut planned = self.local_schedules(queues).await?;
+        planned.retain(|now| {
+            let seen = self.targets.schedules.get_mut(&now.rule.name);
+            seen.and_then(|seen| seen.take_if(|seen| is_same(seen, now))).is_some()
+        });
+        for schedules in planned.chunks(BATCH) {
             if self.progress.is_canceled() {
                 break;
             }
@@ -88,24 +117,42 @@ impl Mover {
 
     /// Deletes schedules that the server has stored. One that was edited or deleted in the meantime is removed from the server instead.
     async fn delete_locally(&mut self, schedules: Vec<Schedule>) -> Result<(), Error> {
-        let sorted = self.broker.view(move |core| {
-            schedules.into_iter().partition(|sent: &Schedule| {
-                core.engine.schedule(&sent.rule.name).is_some_and(|now| now.rule == sent.rule && now.data == sent.data)
-            })
-        });
-        let (unchanged, changed): (Vec<_>, Vec<_>) = sorted.await?;
-        forget_imported_schedules(&self.broker, unchanged.iter().map(|schedule| Arc::clone(&schedule.rule.name)))
+        forget_imported_schedules(&self.broker, schedules.iter().map(|schedule| Arc::clone(&schedule.rule.name)))
             .await?;
-        let delete =
-            |schedule: &Schedule| Command::Schedule(ScheduleCommand::Delete { name: Arc::clone(&schedule.rule.name) });
-        let rejections = self.apply(unchanged.iter().map(delete).collect()).await?;
-        self.report.schedules += rejections.iter().filter(|rejection| rejection.is_none()).count() as u64;
+        let remove = |Schedule { rule, data, .. }: &Schedule| {
+            Command::Schedule(ScheduleCommand::RemoveMoved { rule: Arc::clone(rule), data: data.clone() })
+        };
+        let rejections = self.apply(schedules.iter().map(remove).collect()).await?;
+        let (mut changed, mut error) = (Vec::new(), None);
+        for (schedule, rejection) in schedules.into_iter().zip(rejections) {
+            match rejection {
+                None => self.report.schedules += 1,
+                Some(Rejection::Schedule(_)) => changed.push(schedule),
+                Some(other) => error = Some(rejected_locally(&other)),
+            }
+        }
         let requests = changed.iter().map(|schedule| json!({ "cmd": "CronDelete", "name": schedule.rule.name }));
         self.server.require(requests.collect()).await?;
         for schedule in &changed {
             self.report.skip(Problem::ScheduleChanged, &label(schedule), "");
         }
-        rejections.iter().flatten().next().map_or(Ok(()), |rejection| Err(rejected_locally(rejection)))
+        error.map_or(Ok(()), Err)
+    }
+}
+
+/// Compares the definitions, which running a schedule does not change.
+fn is_same(one: &Schedule, other: &Schedule) -> bool {
+    one.rule == other.rule && one.data == other.data
+}
+
+/// Returns the name of an option that a copy of the schedule would lack.
+fn unknown_option(schedule: &Schedule) -> Option<&'static str> {
+    let spec = &schedule.rule.spec;
+    match Obstacle::in_options(spec) {
+        Some(Obstacle::Option(name)) => Some(name),
+        Some(_) => Some("repeat"),
+        None if spec.dedup.keep_last => Some("keepLastIfActive"),
+        None => None,
     }
 }
 

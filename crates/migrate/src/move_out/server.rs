@@ -1,5 +1,6 @@
 //! The connection to the bunqueue server.
 
+use super::Move;
 use crate::Error;
 use bytes::BytesMut;
 use onceover_backend::Error as BackendError;
@@ -8,14 +9,35 @@ use onceover_client::{Address, Client, ServerKind};
 use onceover_connect::{ServerUrl, broker_address};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
+use std::time::{Duration, Instant};
 
 /// Requests in one round trip.
 pub(super) const MAX_REQUESTS: usize = 500;
 /// Bytes of jobs in one round trip, unless a single job is larger.
 pub(super) const MAX_BYTES: usize = 1024 * 1024;
 
+/// Covers the rounding of an uptime. Clocks may also drift apart by 0.1% of the time between two measurements.
+const START_TOLERANCE: Duration = Duration::from_millis(20);
+
 /// A response, or the server's reason for refusing the command.
 pub(super) type Response = Result<Value, String>;
+
+/// When a server was started. bunqueue has no server ID, so this identifies it.
+pub(super) struct Started {
+    uptime: Duration,
+    /// The server measured its uptime between these two times.
+    asked_at: Instant,
+    answered_at: Instant,
+}
+
+impl Started {
+    /// Returns whether the uptime has grown by the time that has passed since an earlier measurement.
+    pub(super) fn matches(&self, earlier: &Started) -> bool {
+        let (least, most) = (self.asked_at - earlier.answered_at, self.answered_at - earlier.asked_at);
+        let tolerance = START_TOLERANCE + most / 1_000;
+        ((earlier.uptime + least).saturating_sub(tolerance)..=earlier.uptime + most + tolerance).contains(&self.uptime)
+    }
+}
 
 pub(super) struct Server {
     client: Client,
@@ -26,9 +48,10 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) async fn open(address: &str, token: Option<String>, progress: Progress) -> Result<Server, Error> {
+    pub(super) async fn open(request: &Move, progress: Progress) -> Result<Server, Error> {
         let invalid = || Error::Move("The address must be bunqueue://HOST:PORT or bunqueue://TOKEN@HOST:PORT.".into());
-        let url = ServerUrl::parse(address).map_err(|error| failed(error.into()))?.or_password(token);
+        let url = ServerUrl::parse(&request.address).map_err(|error| failed(error.into()))?;
+        let url = url.or_password(request.token.clone());
         let parsed = broker_address(&url).map_err(failed)?.ok_or_else(invalid)?;
         let address = parsed.endpoint();
         let client = Client::connect(parsed.clone()).await.map_err(failed)?;
@@ -39,6 +62,18 @@ impl Server {
             )));
         }
         Ok(Server { client, address, progress, reconnect_to: Some(parsed) })
+    }
+
+    pub(super) async fn started(&mut self) -> Result<Started, Error> {
+        let asked_at = Instant::now();
+        let uptime = self.require(vec![json!({ "cmd": "Stats" })]).await?[0]["stats"]["uptime"].as_u64();
+        let unknown =
+            || Error::Move("The server does not report its uptime, which a move needs to recognize it.".into());
+        Ok(Started {
+            uptime: Duration::from_millis(uptime.ok_or_else(unknown)?),
+            asked_at,
+            answered_at: Instant::now(),
+        })
     }
 
     /// Returns the host and port.

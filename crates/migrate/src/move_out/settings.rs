@@ -28,7 +28,7 @@ enum Kind {
     /// Copied if the server has the default.
     Value { local: Value, default: Value },
     /// A pause or a temporary rate limit of a group. Copied if the command counts no jobs of that group on the server.
-    Stop { count_jobs: Value },
+    Stop { count_jobs: Value, until: Option<Timestamp> },
 }
 
 /// The queue or group that settings belong to.
@@ -38,40 +38,68 @@ struct Owner<'a> {
 }
 
 impl Mover {
-    /// Reports the settings that collide, and copies the others unless this is a preview.
+    /// Reports the settings that collide. A preview plans the others, and a move copies those that were planned.
     pub(super) async fn copy_settings(&mut self, queues: &[Arc<str>], is_preview: bool) -> Result<(), Error> {
         let queues = queues.to_vec();
-        let all: Vec<Setting> =
+        let mut all: Vec<Setting> =
             self.broker.view(move |core| queues.iter().flat_map(|queue| local(core, queue)).collect()).await?;
+        if is_preview {
+            self.targets.settings.extend(all.iter().map(|setting| (setting.label.clone(), (setting.value(), false))));
+        } else {
+            all.retain(|setting| self.is_planned(setting));
+        }
         for settings in all.chunks(MAX_REQUESTS) {
             if self.progress.is_canceled() {
                 break;
             }
             let requests = settings.iter().flat_map(|setting| match &setting.kind {
                 Kind::Value { .. } => vec![setting.read.0.clone()],
-                Kind::Stop { count_jobs } => vec![setting.read.0.clone(), count_jobs.clone()],
+                Kind::Stop { count_jobs, .. } => vec![setting.read.0.clone(), count_jobs.clone()],
             });
             let mut responses = self.server.send(requests.collect()).await?.into_iter();
             let mut missing = Vec::new();
             for setting in settings {
                 match setting.is_missing(&mut responses) {
-                    Ok(true) if !is_preview => missing.push(setting),
-                    Ok(_) => {}
+                    Ok(true) if is_preview => {
+                        drop(self.targets.settings.insert(setting.label.clone(), (setting.value(), true)))
+                    }
+                    Ok(true) => missing.push(setting),
+                    Ok(false) => {}
                     Err((problem, detail)) => self.report.skip(problem, &setting.label, &detail),
                 }
             }
             let responses = self.server.send(missing.iter().map(|setting| setting.write.clone()).collect()).await?;
             for (setting, response) in missing.into_iter().zip(responses) {
-                if let Err(reason) = response {
-                    self.report.skip(Problem::SettingRefused, &setting.label, &reason);
+                match response {
+                    Ok(_) => self.report.settings += 1,
+                    Err(reason) => self.report.skip(Problem::SettingRefused, &setting.label, &reason),
                 }
             }
         }
         Ok(())
     }
+
+    /// Returns whether the preview has planned to copy this value. Reports a value that it has not seen.
+    fn is_planned(&mut self, setting: &Setting) -> bool {
+        match self.targets.settings.get(&setting.label) {
+            Some((seen, is_planned)) if *seen == setting.value() => *is_planned,
+            Some(_) | None => {
+                self.report.skip(Problem::SettingNotPreviewed, &setting.label, "");
+                false
+            }
+        }
+    }
 }
 
 impl Setting {
+    /// Returns the local value in a form that does not change as time passes.
+    fn value(&self) -> Value {
+        match &self.kind {
+            Kind::Value { local, .. } => local.clone(),
+            Kind::Stop { until, .. } => json!(until),
+        }
+    }
+
     /// Takes this setting's responses and returns whether it has to be written, or why it must not be.
     fn is_missing(&self, responses: &mut impl Iterator<Item = Response>) -> Result<bool, (Problem, String)> {
         let mut next = |pointer: &str| {
@@ -183,10 +211,10 @@ fn dlq_config(dlq: &DlqConfig) -> Value {
 
 fn group_settings(queue: &str, group: &GroupView, now: Timestamp) -> Vec<Setting> {
     let (owner, settings) = (Owner { queue, group: Some(&group.name) }, group.settings);
-    let stop = || Kind::Stop { count_jobs: owner.command("GetGroupJobsCount", json!({})) };
+    let stop = |until| Kind::Stop { count_jobs: owner.command("GetGroupJobsCount", json!({})), until };
     let pause = settings
         .paused
-        .then(|| owner.setting("pause", ("IsGroupPaused", "/data/paused"), stop(), ("PauseGroup", json!({}))));
+        .then(|| owner.setting("pause", ("IsGroupPaused", "/data/paused"), stop(None), ("PauseGroup", json!({}))));
     let concurrency = settings.concurrency.map(|max| {
         let write = ("SetGroupConcurrency", json!({ "concurrency": max }));
         owner.setting("concurrency limit", ("GetGroupConcurrency", "/data/concurrency"), limit(json!(max)), write)
@@ -202,7 +230,7 @@ fn group_settings(queue: &str, group: &GroupView, now: Timestamp) -> Vec<Setting
     });
     let hold = settings.held_until.map(|end| end.since(now)).filter(|left| left.0 > 0).map(|left| {
         let write = ("RateLimitGroup", json!({ "duration": left }));
-        owner.setting("temporary rate limit", ("GetGroupRateLimitTtl", "/data/ttl"), stop(), write)
+        owner.setting("temporary rate limit", ("GetGroupRateLimitTtl", "/data/ttl"), stop(settings.held_until), write)
     });
     [pause, concurrency, rate, hold].into_iter().flatten().collect()
 }

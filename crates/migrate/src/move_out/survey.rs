@@ -1,6 +1,7 @@
 //! Finds the local items that can move and counts those that stay. Works in steps, so that the core serves its clients in between.
 
 use super::LocalQueue;
+use super::report::{Problem, Report};
 use crate::Error;
 use crate::plural::counted;
 use onceover_broker::CoreView;
@@ -8,12 +9,13 @@ use onceover_engine::api::view::{JobsQuery, Look};
 use onceover_engine::model::ids::{EntryId, Generation};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::limits::PAGE_SCAN_MAX;
+use onceover_engine::model::moving::Obstacle;
 use onceover_engine::model::schedule::Schedule;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// Delayed jobs come first, so one that becomes ready in the meantime is seen twice instead of never.
-const STATES: [JobState; 3] = [JobState::Delayed, JobState::Prioritized, JobState::Waiting];
+/// In the order in which a job passes through them, so one that advances in the meantime is seen twice instead of never.
+const STATES: [JobState; 4] = [JobState::WaitingChildren, JobState::Delayed, JobState::Prioritized, JobState::Waiting];
 
 /// bunqueue periodically drops half of the deduplication keys of a queue that has more.
 const MAX_KEYS_PER_QUEUE: u64 = 1_000;
@@ -24,8 +26,7 @@ pub(super) fn queues(
     requested: Option<String>,
     interrupted: Vec<Arc<str>>,
 ) -> Result<Vec<LocalQueue>, Error> {
-    let listed = core.engine.queue_totals().map(|(queue, _)| queue);
-    let all: BTreeSet<_> = listed.chain(core.engine.schedules().map(|one| &one.rule.spec.queue)).cloned().collect();
+    let all = all_queues(core);
     let mut names = match requested {
         None => all,
         Some(queue) if all.contains(&*queue) => BTreeSet::from([queue.into()]),
@@ -37,6 +38,11 @@ pub(super) fn queues(
         LocalQueue { jobs: counts.waiting + counts.prioritized + counts.delayed, name }
     };
     Ok(names.into_iter().map(with_jobs).collect())
+}
+
+pub(super) fn all_queues(core: &CoreView<'_>) -> BTreeSet<Arc<str>> {
+    let listed = core.engine.queue_totals().map(|(queue, _)| queue);
+    listed.chain(core.engine.schedules().map(|one| &one.rule.spec.queue)).cloned().collect()
 }
 
 /// Returns the schedules of these queues that have runs left.
@@ -61,6 +67,14 @@ pub(super) struct Survey {
     steps: VecDeque<Step>,
     /// The jobs that can move, in the order in which they were added.
     pub(super) jobs: BTreeSet<Generation>,
+    /// The IDs and queues of the jobs that cannot move.
+    pub(super) kept: Vec<(String, Arc<str>)>,
+    /// Also has the jobs that stay.
+    pub(super) seen: BTreeSet<Generation>,
+    /// Lists the jobs that stay.
+    pub(super) report: Report,
+    /// Whether every job that has not been seen yet stays.
+    is_after_move: bool,
     /// Keys of `jobs` that have a TTL.
     keys_with_ttl: u64,
     keys_per_queue: BTreeMap<Arc<str>, u64>,
@@ -70,8 +84,7 @@ pub(super) struct Survey {
 #[derive(Default)]
 struct Stays {
     keys_of_finished_jobs: u64,
-    queued_in_flows: u64,
-    waiting_for_children: u64,
+    in_flows: u64,
     active: u64,
     finished: u64,
     rules: u64,
@@ -79,8 +92,10 @@ struct Stays {
 }
 
 impl Survey {
-    pub(super) fn of_jobs(queues: &[Arc<str>]) -> Survey {
-        Survey { steps: queues.iter().flat_map(job_steps).collect(), ..Survey::default() }
+    /// Adds the jobs that the preview has not `seen` to the report.
+    pub(super) fn of_new_jobs(queues: &BTreeSet<Arc<str>>, seen: BTreeSet<Generation>, report: Report) -> Survey {
+        let steps = queues.iter().flat_map(job_steps).collect();
+        Survey { steps, seen, report, is_after_move: true, ..Survey::default() }
     }
 
     pub(super) fn of_everything(queues: Vec<Arc<str>>) -> Survey {
@@ -90,11 +105,6 @@ impl Survey {
 
     pub(super) fn is_done(&self) -> bool {
         self.steps.is_empty()
-    }
-
-    /// Returns the number of waiting and delayed jobs that stay because they belong to a flow.
-    pub(super) fn jobs_in_flows(&self) -> u64 {
-        self.stays.queued_in_flows
     }
 
     /// Runs on the core thread.
@@ -109,9 +119,21 @@ impl Survey {
     }
 
     fn scan_jobs(&mut self, core: &CoreView<'_>, query: JobsQuery) {
-        let page = core.engine.jobs_page(&query, core.now, &mut |job| Look::take_if(!core.engine.is_in_flow(job)));
-        self.stays.queued_in_flows += (page.scanned - page.jobs.len()) as u64;
-        self.jobs.extend(page.jobs);
+        let page = core.engine.jobs_page(&query, core.now, &mut |job| Look::take_if(!self.seen.contains(&job.key)));
+        for job in page.jobs.iter().filter_map(|job| core.engine.job_by_key(*job)) {
+            self.seen.insert(job.key);
+            match core.engine.move_version(job, core.now) {
+                _ if self.is_after_move => {
+                    self.report.skip_id(Problem::NotPreviewed, &job.id.to_string(), &job.spec.queue, "");
+                }
+                Ok(_) => drop(self.jobs.insert(job.key)),
+                Err(obstacle) => {
+                    self.stays.in_flows += u64::from(obstacle == Obstacle::Flow);
+                    self.report.keep_job(obstacle, &job.id.to_string(), &job.spec.queue);
+                    self.kept.push((job.id.to_string(), Arc::clone(&job.spec.queue)));
+                }
+            }
+        }
         if page.next.is_some() {
             self.steps.push_front(Step::Jobs(JobsQuery { after: page.next, ..query }));
         }
@@ -137,7 +159,6 @@ impl Survey {
     fn scan_rest(&mut self, core: &CoreView<'_>) {
         for queue in &self.queues {
             let counts = core.engine.counts(Some(queue));
-            self.stays.waiting_for_children += counts.waiting_children;
             self.stays.active += counts.active;
             self.stays.finished += counts.completed + counts.failed;
             self.stays.rules += u64::from(core.engine.rule_of(queue).is_some());
@@ -164,7 +185,7 @@ impl Survey {
             ),
             (stays.active, "active job", "will stay local. Repeat the move to take any that are retried."),
             (
-                stays.queued_in_flows + stays.waiting_for_children,
+                stays.in_flows,
                 "job with a parent, children or dependencies",
                 "will stay local. Keep a local worker running.",
             ),
@@ -177,7 +198,7 @@ impl Survey {
     }
 }
 
-fn job_steps(queue: &Arc<str>) -> [Step; 3] {
+fn job_steps(queue: &Arc<str>) -> [Step; 4] {
     let query =
         |state| JobsQuery { queue: Some(Arc::clone(queue)), state: Some(state), after: None, limit: usize::MAX };
     STATES.map(|state| Step::Jobs(query(state)))

@@ -1,9 +1,8 @@
 //! Moves jobs in batches: check their IDs, send them, read them back, and only then remove them locally.
 
-use super::outgoing::{self, Comparison, JobRef, OutgoingJob};
+use super::outgoing::{self, Batch, Comparison, JobRef, OutgoingJob};
 use super::read_back::ReadBack;
 use super::report::Problem;
-use super::survey::Survey;
 use super::{Mover, rejected_locally};
 use crate::Error;
 use onceover_engine::api::rejection::Rejection;
@@ -13,21 +12,25 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 impl Mover {
-    /// Moves the waiting and delayed jobs of queues that are paused on both sides. Returns false if it stopped early because the move
+    /// Moves the planned jobs of queues that are paused on both sides. Returns false if it stopped early because the move
     /// was canceled.
     pub(super) async fn move_jobs(&mut self, queues: &[Arc<str>]) -> Result<bool, Error> {
-        let survey = self.survey(Survey::of_jobs(queues)).await?;
-        if !survey.is_done() {
-            return Ok(false);
+        let mut planned = Vec::new();
+        for (queue, jobs) in queues.iter().filter_map(|queue| self.targets.jobs.remove_entry(queue)) {
+            planned.extend(jobs.into_iter().map(|job| (Arc::clone(&queue), job)));
         }
-        self.progress.advance(survey.jobs_in_flows());
-        let (mut remaining, mut read_back) = (VecDeque::from_iter(survey.jobs), ReadBack::default());
+        planned.sort_by_key(|(_, job)| job.generation);
+        let (mut remaining, mut read_back) = (VecDeque::from(planned), ReadBack::default());
         while !remaining.is_empty() && !self.progress.is_canceled() {
             let before = remaining.len();
             let batch;
             (batch, remaining) =
                 self.broker.view(move |core| (outgoing::next_batch(core, &mut remaining), remaining)).await?;
-            let mut batch = batch?;
+            let Batch { jobs: mut batch, changed } = batch?;
+            for (queue, job) in changed {
+                let problem = if job.is_on_server { Problem::OnBothSides } else { Problem::ChangedAfterPreview };
+                self.report.skip_id(problem, &job.id.to_string(), &queue, "");
+            }
             batch.sort_by(|a, b| a.local.queue.cmp(&b.local.queue));
             if !self.move_batch(&batch, &mut read_back).await? {
                 return Ok(false);

@@ -4,7 +4,8 @@ use crate::api::worker_command::Claim;
 use crate::model::ids::{Generation, JobId};
 use crate::model::job_spec::Payload;
 use crate::model::job_state::CleanState;
-use crate::time::{Millis, Timestamp};
+use crate::model::moving::MoveVersion;
+use crate::time::Millis;
 use std::sync::Arc;
 
 /// A change of one job. Each variant names its wire command; those of the app say so.
@@ -85,13 +86,10 @@ pub enum JobCommand {
         /// Its new payload.
         data: Option<Payload>,
     },
-    /// Cancels a waiting or delayed job only if it is still as it was read, and has not joined a flow.
-    CancelUnchanged {
+    /// Cancels a job that has moved to another server, unless it now has anything that the copy lacks.
+    RemoveMoved {
         id: JobId,
-        generation: Generation,
-        fingerprint: u64,
-        priority: i32,
-        run_at: Timestamp,
+        copied: MoveVersion,
     },
     /// The app's Retry: a failed or completed job.
     RetryJob {

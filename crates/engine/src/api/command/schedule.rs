@@ -21,6 +21,8 @@ pub enum ScheduleCommand {
         /// The schedule.
         name: Arc<str>,
     },
+    /// Deletes a schedule that has moved to another server, unless it has been edited since it was copied.
+    RemoveMoved { rule: Arc<Rule>, data: Option<Payload> },
     /// The app's Run now: one more firing, which neither counts nor moves the next one.
     RunNow {
         /// The schedule.

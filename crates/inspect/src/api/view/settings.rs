@@ -22,6 +22,8 @@ pub struct SettingsView {
     pub tls: bool,
     pub data: DataKind,
     pub data_file: String,
+    /// Identifies this broker process and its open database. A confirmation sends it back, and is refused if it has changed.
+    pub data_id: String,
     pub data_bytes: u64,
     /// The setting in effect.
     pub dedup_window: DedupWindow,
@@ -83,7 +85,11 @@ pub enum SettingChange {
         data: DataChoice,
     },
     /// Removes every queue.
-    Empty,
+    Empty {
+        /// From the settings that the user saw.
+        #[cfg_attr(test, ts(optional))]
+        data_id: Option<String>,
+    },
     BackUp {
         /// An absolute path that does not exist yet.
         path: String,
@@ -92,13 +98,23 @@ pub enum SettingChange {
     Restore {
         /// An absolute path.
         path: String,
+        /// From the settings that the user saw.
+        #[cfg_attr(test, ts(optional))]
+        data_id: Option<String>,
     },
     /// Starts an empty database, and keeps the previous file if there is one.
-    StartAfresh,
+    StartAfresh {
+        /// From the settings that the user saw.
+        #[cfg_attr(test, ts(optional))]
+        data_id: Option<String>,
+    },
     /// Imports a bunqueue database.
     Import {
         /// An absolute path.
         path: String,
+        /// From the settings that the user saw.
+        #[cfg_attr(test, ts(optional))]
+        data_id: Option<String>,
     },
     /// Moves queues to a bunqueue server. The result's message has several lines.
     MoveOut {
@@ -106,8 +122,11 @@ pub enum SettingChange {
         address: String,
         /// Absent for all queues.
         queue: Option<String>,
-        /// Only reports what would be moved.
+        /// Plans the move and changes nothing. Otherwise, the plan of an earlier preview is applied.
         preview: bool,
+        /// A name that the UI chooses for a preview, and repeats to confirm that preview.
+        #[cfg_attr(test, ts(optional))]
+        plan: Option<String>,
     },
     ReadOnly {
         on: bool,
