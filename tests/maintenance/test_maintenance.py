@@ -7,6 +7,7 @@ import resource
 import shutil
 import signal
 import socket
+import sqlite3
 import stat
 import subprocess
 import tempfile
@@ -399,7 +400,7 @@ def last_entry(home, env):
 def copy_of(server, home, jobs):
     """Returns a bunqueue database with this many jobs."""
     for _ in range(jobs // 500):
-        same(server.wire.call("PUSHB", queue="theirs", jobs=[{"name": "n", "data": "x" * 400, "durable": True}] * 500)["ok"], True)
+        same(server.wire.call("PUSHB", queue="theirs", jobs=[{"name": "n", "data": "x" * 100, "durable": True}] * 500)["ok"], True)
     for suffix in ("", "-wal"):
         shutil.copy(server.file + suffix, home.cwd / f"bunq.db{suffix}")
     return home.cwd / "bunq.db"
@@ -429,8 +430,8 @@ def test_no_room_to_replace():
 def test_no_room_to_import(server):
     """an import that runs out of space leaves the broker running, and prints and records what it has imported"""
     with Home() as home, Broker(data=home.default_data) as broker:
-        source, files = copy_of(server, home, 12_000), sorted(os.listdir(broker.data))
-        limit_file_size(broker, 5_000_000)
+        source, files = copy_of(server, home, 4_000), sorted(os.listdir(broker.data))
+        limit_file_size(broker, Path(broker.data, "onceover.db-wal").stat().st_size + 600_000)
         output = home.run("import", source, code=1, env=broker.activity_env)
         limit_file_size(broker, resource.RLIM_INFINITY)
         count = waiting(broker, "theirs")
@@ -440,7 +441,27 @@ def test_no_room_to_import(server):
         contains(detail, "The import stopped")
         same(sorted(os.listdir(broker.data)), files)
         home.run("import", source, env=broker.activity_env)
-        same(last_entry(home, broker.activity_env), ("done", f"Imported {12_000 - count} waiting jobs from the bunqueue database `{source}`", None))
+        same(last_entry(home, broker.activity_env), ("done", f"Imported {4_000 - count} waiting jobs from the bunqueue database `{source}`", None))
+
+
+def test_interrupted_import(server):
+    """Ctrl-C stops an import, which prints and records what it has imported"""
+    with Home() as home, Broker(data=home.default_data) as broker:
+        source = copy_of(server, home, 2_000)
+        # The first batch waits for this lock.
+        with contextlib.closing(sqlite3.connect(Path(broker.data, "onceover.db"), timeout=PATIENCE_S)) as other, Terminal() as terminal:
+            other.execute("BEGIN IMMEDIATE")
+            command = home.start("import", source, env=broker.activity_env, stderr=terminal.fd)
+            terminal.shows("0/2000 jobs")
+            command.send_signal(signal.SIGINT)
+            until("the broker cancels the import", lambda: "import is being canceled" in "".join(broker.output))
+            other.rollback()
+            finish(command, INTERRUPTED)
+            count = waiting(broker, "theirs")
+            terminal.shows(f"Imported so far: {count or 'nothing'}")
+        outcome, summary, _ = last_entry(home, broker.activity_env)
+        same((outcome, summary.split(" `")[0]), ("partial", f"Imported {count} waiting jobs from the bunqueue database") if count
+             else ("failed", "Import the bunqueue database"))
 
 
 def test_killed_backup():

@@ -43,6 +43,10 @@ impl From<Result<Finished, onceover_migrate::Error>> for Report {
     fn from(result: Result<Finished, onceover_migrate::Error>) -> Report {
         match result {
             Ok(Finished { report, record }) => Report { result: Ok(report), record: Some(record) },
+            // The broker stopped or failed in the middle of a move.
+            Err(onceover_migrate::Error::Down(cause)) => {
+                Err(Error::Abandoned(format!("the move did not report its result: {cause}"))).into()
+            }
             Err(error) => Report { record: error.record().cloned(), result: Err(failed(error)) },
         }
     }

@@ -10,7 +10,11 @@ host: string, port: number, } | { "setting": "tokens",
 /**
  * If empty, clients do not need to authenticate.
  */
-tokens: Array<string>, } | { "setting": "data", data: DataChoice, } | { "setting": "empty" } | { "setting": "backUp", 
+tokens: Array<string>, } | { "setting": "data", data: DataChoice, } | { "setting": "empty", 
+/**
+ * From the settings that the user saw.
+ */
+dataId?: string, } | { "setting": "backUp", 
 /**
  * An absolute path that does not exist yet.
  */
@@ -18,11 +22,23 @@ path: string, } | { "setting": "restore",
 /**
  * An absolute path.
  */
-path: string, } | { "setting": "startAfresh" } | { "setting": "import", 
+path: string, 
+/**
+ * From the settings that the user saw.
+ */
+dataId?: string, } | { "setting": "startAfresh", 
+/**
+ * From the settings that the user saw.
+ */
+dataId?: string, } | { "setting": "import", 
 /**
  * An absolute path.
  */
-path: string, } | { "setting": "moveOut", 
+path: string, 
+/**
+ * From the settings that the user saw.
+ */
+dataId?: string, } | { "setting": "moveOut", 
 /**
  * `bunqueue://TOKEN@HOST:PORT`.
  */
@@ -32,6 +48,10 @@ address: string,
  */
 queue: string | null, 
 /**
- * Only reports what would be moved.
+ * Plans the move and changes nothing. Otherwise, the plan of an earlier preview is applied.
  */
-preview: boolean, } | { "setting": "readOnly", on: boolean, } | { "setting": "http", on: boolean, } | { "setting": "dedupWindow", window: DedupWindow, };
+preview: boolean, 
+/**
+ * A name that the UI chooses for a preview, and repeats to confirm that preview.
+ */
+plan?: string, } | { "setting": "readOnly", on: boolean, } | { "setting": "http", on: boolean, } | { "setting": "dedupWindow", window: DedupWindow, };

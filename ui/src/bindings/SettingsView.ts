@@ -18,7 +18,11 @@ authTokens: Array<string>,
 /**
  * Whether clients must use TLS. Changing this requires a restart.
  */
-tls: boolean, data: DataKind, dataFile: string, dataBytes: number, 
+tls: boolean, data: DataKind, dataFile: string, 
+/**
+ * Identifies this broker process and its open database. A confirmation sends it back, and is refused if it has changed.
+ */
+dataId: string, dataBytes: number, 
 /**
  * The setting in effect.
  */
