@@ -1,5 +1,7 @@
 //! Values that can be too large to read with their row: payloads, results, errors and log lines.
 
+use std::borrow::Cow;
+
 /// A value stored on a server. One that is not loaded is unknown: it is neither empty, nor equal to or different from another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
@@ -34,6 +36,11 @@ impl Content {
         match self {
             Content::Loaded(text) | Content::NotLoaded { preview: text, .. } => text,
         }
+    }
+
+    /// Returns the known text of a JSON value with its escapes decoded, so that a search does not depend on the producer's encoder.
+    pub fn decoded_json(&self) -> Cow<'_, str> {
+        decode_escapes(self.known_text())
     }
 
     /// Returns the size of the complete value, if it is known.
@@ -75,6 +82,42 @@ impl From<&str> for Content {
     fn from(text: &str) -> Content {
         Content::Loaded(text.to_owned())
     }
+}
+
+/// Replaces JSON escapes with their characters. Anything that is not a complete escape is kept, because the text may be truncated.
+pub(crate) fn decode_escapes(text: &str) -> Cow<'_, str> {
+    if !text.contains('\\') {
+        return Cow::Borrowed(text);
+    }
+    let (mut decoded, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some(start) = rest.find('\\') {
+        let (character, length) = parse_escape(&rest[start..]).unwrap_or(('\\', 1));
+        decoded.push_str(&rest[..start]);
+        decoded.push(character);
+        rest = &rest[start + length..];
+    }
+    Cow::Owned(decoded + rest)
+}
+
+/// Returns the character of the escape at the start of `text`, and the escape's length.
+fn parse_escape(text: &str) -> Option<(char, usize)> {
+    let unit = |at: usize| {
+        let digits = text.get(at..at + 6)?.strip_prefix("\\u").filter(|digits| !digits.starts_with('+'))?;
+        u16::from_str_radix(digits, 16).ok()
+    };
+    let character = match text.as_bytes().get(1)? {
+        byte @ (b'"' | b'\\' | b'/') => char::from(*byte),
+        b'b' => '\u{8}',
+        b'f' => '\u{c}',
+        b'n' => '\n',
+        b'r' => '\r',
+        b't' => '\t',
+        _ => {
+            let character = char::decode_utf16([unit(0)?].into_iter().chain(unit(6))).next()?.ok()?;
+            return Some((character, 6 * character.len_utf16()));
+        }
+    };
+    Some((character, 2))
 }
 
 /// Formats a size as the UI does: `850 B`, `64.0 KiB`, `1.5 MiB`.

@@ -200,9 +200,11 @@ impl JobsQuery {
         }
         let values = || job.error.iter().chain([&job.data]);
         let texts = [&job.id, &job.name].into_iter().chain(&job.key).map(String::as_str);
-        let texts: Vec<String> = texts.chain(values().map(Content::known_text)).map(str::to_lowercase).collect();
-        let words = self.words.to_lowercase();
-        let is_found = words.split_whitespace().all(|word| texts.iter().any(|text| text.contains(word)));
+        let (data, error) = (job.data.decoded_json(), job.error.as_ref().map(Content::known_text));
+        let texts: Vec<String> = texts.chain(error).chain([&*data]).map(str::to_lowercase).collect();
+        let has = |word: &str| texts.iter().any(|text| text.contains(&word.to_lowercase()));
+        // A word that was copied from JSON output still has its escapes.
+        let is_found = self.words.split_whitespace().all(|word| has(word) || has(&crate::content::decode_escapes(word)));
         (is_found || values().all(Content::is_loaded)).then_some(is_found)
     }
 }

@@ -46,3 +46,13 @@ fn state_names_round_trip() {
     assert!(query.includes_state(JobState::Failed) && !query.includes_state(JobState::Active));
     assert!(JobsQuery::default().includes_state(JobState::Active));
 }
+
+#[test]
+fn words_match_the_decoded_payload() {
+    let stored = job("Ship", r#"{"a":"M\u00dcller \ud83d\ude00 a\/b C:\\new \"x\"","lone":"\ud83d","cut":"\u00"#);
+    let finds = |words: &str| JobsQuery { words: words.to_owned(), ..JobsQuery::default() }.matches_words(&stored);
+    for word in ["müller", "😀", "a/b", r"C:\new", r"C:\\new", r"M\u00fcller", "\"x\"", r"\ud83d"] {
+        assert_eq!(finds(word), Some(true), "{word}");
+    }
+    assert_eq!(finds("00dc"), Some(false));
+}

@@ -290,11 +290,12 @@ fn match_excerpt(job: &Job, filter: &Filter<Field>, cache: &Cache) -> Option<Sea
     let is_visible = |word: &Needle| {
         [&job.name, &job.id].iter().any(|text| word.is_in(text.as_bytes())) || word.is_in(queue.as_bytes())
     };
+    let data = job.data.decoded_json();
     filter.words().filter(|word| !is_visible(word)).find_map(|word| {
         let fields = [
             ("key", job.key.as_deref()),
             ("error", job.error.as_ref().map(Content::known_text)),
-            ("data", Some(job.data.known_text())),
+            ("data", Some(&*data)),
         ];
         fields.into_iter().find_map(|(field, text)| excerpt_around(field, text?, word))
     })
@@ -330,14 +331,14 @@ impl Row<Field> for JobItem<'_> {
     }
 
     fn has_word(&self, word: &Needle) -> bool {
-        let job = self.job;
+        let (job, data) = (self.job, self.job.data.decoded_json());
         let texts = [
             Some(self.queue),
             Some(&*job.id),
             Some(&*job.name),
             job.key.as_deref(),
             job.error.as_ref().map(Content::known_text),
-            Some(job.data.known_text()),
+            Some(&*data),
         ];
         texts.into_iter().flatten().any(|text| word.is_in(text.as_bytes()))
     }
