@@ -197,7 +197,7 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
                 Ok(Action::Serve(Box::new(flags.connected_settings(server, env)?)))
             }
             Command::Health { flags, ignored } => Ok(Action::Health(HealthCheck {
-                plan: health::plan(&flags.broker, env).map_err(|error| error.to_string()),
+                plan: health::plan(&flags.broker, &ignored, env).map_err(|error| error.to_string()),
                 token: environment::auth_tokens(env).into_iter().next(),
                 ignored: ignored.len(),
             })),
@@ -205,15 +205,22 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
             Command::Activity(args) => Ok(Action::Activity(Box::new(args.resolve(env)?))),
             Command::Maintenance(command) => {
                 let (command, ServeFlags { broker, ui_host, .. }) = command.resolve(env)?;
-                maintain(command, false, broker.data_place(env)?, broker.target(ui_host.is_some()))
+                let target = broker.target(ui_host.is_some());
+                maintain(command, false, configured(broker.data_place(env), target)?, target)
             }
             Command::Move { address, queue, yes, location } => {
                 let token = environment::auth_tokens(env).into_iter().next();
                 let command = Maintenance::Move(Move { address, token, queue, dry_run: false });
-                maintain(command, yes, location.data_place(env)?, location.target(false))
+                let target = location.target(false);
+                maintain(command, yes, configured(location.data_place(env), target)?, target)
             }
         }
     })
+}
+
+/// Returns the database that the command line configures. `--port` alone selects a running broker, so it needs no default folder.
+fn configured(data: Result<DataPlace>, target: TargetFlags) -> Result<DataPlace> {
+    data.or_else(|error| if target.port.is_some() && !target.has_data { Ok(DataPlace::temporary()) } else { Err(error) })
 }
 
 impl ServeFlags {

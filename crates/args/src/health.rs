@@ -4,7 +4,7 @@ use crate::broker::BrokerFlags;
 use crate::{Env, Result, environment};
 use clap::Command;
 use onceover_broker::common::config::{PORT_DEFAULT, data_file};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 
 const HELP: &str = "\
@@ -63,9 +63,32 @@ pub(crate) fn document(command: Command) -> Command {
     })
 }
 
+/// Returns whether an unknown argument may name a server. Only unknown flags and their values can be ignored safely.
+fn has_address(unknown: &[String]) -> bool {
+    let is_url = |word: &str| {
+        let has_port = word.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+        has_port || word.contains("://") || word == "localhost" || word.parse::<IpAddr>().is_ok()
+    };
+    let mut takes_value = false;
+    unknown.iter().any(|word| {
+        let is_flag = word.starts_with('-');
+        let is_value = std::mem::replace(&mut takes_value, is_flag && !word.contains('='));
+        is_url(word.split_once('=').map_or(word, |(_, value)| value)) || !(is_flag || is_value)
+    })
+}
+
 /// Chooses the probes. A default port is tried only if no port was named, because another broker may be using it.
-pub(crate) fn plan(flags: &BrokerFlags, env: Env) -> Result<Plan> {
+pub(crate) fn plan(flags: &BrokerFlags, unknown: &[String], env: Env) -> Result<Plan> {
     let location = &flags.location;
+    if has_address(unknown) {
+        return Err("health takes no ADDRESS. Select the broker with --host and --port, --ui-port or --data.".into());
+    }
+    // Only an address of this machine can be bound.
+    let is_remote = |host: IpAddr| !host.is_loopback() && UdpSocket::bind((host, 0)).is_err();
+    let has_local_probe = flags.ui_port.is_some() || location.data.is_some();
+    if has_local_probe && location.port.is_none_or(|port| port == 0) && location.host.is_some_and(is_remote) {
+        return Err("--ui-port and --data select a broker on this machine. With this --host, pass --port.".into());
+    }
     // Port 0 means any free port, so it identifies no broker.
     let named = |port: Option<u16>| port.filter(|port| *port != 0);
     let clients = |port| -> Result<Probe> {

@@ -139,3 +139,13 @@ fn health_checks_only_the_broker_that_is_named() {
         assert_eq!(check.plan, Ok(expected), "{flags} {vars:?}");
     }
 }
+
+#[test]
+fn health_never_ignores_an_address() {
+    for flags in ["localhost:26009", "broker", "7000", "--verbose db:7000", "--url=bunqueue://db", "--port 3 db"] {
+        let Ok(Action::Health(check)) = daemon::parse(split(&format!("health {flags}")), &env(&[])) else {
+            panic!("{flags} is not a health check")
+        };
+        assert!(check.plan.is_err_and(|error| error.contains("takes no ADDRESS")), "{flags}");
+    }
+}

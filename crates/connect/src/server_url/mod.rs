@@ -69,6 +69,8 @@ pub(crate) struct HostPort {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "each variant is described by its message")]
 pub enum AddressError {
+    #[error("the address is empty. If it comes from a variable, check that the variable is set.")]
+    Empty,
     #[error(
         "the scheme is not supported. Use redis://, rediss:// (TLS), bunqueue://, bunqueues:// (TLS), an onceoverd link or HOST:PORT."
     )]
@@ -126,7 +128,7 @@ pub enum AddressError {
 }
 
 impl ServerUrl {
-    /// Parses a URL, `HOST:PORT`, a line from a configuration file or a `redis-cli` command. Empty text means Redis on localhost.
+    /// Parses a URL, `HOST:PORT`, a line from a configuration file or a `redis-cli` command.
     pub fn parse(text: &str) -> Result<ServerUrl, AddressError> {
         pasted::parse(text)
     }

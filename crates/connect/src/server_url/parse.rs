@@ -47,7 +47,7 @@ fn without_scheme(text: &str) -> Result<ServerUrl, AddressError> {
         return Ok(url);
     }
     let mut url = match text.strip_prefix(':').unwrap_or(text) {
-        "" => redis("localhost", false)?,
+        "" => return Err(AddressError::Empty),
         port if port.bytes().all(|byte| byte.is_ascii_digit()) => redis(&format!("localhost:{port}"), false)?,
         _ => with_location(text, |at| redis(at, false))?,
     };
@@ -66,7 +66,9 @@ fn with_location(
     }
     let (rest, master) = rest.split_once('#').unwrap_or((rest, ""));
     let (at, query) = rest.split_once('?').unwrap_or((rest, ""));
-    let mut url = location(at)?;
+    // A password with `?` and the name of an option makes the login look like the location.
+    let unclear = |error| if login.is_empty() && query.contains('@') { AddressError::Credentials } else { error };
+    let mut url = location(at).map_err(unclear)?;
     if master.contains(['?', '&', '=', '@', '#']) {
         return Err(AddressError::Master);
     }
@@ -78,7 +80,7 @@ fn with_location(
         let user = url.user.take();
         url.password = url.password.take().or(user);
     }
-    options::apply_query(&mut url, query)?;
+    options::apply_query(&mut url, query).map_err(unclear)?;
     Ok(url)
 }
 

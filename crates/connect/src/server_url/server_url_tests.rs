@@ -53,7 +53,6 @@ fn passwords_may_contain_special_characters() {
 #[test]
 fn short_forms_and_options_select_the_server() {
     for (text, displayed) in [
-        ("", "localhost"),
         ("6380", "localhost:6380"),
         ("redis:6379", "redis:6379"),
         ("REDIS_HOST=db", "db"),
@@ -93,6 +92,11 @@ fn sentinel_options_are_displayed_without_the_password() {
 fn text_that_is_not_understood_is_rejected() {
     use AddressError::*;
     for (text, error) in [
+        ("", Empty),
+        (" \n", Empty),
+        (":", Empty),
+        ("redis://app:x?y&db=0@db:6379/4", Credentials),
+        ("redis://app:12?db=0@db:6379/4", Credentials),
         ("redis+tls://:pw@db", Scheme),
         ("onceovers://pw@db", Scheme),
         ("connect to rediss://:pw@db", Scheme),
