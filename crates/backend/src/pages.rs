@@ -53,6 +53,12 @@ pub enum Omission {
         /// The full name of one of them.
         example: String,
     },
+    /// A stored value is not what its name implies, so it holds none of the list's rows.
+    WrongType {
+        name: String,
+        /// The server's name for the value's type.
+        found: Option<String>,
+    },
     /// Part of the server could not be read.
     Unreadable {
         /// What was skipped, such as `queue mail` or `node 10.0.0.7:6379`.

@@ -2,7 +2,7 @@
 //! while they are out of memory.
 
 use crate::connection::Connection;
-use crate::error;
+use crate::{error, mistyped};
 use crate::ranges::run_scripts;
 use crate::value::number;
 use onceover_backend::{Error, ErrorKind};
@@ -16,9 +16,9 @@ const ATTEMPTS_MAX: usize = 8;
 ///
 /// If the server refuses a block, its commands run in a script. Without scripts, they are repeated until two results agree.
 /// Either way, the response to `EXEC` has the results of one consistent observation.
-pub async fn query(conn: &Connection, commands: &Pipeline) -> Result<Vec<Value>, Error> {
-    let mut responses = conn.try_query(commands).await?;
-    let commands: Vec<&Cmd> = commands.cmd_iter().collect();
+pub async fn query(conn: &Connection, pipeline: &Pipeline) -> Result<Vec<Value>, Error> {
+    let mut responses = conn.try_query(pipeline).await?;
+    let commands: Vec<&Cmd> = pipeline.cmd_iter().collect();
     let position = |name: &str, from: usize| (from..commands.len()).find(|index| is_named(commands[*index], name));
     let (mut refused, mut from) = (Vec::new(), 0);
     while let Some((multi, exec)) = position("MULTI", from).and_then(|multi| Some((multi, position("EXEC", multi)?))) {
@@ -46,6 +46,7 @@ pub async fn query(conn: &Connection, commands: &Pipeline) -> Result<Vec<Value>,
         }
         responses[range].fill(Value::Okay);
     }
+    mistyped::skip(conn, pipeline, &mut responses);
     responses.into_iter().map(|response| conn.check(response)).collect()
 }
 

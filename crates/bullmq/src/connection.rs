@@ -163,9 +163,10 @@ impl Connection {
         Ok(responses)
     }
 
-    /// Sends read-only commands in one round trip, and fails if any response is an error.
+    /// Sends read-only commands in one round trip, and fails if any response is an error. A key of the wrong type reads as nil.
     pub async fn query(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
-        let responses = self.try_query(commands).await?;
+        let mut responses = self.try_query(commands).await?;
+        crate::mistyped::skip(self, commands, &mut responses);
         responses.into_iter().map(|response| self.check(response)).collect()
     }
 

@@ -3,7 +3,7 @@
 use crate::budget::Headroom;
 use crate::cache::MUTABLE_MAX_AGE;
 use crate::connection::Connection;
-use crate::error;
+use crate::{error, mistyped};
 use crate::owners::BATCH_SIZE;
 use crate::value::{list, number, text};
 use onceover_backend::budget::batches;
@@ -150,7 +150,8 @@ async fn read_sizes(
             commands.cmd("HSTRLEN").arg(hash).arg(field);
         }
     }
-    let responses = conn.try_query(&commands).await?;
+    let mut responses = conn.try_query(&commands).await?;
+    mistyped::skip(conn, &commands, &mut responses);
     let is_denied = responses.get(1).is_some_and(error::is_unavailable) && !measured.is_empty();
     if is_denied {
         conn.deny("HSTRLEN");

@@ -7,6 +7,7 @@ use crate::events::{STREAMS_PER_BATCH, whole_streams};
 use crate::flavor::{self, marked_base};
 use crate::forbidden::ForbiddenQueues;
 use crate::keyspace::{Keyspace, escape_glob, parse_dedup_key};
+use crate::mistyped::is_queue_key;
 use crate::owners::{BATCH_SIZE, KeyRef, read};
 use crate::queues;
 use crate::scan::{Scanner, are_queues, key_count, sample_queues};
@@ -196,11 +197,16 @@ impl KeyScan {
         self.add_queues(queues.into_iter().map(|(base, _)| base.to_owned()).collect()).await?;
         for redis_key in &redis_keys {
             let is_queue = |(base, _): &(&str, &str)| self.queues.get(*base) == Some(&true);
-            let Some((base, key)) = parse_dedup_key(redis_key).find(is_queue) else {
+            let Some((base, key)) = parse_dedup_key(redis_key).filter(is_queue).last() else {
                 self.skipped.record_foreign(redis_key);
                 self.forbidden.record(redis_key);
                 continue;
             };
+            // The counter of a queue named `mail:de` looks like the deduplication key `id` of the queue `mail`.
+            let (parent, name) = redis_key.rsplit_once(':').unwrap_or_default();
+            if is_queue_key(name) && are_queues(&conn, &[parent], &mut self.forbidden).await? == [true] {
+                continue;
+            }
             self.add_key(&flavor::keyspace(&conn, base), key);
         }
         self.skipped.record_undecodable(&undecodable, |base| self.queues.get(base) == Some(&true));

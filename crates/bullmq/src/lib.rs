@@ -40,6 +40,7 @@ mod live_adds;
 mod logs;
 mod lookup;
 mod metrics;
+mod mistyped;
 mod monitor;
 mod owners;
 mod probe;
@@ -71,6 +72,7 @@ pub use address::{Endpoint, Login, Settings};
 use crate::connection::Connection;
 use crate::detail::Scope;
 use crate::discovery::Discovery;
+use crate::mistyped::reporting;
 use crate::servers::Servers;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job,
@@ -166,7 +168,7 @@ impl Backend for BullMq {
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
-        Box::new(queues::Queues(self.discover(None)))
+        reporting(queues::Queues(self.discover(None)))
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {
@@ -185,7 +187,7 @@ impl Backend for BullMq {
     }
 
     fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
-        Box::new(watch::QueueWatcher::new(self.discover(None)))
+        reporting(watch::QueueWatcher::new(self.discover(None)))
     }
 
     async fn probe_keys(&self, keys: &[Key]) -> Result<Vec<bool>, Error> {
@@ -194,7 +196,7 @@ impl Backend for BullMq {
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
         let keys = Box::new(key_scan::KeyScan::new(self.servers.clone(), queue));
-        Box::new(bull::KeysWithJobIds::new(self.clone(), queue, keys))
+        reporting(bull::KeysWithJobIds::new(self.clone(), queue, keys))
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
@@ -210,7 +212,7 @@ impl Backend for BullMq {
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
-        Box::new(jobs::Jobs::new(self.discover(query.queue.as_deref()), query))
+        reporting(jobs::Jobs::new(self.discover(query.queue.as_deref()), query))
     }
 
     async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
@@ -240,12 +242,12 @@ impl Backend for BullMq {
         if mode == AddsMode::Capture {
             adds
         } else {
-            Box::new(bull::AddsWithBull::new(self.clone(), queue, mode, adds))
+            reporting(bull::AddsWithBull::new(self.clone(), queue, mode, adds))
         }
     }
 
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
-        Box::new(schedules::Schedules(self.discover(queue)))
+        reporting(schedules::Schedules(self.discover(queue)))
     }
 
     async fn release(&self, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {

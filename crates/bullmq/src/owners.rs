@@ -234,13 +234,20 @@ async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>
     for (KeyRef { keyspace, key }, responses) in refs.iter().zip(responses.chunks(2)) {
         match text(&responses[0]) {
             Some(owner) => held.push(Target { keyspace: keyspace.clone(), key: Some(key.clone()), owner }),
-            None if number(&responses[1]) == Some(1) => {
+            None if number(&responses[1]) == Some(1) && is_deferred_add(conn, &keyspace.deferred_key(key)).await? => {
                 found.push(Key { has_deferred_add: true, ..Key::new(keyspace.queue(), key.clone(), None, now) });
             }
             None => {}
         }
     }
     Ok(held)
+}
+
+/// Tells a deferred add from a job whose ID starts with `dn:`. Only a job has a timestamp.
+async fn is_deferred_add(conn: &Connection, redis_key: &str) -> Result<bool, Error> {
+    let mut command = Pipeline::new();
+    command.cmd("HMGET").arg(redis_key).arg("timestamp");
+    Ok(conn.query(&command).await?.first().map(list) == Some(&[redis::Value::Nil]))
 }
 
 /// Returns a token that changes when the job finishes, is retried, or its ID is reused.

@@ -108,12 +108,13 @@ fn parse(target: &Target, results: &[Value], lists: Lists) -> Snapshot {
 
 fn with_owner(key: Key, id: &str, results: &[Value], lists: Lists) -> Snapshot {
     let [exists, job, rest @ ..] = results else { return Snapshot::Free };
-    let fields: Vec<Option<String>> = list(job).iter().map(text).collect();
     // A job ID can be the name of another of BullMQ's keys, in which case `HMGET` fails.
+    let is_hash = !list(job).is_empty();
+    let fields: Vec<Option<String>> = (0..FIELDS.len()).map(|index| list(job).get(index).and_then(text)).collect();
     let [job_key, group, added, finished, ..] = &fields[..] else { return Snapshot::Free };
     let exists = number(exists) == Some(1);
     // Schedules and their jobs share the `repeat:` prefix, but only jobs have a timestamp.
-    let is_job = exists && !NOT_JOBS.contains(&id) && (added.is_some() || !id.starts_with("repeat:"));
+    let is_job = exists && is_hash && !NOT_JOBS.contains(&id) && (added.is_some() || !id.starts_with("repeat:"));
     if key.kind == KeyKind::JobId && !is_job {
         return Snapshot::Free;
     }

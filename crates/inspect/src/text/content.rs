@@ -60,6 +60,11 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
             if *queues == 1 { ":" } else { ", including" },
             example = visible(example),
         ),
+        Omission::WrongType { name, found } => format!(
+            "Skipped the Redis key `{}`, which has the wrong type{}. A job ID or queue name may collide with that name.",
+            visible(name),
+            found.as_ref().map(|found| format!(" ({found})")).unwrap_or_default()
+        ),
         Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
     }
 }
