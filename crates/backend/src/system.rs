@@ -31,4 +31,6 @@ pub struct QueuePolicy {
     pub system: System,
     /// The deduplication rule as the JSON of Onceover's protocol, if the queue has one.
     pub rule: Option<String>,
+    /// Why any prediction for this queue can be wrong, each in complete sentences.
+    pub doubts: Vec<String>,
 }

@@ -2,6 +2,7 @@
 
 use crate::flavor::Flavor;
 use crate::keyspace::Keyspace;
+use crate::replica::Role;
 use onceover_backend::Content;
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
@@ -26,6 +27,8 @@ pub struct Cache {
     pub names_with_colon: HashSet<Keyspace>,
     /// The queues in which live adds were seen since the queue watcher last checked.
     pub added_to: HashSet<Keyspace>,
+    /// The server's role when it was last read.
+    pub role: Role,
     /// When the server last refused a command because it was out of memory.
     pub full_at: Option<Instant>,
 }

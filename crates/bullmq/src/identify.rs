@@ -3,6 +3,7 @@
 use crate::address::{Address, Login};
 use crate::connection::{Connection, Retry};
 use crate::error;
+use crate::replica::Role;
 use crate::value::{is_present, list, text};
 use onceover_backend::{Error, ErrorKind};
 use redis::{Pipeline, Value};
@@ -82,6 +83,9 @@ pub async fn identify(conn: &Connection) -> Result<Identity, Error> {
     };
     let policy = field("maxmemory_policy").filter(|policy| *policy != "noeviction" && field("maxmemory") != Some("0"));
     let is_replica = field("role").map(|role| matches!(role, "slave" | "replica"));
+    if mode == Mode::Single {
+        conn.cache().role = Role::parse(field("role"), field("master_link_status"));
+    }
     Ok(Identity { mode, product, is_replica, eviction_policy: policy.map(str::to_owned) })
 }
 

@@ -51,6 +51,7 @@ mod rediscovery;
 mod release;
 mod renewals;
 mod replay;
+mod replica;
 mod scan;
 mod schedules;
 mod script;
@@ -132,8 +133,9 @@ impl Backend for BullMq {
                 "This Redis server evicts keys when its memory is full (`{policy}`). BullMQ requires `maxmemory-policy noeviction`."
             )
         };
-        policy
-            .map(text)
+        let role = self.servers.role().warning().map(str::to_owned);
+        role.into_iter()
+            .chain(policy.map(text))
             .chain(self.servers.memory_warning())
             .chain(self.servers.missing_permissions())
             .chain(self.servers.resharding_warning())
@@ -144,7 +146,7 @@ impl Backend for BullMq {
         let capabilities = Capabilities::all()
             .without(Capability::AddClient, "BullMQ does not record which client sent an add.")
             .without(Capability::DuplicatePayloads, "The payloads of duplicates are not stored in Redis.");
-        if !self.servers.info.is_replica {
+        if self.servers.role() == replica::Role::Primary {
             return capabilities;
         }
         let reason = "This server is a read-only replica. To make changes, connect to its primary.";
@@ -164,6 +166,7 @@ impl Backend for BullMq {
     }
 
     async fn now(&self) -> Result<i64, Error> {
+        self.servers.refresh_role().await?;
         now(&self.servers.any().await?).await
     }
 
@@ -183,7 +186,9 @@ impl Backend for BullMq {
             flavor::Flavor::BullMq => System::BullMq,
             flavor::Flavor::Bull => System::Bull,
         };
-        Ok(QueuePolicy { queue: keyspace.queue(), system, rule: None })
+        let outdated = self.servers.refresh_role().await?.doubt().map(str::to_owned);
+        let doubts = outdated.into_iter().chain(mistyped::damage(&conn, &keyspace).await?).collect();
+        Ok(QueuePolicy { queue: keyspace.queue(), system, rule: None, doubts })
     }
 
     fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
@@ -196,7 +201,7 @@ impl Backend for BullMq {
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
         let keys = Box::new(key_scan::KeyScan::new(self.servers.clone(), queue));
-        reporting(bull::KeysWithJobIds::new(self.clone(), queue, keys))
+        reporting(replica::Checked::new(self.servers.clone(), bull::KeysWithJobIds::new(self.clone(), queue, keys)))
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {

@@ -5,6 +5,7 @@ use crate::connection::Connection;
 use crate::fields::{self, Selection};
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
+use crate::mistyped;
 use crate::snapshot::{self, Lists, Snapshot, Target, Unlisted};
 use crate::value::{list, number, text, time_ms};
 use crate::version::Version;
@@ -247,7 +248,11 @@ async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>
 async fn is_deferred_add(conn: &Connection, redis_key: &str) -> Result<bool, Error> {
     let mut command = Pipeline::new();
     command.cmd("HMGET").arg(redis_key).arg("timestamp");
-    Ok(conn.query(&command).await?.first().map(list) == Some(&[redis::Value::Nil]))
+    let is_deferred = conn.query(&command).await?.first().map(list) == Some(&[redis::Value::Nil][..]);
+    if !is_deferred {
+        mistyped::report(conn, redis_key);
+    }
+    Ok(is_deferred)
 }
 
 /// Returns a token that changes when the job finishes, is retried, or its ID is reused.

@@ -6,6 +6,7 @@ use crate::connection::Connection;
 use crate::identify::{self, Identity, Mode};
 use crate::keyspace::Keyspace;
 use crate::ranges::EVAL_COMMANDS;
+use crate::replica::{self, Role};
 use crate::sentinel::Sentinels;
 use crate::topology::{Kind, Topology};
 use onceover_backend::Error;
@@ -21,7 +22,6 @@ enum Deployment {
 pub struct ServerInfo {
     /// The product, version and address.
     pub title: String,
-    pub is_replica: bool,
     /// The `maxmemory-policy`, if the server can evict keys.
     pub eviction_policy: Option<String>,
 }
@@ -41,11 +41,8 @@ impl Servers {
         let (conn, identity) = identify::connect(&address, &settings.sentinel_login).await?;
         let (deployment, info) = match identity.mode {
             Mode::Single => {
-                let is_replica = identity.is_replica == Some(true);
-                (
-                    Deployment::Single(conn),
-                    ServerInfo { is_replica, ..ServerInfo::new(identity, &format!("at {address}")) },
-                )
+                let label = if identity.is_replica == Some(true) { " (replica)" } else { "" };
+                (Deployment::Single(conn), ServerInfo::new(identity, &format!("at {address}{label}")))
             }
             Mode::Cluster => {
                 let kind = Kind::Cluster { is_seed_primary: identity.is_replica == Some(false) };
@@ -88,6 +85,22 @@ impl Servers {
     /// Returns the same connection, or looks up the queue's server again if it was lost.
     pub async fn reconnect_if_lost(&self, conn: &Connection, keyspace: &Keyspace) -> Result<Connection, Error> {
         if conn.is_lost() { self.for_queue(keyspace).await } else { Ok(conn.clone()) }
+    }
+
+    /// Returns the server's last known role. A Sentinel or a cluster always leads to primaries.
+    pub fn role(&self) -> Role {
+        match &self.deployment {
+            Deployment::Single(conn) => conn.cache().role,
+            Deployment::Managed(_) => Role::Primary,
+        }
+    }
+
+    /// Reads the server's role again.
+    pub async fn refresh_role(&self) -> Result<Role, Error> {
+        match &self.deployment {
+            Deployment::Single(conn) => replica::refresh(conn).await,
+            Deployment::Managed(_) => Ok(Role::Primary),
+        }
     }
 
     /// Returns a warning if reads are slow because this user was denied the commands that check sizes.
@@ -149,6 +162,6 @@ impl Servers {
 impl ServerInfo {
     fn new(identity: Identity, location: &str) -> ServerInfo {
         let Identity { product, eviction_policy, .. } = identity;
-        ServerInfo { title: format!("{product} {location}"), is_replica: false, eviction_policy }
+        ServerInfo { title: format!("{product} {location}"), eviction_policy }
     }
 }

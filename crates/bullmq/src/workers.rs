@@ -3,6 +3,7 @@
 use crate::connection::Connection;
 use crate::error;
 use crate::keyspace::Keyspace;
+use crate::replica::Role;
 use crate::value::text;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -22,13 +23,17 @@ pub struct Workers(Option<HashMap<String, u64>>);
 
 impl Workers {
     pub async fn read(conn: &Connection) -> Result<Workers, Error> {
+        // Workers connect to the primary.
+        if conn.cache().role != Role::Primary {
+            return Ok(Workers(None));
+        }
         let clients_max = CLIENTS_MAX.min(conn.headroom().await?.budget() / CLIENT_BYTES);
         let info = optional(conn, "INFO", "clients").await?.unwrap_or_default();
         let clients = info.lines().find_map(|line| line.strip_prefix("connected_clients:")?.trim().parse().ok());
         if clients.is_none_or(|clients: usize| clients > clients_max) {
             return Ok(Workers(None));
         }
-        Ok(Workers(optional(conn, "CLIENT", "LIST").await?.as_deref().map(count_names)))
+        Ok(Workers(optional(conn, "CLIENT", "LIST").await?.map(|clients| count_names(&clients, conn.address.database()))))
     }
 
     /// Returns the number of a queue's workers, if it is known.
@@ -41,10 +46,14 @@ impl Workers {
     }
 }
 
-/// Counts the connection names in the response to `CLIENT LIST`, without the suffix of a named worker.
-fn count_names(clients: &str) -> HashMap<String, u64> {
+/// Counts the connection names of one database in the response to `CLIENT LIST`, without the suffix of a named worker.
+fn count_names(clients: &str, database: i64) -> HashMap<String, u64> {
+    fn field<'a>(line: &'a str, name: &str) -> Option<&'a str> {
+        line.split(' ').find_map(|field| field.strip_prefix(name))
+    }
     let mut counts = HashMap::new();
-    for name in clients.lines().filter_map(|line| line.split(' ').find_map(|field| field.strip_prefix("name="))) {
+    let lines = clients.lines().filter(|line| field(line, "db=").is_none_or(|number| number.parse() == Ok(database)));
+    for name in lines.filter_map(|line| field(line, "name=")) {
         let skip = name.find(':').map_or(0, |colon| colon + 1);
         let end = name[skip..].find(":w:").map_or(name.len(), |suffix| skip + suffix);
         *counts.entry(name[..end].to_owned()).or_default() += 1;

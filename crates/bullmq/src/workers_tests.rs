@@ -14,8 +14,8 @@ fn workers_are_recognized_in_every_spelling() {
         "bull:w:w:1",
         "",
     ];
-    let clients = names.map(|name| format!("id=3 name={name} age=1\n")).concat();
-    let workers = Workers(Some(count_names(&clients)));
+    let clients = names.map(|name| format!("id=3 name={name} age=1 db=2\n")).concat() + "name=bull:YTpi db=0";
+    let workers = Workers(Some(count_names(&clients, 2)));
     let count = |base| workers.count(&Keyspace::new(base));
     assert_eq!(["bull:embed", "bull:a:b", "bull:w", "other:embed"].map(count), [3, 1, 1, 0].map(Some));
     assert_eq!(Workers(None).count(&Keyspace::new("bull:embed")), None);

@@ -91,6 +91,7 @@ pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Er
     }
     let unchecked = keys.iter().filter_map(unchecked_note).inspect(|text| terminal::warn(text)).count();
     Ok(match pages.finish() {
+        _ if check && pages.is_outdated() => FAILURE,
         _ if check && keys.iter().any(Key::is_stuck) => STUCK,
         _ if check && (unchecked > 0 || pages.incomplete_note().is_some()) => FAILURE,
         _ if !check && pages.has_all_keys() => 0,

@@ -56,8 +56,13 @@ impl<'a, T> Listing<'a, T> {
     /// Returns whether the list has all the keys that the user may read, although it may lack job IDs.
     pub fn has_all_keys(&self) -> bool {
         let is_harmless =
-            |omission: &_| matches!(omission, Omission::UncheckedJobIds { .. } | Omission::ForbiddenQueues { .. } | Omission::WrongType { .. });
+            |omission: &_| matches!(omission, Omission::UncheckedJobIds { .. } | Omission::ForbiddenQueues { .. } | Omission::WrongType { .. } | Omission::Outdated);
         self.omissions().iter().all(is_harmless)
+    }
+
+    /// Returns whether the rows may differ from the primary's.
+    pub fn is_outdated(&self) -> bool {
+        self.omissions().contains(&Omission::Outdated)
     }
 
     /// Explains why the rows so far are incomplete. Returns `None` if nothing was left out.

@@ -57,7 +57,8 @@ fn diagnosis_lines(diagnosis: &Diagnosis) -> Vec<(Style, String)> {
     let style = match (diagnosis.stuck, diagnosis.blocked) {
         (true, _) => Style::Bad,
         (false, true) => Style::Warning,
-        (false, false) => Style::Good,
+        (false, false) if diagnosis.certain => Style::Good,
+        (false, false) => Style::Warning,
     };
     let mut lines = vec![(style, diagnosis.title.clone()), (Style::Plain, diagnosis.explanation.clone())];
     for fix in &diagnosis.fixes {

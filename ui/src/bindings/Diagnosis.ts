@@ -16,6 +16,10 @@ blocked: boolean,
  */
 stuck: boolean, 
 /**
+ * False if `blocked` and `stuck` rest on an assumption or on outdated data. The explanation says which.
+ */
+certain: boolean, 
+/**
  * `None` if the text is in use neither as a key nor as a job ID.
  */
 kind: BlockKind | null, 

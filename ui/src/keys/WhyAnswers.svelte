@@ -50,7 +50,7 @@
 
 {#each rows as { diagnosis, id } (id)}
   <div class="callout tone-{toneOf(diagnosis)}" data-testid="keys.why" data-blocked={diagnosis.blocked}>
-    <Icon name={diagnosis.stuck ? 'warn' : diagnosis.blocked ? 'info' : 'check'} />
+    <Icon name={diagnosis.stuck ? 'warn' : diagnosis.blocked || !diagnosis.certain ? 'info' : 'check'} />
     <div class="grow">
       <b>{diagnosis.title}</b>
       <div class="t2"><Sentence text={diagnosis.explanation} /></div>

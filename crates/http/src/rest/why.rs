@@ -33,6 +33,7 @@ pub fn schema() -> Value {
             "stuck": { "type": "boolean", "description": "Whether waiting will not end that" },
             "kind": { "enum": ["key", "job-id", null] },
             "owner": optional("string"),
+            "certain": { "type": "boolean" },
             "ownerState": optional("string"),
             "ttlMs": optional("integer"),
             "explanation": { "type": "string" },

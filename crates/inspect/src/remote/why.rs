@@ -4,9 +4,9 @@ use crate::actions::keys::removal_refusal;
 use crate::api::view::{ApiError, Diagnosis, WhySearch};
 use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
-use crate::text::diagnosis::{Context, diagnose, needs_fix};
+use crate::text::diagnosis::{Context, add_doubts, diagnose, needs_fix};
 use crate::why::server;
-use onceover_backend::{Backend, Key, QueueName, Verdict};
+use onceover_backend::{Backend, Key, QueueName, QueuePolicy, Verdict};
 
 /// Answers for one queue, or for the queues in which the text is in use. The answers name queues as the UI displays them.
 pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) -> Result<WhySearch, ApiError> {
@@ -43,7 +43,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
     if !needs_fix(key) {
         return Ok(None);
     }
-    let system = connection.backend.policy(&key.queue.to_string()).await?.system;
+    let QueuePolicy { system, doubts, .. } = connection.backend.policy(&key.queue.to_string()).await?;
     let cannot_remove = removal_refusal(&connection.backend, key).await?;
     let context = Context {
         queue: &key.queue,
@@ -54,6 +54,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
         obstacle: None,
     };
     let mut diagnosis = diagnose(key, context);
+    add_doubts(&mut diagnosis, &doubts);
     let cache = connection.cache();
     for fix in &mut diagnosis.fixes {
         let queue = cache.names.find(&fix.queue).map_or(fix.queue.as_str(), |queue| cache.names.display(queue));

@@ -60,6 +60,7 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
             if *queues == 1 { ":" } else { ", including" },
             example = visible(example),
         ),
+        Omission::Outdated => "It was read from a replica whose data may be out of date.".to_owned(),
         Omission::WrongType { name, found } => format!(
             "Skipped the Redis key `{}`, which has the wrong type{}. A job ID or queue name may collide with that name.",
             visible(name),

@@ -13,7 +13,7 @@ pub const GONE_JOB: &str = "A job that is gone leaves only its ID, which the que
 #[must_use]
 pub fn unknown_workers_reason(system: System) -> &'static str {
     match system {
-        System::BullMq | System::Bull => "Redis refused `CLIENT LIST` or `INFO`, or has too many clients to list.",
+        System::BullMq | System::Bull => "Redis is a replica, refused `CLIENT LIST` or `INFO`, or has too many clients to list.",
         _ => "No worker has registered for the queue, but a client can process jobs without registering.",
     }
 }

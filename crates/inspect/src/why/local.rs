@@ -79,6 +79,7 @@ fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {
         cannot_remove: job.and_then(|job| removal_refusal(core, job)).map(|refusal| refusal.to_string()),
         finished: finished.map(|job| local_key::state(Some(job.state_name(core.now)))),
         obstacle: None,
+        doubts: Vec::new(),
         recent: RecentAdds::default(),
     };
     // Clients can pull jobs without registering, so the lack of a registered worker proves nothing.

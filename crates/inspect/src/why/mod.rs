@@ -11,7 +11,7 @@ pub use local::ask_broker;
 pub use server::ask;
 
 use crate::api::view::{Diagnosis, Why, WhySearch};
-use crate::text::diagnosis::{Context, diagnose, unused};
+use crate::text::diagnosis::{Context, add_doubts, diagnose, unused};
 use crate::text::queue::Obstacle;
 use crate::text::rule::{self, DeduplicationRule};
 use crate::text::words::{code, count, plural};
@@ -64,6 +64,8 @@ struct Facts {
     /// The state of a finished job in this queue that has the text as its ID, but no longer blocks adds.
     finished: Option<JobState>,
     obstacle: Option<Obstacle>,
+    /// Why any prediction for this queue can be wrong.
+    doubts: Vec<String>,
     recent: RecentAdds,
 }
 
@@ -86,7 +88,7 @@ impl Facts {
         held.sort_by_key(|key| (!key.is_stuck(), !key.blocks_adds()));
         let mut diagnoses = held.into_iter().map(|key| diagnose(key, context));
         let mut diagnosis = diagnoses.next().unwrap_or_else(|| unused(&self.text, context));
-        let also = diagnoses.next();
+        let mut also = diagnoses.next();
         if let Some(caveat) = id_caveat.filter(|_| diagnosis.kind.is_none()) {
             let (queue, text) = (code(&self.queue.to_string()), code(&self.text));
             diagnosis.explanation =
@@ -100,6 +102,7 @@ impl Facts {
         if let Some(note) = self.rule_note(&diagnosis) {
             diagnosis.explanation += &format!(" {note}");
         }
+        also.iter_mut().chain([&mut diagnosis]).for_each(|diagnosis| add_doubts(diagnosis, &self.doubts));
         let why = Why {
             prefix: self.queue.prefix,
             queue: self.queue.name,

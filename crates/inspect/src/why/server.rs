@@ -61,7 +61,7 @@ async fn read_checked(backend: &dyn Backend, queue: &str, text: &str) -> Result<
 }
 
 async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, Error> {
-    let QueuePolicy { queue, system, rule } = backend.policy(queue).await?;
+    let QueuePolicy { queue, system, rule, doubts } = backend.policy(queue).await?;
     let invalid = |error| Error::new(ErrorKind::Other, format!("The server returned an invalid rule: {error}"));
     let rule = rule.map(|json| serde_json::from_str(&json)).transpose().map_err(invalid)?;
     let name = queue.to_string();
@@ -72,7 +72,7 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, E
     };
     let (text, recent) = (text.to_owned(), RecentAdds::default());
     let mut facts =
-        Facts { queue, text, system, rule, key, job_id, cannot_remove, finished: None, obstacle: None, recent };
+        Facts { queue, text, system, rule, key, job_id, cannot_remove, finished: None, obstacle: None, doubts, recent };
     if facts.has_waiting_owner() {
         // The prediction does not depend on the queue's state, so a failed read only shortens the explanation.
         facts.obstacle = backend.queue(&name).await.ok().as_ref().and_then(Obstacle::of);

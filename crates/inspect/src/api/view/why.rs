@@ -33,6 +33,8 @@ pub struct Diagnosis {
     pub blocked: bool,
     /// Whether waiting will not end that.
     pub stuck: bool,
+    /// False if `blocked` and `stuck` rest on an assumption or on outdated data. The explanation says which.
+    pub certain: bool,
     /// `None` if the text is in use neither as a key nor as a job ID.
     pub kind: Option<BlockKind>,
     /// The ID of the job that holds the key or ID.

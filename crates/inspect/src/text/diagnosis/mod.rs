@@ -31,6 +31,7 @@ pub fn diagnose(key: &Key, context: Context<'_>) -> Diagnosis {
     Diagnosis {
         blocked: key.blocks_adds(),
         stuck: key.is_stuck(),
+        certain: true,
         kind: Some(match key.kind {
             KeyKind::Key => BlockKind::Key,
             KeyKind::JobId => BlockKind::JobId,
@@ -50,6 +51,7 @@ pub fn unused(text: &str, context: Context<'_>) -> Diagnosis {
     Diagnosis {
         blocked: false,
         stuck: false,
+        certain: true,
         kind: None,
         owner: None,
         owner_state: None,
@@ -58,6 +60,15 @@ pub fn unused(text: &str, context: Context<'_>) -> Diagnosis {
         explanation: cause::explain_unused(text, context),
         fixes: Vec::new(),
         prevention: Vec::new(),
+    }
+}
+
+/// Adds the reasons why any prediction for the queue can be wrong.
+pub fn add_doubts(diagnosis: &mut Diagnosis, doubts: &[String]) {
+    if !doubts.is_empty() {
+        diagnosis.certain = false;
+        diagnosis.title += " (not certain)";
+        diagnosis.explanation += &format!(" {}", doubts.join(" "));
     }
 }
 
