@@ -44,10 +44,25 @@ pub struct Key {
     pub has_deferred_add: bool,
     /// Whether the server frees the key on the next add, which then creates a job.
     pub heals_on_next_add: bool,
+    /// What `heals_on_next_add` rests on, if the result depends on the library that sends the next add.
+    pub assumption: Option<Assumption>,
     /// The adds that created no job because of this owner; `None` if they were not counted.
     pub duplicates: Option<Duplicates>,
     /// The server's time when the key was read.
     pub read_at: i64,
+}
+
+/// The evidence about which library will send the next add. Redis does not record the libraries of a queue's producers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Assumption {
+    /// This version of BullMQ for Node.js opened the queue last, and nothing contradicts it.
+    RecordedVersion((u64, u64, u64)),
+    /// The queue's library records no version, or has its own numbers.
+    UnknownVersion,
+    /// The queue's jobs or events show an older library than the one that opened it last.
+    MixedLibraries,
+    /// This owner has blocked adds.
+    BlockedAdds,
 }
 
 /// The adds that a key or job ID has blocked.
@@ -212,6 +227,7 @@ impl Key {
             renewed_at: None,
             has_deferred_add: false,
             heals_on_next_add: false,
+            assumption: None,
             duplicates: None,
             read_at,
         }
@@ -242,6 +258,10 @@ impl Key {
             return;
         }
         self.duplicates = self.duplicates.or(before.duplicates);
+        // The earlier read may have searched more events.
+        if self.assumption.is_some() && before.assumption == Some(Assumption::BlockedAdds) {
+            (self.heals_on_next_add, self.assumption) = (false, before.assumption);
+        }
         if owner.has_unchecked_dependencies && earlier.blocked_by.is_some() {
             (owner.blocked_by, owner.has_unchecked_dependencies) = (earlier.blocked_by.clone(), false);
         }

@@ -29,6 +29,8 @@ pub struct Queue {
     pub counts: BTreeMap<JobState, u64>,
     /// `None` if the server does not report it.
     pub is_paused: Option<bool>,
+    /// Waiting jobs that no worker receives until the queue is resumed, although it is not paused.
+    pub stranded: u64,
     /// Connected workers; `None` if the server does not report them.
     pub workers: Option<u64>,
     /// The library that last wrote to the queue, such as `BullMQ 5.81.6`.

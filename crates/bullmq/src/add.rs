@@ -3,12 +3,12 @@
 use crate::connection::Connection;
 use crate::flavor::{self, Flavor};
 use crate::keyspace::{DEFAULT_PREFIX, Keyspace};
+use crate::libraries::{self, Version};
 use crate::links::CHILD_KEYS;
 use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, text};
-use crate::version::Version;
-use crate::{bull, queues};
+use crate::{bull, mistyped, queues};
 use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName};
 use redis::Pipeline;
 use serde_json::{Value as Json, json};
@@ -90,7 +90,26 @@ pub async fn check(
             problem.map(|problem| format!("BullMQ does not allow a job ID that {problem}."))
         }
     };
-    problem.map_or(Ok((conn, keyspace, flavor)), |problem| Err(Error::new(ErrorKind::InvalidInput, problem)))
+    if let Some(problem) = problem {
+        return Err(Error::new(ErrorKind::InvalidInput, problem));
+    }
+    if flavor == Flavor::BullMq {
+        check_queue(&conn, &keyspace, job.priority > Some(0)).await?;
+    }
+    Ok((conn, keyspace, flavor))
+}
+
+/// Fails unless the result of an add to this BullMQ queue is known. Returns the version to act as.
+async fn check_queue(conn: &Connection, keyspace: &Keyspace, has_priority: bool) -> Result<Version, Error> {
+    let version = Version::read(conn, keyspace).await?;
+    if let Some(reason) = version.add_refusal() {
+        return Err(Error::new(ErrorKind::Forbidden, reason));
+    }
+    mistyped::check_writable(conn, keyspace).await?;
+    if has_priority {
+        libraries::check_priority(conn, keyspace).await?;
+    }
+    Ok(version)
 }
 
 /// Returns the options that BullMQ stores for this add.
@@ -131,11 +150,8 @@ fn job_id_problem(id: &str) -> Option<&'static str> {
 
 /// Runs `scripts/add.lua`.
 pub async fn send(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -> Result<AddResult, Error> {
-    let version = Version::read(conn, keyspace).await?;
-    if let Some(reason) = version.add_refusal() {
-        return Err(Error::new(ErrorKind::Forbidden, reason));
-    }
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
+    let version = check_queue(conn, keyspace, options["priority"].as_f64() > Some(0.0)).await?;
     if let Some(limit) = options["sizeLimit"].as_u64().filter(|limit| (1..job.data.len() as u64).contains(limit)) {
         let message = format!("The payload is larger than the job's sizeLimit of {limit} bytes.");
         return Err(Error::new(ErrorKind::InvalidInput, message));
@@ -201,7 +217,7 @@ fn script_args<'a>(
         flag(dedup["extend"] == true),
         flag(dedup["replace"] == true),
         flag(dedup["keepLastIfActive"] == true),
-        flag(dedup["reschedule"] == true && !version.is_before_v6()),
+        flag(dedup["reschedule"] == true && version.has_reschedule()),
         owner.into(),
         flag(version.frees_orphaned_keys()),
         flag(version.is_before_v6()),

@@ -22,6 +22,9 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
             let keyspace = Keyspace::from(&same_queue[0].queue);
             let conn = servers.for_queue(&keyspace).await?;
             let flavor = flavor::current(&conn, &keyspace).await?;
+            if flavor == Flavor::BullMq && change != JobChange::Remove {
+                crate::mistyped::check_writable(&conn, &keyspace).await?;
+            }
             for job in same_queue {
                 outcomes.push(match flavor {
                     Flavor::BullMq => change_job(&conn, &keyspace, job, change).await?,
@@ -67,6 +70,9 @@ pub fn outcome(response: &Value) -> Outcome {
         Some("owns-children") => Refusal::OwnsChildren.into(),
         Some("next-run") => Refusal::NextRun.into(),
         Some("in-group") => Refusal::InGroup.into(),
+        Some("no-priorities") => Outcome::Refused(
+            "A job with a priority needs BullMQ 4 or later. BullMQ 3 or Bull uses this queue, and would never find the job.".to_owned(),
+        ),
         Some("too-deep") => {
             Outcome::Refused("The job is too deep in a long list. Searching for it would block Redis.".to_owned())
         }

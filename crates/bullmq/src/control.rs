@@ -4,6 +4,7 @@ use crate::bull;
 use crate::connection::Connection;
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
+use crate::libraries;
 use crate::links;
 use crate::script::{self, source};
 use crate::servers::Servers;
@@ -19,9 +20,15 @@ pub async fn set_paused(servers: &Servers, queue: &QueueName, is_paused: bool) -
     if flavor == Flavor::Bull {
         return bull::set_paused(&conn, &keyspace, is_paused).await;
     }
-    let keys = ["meta", "wait", "paused", "prioritized", "delayed", "marker", "events"].map(|name| keyspace.key(name));
-    let event = if is_paused { "paused" } else { "resumed" };
-    while number(&script::run(&conn, source!("pause.lua"), &keys, &[event]).await?) > Some(0) {}
+    crate::mistyped::check_writable(&conn, &keyspace).await?;
+    if is_paused {
+        libraries::check_pause(&conn, &keyspace).await?;
+    }
+    let moves_jobs = is_paused && libraries::pause_moves_jobs(&conn, &keyspace).await?;
+    let names = ["meta", "wait", "paused", "prioritized", "delayed", "marker", "events", "meta-paused"];
+    let keys = names.map(|name| keyspace.key(name));
+    let args = [if is_paused { "paused" } else { "resumed" }, if moves_jobs { "1" } else { "0" }];
+    while number(&script::run(&conn, source!("pause.lua"), &keys, &args).await?) > Some(0) {}
     Ok(())
 }
 

@@ -23,6 +23,7 @@ const COUNTS: [(&str, &str, JobState); 8] = [
     ("ZCARD", "failed", JobState::Failed),
     ("ZCARD", "completed", JobState::Completed),
 ];
+const PAUSED_LIST: usize = 3;
 /// The fields of the `meta` hash that are read.
 const SETTINGS: [&str; 7] = ["paused", "version", "library", "concurrency", "max", "duration", "opts.maxLenEvents"];
 /// `queue.rateLimit()` sets the limiter's count to this.
@@ -50,10 +51,12 @@ impl Reading {
         let amount = |name| setting(&settings, name).and_then(|value| parse_amount(&value));
         let rate = amount("max").zip(amount("duration")).map(|(max, duration_ms)| RateLimit { max, duration_ms });
         let version = setting(&settings, "version").or_else(|| setting(&settings, "library"));
+        let is_paused = setting(&settings, "paused").is_some();
         let queue = Queue {
             name: keyspace.queue(),
             counts,
-            is_paused: Some(setting(&settings, "paused").is_some()),
+            is_paused: Some(is_paused),
+            stranded: if is_paused { 0 } else { sizes[PAUSED_LIST] },
             workers: workers.count(keyspace),
             written_by: version.map(|version| version.replacen("bullmq:", "BullMQ ", 1)),
             limits: Limits { concurrency: amount("concurrency"), rate, window: None },
@@ -118,6 +121,7 @@ pub async fn read(conn: &Connection, queues: &[Keyspace], workers: &Workers) -> 
         let Some((time, responses)) = responses.split_first() else { continue };
         let reading = |(keyspace, responses)| Reading::new(keyspace, responses, time_ms(time), workers);
         let mut found: Vec<Reading> = batch.iter().zip(responses.chunks(COUNTS.len() + 1)).map(reading).collect();
+        confirm_stranded(conn, batch, &mut found).await?;
         subtract_markers(conn, batch, &mut found).await?;
         read_limiters(conn, batch, &mut found).await?;
         readings.append(&mut found);
@@ -126,6 +130,18 @@ pub async fn read(conn: &Connection, queues: &[Keyspace], workers: &Workers) -> 
     bull::complete_queues(conn, &mut queues).await?;
     readings.iter_mut().zip(queues).for_each(|(reading, queue)| reading.queue = queue);
     Ok(readings)
+}
+
+/// Reads the flag and the list again, because a pause or resume between two commands looks the same.
+async fn confirm_stranded(conn: &Connection, queues: &[Keyspace], readings: &mut [Reading]) -> Result<(), Error> {
+    for (keyspace, reading) in queues.iter().zip(readings).filter(|(_, reading)| reading.queue.stranded > 0) {
+        let mut commands = Pipeline::new();
+        commands.cmd("HMGET").arg(keyspace.key("meta")).arg("paused").cmd("LLEN").arg(keyspace.key("paused"));
+        let [flag, size] = &conn.query(&commands).await?[..] else { continue };
+        let is_paused = list(flag).iter().any(|flag| *flag != Value::Nil);
+        reading.queue.stranded = number(size).filter(|_| !is_paused).map_or(0, i64::unsigned_abs);
+    }
+    Ok(())
 }
 
 /// Subtracts markers from the number of waiting jobs.

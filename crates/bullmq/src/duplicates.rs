@@ -7,7 +7,7 @@ use crate::events::{self, Entry, EventKind, EventPage};
 use crate::keyspace::Keyspace;
 use crate::ranges::safe_count;
 use crate::value::list;
-use onceover_backend::{Dedup, Duplicates, Error, ErrorKind, JobState, Key, KeyKind};
+use onceover_backend::{Assumption, Dedup, Duplicates, Error, ErrorKind, JobState, Key, KeyKind};
 use redis::Pipeline;
 use std::collections::{HashMap, HashSet};
 
@@ -42,6 +42,11 @@ pub struct History {
     /// The jobs whose own add was reached. Older events are about an earlier job with that ID, or about the job that it replaced.
     added: HashSet<String>,
     finished_at: HashMap<String, i64>,
+    /// The ID of each job's newest event that shows that the job still existed.
+    alive_at: HashMap<String, (u64, u64)>,
+    /// The ID of each job's newest event about a deduplicated add.
+    blocked_at: HashMap<String, (u64, u64)>,
+    has_debounced: bool,
     oldest: Option<(u64, u64)>,
     events: usize,
     at_end: bool,
@@ -51,6 +56,13 @@ impl History {
     /// Reads the newest page of events.
     pub async fn start(conn: &Connection, keyspace: &Keyspace) -> Result<History, Error> {
         Ok(History::from_newest(events::before(conn, keyspace, None).await?))
+    }
+
+    /// Reads the newest page of events, and older ones until `limit` have been read.
+    pub async fn read(conn: &Connection, keyspace: &Keyspace, limit: usize) -> Result<History, Error> {
+        let mut history = History::start(conn, keyspace).await?;
+        history.finish(conn, keyspace, limit).await?;
+        Ok(history)
     }
 
     /// Starts with a queue's newest page of events.
@@ -101,6 +113,15 @@ impl History {
         let before = self.events;
         for Entry { id, kind } in entries {
             (self.oldest, self.events) = (Some(id), self.events + 1);
+            match &kind {
+                EventKind::Added { job, .. }
+                | EventKind::Waiting { job }
+                | EventKind::Delayed { job, .. }
+                | EventKind::Active { job }
+                | EventKind::Finished { job } => _ = self.alive_at.entry(job.clone()).or_insert(id),
+                EventKind::Deduplicated { job, .. } => _ = self.blocked_at.entry(job.clone()).or_insert(id),
+                _ => {}
+            }
             self.record_event(kind, id.0 as i64);
         }
         self.at_end = at_end || self.events == before;
@@ -121,6 +142,7 @@ impl History {
             }
             _ => return,
         };
+        self.has_debounced |= is_debounced;
         let is_current = !self.added.contains(&job);
         let tallies = self.jobs.entry(job).or_default();
         let tally = match key {
@@ -143,8 +165,26 @@ impl History {
         (count > 0).then_some(Tally { count, ..tally })
     }
 
+    /// Returns whether BullMQ 5 has sent a duplicate.
+    pub fn has_v5_events(&self) -> bool {
+        self.has_debounced
+    }
+
+    /// Overrules the recorded version for a key whose owner is gone. A deletion writes no event, so an add counts as blocked by the
+    /// missing job unless the job is known to have existed afterward.
+    pub fn correct_assumption(&self, key: &mut Key) {
+        let Some(owner) = key.owner.as_ref().filter(|_| key.assumption.is_some()) else { return };
+        let is_after_loss = self.blocked_at.get(&owner.id) > self.alive_at.get(&owner.id);
+        if self.tally(key).is_some_and(|tally| tally.debounced > 0 || is_after_loss) {
+            (key.heals_on_next_add, key.assumption) = (false, Some(Assumption::BlockedAdds));
+        } else if key.heals_on_next_add && self.has_debounced {
+            (key.heals_on_next_add, key.assumption) = (false, Some(Assumption::MixedLibraries));
+        }
+    }
+
     /// Fills in a row's duplicates, and when its TTL was last renewed.
     pub fn apply(&self, key: &mut Key) {
+        self.correct_assumption(key);
         let (tally, expires_at, oldest_at) = (self.tally(key), key.expires_at(), self.oldest.map(|(at, _)| at as i64));
         let Some(owner) = &mut key.owner else { return };
         let is_covered = self.added.contains(&owner.id);

@@ -5,6 +5,9 @@ use onceover_backend::{Error, ErrorKind};
 use redis::{ErrorKind as RedisKind, RedisError, ServerError, Value};
 use std::io;
 
+/// The first version with `LPOS`.
+pub const REDIS_MIN: &str = "6.0.6";
+
 /// Converts an error while opening a socket.
 pub fn from_connect(error: &io::Error, address: &Address) -> Error {
     let (cause, hint) = match error.kind() {
@@ -161,8 +164,12 @@ fn server_error(code: &str, detail: &str, address: &Address) -> Error {
         "LOADING" | "MASTERDOWN" | "BUSY" => {
             (ErrorKind::Unreachable, format!("{address} is temporarily unavailable: {detail}"))
         }
+        "ERR" if detail.starts_with("unknown command") && unknown_command(detail) == "LPOS" => (
+            ErrorKind::Forbidden,
+            format!("{address} has no LPOS command. This request needs Redis {REDIS_MIN} or later, with LPOS enabled."),
+        ),
         "ERR" if detail.starts_with("unknown command") => {
-            let command = detail.split(['\'', '`']).nth(1).unwrap_or_default().to_uppercase();
+            let command = unknown_command(detail);
             (
                 ErrorKind::Forbidden,
                 format!("{address} has disabled or renamed the {command} command, which this request needs."),
@@ -174,6 +181,10 @@ fn server_error(code: &str, detail: &str, address: &Address) -> Error {
         _ => (ErrorKind::Other, format!("{address} returned an error: {code} {detail}")),
     };
     Error::new(kind, text)
+}
+
+fn unknown_command(detail: &str) -> String {
+    detail.split(['\'', '`']).nth(1).unwrap_or_default().to_uppercase()
 }
 
 /// Explains a `NOPERM` error about a command (`… has no permissions to run the 'scan' command`) or about keys.

@@ -57,9 +57,9 @@ impl EventScan {
     /// Adds to keys what takes more than a quick read. [`EventScan::finish`] returns those that are left out here.
     pub async fn complete(&mut self, conn: &Connection, mut keys: Vec<Key>) -> Result<Vec<Key>, Error> {
         blockers::find_thoroughly(conn, &mut keys).await?;
-        let may_be_renewed = |key: &&Key| key.verdict() == Verdict::HeldUntilExpiry;
+        let needs_events = |key: &&Key| key.verdict() == Verdict::HeldUntilExpiry || key.heals_on_next_add;
         let queues: HashSet<Keyspace> =
-            keys.iter().filter(may_be_renewed).map(|key| Keyspace::from(&key.queue)).collect();
+            keys.iter().filter(needs_events).map(|key| Keyspace::from(&key.queue)).collect();
         for keyspace in queues {
             self.finish_history(conn, &keyspace).await?;
         }

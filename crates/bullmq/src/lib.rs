@@ -35,6 +35,7 @@ mod jobs;
 mod key_changes;
 mod key_scan;
 mod keyspace;
+mod libraries;
 mod links;
 mod live_adds;
 mod logs;
@@ -63,7 +64,6 @@ mod state;
 mod topology;
 mod unreadable;
 mod value;
-mod version;
 mod waiting;
 mod watch;
 mod workers;
@@ -136,6 +136,7 @@ impl Backend for BullMq {
         let role = self.servers.role().warning().map(str::to_owned);
         role.into_iter()
             .chain(policy.map(text))
+            .chain(self.servers.info.version_warning.clone())
             .chain(self.servers.memory_warning())
             .chain(self.servers.missing_permissions())
             .chain(self.servers.resharding_warning())

@@ -4,10 +4,10 @@ use crate::bull;
 use crate::connection::Connection;
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
+use crate::libraries::Version;
 use crate::owners::BATCH_SIZE;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
-use crate::version::Version;
 use onceover_backend::{Error, Job, JobAction, JobLinks, JobState};
 use redis::Pipeline;
 
@@ -30,7 +30,7 @@ pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Res
         let mut unsupported = Vec::new();
         if actions.contains(&JobAction::Replay) {
             let reason = Version::read(&conn, &keyspace).await?.add_refusal();
-            unsupported.extend(reason.map(|reason| (JobAction::Replay, reason.to_owned())));
+            unsupported.extend(reason.map(|reason| (JobAction::Replay, reason)));
         }
         for batch in same_queue.chunks(BATCH_SIZE) {
             let found = read_batch(&conn, &keyspace, batch).await?;

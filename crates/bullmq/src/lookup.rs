@@ -25,7 +25,7 @@ pub async fn find(servers: &Servers, queue: &str, kind: KeyKind, name: &str) -> 
     if matches!(key.verdict(), Verdict::Held | Verdict::LeftOver) && !key.is_stuck() {
         return Ok(Some(key));
     }
-    let history = match read_history(&conn, &keyspace).await {
+    let history = match History::read(&conn, &keyspace, EVENTS_MAX).await {
         // A key can be released without permission or room to read events.
         Err(error) if matches!(error.kind, ErrorKind::Forbidden | ErrorKind::TooLarge) => History::default(),
         history => history?,
@@ -35,12 +35,6 @@ pub async fn find(servers: &Servers, queue: &str, kind: KeyKind, name: &str) -> 
         Some(at) => Ok(renewals::recheck(&conn, &[key], at).await?.pop()),
         None => Ok(Some(key)),
     }
-}
-
-async fn read_history(conn: &Connection, keyspace: &Keyspace) -> Result<History, Error> {
-    let mut history = History::start(conn, keyspace).await?;
-    history.finish(conn, keyspace, EVENTS_MAX).await?;
-    Ok(history)
 }
 
 /// Reads rows again without their queues' events, and returns them in the same order.

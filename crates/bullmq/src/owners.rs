@@ -3,12 +3,10 @@
 use crate::blockers;
 use crate::connection::Connection;
 use crate::fields::{self, Selection};
-use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
-use crate::mistyped;
+use crate::{libraries, mistyped};
 use crate::snapshot::{self, Lists, Snapshot, Target, Unlisted};
 use crate::value::{list, number, text, time_ms};
-use crate::version::Version;
 use crate::waiting::WaitingJobs;
 use onceover_backend::budget::batches;
 use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
@@ -50,7 +48,7 @@ pub async fn read(conn: &Connection, waiting: &mut WaitingJobs, refs: &[KeyRef])
     }
     let mut found = reader.finish(unlisted).await?;
     read_options(conn, &mut found).await?;
-    mark_healing(conn, &mut found).await?;
+    libraries::judge_orphans(conn, &mut found).await?;
     Ok(found)
 }
 
@@ -193,30 +191,6 @@ async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> 
     };
     for (owner, record) in owners.into_iter().zip(records) {
         owner.dedup = record.text("opts").and_then(parse_dedup);
-    }
-    Ok(())
-}
-
-/// Marks the keys that the queue's version of BullMQ frees on the next add.
-async fn mark_healing(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> {
-    let mut orphans: BTreeMap<Keyspace, Vec<&mut Key>> = BTreeMap::new();
-    for key in keys {
-        if key.ttl_ms.is_none() && key.owner.as_ref().is_some_and(|owner| owner.state == JobState::Gone) {
-            orphans.entry(Keyspace::from(&key.queue)).or_default().push(key);
-        }
-    }
-    let queues: Vec<Keyspace> = orphans.keys().cloned().collect();
-    for batch in queues.chunks(BATCH_SIZE) {
-        let mut commands = Pipeline::new();
-        for keyspace in batch {
-            commands.cmd("HMGET").arg(keyspace.key("meta")).arg("version");
-        }
-        for (keyspace, response) in batch.iter().zip(conn.query(&commands).await?) {
-            let version = Version::parse(list(&response).first().and_then(text).as_deref());
-            // BullMQ also records its version in a Bull queue that it has merely opened.
-            let heals = version.frees_orphaned_keys() && flavor::of(conn, keyspace).await? == Flavor::BullMq;
-            orphans.remove(keyspace).into_iter().flatten().for_each(|key| key.heals_on_next_add = heals);
-        }
     }
     Ok(())
 }

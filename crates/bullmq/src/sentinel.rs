@@ -6,12 +6,19 @@ use crate::value::{list, text};
 use onceover_backend::{Error, ErrorKind};
 use redis::Value;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+/// How long a change waits for each of the other Sentinels. One that takes longer is left out for a few minutes.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The Sentinels that monitor one master.
 pub struct Sentinels {
     pub master: String,
     /// The one that responded last comes first.
     known: Mutex<Vec<Connection>>,
+    /// The epoch of the primary that [`Sentinels::primary`] returned last.
+    epoch: AtomicU64,
 }
 
 /// A Sentinel's description of a master or of another Sentinel.
@@ -20,6 +27,8 @@ pub struct Instance {
     pub host: String,
     pub port: u16,
     pub is_failing_over: bool,
+    /// Increases with each failover.
+    epoch: u64,
 }
 
 impl Sentinels {
@@ -35,7 +44,7 @@ impl Sentinels {
         let others = instances(&first.command(&["SENTINEL", "SENTINELS", &master]).await?);
         let others = others.iter().map(|other| Connection::new(first.address.announced(&other.host, other.port)));
         let known = Mutex::new([first.clone()].into_iter().chain(others).collect());
-        Ok(Sentinels { master, known })
+        Ok(Sentinels { master, known, epoch: AtomicU64::new(0) })
     }
 
     /// Returns the primary according to the first Sentinel that responds.
@@ -47,6 +56,7 @@ impl Sentinels {
                     if let Some(primary) = masters.into_iter().find(|master| master.name == self.master) {
                         known.rotate_left(index);
                         *locked(&self.known) = known;
+                        self.epoch.store(primary.epoch, Ordering::Relaxed);
                         return Ok(primary);
                     }
                 }
@@ -55,6 +65,23 @@ impl Sentinels {
         }
         let cause = first_error.map(|error| format!(" {error}")).unwrap_or_default();
         Err(Error::new(ErrorKind::Unreachable, format!("No Sentinel reports the primary of `{}`.{cause}", self.master)))
+    }
+
+    /// Returns whether no other Sentinel that responds knows of a failover or of a newer primary. Only the Sentinel that leads a
+    /// failover reports it.
+    pub async fn others_agree(&self) -> bool {
+        let (known, epoch) = (locked(&self.known).clone(), self.epoch.load(Ordering::Relaxed));
+        for other in known.iter().skip(1).filter(|other| !other.is_denied("SENTINEL")) {
+            let Ok(found) = tokio::time::timeout(CONFIRMATION_TIMEOUT, masters(other)).await else {
+                other.deny("SENTINEL");
+                continue;
+            };
+            let master = found.unwrap_or_default().into_iter().find(|master| master.name == self.master);
+            if master.is_some_and(|master| master.is_failing_over || master.epoch > epoch) {
+                return false;
+            }
+        }
+        true
     }
 }
 
@@ -70,6 +97,7 @@ fn instances(response: &Value) -> Vec<Instance> {
             name: field("name")?,
             host: field("ip")?,
             port: field("port")?.parse().ok()?,
+            epoch: field("config-epoch").and_then(|epoch| epoch.parse().ok()).unwrap_or(0),
             is_failing_over: field("flags").is_some_and(|flags| flags.contains("failover_in_progress")),
         })
     };

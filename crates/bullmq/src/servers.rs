@@ -3,6 +3,7 @@
 
 use crate::address::{Address, Settings};
 use crate::connection::Connection;
+use crate::error::REDIS_MIN;
 use crate::identify::{self, Identity, Mode};
 use crate::keyspace::Keyspace;
 use crate::ranges::EVAL_COMMANDS;
@@ -24,6 +25,8 @@ pub struct ServerInfo {
     pub title: String,
     /// The `maxmemory-policy`, if the server can evict keys.
     pub eviction_policy: Option<String>,
+    /// Says that the server is older than the minimum.
+    pub version_warning: Option<String>,
 }
 
 /// The servers behind one address. Clones share their connections.
@@ -162,6 +165,11 @@ impl Servers {
 impl ServerInfo {
     fn new(identity: Identity, location: &str) -> ServerInfo {
         let Identity { product, eviction_policy, .. } = identity;
-        ServerInfo { title: format!("{product} {location}"), eviction_policy }
+        let numbers = |version: &str| version.split('.').map(str::parse).collect::<Result<Vec<u32>, _>>().ok();
+        let is_old = product.strip_prefix("Redis ").and_then(numbers).is_some_and(|found| Some(found) < numbers(REDIS_MIN));
+        let version_warning = is_old.then(|| {
+            format!("{product} is not supported. Keys, adds, job details and most changes need Redis {REDIS_MIN} or later.")
+        });
+        ServerInfo { title: format!("{product} {location}"), eviction_policy, version_warning }
     }
 }

@@ -10,7 +10,7 @@ use serde_json::json;
 pub async fn set_paused(backend: &dyn Backend, args: &QueueOptions, is_paused: bool) -> Result<u8, Error> {
     backend.capabilities().require(Capability::Pause)?;
     let queue = find(backend, args).await?;
-    let is_change = queue.is_paused != Some(is_paused);
+    let is_change = queue.is_paused != Some(is_paused) || (!is_paused && queue.stranded > 0);
     if is_change {
         note(&actions::pause_preview(&queue, is_paused));
         if !args.yes && !is_confirmed(if is_paused { "Pause the queue?" } else { "Resume the queue?" }) {

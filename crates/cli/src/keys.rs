@@ -4,15 +4,18 @@ use crate::listing::Listing;
 use crate::{FAILURE, note, progress, scan_progress};
 use onceover_args::client::KeysOptions;
 use onceover_backend::{Backend, Error, Key, KeyKind, StuckReason, Verdict};
-use onceover_inspect::text::key::{holder, summary, time_left};
+use onceover_inspect::text::key::{assumption, holder, summary, time_left};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The exit code of `--check` if anything is stuck.
 const STUCK: u8 = 3;
 /// The progress line counts all rows so far, so it is not rebuilt for every page.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
+/// Queues whose assumptions are printed. `why` states them for any key.
+const ASSUMPTIONS_MAX: usize = 3;
 
 /// A row in `--json` output. Scripts rely on these field names.
 #[derive(Serialize)]
@@ -35,6 +38,8 @@ struct Line<'a> {
     blocked_by: Option<BlockedBy<'a>>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     ttl_is_minimum: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    assumption: Option<String>,
 }
 
 /// The fields that only job IDs have.
@@ -90,10 +95,15 @@ pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Er
         terminal::note_wrapped(format!("{}: {}", backend.title(), summary(&keys)));
     }
     let unchecked = keys.iter().filter_map(unchecked_note).inspect(|text| terminal::warn(text)).count();
+    let assumptions: BTreeSet<String> =
+        keys.iter().filter_map(|key| Some(format!("Keys without a job in {}: {}", key.queue, assumption(key)?))).collect();
+    if !terminal::is_closed() {
+        assumptions.iter().take(ASSUMPTIONS_MAX).for_each(terminal::note_wrapped);
+    }
     Ok(match pages.finish() {
         _ if check && pages.is_outdated() => FAILURE,
         _ if check && keys.iter().any(Key::is_stuck) => STUCK,
-        _ if check && (unchecked > 0 || pages.incomplete_note().is_some()) => FAILURE,
+        _ if check && (unchecked > 0 || !assumptions.is_empty() || pages.incomplete_note().is_some()) => FAILURE,
         _ if !check && pages.has_all_keys() => 0,
         code => code,
     })
@@ -133,6 +143,7 @@ fn print_json(key: &Key) {
             depth: job.depth,
         }),
         ttl_is_minimum: key.is_ttl_minimum,
+        assumption: assumption(key),
     });
 }
 

@@ -3,7 +3,7 @@
 use crate::listing::Listing;
 use crate::{note, progress, scan_progress};
 use onceover_backend::{Backend, Error, JobState, Queue};
-use onceover_inspect::text::queue::{lacks_workers, throttle_label, unknown_workers_reason};
+use onceover_inspect::text::queue::{STRANDED_LABEL, lacks_workers, stranded_sentence, throttle_label, unknown_workers_reason};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde_json::{Map, Value, json};
 
@@ -27,6 +27,9 @@ pub async fn list(backend: &dyn Backend, json: bool) -> Result<u8, Error> {
             terminal::note_wrapped(format!("? means that the number of workers is unknown. {reason}"));
         }
     }
+    for queue in &queues {
+        stranded_sentence(queue).inspect(|sentence| terminal::warn(&format!("{}: {sentence}", queue.name)));
+    }
     Ok(pages.finish())
 }
 
@@ -47,6 +50,7 @@ fn cells(queue: &Queue) -> [Text; 9] {
     let cell = |number: Option<u64>| Text::from(number.map_or_else(|| "?".to_owned(), |number| number.to_string()));
     let status = match (queue.is_paused, queue.throttle()) {
         (Some(true), _) => Text::styled(Style::Warning, "paused"),
+        _ if queue.stranded > 0 => Text::styled(Style::Warning, STRANDED_LABEL),
         _ if lacks_workers(queue) => Text::styled(Style::Warning, "no workers"),
         (_, Some(throttle)) => throttle_label(throttle).into(),
         (_, None) => Text::default(),

@@ -2,11 +2,12 @@
 //! supporting evidence.
 
 use crate::connection::Connection;
+use crate::error;
 use crate::fields::{self, Selection};
 use crate::flavor::{Flavor, probe};
 use crate::keyspace::Keyspace;
 use crate::value::{list, number, text};
-use onceover_backend::Error;
+use onceover_backend::{Error, ErrorKind};
 use redis::Pipeline;
 
 /// The commands that return the ID of one job in each state.
@@ -67,8 +68,30 @@ pub async fn recognize(conn: &Connection, candidates: Vec<Candidate<'_>>) -> Res
 
 /// Returns whether a Bull worker is known to wait on a queue. Only Bull's workers subscribe to its `delayed` channel.
 pub async fn has_workers(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    if conn.is_denied("PUBSUB") {
+        return Ok(false);
+    }
     let response = conn.command(&["PUBSUB", "NUMSUB", &keyspace.key("delayed")]).await?;
+    if error::is_unavailable(&response) {
+        conn.deny("PUBSUB");
+    }
     Ok(list(&response).get(1).and_then(number) > Some(0))
+}
+
+/// Returns whether Bull has a worker on a queue, or has added its newest numbered or waiting job. Older jobs prove nothing, because
+/// they remain after a migration to BullMQ.
+pub async fn is_in_use(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    if has_workers(conn, keyspace).await? {
+        return Ok(true);
+    }
+    let mut commands = Pipeline::new();
+    commands.cmd("GET").arg(keyspace.key("id"));
+    commands.cmd("LRANGE").arg(keyspace.key("wait")).arg(0).arg(0);
+    let ids = probe(conn, &commands).await?.iter().filter_map(|id| text(list(id).first().unwrap_or(id))).collect();
+    match has_bull_jobs(conn, keyspace, ids).await {
+        Err(error) if error.kind == ErrorKind::TooLarge => Ok(false),
+        found => Ok(found? == Some(true)),
+    }
 }
 
 /// Returns whether `id` is a counter under Bull's default prefix, which is all that remains of an empty queue.

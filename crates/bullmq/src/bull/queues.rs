@@ -24,6 +24,7 @@ pub async fn complete_queues(conn: &Connection, queues: &mut [Queue]) -> Result<
         }
         for (queue, exists) in batch.iter_mut().zip(conn.query(&commands).await?) {
             queue.is_paused = Some(number(&exists) == Some(1));
+            queue.stranded *= u64::from(queue.is_paused == Some(false));
             queue.written_by = Some("Bull".to_owned());
         }
     }

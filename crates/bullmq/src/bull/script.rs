@@ -7,6 +7,6 @@ use redis::Value;
 
 /// Runs a script after the shared functions, at most once.
 pub async fn run(conn: &Connection, keyspace: &Keyspace, script: &str, args: &[&str]) -> Result<Value, Error> {
-    let source = [include_str!("scripts/shared.lua"), script].concat();
+    let source = [include_str!("../scripts/access.lua"), include_str!("scripts/shared.lua"), script].concat();
     crate::script::run(conn, &source, &[keyspace.key("")], args).await
 }

@@ -2,7 +2,7 @@
 -- the first write.
 
 -- Returns an error reply if the user cannot run one of the commands in `names` (separated by spaces), otherwise nil.
--- `meta` is the key of a queue's meta hash.
+-- `meta` is a key of the queue that is neither a list nor a set. To check `INCR`, it must not be a string either.
 --
 -- Redis 6 has no `acl_check_cmd`, so each command is called with arguments that change nothing: they are invalid, or name a key
 -- that does not exist or has the wrong type. A full Redis refuses only a script's first write, so list that command first.
@@ -13,7 +13,8 @@ local function denial(meta, names)
     INCR = {meta}, LPUSH = {meta, 'x'}, RPUSH = {meta, 'x'}, SADD = {meta, 'x'}, RENAME = {absent, absent},
     HDEL = {absent, 'x'}, ZREM = {absent, 'x'}, GET = {absent}, LPOS = {absent, 'x'}, ZSCORE = {absent, 'x'},
     LREM = {absent, 1, 'x'}, LSET = {absent, 0, 'x'}, LTRIM = {absent, 0, 0}, ZRANGE = {absent, 0, 0},
-    LRANGE = {absent, 0, 0}, ZREVRANGEBYSCORE = {absent, 0, 0},
+    LRANGE = {absent, 0, 0}, ZREVRANGEBYSCORE = {absent, 0, 0}, SREM = {absent, 'x'},
+    LINSERT = {absent, 'BEFORE', 'x', 'x'},
   }
   local can_probe = not redis.acl_check_cmd and redis.call('EXISTS', meta) == 1
   for name in string.gmatch(names, '%S+') do

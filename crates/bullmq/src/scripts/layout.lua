@@ -19,3 +19,12 @@ local function ready_list(wait, paused, is_paused, version)
   return is_paused and is_v5 and paused or wait, is_v5
 end
 
+-- Returns whether the queue's workers may not read the `prioritized` set. BullMQ 3 and Bull keep priorities in `priority` instead, and
+-- only Bull's workers subscribe to `delayed`.
+local function lacks_prioritized(meta, version)
+  if version >= 3000000 and version < 4000000 then return true end
+  local base = string.sub(meta, 1, -#'meta' - 1)
+  if version == 0 and redis.call('TYPE', base .. 'priority').ok == 'zset' then return true end
+  return (redis.pcall('PUBSUB', 'NUMSUB', base .. 'delayed')[2] or 0) > 0
+end
+

@@ -19,6 +19,7 @@ local is_available = not meta[1] and not (meta[2] and redis.call('LLEN', KEYS[10
 -- BullMQ ignored the priority of a retried job up to 6.3.13.
 local version = version_number(meta[4])
 if from ~= 'delayed' and (is_v5 or (version >= 6000000 and version <= 6003013)) then priority = 0 end
+if priority > 0 and lacks_prioritized(KEYS[8], version) then return 'no-priorities' end
 -- A parent that has recorded the job's outcome waits for the job again.
 local parent, recorded_in, unrecord = from ~= 'delayed' and job[3], nil, 'HDEL'
 if parent and redis.call('EXISTS', parent) == 1 then

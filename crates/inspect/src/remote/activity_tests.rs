@@ -9,6 +9,7 @@ fn row() -> Queue {
         name: queue(),
         counts: [].into(),
         is_paused: None,
+        stranded: 0,
         workers: None,
         written_by: None,
         limits: Limits::default(),

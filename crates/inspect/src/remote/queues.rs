@@ -9,7 +9,7 @@ use crate::payload::Needle;
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
-use crate::text::queue::{lacks_workers, throttle_label, throttle_sentence};
+use crate::text::queue::{STRANDED_LABEL, lacks_workers, throttle_label, throttle_sentence};
 use crate::text::schedule::describe;
 use onceover_backend::{Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule};
 use onceover_engine::model::schedule::Timing;
@@ -42,6 +42,7 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
     let note = match queue.throttle() {
         _ if queue.is_paused == Some(true) => Some("paused"),
+        _ if queue.stranded > 0 => Some(STRANDED_LABEL),
         _ if lacks_workers(queue) => Some("no workers"),
         throttle => throttle.map(throttle_label),
     };
@@ -75,7 +76,7 @@ fn action_statuses(capabilities: &Capabilities, queue: &Queue) -> Vec<ActionStat
     let is_empty = JobState::LISTED.iter().all(|state| queue.counts.get(state) == Some(&0));
     let actions = [
         (Action::Pause, Capability::Pause, queue.is_paused == Some(true), "The queue is already paused."),
-        (Action::Resume, Capability::Pause, queue.is_paused == Some(false), "The queue is not paused."),
+        (Action::Resume, Capability::Pause, queue.is_paused == Some(false) && queue.stranded == 0, "The queue is not paused."),
         (Action::Clean, Capability::Clean, is_empty, "The queue has no jobs."),
     ];
     let status = |(action, capability, is_pointless, why): (Action, Capability, bool, &str)| {

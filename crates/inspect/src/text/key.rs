@@ -1,7 +1,7 @@
 //! Describes a key's owner, its remaining TTL and the effect of releasing it.
 
 use crate::text::words::{code, duration, plural, remaining_time, visible};
-use onceover_backend::{JobState, Key, KeyKind, Owner, StuckReason, Verdict};
+use onceover_backend::{Assumption, JobState, Key, KeyKind, Owner, StuckReason, Verdict};
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
 
@@ -29,7 +29,7 @@ pub fn holder(key: &Key) -> String {
             );
         }
         _ if key.kind == KeyKind::JobId => return job_id_holder(key, owner),
-        None if key.heals_on_next_add => return format!("The next add frees the key, because {job} no longer exists."),
+        None if key.heals_on_next_add => return format!("May be stuck: {job} no longer exists. Only BullMQ 6.3.7 or later frees the key on the next add."),
         _ => {}
     }
     let finished = |status: &str| match key.verdict() {
@@ -50,6 +50,25 @@ pub fn holder(key: &Key) -> String {
             format!("Held by {job} ({}){until}.{}", state.as_str(), owner_notes(key, owner))
         }
     }
+}
+
+/// States what the verdict on a key without an owner job assumes, if anything.
+pub fn assumption(key: &Key) -> Option<String> {
+    let evidence = match key.assumption? {
+        Assumption::RecordedVersion((major, minor, patch)) => {
+            format!("This assumes that the producers use BullMQ {major}.{minor}.{patch}, which opened the queue last.")
+        }
+        Assumption::UnknownVersion => {
+            "The queue does not record its BullMQ version, so this assumes an old one.".to_owned()
+        }
+        Assumption::MixedLibraries => {
+            "Several libraries or versions have used the queue, so this assumes the oldest.".to_owned()
+        }
+        Assumption::BlockedAdds => "The key has blocked adds, so this assumes that it will block the next one.".to_owned(),
+    };
+    Some(format!(
+        "{evidence} BullMQ 6.3.7 or later and the current Python client free a key whose job is gone on the next add. Older versions and Bull do not."
+    ))
 }
 
 fn job_id_holder(key: &Key, owner: &Owner) -> String {
@@ -178,7 +197,12 @@ pub fn summary(keys: &[Key]) -> String {
         ids => format!("{all} and {}", plural(ids, "blocking job ID")),
     };
     let (stuck_keys, stuck_ids) = (count(KeyKind::Key, true), count(KeyKind::JobId, true));
-    let Some(subject) = stuck_rows(stuck_keys, stuck_ids) else { return format!("{all}, none stuck.") };
+    let Some(subject) = stuck_rows(stuck_keys, stuck_ids) else {
+        return match keys.iter().filter(|key| key.heals_on_next_add).count() {
+            0 => format!("{all}, none stuck."),
+            doubtful => format!("{all}, of which {doubtful} may be stuck."),
+        };
+    };
     let ending = if stuck_keys + stuck_ids == 1 { "s" } else { "" };
     let can_expire = keys.iter().any(|key| key.ttl_ms.is_some() && key.is_stuck());
     let expiry = if can_expire { String::new() } else { format!("never expire{ending} and ") };

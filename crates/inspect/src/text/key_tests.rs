@@ -21,7 +21,7 @@ fn each_verdict_has_a_description() {
         (key(JobState::InNoList, None), "Stuck: job 7 has no state, so it will never run.", "never expires"),
         (
             Key { heals_on_next_add: true, ..key(JobState::Gone, None) },
-            "The next add frees the key, because job 7 no longer exists.",
+            "May be stuck: job 7 no longer exists. Only BullMQ 6.3.7 or later frees the key on the next add.",
             "no TTL",
         ),
     ];

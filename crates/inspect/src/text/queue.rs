@@ -56,6 +56,14 @@ pub fn lacks_workers(queue: &Queue) -> bool {
     is_waiting && queue.workers == Some(0) && count(JobState::Active) == Some(0)
 }
 
+pub const STRANDED_LABEL: &str = "partly resumed";
+
+/// Explains the waiting jobs that an incomplete resume has left behind, if there are any.
+pub fn stranded_sentence(queue: &Queue) -> Option<String> {
+    let jobs = plural(queue.stranded, "job");
+    (queue.stranded > 0).then(|| format!("The last resume left {jobs} where no worker looks. Resume the queue again."))
+}
+
 /// Returns a few words for a list of queues.
 pub fn throttle_label(throttle: Throttle) -> &'static str {
     match throttle {
@@ -67,6 +75,9 @@ pub fn throttle_label(throttle: Throttle) -> &'static str {
 
 /// Explains in a sentence which limit holds a queue's waiting jobs back, if any does. `now` is the server's time.
 pub fn throttle_sentence(queue: &Queue, now: i64) -> Option<String> {
+    if queue.stranded > 0 {
+        return stranded_sentence(queue);
+    }
     Some(match queue.throttle()? {
         Throttle::Rate(window) => {
             let left = duration(Millis(window.ends_at.saturating_sub(now).max(0)));

@@ -10,6 +10,16 @@ local function publish(channel, message) messages[#messages + 1] = {base .. chan
 
 -- Runs the planned writes and returns `result`. Returns an error instead if this user may not run all of them.
 local function commit(result)
+  if not redis.acl_check_cmd then
+    -- Redis 6 needs a key to probe with. An add starts by incrementing the counter, which creates one and only skips a number.
+    if writes[1] and writes[1][1] == 'INCR' then redis.call(unpack(table.remove(writes, 1))) end
+    local names = {}
+    for _, command in ipairs(writes) do
+      if not names[command[1]] then names[command[1]], names[#names + 1] = true, command[1] end
+    end
+    local denied = denial(base .. 'id', table.concat(names, ' '))
+    if denied then return denied end
+  end
   for _, command in ipairs(writes) do
     if redis.acl_check_cmd and not redis.acl_check_cmd(unpack(command)) then
       return redis.error_reply("NOPERM this user has no permissions to run the '" .. string.lower(command[1]) .. "' command")

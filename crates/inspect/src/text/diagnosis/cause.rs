@@ -1,7 +1,7 @@
 //! Words what an add with a key or job ID would do now, and why.
 
 use crate::text::diagnosis::Context;
-use crate::text::key::millis;
+use crate::text::key::{assumption, millis};
 use crate::text::queue::Obstacle;
 use crate::text::words::{ago, code, duration, plural, remaining_time};
 use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
@@ -10,7 +10,10 @@ use onceover_engine::time::Millis;
 pub const NOT_BLOCKED: &str = "Not blocked";
 
 pub fn title(key: &Key) -> &'static str {
-    let Some(owner) = key.owner.as_ref().filter(|_| key.blocks_adds()) else { return NOT_BLOCKED };
+    let Some(owner) = &key.owner else { return NOT_BLOCKED };
+    if key.heals_on_next_add {
+        return "Blocked unless the producer uses BullMQ 6.3.7 or later";
+    }
     match (key.stuck(), key.kind) {
         (Some(StuckReason::Stray), _) => "Stuck key",
         (Some(StuckReason::Renewed { .. }), _) => "Stuck key, kept alive by duplicates",
@@ -37,11 +40,8 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
         );
     };
     if key.heals_on_next_add {
-        let system = context.system.name();
-        return format!(
-            "{jobs} are not blocked in {queue}. {}, and this {system} version releases keys like this one on the next add.",
-            status(key, owner)
-        );
+        let (status, assumption) = (status(key, owner), assumption(key).unwrap_or_default());
+        return format!("{jobs} are probably accepted in {queue}. {status}, but still holds the key. {assumption}");
     }
     let cause = match key.kind {
         KeyKind::Key => key_cause(key, owner),
@@ -57,6 +57,7 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
             .map(|obstacle| obstacle.sentence().to_owned()),
         key.has_deferred_add.then(|| "A deferred add is stored with the key.".to_owned()),
         duplicates(key),
+        assumption(key),
         other_strategies(key, owner, context.system).map(str::to_owned),
         context
             .cannot_remove

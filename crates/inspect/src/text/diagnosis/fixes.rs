@@ -8,7 +8,7 @@ use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, QueueName, System
 
 /// Returns the fixes, starting with the one that lets the next add create a job.
 pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
-    let Some(owner) = key.owner.as_ref().filter(|_| key.blocks_adds()) else { return Vec::new() };
+    let Some(owner) = &key.owner else { return Vec::new() };
     let mut fixes = Vec::new();
     match key.kind {
         KeyKind::Key => fixes.push(release(key, owner, context)),
@@ -38,7 +38,7 @@ fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
             (true, true) => " The deferred add is discarded.",
             (true, false) => " The deferred add also becomes a job when that job finishes.",
         };
-        let risk = if key.is_stuck() { "" } else { key_text::EARLY_RELEASE_RISK };
+        let risk = if key.is_stuck() || key.heals_on_next_add { "" } else { key_text::EARLY_RELEASE_RISK };
         format!("Once the key is released, the next add will create a job.{risk}{deferred}")
     };
     let queue = key.queue.to_string();

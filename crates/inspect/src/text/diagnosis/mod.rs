@@ -31,7 +31,7 @@ pub fn diagnose(key: &Key, context: Context<'_>) -> Diagnosis {
     Diagnosis {
         blocked: key.blocks_adds(),
         stuck: key.is_stuck(),
-        certain: true,
+        certain: key.assumption.is_none(),
         kind: Some(match key.kind {
             KeyKind::Key => BlockKind::Key,
             KeyKind::JobId => BlockKind::JobId,
@@ -72,9 +72,9 @@ pub fn add_doubts(diagnosis: &mut Diagnosis, doubts: &[String]) {
     }
 }
 
-/// Returns whether the key or job ID blocks adds until somebody acts.
+/// Returns whether the key or job ID blocks adds, or may, until somebody acts.
 pub fn needs_fix(key: &Key) -> bool {
-    key.is_stuck() || key.verdict() == Verdict::Retained
+    key.is_stuck() || key.heals_on_next_add || key.verdict() == Verdict::Retained
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! Lists the one-line changes that keep a key or job ID from blocking adds again, in the terms of the system in use.
 
 use crate::api::view::Prevention;
-use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
+use onceover_backend::{Assumption, Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
 
 /// Returns alternatives, best first. A key or job ID that waiting will free has none.
 pub fn list(key: &Key, system: System) -> Vec<Prevention> {
     let Some(owner) = &key.owner else { return Vec::new() };
     match key.stuck() {
-        Some(StuckReason::Stray) => stray(owner, system),
+        Some(StuckReason::Stray) => stray(key, owner, system),
         Some(StuckReason::Renewed { .. }) => renewed(key, system),
         Some(StuckReason::Blocked(blocker)) => blocked(key, blocker, system),
         Some(StuckReason::Retained) => retained(owner, system),
@@ -49,16 +49,17 @@ fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
     }
 }
 
-fn stray(owner: &Owner, system: System) -> Vec<Prevention> {
+fn stray(key: &Key, owner: &Owner, system: System) -> Vec<Prevention> {
     // BullMQ ignores the TTL of such a key. A duplicate with these options also removes the TTL that the owner gave the key.
     if owner.dedup.is_some_and(|dedup| dedup.keep_last || (system == System::BullMq && dedup.ttl_ms.is_some())) {
         let text = "Do not combine `keepLastIfActive` with `ttl` and `extend`. Such an add makes a finished job's key permanent.";
         return vec![change(text, "deduplication: { id, keepLastIfActive: true }")];
     }
     let mut changes = vec![add_ttl(system)];
-    if system == System::BullMq && owner.state == JobState::Gone {
+    // A queue without a version may not use the npm package.
+    if system == System::BullMq && owner.state == JobState::Gone && key.assumption != Some(Assumption::UnknownVersion) {
         changes.push(change(
-            "Upgrade to BullMQ 6.3.7 or later, which releases keys like this one on the next add.",
+            "Upgrade every producer to BullMQ 6.3.7 or later, which releases keys like this one on the next add.",
             "npm install bullmq@latest",
         ));
     }
