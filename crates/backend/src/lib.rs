@@ -48,7 +48,7 @@ pub use guarded::{Guarded, WriteAccess};
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
 pub use key::{Assumption, Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, StuckReason, Verdict};
 pub use pages::{Omission, Page, Pages};
-pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, Throttle};
+pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle};
 pub use refusal::{JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};

@@ -31,6 +31,8 @@ pub struct Queue {
     pub is_paused: Option<bool>,
     /// Waiting jobs that no worker receives until the queue is resumed, although it is not paused.
     pub stranded: u64,
+    /// The number of schedules that can stop unnoticed. Zero if the server runs its schedules itself.
+    pub chained_schedules: u64,
     /// Connected workers; `None` if the server does not report them.
     pub workers: Option<u64>,
     /// The library that last wrote to the queue, such as `BullMQ 5.81.6`.
@@ -132,8 +134,30 @@ pub struct Schedule {
     pub every_ms: Option<u64>,
     /// When the next job becomes ready.
     pub next_at: Option<i64>,
-    /// Whether the schedule will never run again because its next job no longer exists.
-    pub is_stopped: bool,
+    pub state: ScheduleState,
+}
+
+/// Whether a schedule will run again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ScheduleState {
+    Running,
+    /// The schedule has reached its limit or its end date.
+    Finished,
+    /// Each job adds the one after it, and this chain has broken.
+    Stopped(StopCause),
+}
+
+/// What happened to the next job of a stopped schedule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StopCause {
+    /// The job no longer exists.
+    Missing,
+    /// The job was due and no longer exists. It may have been the last one, which only its options would show.
+    MissingOrLast,
+    /// The job with this ID is stored, but is in none of the queue's lists. It also blocks a new job for the same time.
+    Unlisted(String),
+    /// The job with this ID has finished without adding another.
+    NotContinued(String),
 }
 
 /// The number of jobs that completed, or failed, in one minute.

@@ -57,6 +57,7 @@ impl Reading {
             counts,
             is_paused: Some(is_paused),
             stranded: if is_paused { 0 } else { sizes[PAUSED_LIST] },
+            chained_schedules: responses.last().and_then(number).map_or(0, i64::unsigned_abs),
             workers: workers.count(keyspace),
             written_by: version.map(|version| version.replacen("bullmq:", "BullMQ ", 1)),
             limits: Limits { concurrency: amount("concurrency"), rate, window: None },
@@ -116,11 +117,12 @@ pub async fn read(conn: &Connection, queues: &[Keyspace], workers: &Workers) -> 
             for (command, name, _) in COUNTS {
                 commands.cmd(command).arg(keyspace.key(name));
             }
+            commands.cmd("ZCARD").arg(keyspace.key("repeat"));
         }
         let responses = conn.query(&commands).await?;
         let Some((time, responses)) = responses.split_first() else { continue };
         let reading = |(keyspace, responses)| Reading::new(keyspace, responses, time_ms(time), workers);
-        let mut found: Vec<Reading> = batch.iter().zip(responses.chunks(COUNTS.len() + 1)).map(reading).collect();
+        let mut found: Vec<Reading> = batch.iter().zip(responses.chunks(COUNTS.len() + 2)).map(reading).collect();
         confirm_stranded(conn, batch, &mut found).await?;
         subtract_markers(conn, batch, &mut found).await?;
         read_limiters(conn, batch, &mut found).await?;

@@ -54,6 +54,7 @@ mod renewals;
 mod replay;
 mod replica;
 mod scan;
+mod schedule_state;
 mod schedules;
 mod script;
 mod sentinel;

@@ -8,13 +8,11 @@ use crate::flavor::{self, Flavor};
 use crate::jobs::label;
 use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
-use crate::value::{list, number, text};
-use onceover_backend::{Error, Omission, Page, Pages, Schedule, async_trait};
-use redis::{Pipeline, Value};
-use std::time::Duration;
-
-/// Time between the two reads that confirm that a schedule has stopped.
-const CONFIRMATION_PAUSE: Duration = Duration::from_millis(100);
+use crate::schedule_state::{self, Chain};
+use crate::value::{list, text};
+use crate::waiting::WaitingJobs;
+use onceover_backend::{Error, Omission, Page, Pages, Schedule, ScheduleState, async_trait};
+use redis::Pipeline;
 
 /// Pages through schedules queue by queue, ordered by next run within a queue.
 pub struct Schedules(pub Discovery);
@@ -36,8 +34,8 @@ impl Pages<Schedule> for Schedules {
 }
 
 async fn read(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Schedule>, Error> {
-    let (mut rows, mut from) = (Vec::new(), 0);
-    loop {
+    let (mut rows, mut waiting) = (Vec::new(), WaitingJobs::default());
+    for from in (0..).step_by(BATCH_SIZE) {
         let mut command = Pipeline::new();
         command.cmd("ZRANGE").arg(keyspace.key("repeat")).arg(from).arg(from + BATCH_SIZE - 1).arg("WITHSCORES");
         let responses = conn.query(&command).await?;
@@ -45,24 +43,15 @@ async fn read(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Schedule>, E
         let found: Vec<(String, String)> =
             found.chunks(2).filter_map(|pair| Some((pair[0].clone()?, pair.get(1)?.clone()?))).collect();
         if found.is_empty() {
-            if flavor::of(conn, keyspace).await? == Flavor::Bull {
-                rows.iter_mut().for_each(bull::parse_schedule);
-            } else {
-                rows.iter_mut().filter(|row| row.pattern.is_none() && row.every_ms.is_none()).for_each(parse_legacy_id);
-            }
-            return Ok(rows);
+            break;
         }
+        let is_bull = flavor::of(conn, keyspace).await? == Flavor::Bull;
         let hashes: Vec<String> = found.iter().map(|(id, _)| keyspace.key(&format!("repeat:{id}"))).collect();
-        let selection =
-            Selection { short: &["pattern", "tz", "every", "ic"], values: &["name"], sizes: &[], allow_stale: true };
-        let mut with_known_job = Vec::new();
+        let short = &["pattern", "tz", "every", "ic", "limit", "endDate"];
+        let selection = Selection { short, values: &["name"], sizes: &[], allow_stale: true };
+        let mut chains = Vec::new();
         for ((id, next), mut record) in found.iter().zip(fields::read(conn, &hashes, selection).await?) {
-            let has_settings = record.get("pattern").or(record.get("every")).is_some();
-            // Only job schedulers count their iterations. For other IDs with several colons, BullMQ hashes the job's ID.
-            if has_settings && (record.get("ic").is_some() || id.matches(':').count() < 2) {
-                with_known_job.push(rows.len());
-            }
-            rows.push(Schedule {
+            let mut schedule = Schedule {
                 queue: keyspace.queue(),
                 id: id.clone(),
                 name: record.take("name").map(label),
@@ -70,41 +59,19 @@ async fn read(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Schedule>, E
                 time_zone: record.text("tz").map(str::to_owned),
                 every_ms: record.text("every").and_then(|every| every.parse().ok()),
                 next_at: next.parse::<f64>().ok().map(|next| next as i64),
-                is_stopped: false,
-            });
+                state: ScheduleState::Running,
+            };
+            if is_bull {
+                bull::parse_schedule(&mut schedule);
+            } else if schedule.pattern.is_none() && schedule.every_ms.is_none() {
+                parse_legacy_id(&mut schedule);
+            }
+            chains.push(Chain::new(schedule, &record, is_bull));
         }
-        mark_stopped(conn, keyspace, &mut rows, with_known_job).await?;
-        from += BATCH_SIZE;
+        schedule_state::judge(conn, keyspace, &mut waiting, &mut chains).await?;
+        rows.extend(chains.into_iter().map(|chain| chain.schedule));
     }
-}
-
-/// Marks the schedules whose next job does not exist. Each job adds the one after it, so these never run again.
-async fn mark_stopped(
-    conn: &Connection,
-    keyspace: &Keyspace,
-    rows: &mut [Schedule],
-    mut suspects: Vec<usize>,
-) -> Result<(), Error> {
-    // Repeatable jobs advance their schedule just before they add the job, so one observation is not enough.
-    for pause in [Duration::ZERO, CONFIRMATION_PAUSE] {
-        if suspects.is_empty() {
-            break;
-        }
-        tokio::time::sleep(pause).await;
-        let mut commands = Pipeline::new();
-        for Schedule { id, next_at, .. } in suspects.iter().map(|index| &rows[*index]) {
-            commands.cmd("EXISTS").arg(keyspace.key(&format!("repeat:{id}:{}", next_at.unwrap_or_default())));
-            commands.cmd("ZSCORE").arg(keyspace.key("repeat")).arg(id);
-        }
-        let responses = conn.query(&commands).await?;
-        let is_missing = |(index, responses): &(usize, &[Value])| {
-            let next_at = text(&responses[1]).and_then(|next| next.parse::<f64>().ok()).map(|next| next as i64);
-            number(&responses[0]) == Some(0) && next_at.is_some() && next_at == rows[*index].next_at
-        };
-        suspects = suspects.into_iter().zip(responses.chunks(2)).filter(is_missing).map(|(index, _)| index).collect();
-    }
-    suspects.into_iter().for_each(|index| rows[index].is_stopped = true);
-    Ok(())
+    Ok(rows)
 }
 
 /// Fills in a repeatable job of BullMQ 4 or early 5 from its ID, which is `NAME:JOB_ID:END_DATE:TIME_ZONE:PATTERN_OR_INTERVAL`.

@@ -105,6 +105,6 @@ pub(crate) fn schedule(schedule: &Value) -> Option<Schedule> {
         time_zone: string(&schedule["timezone"]),
         every_ms: schedule["repeatEvery"].as_u64(),
         next_at: timestamp(&schedule["nextRun"]),
-        is_stopped: false,
+        state: onceover_backend::ScheduleState::Running,
     })
 }

@@ -27,6 +27,7 @@ export function fixLabel({ fix }: ActiveAlert): string {
 export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> {
   closeAlerts();
   if (fix.action === 'viewQueue') return go('jobs', { queue });
+  if (fix.action === 'viewSchedules') return go('schedules', { q: queue });
   if (fix.action === 'viewFailedJobs') return go('jobs', { queue, state: 'failed' });
   if (fix.action === 'viewWaitingJobs') return go('jobs', { queue, state: 'waiting' });
   const isJobId = fix.action === 'viewJobIds' || kind === 'stuck_job_ids';

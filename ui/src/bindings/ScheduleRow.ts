@@ -36,4 +36,8 @@ last: string,
 /**
  * The job that the last run created or was deduplicated against.
  */
-lastJob: string | null, };
+lastJob: string | null, 
+/**
+ * Why a remote schedule will not run again.
+ */
+note?: string, };

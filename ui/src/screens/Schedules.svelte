@@ -202,11 +202,10 @@
             class="num"
             class:t3={row.finished}
             class:warn={row.last === 'stopped'}
-            title={row.finished
-              ? `Run limit reached. The schedule will be deleted: ${momentTitle(row.nextRun)}`
-              : row.last === 'stopped'
-                ? 'The next job no longer exists, so the schedule will not run again until your application recreates it.'
-                : momentTitle(row.nextRun)}>{nextRun(row)}</span
+            title={row.note ??
+              (row.finished
+                ? `Run limit reached. The schedule will be deleted: ${momentTitle(row.nextRun)}`
+                : momentTitle(row.nextRun))}>{nextRun(row)}</span
           >
         {:else if column === 'executions'}<span class="num" class:t3={row.executions === 0}
             >{count(row.executions)}{row.limit === null ? '' : ` of ${count(row.limit)}`}</span

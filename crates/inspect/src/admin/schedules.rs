@@ -92,6 +92,7 @@ fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
     };
     let last = schedule.last.as_ref();
     ScheduleRow {
+        note: None,
         name: rule.name.to_string(),
         queue: rule.spec.queue.to_string(),
         job_name: rule.spec.name.to_string(),

@@ -8,11 +8,12 @@ use onceover_broker::alert_store::LoggedAlert;
 use onceover_engine::time::Millis;
 
 impl AlertKind {
-    const ALL: [AlertKind; 11] = [
+    const ALL: [AlertKind; 12] = [
         AlertKind::NoWorker,
         AlertKind::StuckKeys,
         AlertKind::StuckJobIds,
         AlertKind::BlockedKeys,
+        AlertKind::StoppedSchedules,
         AlertKind::FailuresRise,
         AlertKind::RenewedKeys,
         AlertKind::LongWait,
@@ -29,6 +30,7 @@ impl AlertKind {
             AlertKind::StuckKeys => "stuck_keys",
             AlertKind::StuckJobIds => "stuck_job_ids",
             AlertKind::BlockedKeys => "blocked_keys",
+            AlertKind::StoppedSchedules => "stopped_schedules",
             AlertKind::FailuresRise => "failures_rise",
             AlertKind::RenewedKeys => "renewed_keys",
             AlertKind::LongWait => "long_wait",
@@ -50,7 +52,7 @@ impl AlertKind {
 
     pub(super) fn key_codes(self) -> &'static [KeyAlertCode] {
         match self {
-            AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait => &[],
+            AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait | AlertKind::StoppedSchedules => &[],
             AlertKind::StuckKeys => &[KeyAlertCode::OwnerMissing, KeyAlertCode::OwnerEnded],
             AlertKind::StuckJobIds => &[KeyAlertCode::Retained],
             AlertKind::BlockedKeys => &[KeyAlertCode::Blocked],
@@ -71,7 +73,7 @@ impl AlertKind {
             AlertKind::FailuresRise => Some(AlertCause::FailuresRise),
             AlertKind::LongWait => Some(AlertCause::LongWait),
             AlertKind::PostponedJobs => Some(AlertCause::PostponedJobs),
-            AlertKind::WorkerGone | AlertKind::LeaseLost | AlertKind::Twin => None,
+            AlertKind::WorkerGone | AlertKind::LeaseLost | AlertKind::Twin | AlertKind::StoppedSchedules => None,
         }
     }
 
@@ -85,6 +87,7 @@ impl AlertKind {
             AlertKind::StuckKeys => "Stuck keys",
             AlertKind::StuckJobIds => "Stuck job IDs",
             AlertKind::BlockedKeys => "Blocked flows",
+            AlertKind::StoppedSchedules => "Stopped schedules",
             AlertKind::FailuresRise => "High failure rate",
             AlertKind::RenewedKeys => "Keys kept alive by duplicates",
             AlertKind::LongWait => "Long wait time",
@@ -104,6 +107,7 @@ impl AlertKind {
             }
             AlertKind::StuckKeys => format!("{} in {queue}", plural(affected, "stuck key")),
             AlertKind::StuckJobIds => format!("{} in {queue}", plural(affected, "stuck job ID")),
+            AlertKind::StoppedSchedules => format!("{} in {queue}", plural(affected, "stopped schedule")),
             AlertKind::BlockedKeys if affected == 1 => format!("A key is held by a blocked flow in {queue}"),
             AlertKind::BlockedKeys => format!("{keys} held by blocked flows in {queue}"),
             AlertKind::RenewedKeys if affected == 1 => format!("Duplicates are keeping a key alive in {queue}"),
@@ -129,6 +133,7 @@ impl AlertKind {
             AlertKind::StuckJobIds => format!("peak: {}", plural(affected, "job ID")),
             AlertKind::WorkerGone | AlertKind::LeaseLost => format!("{jobs} interrupted"),
             AlertKind::Twin => format!("{keys} shared"),
+            AlertKind::StoppedSchedules => format!("peak: {}", plural(affected, "schedule")),
         }
     }
 }
@@ -149,6 +154,10 @@ impl Problem {
                 "A job has been waiting for more than {}. Add workers or raise the queue's limits.",
                 spelled_duration(Millis(WAIT_MAX))
             ),
+            AlertKind::StoppedSchedules => {
+                let subject = pick("Schedule {key} will", "One of them, {key}, will");
+                format!("{subject} not run again. {}", self.cause.as_deref().unwrap_or_default())
+            }
             AlertKind::StuckKeys => pick(
                 "{key} never expires and blocks new jobs. Release the key.",
                 "The keys never expire and block new jobs. Release them.",
@@ -194,6 +203,7 @@ impl Problem {
             AlertKind::StuckKeys | AlertKind::RenewedKeys => {
                 (AlertFixAction::ReleaseKeys, &*format!("Release {} keys…", count(self.count)))
             }
+            AlertKind::StoppedSchedules => (AlertFixAction::ViewSchedules, "View schedules"),
             AlertKind::StuckJobIds => (AlertFixAction::ViewJobIds, if is_one { "View job ID" } else { "View job IDs" }),
             AlertKind::BlockedKeys
             | AlertKind::PostponedJobs

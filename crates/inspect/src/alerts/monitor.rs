@@ -48,7 +48,7 @@ pub struct QueueMetrics {
     pub keys: BTreeMap<AlertKind, AffectedKeys>,
 }
 
-/// The keys and job IDs of one queue that have the same problem.
+/// The keys, job IDs or schedules of one queue that have the same problem.
 #[derive(Clone, Debug, Default)]
 pub struct AffectedKeys {
     pub count: u64,
@@ -57,6 +57,8 @@ pub struct AffectedKeys {
     /// The earliest known start of the problem.
     since: Option<i64>,
     first: Option<String>,
+    /// The cause of the first one's problem, if its kind has several.
+    pub cause: Option<String>,
 }
 
 impl AffectedKeys {
@@ -91,6 +93,8 @@ pub(super) struct Problem {
     pub is_in_grace_period: bool,
     /// One of the affected keys.
     pub key: Option<String>,
+    /// See [`AffectedKeys::cause`].
+    pub cause: Option<String>,
 }
 
 /// A queue's state carried over between checks.
@@ -177,6 +181,7 @@ impl QueueHistory {
             is_start_known: true,
             is_in_grace_period: false,
             key: None,
+            cause: None,
         };
         if let Some((no_worker_since, since)) = self.no_worker_since.zip(self.unserved_since) {
             problems.push(Problem {
@@ -200,6 +205,7 @@ impl QueueHistory {
                 is_start_known: keys.since.is_some() && !is_postponed,
                 is_in_grace_period: is_postponed && now - since < GRACE_PERIOD,
                 key: keys.first.clone(),
+                cause: keys.cause.clone(),
                 ..problem(kind, keys.count, since)
             });
         }

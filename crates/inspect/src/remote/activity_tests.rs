@@ -10,6 +10,7 @@ fn row() -> Queue {
         counts: [].into(),
         is_paused: None,
         stranded: 0,
+        chained_schedules: 0,
         workers: None,
         written_by: None,
         limits: Limits::default(),

@@ -1,4 +1,4 @@
-//! Derives a remote connection's alerts from its cache, without any request to the server.
+//! Derives a remote connection's alerts from its cache. Only schedules are read for this purpose.
 
 use crate::alerts::monitor::{AffectedKeys, Check, QueueMetrics};
 use crate::alerts::remote::RemoteTrackers;
@@ -9,9 +9,12 @@ use crate::query::key_alerts::stuck_code;
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::remote::omissions::Source;
-use onceover_backend::{Backend, JobState, Queue, QueueName};
+use crate::remote::poller::is_disconnected;
+use crate::text::queue::stop_cause;
+use onceover_backend::{Backend, Error, Instant, JobState, Queue, QueueName, ScheduleState, StopCause};
 use onceover_broker::common::clock::wall_now;
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
 /// A connection's share in its server's alerts.
 #[derive(Debug, Default)]
@@ -21,7 +24,16 @@ pub struct ConnectionAlerts {
     /// The server's time at the connection's first check, and at its last one after a poll.
     pub first_check_at: Option<i64>,
     last_poll_at: Option<i64>,
+    /// When each queue's schedules were read, and the stopped ones among them.
+    schedules: HashMap<QueueName, (Instant, Vec<(String, StopCause)>)>,
 }
+
+/// The shortest time between two reads of a queue's schedules, and the time that each of them adds.
+const SCHEDULES_INTERVAL: Duration = Duration::from_secs(10);
+const TIME_PER_SCHEDULE: Duration = Duration::from_millis(500);
+/// Queues whose schedules are read per check, and the most schedules that such a queue may have.
+const SCHEDULE_QUEUES_MAX: usize = 5;
+const SCHEDULES_MAX: u64 = 2_000;
 
 /// The cache is checked between polls only if it was polled this recently, in ms.
 const POLL_MAX_AGE: i64 = 10_000;
@@ -31,6 +43,47 @@ impl Connection {
     pub fn use_tracker(&self, trackers: &RemoteTrackers) {
         let tracker = trackers.get(&self.address);
         self.cache().alerts.tracker = tracker;
+    }
+
+    /// Reads the schedules of a few queues that may have changed.
+    pub async fn check_schedules(&self) -> Result<(), Error> {
+        let mut due: Vec<(Option<Instant>, QueueName)> = Vec::new();
+        {
+            let cache = &mut *self.cache();
+            let is_checked = |queue: &&Queue| (1..=SCHEDULES_MAX).contains(&queue.chained_schedules);
+            cache.alerts.schedules.retain(|name, _| cache.queues.get(name).filter(is_checked).is_some());
+            for queue in cache.queues.values().filter(is_checked) {
+                let read_at = cache.alerts.schedules.get(&queue.name).map(|(at, _)| *at);
+                let interval = SCHEDULES_INTERVAL.max(TIME_PER_SCHEDULE * queue.chained_schedules as u32);
+                if read_at.is_none_or(|at| at.elapsed() >= interval && !cache.activity.is_unchanged(Some(&queue.name), at)) {
+                    due.push((read_at, queue.name.clone()));
+                }
+            }
+        }
+        due.sort();
+        for (_, queue) in due.into_iter().take(SCHEDULE_QUEUES_MAX) {
+            let (read_at, result) = (Instant::now(), self.stopped_schedules(&queue).await);
+            let mut cache = self.cache();
+            let entry = cache.alerts.schedules.entry(queue).or_insert((read_at, Vec::new()));
+            match result {
+                Ok(stopped) => *entry = (read_at, stopped),
+                Err(error) if is_disconnected(&error) => return Err(error),
+                // The Schedules screen shows the error.
+                Err(_) => entry.0 = read_at,
+            }
+        }
+        Ok(())
+    }
+
+    async fn stopped_schedules(&self, queue: &QueueName) -> Result<Vec<(String, StopCause)>, Error> {
+        let (mut stopped, mut pages) = (Vec::new(), self.backend.schedules(Some(&queue.to_string())));
+        while let Some(page) = pages.next().await? {
+            stopped.extend(page.rows.into_iter().filter_map(|schedule| match schedule.state {
+                ScheduleState::Stopped(cause) => Some((schedule.id, cause)),
+                ScheduleState::Running | ScheduleState::Finished => None,
+            }));
+        }
+        Ok(stopped)
     }
 
     /// Checks for alerts after the poller has read the server.
@@ -115,6 +168,13 @@ fn check(cache: &Cache) -> Check {
             keys.entry(&key.queue).or_default().entry(kind).or_default().add_stuck(key);
         }
     }
+    for (queue, (_, stopped)) in &cache.alerts.schedules {
+        for (id, cause) in stopped {
+            let schedules = keys.entry(queue).or_default().entry(AlertKind::StoppedSchedules).or_default();
+            schedules.add(id, None);
+            schedules.cause.get_or_insert_with(|| stop_cause(cause));
+        }
+    }
     let metrics = |queue: &Queue| {
         let reported = |state| queue.counts.get(&state).copied();
         let count = |state| reported(state).unwrap_or_default();
@@ -160,6 +220,10 @@ fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
     let causes = AlertCause::ALL.map(|cause| Some(entry(cause.title(), limitation(cache, cause)?.to_owned())));
     let others = [
         cache.missing_keys_note().map(|note| entry(AlertKind::StuckKeys.label(), note)),
+        cache.queues.values().any(|queue| queue.chained_schedules > SCHEDULES_MAX).then(|| {
+            let reason = format!("Not detected in queues with more than {SCHEDULES_MAX} schedules.");
+            entry(AlertKind::StoppedSchedules.label(), reason)
+        }),
         cache.missing_queues_note().map(|note| entry("Unlisted queues", note)),
         Some(entry(
             "Disconnected workers, repeated stalls and shared keys",

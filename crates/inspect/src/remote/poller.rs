@@ -316,6 +316,7 @@ impl Poller {
             );
         }
         connection.refresh_keys(outdated).await?;
+        connection.check_schedules().await?;
         connection.check_alerts(self.has_all_queues);
         Ok(())
     }

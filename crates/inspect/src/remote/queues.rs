@@ -9,9 +9,9 @@ use crate::payload::Needle;
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
-use crate::text::queue::{STRANDED_LABEL, lacks_workers, throttle_label, throttle_sentence};
+use crate::text::queue::{STRANDED_LABEL, lacks_workers, stop_cause, throttle_label, throttle_sentence};
 use crate::text::schedule::describe;
-use onceover_backend::{Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule};
+use onceover_backend::{Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState};
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
@@ -177,9 +177,14 @@ fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
         next_run: schedule.next_at.unwrap_or(i64::MAX),
         executions: 0,
         limit: None,
-        finished: schedule.next_at.is_none(),
+        finished: schedule.next_at.is_none() || schedule.state == ScheduleState::Finished,
         last_at: None,
-        last: if schedule.is_stopped { "stopped".to_owned() } else { String::new() },
+        last: if matches!(schedule.state, ScheduleState::Stopped(_)) { "stopped".to_owned() } else { String::new() },
         last_job: None,
+        note: match &schedule.state {
+            ScheduleState::Running => None,
+            ScheduleState::Finished => Some("The schedule has reached its limit or its end date.".to_owned()),
+            ScheduleState::Stopped(cause) => Some(format!("The schedule has stopped. {}", stop_cause(cause))),
+        },
     }
 }

@@ -1,7 +1,7 @@
 //! Explains what keeps a remote queue's jobs from running.
 
-use crate::text::words::{count, duration, exact_duration, plural};
-use onceover_backend::{Job, JobState, Limits, Owner, Queue, System, Throttle};
+use crate::text::words::{code, count, duration, exact_duration, plural};
+use onceover_backend::{Job, JobState, Limits, Owner, Queue, StopCause, System, Throttle};
 use onceover_engine::time::Millis;
 
 /// Explains a job in the state [`JobState::Gone`].
@@ -115,4 +115,21 @@ pub fn limits(limits: &Limits) -> Vec<String> {
         format!("rate limit: {} per {period}", plural(rate.max, "job"))
     });
     concurrency.into_iter().chain(rate).collect()
+}
+
+/// Gives the cause and the fix for a stopped schedule.
+pub fn stop_cause(cause: &StopCause) -> String {
+    let restart = "add the schedule again from your application.";
+    match cause {
+        StopCause::Missing => format!("Its next job no longer exists. To restart it, {restart}"),
+        StopCause::MissingOrLast => {
+            format!("Its last job no longer exists and added no other. Unless it has reached its limit or end date, {restart}")
+        }
+        StopCause::Unlisted(job) => {
+            format!("Its next job, {}, is in none of the queue's lists. Remove that job, then {restart}", code(job))
+        }
+        StopCause::NotContinued(job) => {
+            format!("Job {} finished without adding the next one. Remove that job, then {restart}", code(job))
+        }
+    }
 }

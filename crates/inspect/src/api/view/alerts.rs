@@ -48,6 +48,7 @@ pub enum AlertKind {
     StuckKeys,
     StuckJobIds,
     BlockedKeys,
+    StoppedSchedules,
     FailuresRise,
     RenewedKeys,
     LongWait,
@@ -132,6 +133,7 @@ pub enum AlertFixAction {
     ViewWaitingJobs,
     ViewKeys,
     ViewJobIds,
+    ViewSchedules,
     ReleaseKeys,
 }
 

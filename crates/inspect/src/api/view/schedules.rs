@@ -50,4 +50,8 @@ pub struct ScheduleRow {
     pub last: String,
     /// The job that the last run created or was deduplicated against.
     pub last_job: Option<String>,
+    /// Why a remote schedule will not run again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub note: Option<String>,
 }
