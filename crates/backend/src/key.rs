@@ -102,6 +102,18 @@ pub struct Owner {
     pub blocked_by: Option<Blocker>,
     /// Whether the search for `blocked_by` ended early, because the flow is too large or part of it cannot be read.
     pub has_unchecked_dependencies: bool,
+    /// Whether `blocked_by` has the option that should have made its parent fail.
+    pub has_ignored_fail_option: bool,
+    /// For a finished job, the limit that its options set on keeping it. Read only for single keys.
+    pub retention: Option<Retention>,
+}
+
+/// When a finished job may be removed. The libraries check this only when another job of the queue finishes in the same way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Retention {
+    AgeMs(u64),
+    /// This many of the newest jobs are kept.
+    Count(u64),
 }
 
 /// A child, deeper descendant or other dependency that keeps a job waiting indefinitely.
@@ -142,6 +154,8 @@ impl Owner {
             dedup: None,
             blocked_by: None,
             has_unchecked_dependencies: false,
+            has_ignored_fail_option: false,
+            retention: None,
         }
     }
 }

@@ -22,6 +22,33 @@ impl System {
             System::Onceover => "Onceover",
         }
     }
+
+    /// Returns why the system's Node.js library throws for this custom job ID, as in "it is an integer".
+    pub fn job_id_rejection(self, id: &str) -> Option<&'static str> {
+        // The library compares the ID with the text of `parseInt(id)`.
+        let is_integer = id.parse::<f64>().is_ok_and(|number| {
+            number.is_nan() && id == "NaN" || number.abs() < 1e21 && (number.trunc() + 0.0).to_string() == id
+        });
+        match self {
+            System::BullMq if is_integer => Some("is an integer"),
+            System::BullMq if id.contains(':') && (id.split(':').count() != 3 || id.starts_with("0:")) => {
+                Some("contains a colon")
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether a job with this ID would be stored under a name that the system can use for other data.
+    pub fn is_reserved_job_id(self, id: &str) -> bool {
+        const NAMES: &str = "active completed delayed events failed id limiter marker meta meta-paused paused pc prioritized priority \
+                             repeat stalled stalled-check wait waiting-children";
+        const STARTS: [&str; 4] = ["de:", "dn:", "limiter:", "metrics:"];
+        const ENDS: [&str; 6] = [":lock", ":logs", ":dependencies", ":processed", ":failed", ":unsuccessful"];
+        matches!(self, System::BullMq | System::Bull)
+            && (NAMES.split(' ').any(|name| name == id)
+                || STARTS.iter().any(|start| id.starts_with(start))
+                || ENDS.iter().any(|end| id.ends_with(end)))
+    }
 }
 
 /// How a queue deduplicates adds.

@@ -9,7 +9,7 @@ use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::{bull, mistyped, queues};
-use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName};
+use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName, System};
 use redis::Pipeline;
 use serde_json::{Value as Json, json};
 
@@ -18,26 +18,6 @@ const DEFAULT_NAME: &str = "default";
 /// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
 const PRIORITY_MAX: i32 = (1 << 21) - 1;
-/// The Redis keys of a queue that a job's hash would overwrite if the job had that ID.
-const RESERVED_IDS: [&str; 17] = [
-    "active",
-    "completed",
-    "delayed",
-    "events",
-    "failed",
-    "id",
-    "limiter",
-    "marker",
-    "meta",
-    "paused",
-    "pc",
-    "prioritized",
-    "repeat",
-    "stalled",
-    "stalled-check",
-    "wait",
-    "waiting-children",
-];
 
 /// A job as BullMQ or Bull stores it.
 pub struct StoredJob<'a> {
@@ -138,14 +118,8 @@ fn without_nulls(mut object: Json) -> Json {
 }
 
 fn job_id_problem(id: &str) -> Option<&'static str> {
-    if id.parse::<i64>().is_ok_and(|number| number.to_string() == id) {
-        Some("is an integer")
-    } else if id.contains(':') && (id.split(':').count() != 3 || id.starts_with("0:")) {
-        Some("contains a colon")
-    } else {
-        let is_reserved = RESERVED_IDS.contains(&id) || ["de:", "dn:"].iter().any(|start| id.starts_with(start));
-        is_reserved.then_some("is the name of one of its own Redis keys")
-    }
+    let is_reserved = mistyped::is_queue_key(id) || ["de:", "dn:"].iter().any(|start| id.starts_with(start));
+    System::BullMq.job_id_rejection(id).or(is_reserved.then_some("is the name of one of its own Redis keys"))
 }
 
 /// Runs `scripts/add.lua`.

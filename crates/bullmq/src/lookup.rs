@@ -2,12 +2,13 @@
 
 use crate::connection::Connection;
 use crate::duplicates::{self, EVENTS_MAX, History};
+use crate::fields::{self, Selection};
 use crate::keyspace::Keyspace;
 use crate::owners::{self, KeyRef};
 use crate::servers::Servers;
 use crate::waiting::WaitingJobs;
 use crate::{blockers, queues, release, renewals};
-use onceover_backend::{Add, Decision, Error, ErrorKind, Key, KeyKind, Verdict};
+use onceover_backend::{Add, Decision, Error, ErrorKind, Key, JobState, KeyKind, Retention, Verdict};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// Reads a key or job ID with everything that a scan would report about it.
@@ -22,6 +23,7 @@ pub async fn find(servers: &Servers, queue: &str, kind: KeyKind, name: &str) -> 
     };
     let Some(mut key) = found else { return Ok(None) };
     blockers::find_thoroughly(&conn, std::slice::from_mut(&mut key)).await?;
+    read_advice_options(&conn, &mut key).await?;
     if matches!(key.verdict(), Verdict::Held | Verdict::LeftOver) && !key.is_stuck() {
         return Ok(Some(key));
     }
@@ -35,6 +37,29 @@ pub async fn find(servers: &Servers, queue: &str, kind: KeyKind, name: &str) -> 
         Some(at) => Ok(renewals::recheck(&conn, &[key], at).await?.pop()),
         None => Ok(Some(key)),
     }
+}
+
+/// Fills in the job options that decide which advice helps. They stay unknown if they cannot be read.
+async fn read_advice_options(conn: &Connection, key: &mut Key) -> Result<(), Error> {
+    let Some(owner) = &mut key.owner else { return Ok(()) };
+    let hash = match &owner.blocked_by {
+        Some(child) => Keyspace::from(&child.queue).key(&child.id),
+        None if key.kind == KeyKind::JobId && owner.finished_at.is_some() => Keyspace::from(&key.queue).key(&owner.id),
+        None => return Ok(()),
+    };
+    let record = match fields::read(conn, &[hash], Selection { values: &["opts"], ..Selection::default() }).await {
+        Err(error) if matches!(error.kind, ErrorKind::Forbidden | ErrorKind::TooLarge) => return Ok(()),
+        records => records?.pop().unwrap_or_default(),
+    };
+    let options: serde_json::Value = record.text("opts").and_then(|json| json.parse().ok()).unwrap_or_default();
+    if let Some(child) = &owner.blocked_by {
+        owner.has_ignored_fail_option = child.depth == 1 && options["fpof"] == true;
+        return Ok(());
+    }
+    let keep = &options[if owner.state == JobState::Failed { "removeOnFail" } else { "removeOnComplete" }];
+    let age = keep["age"].as_f64().map(|seconds| Retention::AgeMs((seconds * 1000.0) as u64));
+    owner.retention = age.or(keep.as_u64().or(keep["count"].as_u64()).map(Retention::Count));
+    Ok(())
 }
 
 /// Reads rows again without their queues' events, and returns them in the same order.

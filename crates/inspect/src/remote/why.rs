@@ -6,7 +6,7 @@ use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
 use crate::text::diagnosis::{Context, add_doubts, diagnose, needs_fix};
 use crate::why::server;
-use onceover_backend::{Backend, Key, QueueName, QueuePolicy, Verdict};
+use onceover_backend::{Backend, Key, KeyKind, QueueName, QueuePolicy, Verdict};
 
 /// Answers for one queue, or for the queues in which the text is in use. The answers name queues as the UI displays them.
 pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) -> Result<WhySearch, ApiError> {
@@ -45,6 +45,15 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
     }
     let QueuePolicy { system, doubts, .. } = connection.backend.policy(&key.queue.to_string()).await?;
     let cannot_remove = removal_refusal(&connection.backend, key).await?;
+    // Lists do not read the job options that the advice depends on.
+    let mut key = key.clone();
+    if key.kind == KeyKind::JobId
+        && let Some(fresh) = connection.backend.job_id(&key.queue.to_string(), &key.key).await?
+        && let Some((owner, fresh)) = key.owner.as_mut().zip(fresh.owner)
+    {
+        (owner.retention, owner.has_ignored_fail_option) = (fresh.retention, fresh.has_ignored_fail_option);
+    }
+    let key = &key;
     let context = Context {
         queue: &key.queue,
         system,

@@ -78,6 +78,7 @@ fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {
         job_id: job.map(|job| local_key::job_id(core, job, &mut blockers)),
         cannot_remove: job.and_then(|job| removal_refusal(core, job)).map(|refusal| refusal.to_string()),
         finished: finished.map(|job| local_key::state(Some(job.state_name(core.now)))),
+        colliding_job: None,
         obstacle: None,
         doubts: Vec::new(),
         recent: RecentAdds::default(),

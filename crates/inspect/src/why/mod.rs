@@ -11,7 +11,7 @@ pub use local::ask_broker;
 pub use server::ask;
 
 use crate::api::view::{Diagnosis, Why, WhySearch};
-use crate::text::diagnosis::{Context, add_doubts, diagnose, unused};
+use crate::text::diagnosis::{Context, add_doubts, collision, diagnose, unused};
 use crate::text::queue::Obstacle;
 use crate::text::rule::{self, DeduplicationRule};
 use crate::text::words::{code, count, plural};
@@ -20,27 +20,6 @@ use onceover_backend::{Add, Decision, JobState, Key, QueueName, System};
 
 const EMPTY_TEXT: &str =
     "The key or job ID is empty. An add without either is never a duplicate, unless its queue has a rule.";
-/// The Redis keys of a queue that have the same form as those of its jobs.
-const REDIS_NAMES: &[&str] = &[
-    "active",
-    "completed",
-    "delayed",
-    "events",
-    "failed",
-    "id",
-    "limiter",
-    "marker",
-    "meta",
-    "paused",
-    "pc",
-    "prioritized",
-    "priority",
-    "repeat",
-    "stalled",
-    "stalled-check",
-    "wait",
-    "waiting-children",
-];
 /// Answers that a search of all queues returns.
 const SEARCH_ANSWERS_MAX: usize = 5;
 
@@ -59,6 +38,8 @@ struct Facts {
     rule: Option<DeduplicationRule>,
     key: Option<Key>,
     job_id: Option<Key>,
+    /// The job that is stored under the name that the key would have.
+    colliding_job: Option<Key>,
     /// Why the job that holds the job ID cannot be removed.
     cannot_remove: Option<String>,
     /// The state of a finished job in this queue that has the text as its ID, but no longer blocks adds.
@@ -86,11 +67,13 @@ impl Facts {
         };
         let mut held: Vec<&Key> = self.key.iter().chain(&self.job_id).collect();
         held.sort_by_key(|key| (!key.is_stuck(), !key.blocks_adds()));
-        let mut diagnoses = held.into_iter().map(|key| diagnose(key, context));
+        let collision = self.colliding_job.as_ref().map(|job| collision(&self.text, job, context));
+        let mut diagnoses = collision.into_iter().chain(held.into_iter().map(|key| diagnose(key, context)));
         let mut diagnosis = diagnoses.next().unwrap_or_else(|| unused(&self.text, context));
         let mut also = diagnoses.next();
         if let Some(caveat) = id_caveat.filter(|_| diagnosis.kind.is_none()) {
             let (queue, text) = (code(&self.queue.to_string()), code(&self.text));
+            "Not blocked as a key, but not usable as a job ID".clone_into(&mut diagnosis.title);
             diagnosis.explanation =
                 format!("New jobs with key {text} are not blocked in {queue}. No job holds that key. {caveat}");
         }
@@ -131,20 +114,17 @@ impl Facts {
     /// confused with job 42.
     fn id_caveat(&self) -> Option<String> {
         let system = self.system.name();
-        if matches!(self.system, System::BullMq | System::Bull)
-            && REDIS_NAMES.contains(&&*self.text)
-            && self.job_id.is_none()
-        {
-            return Some(format!(
-                "Do not use it as `jobId`: {system} can store the queue's own data under that name, and then ignores the add."
-            ));
-        }
-        let is_integer = self.text.parse::<u64>().is_ok_and(|number| number.to_string() == self.text);
-        // Early versions and clients in other languages accept integers.
+        // Early versions and clients in other languages accept any ID.
         let has_blocked = self.recent.rows.iter().flatten().any(|add| add.decision == Decision::ExistingJobId)
             || self.job_id.as_ref().and_then(|id| id.duplicates).is_some_and(|duplicates| duplicates.count > 0);
-        (self.system == System::BullMq && is_integer && !has_blocked)
-            .then(|| format!("{system} does not accept an integer as `jobId`."))
+        let is_generated = self.text.bytes().all(|byte| byte.is_ascii_digit());
+        let rejection = self.system.job_id_rejection(&self.text);
+        if let Some(reason) = rejection.filter(|_| if is_generated { !has_blocked } else { self.job_id.is_none() }) {
+            return Some(format!("Do not use it as `jobId`: {system} for Node.js rejects the add, because the ID {reason}."));
+        }
+        (self.system.is_reserved_job_id(&self.text) && self.job_id.is_none()).then(|| {
+            format!("Do not use it as `jobId`: {system} can store the queue's own data under that name, and then ignores the add.")
+        })
     }
 
     /// Points to the queue's rule, which can be the reason for a missing job although the text blocks nothing.

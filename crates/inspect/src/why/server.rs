@@ -66,13 +66,15 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, E
     let rule = rule.map(|json| serde_json::from_str(&json)).transpose().map_err(invalid)?;
     let name = queue.to_string();
     let (key, job_id) = (backend.key(&name, text).await?, backend.job_id(&name, text).await?);
+    let shares_names = key.is_none() && matches!(system, System::BullMq | System::Bull);
+    let colliding_job = if shares_names { backend.job_id(&name, &format!("de:{text}")).await? } else { None };
     let cannot_remove = match &job_id {
         Some(id) => removal_refusal(backend, id).await?,
         None => None,
     };
     let (text, recent) = (text.to_owned(), RecentAdds::default());
     let mut facts =
-        Facts { queue, text, system, rule, key, job_id, cannot_remove, finished: None, obstacle: None, doubts, recent };
+        Facts { queue, text, system, rule, key, job_id, colliding_job, cannot_remove, finished: None, obstacle: None, doubts, recent };
     if facts.has_waiting_owner() {
         // The prediction does not depend on the queue's state, so a failed read only shortens the explanation.
         facts.obstacle = backend.queue(&name).await.ok().as_ref().and_then(Obstacle::of);

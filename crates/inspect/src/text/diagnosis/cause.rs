@@ -4,7 +4,7 @@ use crate::text::diagnosis::Context;
 use crate::text::key::{assumption, millis};
 use crate::text::queue::Obstacle;
 use crate::text::words::{ago, code, duration, plural, remaining_time};
-use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
+use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, Retention, StuckReason, System};
 use onceover_engine::time::Millis;
 
 pub const NOT_BLOCKED: &str = "Not blocked";
@@ -49,6 +49,7 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
     };
     let sentences = [
         Some(format!("{jobs} are blocked in {queue}. {cause}")),
+        due(key, owner),
         owner.blocked_by.as_ref().map(|blocker| blocked(key, blocker)),
         owner.abandoned.then(|| "No worker is processing the job.".to_owned()),
         context
@@ -121,6 +122,9 @@ fn key_cause(key: &Key, owner: &Owner) -> String {
 fn job_id_cause(key: &Key, owner: &Owner, context: Context<'_>) -> String {
     let (status, system) = (status(key, owner), context.system.name());
     let ignores = format!("{system} ignores every add with this ID until the job is removed.");
+    if let Some(retention) = owner.retention {
+        return format!("{status} and is still stored. {ignores} {}", retention_sentence(owner, retention, system));
+    }
     match (owner.state, context.system) {
         (JobState::Completed, _) => {
             format!("{status} and is still stored. {ignores} This is intended if each ID should run only once.")
@@ -134,6 +138,34 @@ fn job_id_cause(key: &Key, owner: &Owner, context: Context<'_>) -> String {
         ),
         _ => format!("{status}. The ID is in use until the job finishes."),
     }
+}
+
+fn retention_sentence(owner: &Owner, retention: Retention, system: &str) -> String {
+    let (option, verb) = match owner.state {
+        JobState::Failed => ("removeOnFail", "fails"),
+        _ => ("removeOnComplete", "completes"),
+    };
+    let limit = match retention {
+        Retention::AgeMs(ms) => format!("sets an age of {}", duration(millis(ms))),
+        Retention::Count(jobs) => format!("keeps the newest {}", plural(jobs, "job")),
+    };
+    format!("Its `{option}` {limit}, but {system} applies that only when another job in the queue {verb}.")
+}
+
+/// Says when a delayed owner will run. The time is rounded, because it is only the earliest end of the block.
+fn due(key: &Key, owner: &Owner) -> Option<String> {
+    const MINUTE: u64 = 60_000;
+    const DAY: u64 = 1_440 * MINUTE;
+    const YEAR: u64 = 365 * DAY;
+    let runs_at = owner.runs_at.filter(|_| owner.state == JobState::Delayed)?;
+    let left = u64::try_from(runs_at.saturating_sub(key.read_at)).unwrap_or(0);
+    let unit = [DAY, 60 * MINUTE, MINUTE].into_iter().find(|unit| left >= unit / 10 * 9).unwrap_or(1_000);
+    Some(match (left + YEAR / 2) / YEAR {
+        0 if left < 1_000 => "The job is due now.".to_owned(),
+        0..2 => format!("The job is due in about {}.", duration(millis((left + unit / 2) / unit * unit))),
+        years @ 2..20 => format!("The job is due in about {years} years."),
+        years => format!("The job is due in about {years} years. Check whether a timestamp was passed as `delay`."),
+    })
 }
 
 fn blocked(key: &Key, blocker: &Blocker) -> String {

@@ -6,8 +6,9 @@ mod cause;
 mod fixes;
 mod prevention;
 
-use crate::api::view::{BlockKind, Diagnosis};
+use crate::api::view::{BlockKind, Diagnosis, Prevention};
 use crate::text::queue::Obstacle;
+use crate::text::words::code;
 use onceover_backend::{Key, KeyKind, QueueName, System, Verdict};
 
 /// The facts about a question that the key itself does not have.
@@ -60,6 +61,30 @@ pub fn unused(text: &str, context: Context<'_>) -> Diagnosis {
         explanation: cause::explain_unused(text, context),
         fixes: Vec::new(),
         prevention: Vec::new(),
+    }
+}
+
+/// Describes a key that cannot be used, because `job` is stored under the key's name in Redis.
+pub fn collision(text: &str, job: &Key, context: Context<'_>) -> Diagnosis {
+    let explanation = format!(
+        "Adds with key {} fail in {} with a WRONGTYPE error, because job {} is stored under the Redis key that they need.",
+        code(text),
+        code(&context.queue.to_string()),
+        code(&job.key)
+    );
+    let mut diagnosis = diagnose(job, Context { cannot_remove: None, ..context });
+    diagnosis.fixes.retain(|fix| fix.unblocks);
+    diagnosis.fixes.iter_mut().for_each(|fix| fix.effect = fix.effect.replace("with this ID", "with this key"));
+    let prevention = Prevention {
+        text: "Do not start a job ID with `de:`.".to_owned(),
+        code: format!("jobId: {}", serde_json::Value::from(job.key.replace(':', "-"))),
+    };
+    Diagnosis {
+        kind: Some(BlockKind::Key),
+        title: "Key collides with a job ID".to_owned(),
+        explanation,
+        prevention: vec![prevention],
+        ..diagnosis
     }
 }
 

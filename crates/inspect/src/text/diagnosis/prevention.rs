@@ -10,7 +10,7 @@ pub fn list(key: &Key, system: System) -> Vec<Prevention> {
     match key.stuck() {
         Some(StuckReason::Stray) => stray(key, owner, system),
         Some(StuckReason::Renewed { .. }) => renewed(key, system),
-        Some(StuckReason::Blocked(blocker)) => blocked(key, blocker, system),
+        Some(StuckReason::Blocked(blocker)) => blocked(key, owner, blocker, system),
         Some(StuckReason::Retained) => retained(owner, system),
         None if key.kind == KeyKind::JobId && owner.state == JobState::Completed => retained(owner, system),
         None => Vec::new(),
@@ -78,14 +78,25 @@ fn renewed(key: &Key, system: System) -> Vec<Prevention> {
     setting.into_iter().chain([without_extend]).collect()
 }
 
-fn blocked(key: &Key, blocker: &Blocker, system: System) -> Vec<Prevention> {
+fn blocked(key: &Key, owner: &Owner, blocker: &Blocker, system: System) -> Vec<Prevention> {
     let mut changes = Vec::new();
-    if blocker.state == JobState::Failed {
+    if owner.has_ignored_fail_option {
+        let text = "The child has `failParentOnFailure`, but its parent did not fail. Older versions skip that option for a child that stalls, so upgrade the workers.";
+        let frees_id = if key.kind == KeyKind::JobId { " Also set `removeOnFail: true` on the parent." } else { "" };
+        changes.push(change(format!("{text}{frees_id}"), "npm install bullmq@latest"));
+    } else if blocker.state == JobState::Failed {
         let scope = if blocker.depth > 1 { "every child, at each level of the flow" } else { "each child of a flow" };
-        changes.push(change(
-            format!("Set this option on {scope}, so that the parent fails with it."),
-            "failParentOnFailure: true",
-        ));
+        changes.push(match key.kind {
+            KeyKind::Key => change(
+                format!("Set this option on {scope}, so that the parent fails with it."),
+                "failParentOnFailure: true",
+            ),
+            // A failed parent would keep its ID.
+            KeyKind::JobId => change(
+                format!("Set the first option on {scope}, so that the parent fails with it. Set the second on the parent, which frees its ID."),
+                "failParentOnFailure: true, removeOnFail: true",
+            ),
+        });
     }
     match key.kind {
         KeyKind::Key => changes.push(add_ttl(system)),
