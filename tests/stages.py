@@ -66,6 +66,8 @@ EXTENDED = [
           files("attach", "changes paused bull_changes commands other_libraries")),
     Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
           files("attach", "keys adds stuck reads bull large_values")),
+    Stage("attach-verdicts", "Mixed libraries, replicas and colliding names give no false verdict, and advice works",
+          files("attach", "untidy advice")),
     Stage("attach-ui", "The web UI connected to each type of server", files("attach", "connections window history alerts addresses targets")),
     Stage("attach-setup", "Saved connections, and connecting to Redis with ACLs, TLS, a cluster or a Sentinel",
           files("attach", "server tls topology saved_connections")),
@@ -115,7 +117,7 @@ GROUPS = {
     "extended": [stage.name for stage in EXTENDED],
     "quick": ["build", "clippy", "unit", "format", "tidy", "dedup"],
     "lint": ["clippy", "linters"],
-    "attach": ["attach-fixes", "attach-reads", "attach-ui", "attach-setup"],
+    "attach": ["attach-fixes", "attach-reads", "attach-verdicts", "attach-ui", "attach-setup"],
 }
 
 

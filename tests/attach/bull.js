@@ -35,6 +35,7 @@ const ACTIONS = {
   /** Returns the ID of the created or existing job. A null name adds a job without a name. */
   send: async (queue, { name = 'ship', data = { order: 42 }, options = {} }) =>
     String((await (name === null ? queue.add(data, options) : queue.add(name, data, options))).id),
+  attempt: (queue, { data = {}, options }) => queue.add('ship', data, options).then(job => String(job.id), () => null),
   release: (queue, { key }) => queue.client.del(queue.toKey(`de:${key}`)),
   take: async queue => (await queue.moveToActive())?.id,
   complete: async (queue, { id }) => void (await (await queue.getJob(id)).moveToCompleted('done', false, true)),

@@ -96,6 +96,17 @@ const ACTIONS = {
   lose: async (queue, { id }) => void (await redis.del(queue.toKey(id))),
   pause: queue => queue.pause(),
   resume: queue => queue.resume(),
+  /** Like `send`, but returns null if the library throws. */
+  attempt: (queue, { data = {}, options }) => queue.add('ship', data, options).then(job => job.id, () => null),
+  detach: async (queue, { id }) => (await queue.getJob(id)).removeChildDependency(),
+  /** Runs a real worker until the queue has no more ready jobs. Jobs named `bad` fail. */
+  drain: async (queue, { bullmq }) => {
+    const { Worker } = require(`./npm/node_modules/${bullmq}`);
+    const run = async job => (job.name === 'bad' ? Promise.reject(new Error('no stock')) : 'done');
+    const worker = new Worker(queue.name, run, { ...queue.worker.opts, autorun: true });
+    while (await queue.getJobCountByTypes('wait', 'active', 'prioritized')) await new Promise(done => setTimeout(done, 20));
+    await worker.close();
+  },
   schedule: async (queue, { id, repeat }) => (await queue.upsertJobScheduler(id, repeat, { name: 'nightly', data: { all: true } })).id,
   /** Many adds of both versions, and what became of each. */
   random: async (_, { prefix, queue, seed, count }) => {

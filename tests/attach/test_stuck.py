@@ -104,11 +104,11 @@ def test_reused_id(redis, bullmq):
 
 @pytest.mark.parametrize("package, heals", [("bullmq5", False), ("bullmq6", True)], ids=["bullmq5", "bullmq6"])
 def test_healing_version(redis, bullmq, package, heals):
-    """a key whose job is gone is stray on every version, but stuck only where the next add does not free it"""
+    """a key whose job is gone is stray on every version, and stuck where the next add does not free it; neither passes the check"""
     queue = Queue(redis, bullmq, f"healing-{package}", package)
     redis("DEL", queue.prefix + queue.add(deduplication={"id": "order"}))
     same([(row["verdict"], row["stuck"]) for row in queue.rows("--stray").values()], [("stray", not heals)])
-    same((list(queue.rows("--stuck")), queue.check()[0]), ([], 0) if heals else (["order"], 3))
+    same((list(queue.rows("--stuck")), queue.check()[0]), ([], 1) if heals else (["order"], 3))
     same(queue("add", key="order")["created"], heals)
 
 

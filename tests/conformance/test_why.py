@@ -169,7 +169,14 @@ class Trial:
         try:
             same(why["blocked"], bool(blocked))
             for kind in ("job-id", "key"):
-                same((kind, self.creates_job(queue, kind, text)), (kind, kind not in blocked))
+                is_created = self.creates_job(queue, kind, text)
+                if answers.get(kind, why)["certain"] or kind not in answers:
+                    same((kind, is_created), (kind, kind not in blocked))
+                elif is_created:
+                    blocked.pop(kind, None)
+                else:
+                    # Only one library adds here, so an assumption may only be too cautious.
+                    assert kind in blocked, "an add that was expected to free the key was blocked"
             # Removing a job can also release the key, so the key is fixed first.
             for kind in sorted(blocked, reverse=True):
                 self.check_fix(queue, text, blocked[kind])

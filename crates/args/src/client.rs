@@ -470,6 +470,12 @@ impl JobsArgs {
 impl RuleArgs {
     fn action(&mut self) -> Result<RuleAction> {
         let queue = self.server.take_operand(self.queue.take());
+        // A single empty argument may be an address from a variable that is not set.
+        if queue.as_ref().is_some_and(|queue| queue.trim().is_empty()) {
+            return Err(
+                "ADDRESS or QUEUE is empty. If it comes from a variable, check that the variable is set.".into()
+            );
+        }
         let has_fields = self.all || !self.same.is_empty();
         if !(has_fields || self.within.is_some() || self.extend || self.replace || self.dry_run || self.remove) {
             return Ok(RuleAction::Show(queue));

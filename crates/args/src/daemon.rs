@@ -220,7 +220,9 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
 
 /// Returns the database that the command line configures. `--port` alone selects a running broker, so it needs no default folder.
 fn configured(data: Result<DataPlace>, target: TargetFlags) -> Result<DataPlace> {
-    data.or_else(|error| if target.port.is_some() && !target.has_data { Ok(DataPlace::temporary()) } else { Err(error) })
+    data.or_else(
+        |error| if target.port.is_some() && !target.has_data { Ok(DataPlace::temporary()) } else { Err(error) },
+    )
 }
 
 impl ServeFlags {

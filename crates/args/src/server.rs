@@ -31,7 +31,10 @@ pub(crate) fn parse_queue(text: &str) -> Result<String, &'static str> {
 fn could_be_name(word: &str) -> bool {
     let has_port = word.rsplit_once(':').is_some_and(|(_, port)| port.bytes().all(|byte| byte.is_ascii_digit()));
     let is_host = word == "localhost" || word.matches('.').count() > 1;
-    !word.is_empty() && !has_port && !is_host && word.chars().all(|character| character.is_alphanumeric() || "-_.:{}".contains(character))
+    !word.is_empty()
+        && !has_port
+        && !is_host
+        && word.chars().all(|character| character.is_alphanumeric() || "-_.:{}".contains(character))
 }
 
 /// Says what to write instead of a name that was taken for ADDRESS.

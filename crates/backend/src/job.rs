@@ -204,7 +204,8 @@ impl JobsQuery {
         let texts: Vec<String> = texts.chain(error).chain([&*data]).map(str::to_lowercase).collect();
         let has = |word: &str| texts.iter().any(|text| text.contains(&word.to_lowercase()));
         // A word that was copied from JSON output still has its escapes.
-        let is_found = self.words.split_whitespace().all(|word| has(word) || has(&crate::content::decode_escapes(word)));
+        let is_found =
+            self.words.split_whitespace().all(|word| has(word) || has(&crate::content::decode_escapes(word)));
         (is_found || values().all(Content::is_loaded)).then_some(is_found)
     }
 }

@@ -46,9 +46,14 @@ pub use content::{Content, format_bytes};
 pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use guarded::{Guarded, WriteAccess};
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
-pub use key::{Assumption, Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, StuckReason, Verdict};
+pub use key::{
+    Assumption, Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, StuckReason, Verdict,
+};
 pub use pages::{Omission, Page, Pages};
-pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle};
+pub use queue::{
+    Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause,
+    Throttle,
+};
 pub use refusal::{JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};

@@ -2,9 +2,9 @@
 //! while they are out of memory.
 
 use crate::connection::Connection;
-use crate::{error, mistyped};
 use crate::ranges::run_scripts;
 use crate::value::number;
+use crate::{error, mistyped};
 use onceover_backend::{Error, ErrorKind};
 use redis::{Arg, Cmd, Pipeline, Value};
 

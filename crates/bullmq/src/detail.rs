@@ -6,6 +6,7 @@ use crate::fields::{self, Record, Selection};
 use crate::jobs::{gone, label, row};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
+use crate::snapshot::may_be_other_hash;
 use crate::value::{is_present, list, text};
 use crate::{atomic, children, flavor, logs, owners, queues, state};
 use onceover_backend::{Content, Error, JobDetail, JobField};
@@ -88,13 +89,12 @@ pub async fn read(
     let responses = atomic::query(conn, &commands).await?;
     let [kind, status @ ..] = responses.last().map_or(&[][..], list) else { return Ok(None) };
     // The ID could be the name of another of BullMQ's keys.
-    if text(kind).as_deref() != Some("hash") || ["meta", "repeat"].contains(&id) {
+    if text(kind).as_deref() != Some("hash") {
         return Ok(None);
     }
     let status = state::parse(status);
     let mut record = read_hash(conn, &keyspace.key(id), scope).await?;
-    // Schedules and their jobs share the `repeat:` prefix, but only jobs have a timestamp.
-    if id.starts_with("repeat:") && record.get("timestamp").is_none() {
+    if may_be_other_hash(id) && record.get("timestamp").is_none() {
         return Ok(None);
     }
     let state = match status.state {

@@ -3,9 +3,9 @@
 use crate::budget::Headroom;
 use crate::cache::MUTABLE_MAX_AGE;
 use crate::connection::Connection;
-use crate::{error, mistyped};
 use crate::owners::BATCH_SIZE;
 use crate::value::{list, number, text};
+use crate::{error, mistyped};
 use onceover_backend::budget::batches;
 use onceover_backend::{Content, Error};
 use redis::{Pipeline, Value};

@@ -8,7 +8,7 @@ use crate::owners::{self, KeyRef};
 use crate::servers::Servers;
 use crate::waiting::WaitingJobs;
 use crate::{blockers, queues, release, renewals};
-use onceover_backend::{Add, Decision, Error, ErrorKind, Key, JobState, KeyKind, Retention, Verdict};
+use onceover_backend::{Add, Decision, Error, ErrorKind, JobState, Key, KeyKind, Retention, Verdict};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// Reads a key or job ID with everything that a scan would report about it.

@@ -130,7 +130,17 @@ impl<T: Send, P: Pages<T>> Pages<T> for Reporting<P> {
             name: key[..key.floor_char_boundary(NAME_BYTES_MAX)].to_owned(),
             found: checked.as_ref().map(|(found, _)| found.clone()),
         };
-        self.pages.omissions().into_iter().chain(locked(&self.skipped).iter().map(omission)).collect()
+        // The jobs of a queue named `mail:de` are in order, although they look like keys of the queue `mail`.
+        let is_in_other_queue = |key: &str, conn: &Connection| {
+            let mut bases = key
+                .match_indices(":de:")
+                .map(|(at, _)| &key[..at + ":de".len()])
+                .filter(|base| base.matches(':').count() > 1);
+            bases.any(|base| conn.cache().flavors.contains_key(&Keyspace::new(base)))
+        };
+        let skipped = locked(&self.skipped);
+        let skipped = skipped.iter().filter(|(key, (conn, _))| !is_in_other_queue(key, conn));
+        self.pages.omissions().into_iter().chain(skipped.map(omission)).collect()
     }
 }
 

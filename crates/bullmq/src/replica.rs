@@ -38,7 +38,8 @@ impl Role {
     }
 
     pub fn warning(self) -> Option<&'static str> {
-        let label = "This server is a read-only replica. Its data can lag behind the primary's, and it cannot report workers.";
+        let label =
+            "This server is a read-only replica. Its data can lag behind the primary's, and it cannot report workers.";
         self.doubt().or((self != Role::Primary).then_some(label))
     }
 }

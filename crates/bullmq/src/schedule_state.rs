@@ -53,14 +53,17 @@ impl Chain {
     /// Returns whether no run follows the one at `next_at` because of the end date. `None` if that depends on the cron pattern.
     fn is_at_end(&self, now: i64) -> Option<bool> {
         let Some(ends_at) = self.ends_at else { return Some(false) };
-        let following = self.schedule.next_at.zip(self.schedule.every_ms).map(|(at, every)| at.saturating_add_unsigned(every));
+        let following =
+            self.schedule.next_at.zip(self.schedule.every_ms).map(|(at, every)| at.saturating_add_unsigned(every));
         if ends_at < now { Some(true) } else { following.map(|following| following > ends_at) }
     }
 
     /// Returns the state of a schedule whose next job does not exist.
     fn without_job(&self, now: i64) -> ScheduleState {
         match (self.is_at_limit, self.is_at_end(now)) {
-            _ if self.schedule.next_at > Some(now) && self.ends_at.is_none_or(|end| Some(end) >= self.schedule.next_at) => {
+            _ if self.schedule.next_at > Some(now)
+                && self.ends_at.is_none_or(|end| Some(end) >= self.schedule.next_at) =>
+            {
                 ScheduleState::Stopped(StopCause::Missing)
             }
             (Some(true), _) | (_, Some(true)) => ScheduleState::Finished,
@@ -78,7 +81,9 @@ impl Chain {
                 ScheduleState::Stopped(StopCause::Unlisted(job.id.clone()))
             }
             // A job that ran and added no other is what a cron pattern leaves before its end date.
-            _ if is_last || self.is_at_limit == Some(true) || self.is_at_end(now) != Some(false) => ScheduleState::Finished,
+            _ if is_last || self.is_at_limit == Some(true) || self.is_at_end(now) != Some(false) => {
+                ScheduleState::Finished
+            }
             _ => ScheduleState::Stopped(StopCause::NotContinued(job.id.clone())),
         }
     }

@@ -13,8 +13,6 @@ use redis::{Pipeline, Value};
 
 /// Entries of a waiting list that one command searches, which takes about 0.1ms.
 const SEARCHED_MAX: i64 = 10_000;
-/// Hashes in a queue's keyspace that are not jobs.
-const NOT_JOBS: [&str; 2] = ["meta", "repeat"];
 /// The last two change whenever a worker starts the job.
 const FIELDS: [&str; 6] = ["deid", "gid", "timestamp", "finishedOn", "processedOn", "ats"];
 
@@ -67,6 +65,11 @@ pub async fn read(conn: &Connection, targets: &[Target], lists: Lists) -> Result
     Ok(targets.iter().zip(ends).map(|(target, end)| parse(target, list(&responses[end]), lists)).collect())
 }
 
+/// Returns whether a hash with this name can hold a queue's settings or a schedule. Only a job has a timestamp.
+pub fn may_be_other_hash(id: &str) -> bool {
+    id == "meta" || id.starts_with("repeat:")
+}
+
 fn push_commands(commands: &mut Pipeline, Target { keyspace, key, owner }: &Target, lists: Lists) {
     commands.cmd("MULTI");
     commands.cmd("TIME");
@@ -113,8 +116,7 @@ fn with_owner(key: Key, id: &str, results: &[Value], lists: Lists) -> Snapshot {
     let fields: Vec<Option<String>> = (0..FIELDS.len()).map(|index| list(job).get(index).and_then(text)).collect();
     let [job_key, group, added, finished, ..] = &fields[..] else { return Snapshot::Free };
     let exists = number(exists) == Some(1);
-    // Schedules and their jobs share the `repeat:` prefix, but only jobs have a timestamp.
-    let is_job = exists && is_hash && !NOT_JOBS.contains(&id) && (added.is_some() || !id.starts_with("repeat:"));
+    let is_job = exists && is_hash && (added.is_some() || !may_be_other_hash(id));
     if key.kind == KeyKind::JobId && !is_job {
         return Snapshot::Free;
     }

@@ -168,7 +168,9 @@ impl Topology {
     async fn primary_for_change(self: &Arc<Self>, sentinels: &Sentinels) -> Result<Connection, Error> {
         let started = Instant::now();
         while started.elapsed() < FAILOVER_WAIT {
-            if let (primary, false) = self.ask_sentinels(sentinels).await? && sentinels.others_agree().await {
+            if let (primary, false) = self.ask_sentinels(sentinels).await?
+                && sentinels.others_agree().await
+            {
                 return Ok(primary);
             }
             tokio::time::sleep(FAILOVER_POLL_INTERVAL).await;

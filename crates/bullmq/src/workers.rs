@@ -33,7 +33,9 @@ impl Workers {
         if clients.is_none_or(|clients: usize| clients > clients_max) {
             return Ok(Workers(None));
         }
-        Ok(Workers(optional(conn, "CLIENT", "LIST").await?.map(|clients| count_names(&clients, conn.address.database()))))
+        Ok(Workers(
+            optional(conn, "CLIENT", "LIST").await?.map(|clients| count_names(&clients, conn.address.database())),
+        ))
     }
 
     /// Returns the number of a queue's workers, if it is known.

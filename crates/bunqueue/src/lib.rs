@@ -62,7 +62,12 @@ impl Backend for Bunqueue {
     }
 
     async fn policy(&self, queue: &str) -> Result<QueuePolicy, Error> {
-        Ok(QueuePolicy { queue: onceover_client::parse::queue(queue), system: System::Bunqueue, rule: None, doubts: Vec::new() })
+        Ok(QueuePolicy {
+            queue: onceover_client::parse::queue(queue),
+            system: System::Bunqueue,
+            rule: None,
+            doubts: Vec::new(),
+        })
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {

@@ -95,8 +95,10 @@ pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Er
         terminal::note_wrapped(format!("{}: {}", backend.title(), summary(&keys)));
     }
     let unchecked = keys.iter().filter_map(unchecked_note).inspect(|text| terminal::warn(text)).count();
-    let assumptions: BTreeSet<String> =
-        keys.iter().filter_map(|key| Some(format!("Keys without a job in {}: {}", key.queue, assumption(key)?))).collect();
+    let assumptions: BTreeSet<String> = keys
+        .iter()
+        .filter_map(|key| Some(format!("Keys without a job in {}: {}", key.queue, assumption(key)?)))
+        .collect();
     if !terminal::is_closed() {
         assumptions.iter().take(ASSUMPTIONS_MAX).for_each(terminal::note_wrapped);
     }

@@ -55,8 +55,15 @@ impl<'a, T> Listing<'a, T> {
 
     /// Returns whether the list has all the keys that the user may read, although it may lack job IDs.
     pub fn has_all_keys(&self) -> bool {
-        let is_harmless =
-            |omission: &_| matches!(omission, Omission::UncheckedJobIds { .. } | Omission::ForbiddenQueues { .. } | Omission::WrongType { .. } | Omission::Outdated);
+        let is_harmless = |omission: &_| {
+            matches!(
+                omission,
+                Omission::UncheckedJobIds { .. }
+                    | Omission::ForbiddenQueues { .. }
+                    | Omission::WrongType { .. }
+                    | Omission::Outdated
+            )
+        };
         self.omissions().iter().all(is_harmless)
     }
 

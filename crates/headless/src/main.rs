@@ -66,7 +66,7 @@ fn main() -> ExitCode {
 }
 
 fn check_health(HealthCheck { plan, token, ignored }: HealthCheck) -> u8 {
-    if ignored > 0 {
+    if ignored > 0 && plan.is_ok() {
         terminal::warn("Unknown arguments were ignored. See 'onceoverd health --help'.");
     }
     let result = plan.and_then(|plan| health::check(&plan, token.as_deref()).map_err(|error| error.to_string()));

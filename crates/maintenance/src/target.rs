@@ -93,8 +93,18 @@ async fn by_environment(database: PathBuf, address: SocketAddr) -> Result<PathBu
             address.port(),
             not_on(&database, address)
         ))),
+        None if is_onceover(address).await => Err(Error::Target(format!(
+            "TCP_PORT names the broker on {address}, whose database cannot be found. Select a database with --data."
+        ))),
         Some(_) | None => Ok(database),
     }
+}
+
+/// Recognizes a broker that has no local socket here, such as one in a container. Only Onceover has rules.
+async fn is_onceover(address: SocketAddr) -> bool {
+    let rules =
+        async { onceover_connect::open_rules(&onceover_connect::ServerUrl::broker(address)).await?.rules().await };
+    is_local(address.ip()) && matches!(timeout(PROBE_TIMEOUT, rules).await, Ok(Ok(_)))
 }
 
 fn not_on(database: &Path, address: SocketAddr) -> String {

@@ -56,7 +56,12 @@ impl Backend for RemoteOnceover {
 
     async fn policy(&self, queue: &str) -> Result<QueuePolicy, Error> {
         let rule = RuleClient::new(self.client.clone()).rule(queue).await?.map(|rule| rule.to_string());
-        Ok(QueuePolicy { queue: onceover_client::parse::queue(queue), system: System::Onceover, rule, doubts: Vec::new() })
+        Ok(QueuePolicy {
+            queue: onceover_client::parse::queue(queue),
+            system: System::Onceover,
+            rule,
+            doubts: Vec::new(),
+        })
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {

@@ -22,6 +22,7 @@ const why: Why = {
   key: 'order-42',
   blocked: true,
   stuck: true,
+  certain: true,
   kind: 'job-id',
   owner: 'order-42',
   ownerState: 'waiting-children',

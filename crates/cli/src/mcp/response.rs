@@ -133,7 +133,9 @@ pub fn key(key: &Key) -> String {
         let count = |adds: Duplicates| format!("{}{}", if adds.is_minimum { "at least " } else { "" }, adds.count);
         fields += &format!(", ignoredAdds: {}", key.duplicates.map_or_else(|| "unknown".to_owned(), count));
     }
-    let unchecked = unchecked_note(key).or_else(|| onceover_inspect::text::key::assumption(key)).map_or_else(String::new, |note| format!(" {}", visible(&note)));
+    let unchecked = unchecked_note(key)
+        .or_else(|| onceover_inspect::text::key::assumption(key))
+        .map_or_else(String::new, |note| format!(" {}", visible(&note)));
     format!("{name} in {queue} ({}): {}{unchecked} [{fields}]", time_left(key), holder(key))
 }
 

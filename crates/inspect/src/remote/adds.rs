@@ -266,13 +266,7 @@ impl Row<Field> for AddItem<'_> {
 
     fn has_word(&self, word: &Needle) -> bool {
         let (add, data) = (self.add, self.add.data.as_ref().map(Content::decoded_json));
-        let texts = [
-            Some(self.queue),
-            add.key.as_deref(),
-            add.name.as_deref(),
-            add.job.as_deref(),
-            data.as_deref(),
-        ];
+        let texts = [Some(self.queue), add.key.as_deref(), add.name.as_deref(), add.job.as_deref(), data.as_deref()];
         texts.into_iter().flatten().any(|text| word.is_in(text.as_bytes()))
     }
 

@@ -55,7 +55,9 @@ impl Connection {
             for queue in cache.queues.values().filter(is_checked) {
                 let read_at = cache.alerts.schedules.get(&queue.name).map(|(at, _)| *at);
                 let interval = SCHEDULES_INTERVAL.max(TIME_PER_SCHEDULE * queue.chained_schedules as u32);
-                if read_at.is_none_or(|at| at.elapsed() >= interval && !cache.activity.is_unchanged(Some(&queue.name), at)) {
+                if read_at
+                    .is_none_or(|at| at.elapsed() >= interval && !cache.activity.is_unchanged(Some(&queue.name), at))
+                {
                     due.push((read_at, queue.name.clone()));
                 }
             }

@@ -11,7 +11,9 @@ use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
 use crate::text::queue::{STRANDED_LABEL, lacks_workers, stop_cause, throttle_label, throttle_sentence};
 use crate::text::schedule::describe;
-use onceover_backend::{Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState};
+use onceover_backend::{
+    Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState,
+};
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
@@ -76,7 +78,12 @@ fn action_statuses(capabilities: &Capabilities, queue: &Queue) -> Vec<ActionStat
     let is_empty = JobState::LISTED.iter().all(|state| queue.counts.get(state) == Some(&0));
     let actions = [
         (Action::Pause, Capability::Pause, queue.is_paused == Some(true), "The queue is already paused."),
-        (Action::Resume, Capability::Pause, queue.is_paused == Some(false) && queue.stranded == 0, "The queue is not paused."),
+        (
+            Action::Resume,
+            Capability::Pause,
+            queue.is_paused == Some(false) && queue.stranded == 0,
+            "The queue is not paused.",
+        ),
         (Action::Clean, Capability::Clean, is_empty, "The queue has no jobs."),
     ];
     let status = |(action, capability, is_pointless, why): (Action, Capability, bool, &str)| {

@@ -121,7 +121,12 @@ impl Backend for Fake {
     }
 
     async fn policy(&self, _: &str) -> Result<onceover_backend::QueuePolicy, Error> {
-        Ok(onceover_backend::QueuePolicy { queue: queue(), system: onceover_backend::System::BullMq, rule: None, doubts: Vec::new() })
+        Ok(onceover_backend::QueuePolicy {
+            queue: queue(),
+            system: onceover_backend::System::BullMq,
+            rule: None,
+            doubts: Vec::new(),
+        })
     }
 
     fn keys(&self, _: Option<&str>) -> Box<dyn Pages<Key>> {

@@ -29,7 +29,11 @@ pub fn holder(key: &Key) -> String {
             );
         }
         _ if key.kind == KeyKind::JobId => return job_id_holder(key, owner),
-        None if key.heals_on_next_add => return format!("May be stuck: {job} no longer exists. Only BullMQ 6.3.7 or later frees the key on the next add."),
+        None if key.heals_on_next_add => {
+            return format!(
+                "May be stuck: {job} no longer exists. Only BullMQ 6.3.7 or later frees the key on the next add."
+            );
+        }
         _ => {}
     }
     let finished = |status: &str| match key.verdict() {
@@ -64,7 +68,9 @@ pub fn assumption(key: &Key) -> Option<String> {
         Assumption::MixedLibraries => {
             "Several libraries or versions have used the queue, so this assumes the oldest.".to_owned()
         }
-        Assumption::BlockedAdds => "The key has blocked adds, so this assumes that it will block the next one.".to_owned(),
+        Assumption::BlockedAdds => {
+            "The key has blocked adds, so this assumes that it will block the next one.".to_owned()
+        }
     };
     Some(format!(
         "{evidence} BullMQ 6.3.7 or later and the current Python client free a key whose job is gone on the next add. Older versions and Bull do not."

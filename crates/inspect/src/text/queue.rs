@@ -13,7 +13,9 @@ pub const GONE_JOB: &str = "A job that is gone leaves only its ID, which the que
 #[must_use]
 pub fn unknown_workers_reason(system: System) -> &'static str {
     match system {
-        System::BullMq | System::Bull => "Redis is a replica, refused `CLIENT LIST` or `INFO`, or has too many clients to list.",
+        System::BullMq | System::Bull => {
+            "Redis is a replica, refused `CLIENT LIST` or `INFO`, or has too many clients to list."
+        }
         _ => "No worker has registered for the queue, but a client can process jobs without registering.",
     }
 }
@@ -123,7 +125,9 @@ pub fn stop_cause(cause: &StopCause) -> String {
     match cause {
         StopCause::Missing => format!("Its next job no longer exists. To restart it, {restart}"),
         StopCause::MissingOrLast => {
-            format!("Its last job no longer exists and added no other. Unless it has reached its limit or end date, {restart}")
+            format!(
+                "Its last job no longer exists and added no other. Unless it has reached its limit or end date, {restart}"
+            )
         }
         StopCause::Unlisted(job) => {
             format!("Its next job, {}, is in none of the queue's lists. Remove that job, then {restart}", code(job))

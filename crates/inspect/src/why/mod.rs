@@ -120,7 +120,9 @@ impl Facts {
         let is_generated = self.text.bytes().all(|byte| byte.is_ascii_digit());
         let rejection = self.system.job_id_rejection(&self.text);
         if let Some(reason) = rejection.filter(|_| if is_generated { !has_blocked } else { self.job_id.is_none() }) {
-            return Some(format!("Do not use it as `jobId`: {system} for Node.js rejects the add, because the ID {reason}."));
+            return Some(format!(
+                "Do not use it as `jobId`: {system} for Node.js rejects the add, because the ID {reason}."
+            ));
         }
         (self.system.is_reserved_job_id(&self.text) && self.job_id.is_none()).then(|| {
             format!("Do not use it as `jobId`: {system} can store the queue's own data under that name, and then ignores the add.")

@@ -73,8 +73,20 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, E
         None => None,
     };
     let (text, recent) = (text.to_owned(), RecentAdds::default());
-    let mut facts =
-        Facts { queue, text, system, rule, key, job_id, colliding_job, cannot_remove, finished: None, obstacle: None, doubts, recent };
+    let mut facts = Facts {
+        queue,
+        text,
+        system,
+        rule,
+        key,
+        job_id,
+        colliding_job,
+        cannot_remove,
+        finished: None,
+        obstacle: None,
+        doubts,
+        recent,
+    };
     if facts.has_waiting_owner() {
         // The prediction does not depend on the queue's state, so a failed read only shortens the explanation.
         facts.obstacle = backend.queue(&name).await.ok().as_ref().and_then(Obstacle::of);

@@ -47,8 +47,12 @@ fn a_stray_key_says_once_that_its_job_is_gone() {
 #[test]
 fn a_key_that_only_some_versions_free_names_its_assumption_and_its_fix() {
     let assumption = Some(onceover_backend::Assumption::RecordedVersion((6, 9, 0)));
-    let diagnosis = on(System::BullMq, &Key { heals_on_next_add: true, assumption, ..key(Owner::new("1", JobState::Gone)) });
-    assert_eq!((diagnosis.blocked, diagnosis.stuck, diagnosis.certain, diagnosis.fixes.len()), (false, false, false, 1));
+    let diagnosis =
+        on(System::BullMq, &Key { heals_on_next_add: true, assumption, ..key(Owner::new("1", JobState::Gone)) });
+    assert_eq!(
+        (diagnosis.blocked, diagnosis.stuck, diagnosis.certain, diagnosis.fixes.len()),
+        (false, false, false, 1)
+    );
     assert!(diagnosis.explanation.contains("assumes that the producers use BullMQ 6.9.0"));
 }
 
