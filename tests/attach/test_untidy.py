@@ -120,7 +120,11 @@ def test_incomplete_resume(redis):
 
 
 def test_no_pause_beside_bull(bench):
-    bench.send()
+    """a job from Bull prevents a pause, but BullMQ jobs with similar options do not"""
+    bench.send(delay=0, timestamp=1)
+    bench.do("schedule", id="hourly", repeat={"every": HOUR})
+    for command in ("pause", "resume"):
+        rows(command, bench.redis.url, bench.queue, "--yes")
     bench.bullmq.ask("send", "bull4", "bull", bench.queue)
     code, _, said = onceoverd("pause", bench.redis.url, bench.queue, "--yes")
     same((code, bench.redis("HEXISTS", f"bull:{bench.queue}:meta", "paused")), (1, 0))
@@ -180,7 +184,9 @@ def test_schedules(redis, bullmq, broker):
 
     until("each queue has an alert", lambda: ui.poll() and len(alerts()) == 4)
     contains(json.dumps(alerts()), "2 stopped schedules", "add the schedule again")
-    unlisted = next(row for row in found if row["queue"] == "bull4" and "un:listed" in row["name"])
-    rows("remove", redis.url, "--queue", "bull4", unlisted["note"].split("`")[1], "--yes")
-    job = bullmq.ask("schedule", "bull4", "bull", "bull4", id="un:listed", repeat=yearly)
-    same(bullmq.ask("state", "bull4", "bull", "bull4", id=job), "delayed")
+    for row in (row for row in found if row["last"] == "stopped"):
+        library, name = row["queue"], "lost" if "lost" in row["name"] else "un:listed"
+        if "Remove that job" in row["note"]:
+            rows("remove", redis.url, "--queue", library, row["note"].split("`")[1], "--yes")
+        job = bullmq.ask("schedule", library, "bull", library, id=name, repeat=yearly)
+        same((library, name, bullmq.ask("state", library, "bull", library, id=job)), (library, name, "delayed"))

@@ -388,3 +388,12 @@ def test_killed_caller(server):
         contains(finish(restore, 1), "missing.db")
         left = waiting(broker, "killed")
         assert left > 0 and left + server.wire.call("Count", queue="killed")["count"] == 3_000, left
+
+
+def test_port_of_a_broker_without_a_socket():
+    """TCP_PORT never falls back to the default database if it names a broker, such as one in a container"""
+    with Home() as home, Broker(data=home.default_data) as own, Broker() as other, Proxy(other.port) as proxy:
+        add(own, "mine")
+        own.stop()
+        contains(home.run("reset", env={"TCP_PORT": str(proxy.port)}, code=USAGE), "TCP_PORT")
+        same(queues(own.start()), ["mine"])

@@ -165,6 +165,11 @@ impl History {
         (count > 0).then_some(Tally { count, ..tally })
     }
 
+    /// Returns whether the events include the add of this job.
+    pub fn has_add(&self, job: &str) -> bool {
+        self.added.contains(job)
+    }
+
     /// Returns whether BullMQ 5 has sent a duplicate.
     pub fn has_v5_events(&self) -> bool {
         self.has_debounced

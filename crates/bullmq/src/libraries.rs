@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 /// BullMQ for Node.js has recorded its version since 3.16. A lower number comes from a port to another language.
 const FIRST_RECORDED_MAJOR: u64 = 3;
-/// The events that are searched for traces of BullMQ 5 before a pause.
+/// The events that are searched for traces of older libraries.
 const EVENTS_MAX: usize = 2_000;
 
 /// The version of BullMQ for Node.js that last opened a queue. An unknown version compares as the oldest. `scripts/layout.lua`
@@ -76,7 +76,7 @@ pub async fn pause_moves_jobs(conn: &Connection, keyspace: &Keyspace) -> Result<
 
 /// Fails if Bull uses this BullMQ queue. Each library pauses a queue with its own flag, and does not clear the other's.
 pub async fn check_pause(conn: &Connection, keyspace: &Keyspace) -> Result<(), Error> {
-    if !bull::is_in_use(conn, keyspace).await? {
+    if !is_used_by_bull(conn, keyspace).await? {
         return Ok(());
     }
     let message = format!(
@@ -106,7 +106,7 @@ pub async fn judge_orphans(conn: &Connection, keys: &mut [Key]) -> Result<(), Er
         let (is_bull, frees) = (flavor::of(conn, &keyspace).await? == Flavor::Bull, version.frees_orphaned_keys());
         let assumption = match version.0 {
             // BullMQ also records its version in a Bull queue that it has merely opened.
-            _ if frees && (is_bull || bull::is_in_use(conn, &keyspace).await?) => Assumption::MixedLibraries,
+            _ if frees && (is_bull || is_used_by_bull(conn, &keyspace).await?) => Assumption::MixedLibraries,
             _ if is_bull => continue,
             Some(version) => Assumption::RecordedVersion(version),
             None => Assumption::UnknownVersion,
@@ -119,6 +119,17 @@ pub async fn judge_orphans(conn: &Connection, keys: &mut [Key]) -> Result<(), Er
         }
     }
     Ok(())
+}
+
+/// Returns whether Bull has a worker on a BullMQ queue, or has added one of its newest jobs.
+async fn is_used_by_bull(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    if bull::has_workers(conn, keyspace).await? {
+        return Ok(true);
+    }
+    let jobs = bull::newest_jobs(conn, keyspace).await?;
+    // An application can pass the same options to BullMQ, but only BullMQ writes an event.
+    let history = if jobs.is_empty() { None } else { read_history(conn, keyspace, EVENTS_MAX).await? };
+    Ok(jobs.iter().any(|job| history.as_ref().is_none_or(|history| !history.has_add(job))))
 }
 
 /// Reads at least one page of events. Returns `None` without permission or room to read them.

@@ -2,6 +2,7 @@
 //! supporting evidence.
 
 use crate::connection::Connection;
+use crate::duplicates::is_scheduled;
 use crate::error;
 use crate::fields::{self, Selection};
 use crate::flavor::{Flavor, probe};
@@ -78,20 +79,21 @@ pub async fn has_workers(conn: &Connection, keyspace: &Keyspace) -> Result<bool,
     Ok(list(&response).get(1).and_then(number) > Some(0))
 }
 
-/// Returns whether Bull has a worker on a queue, or has added its newest numbered or waiting job. Older jobs prove nothing, because
-/// they remain after a migration to BullMQ.
-pub async fn is_in_use(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
-    if has_workers(conn, keyspace).await? {
-        return Ok(true);
-    }
-    let mut commands = Pipeline::new();
+/// Returns those of a queue's newest numbered and waiting jobs that have Bull's options. Older jobs remain after a migration to BullMQ.
+pub async fn newest_jobs(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<String>, Error> {
+    let (mut commands, mut found) = (Pipeline::new(), Vec::new());
     commands.cmd("GET").arg(keyspace.key("id"));
     commands.cmd("LRANGE").arg(keyspace.key("wait")).arg(0).arg(0);
-    let ids = probe(conn, &commands).await?.iter().filter_map(|id| text(list(id).first().unwrap_or(id))).collect();
-    match has_bull_jobs(conn, keyspace, ids).await {
-        Err(error) if error.kind == ErrorKind::TooLarge => Ok(false),
-        found => Ok(found? == Some(true)),
+    let responses = probe(conn, &commands).await?;
+    let ids: Vec<String> = responses.iter().filter_map(|id| text(list(id).first().unwrap_or(id))).collect();
+    // BullMQ gives a schedule's jobs the same options.
+    for id in ids.into_iter().filter(|id| !is_scheduled(id)) {
+        match has_bull_jobs(conn, keyspace, vec![id.clone()]).await {
+            Err(error) if error.kind == ErrorKind::TooLarge => {}
+            is_bull => found.extend((is_bull? == Some(true)).then_some(id)),
+        }
     }
+    Ok(found)
 }
 
 /// Returns whether `id` is a counter under Bull's default prefix, which is all that remains of an empty queue.

@@ -20,7 +20,7 @@ pub use add::{add, add_problem, is_reserved_id, replay};
 pub use adds::AddsWithBull;
 pub use change::{change_job, complete_links};
 pub use control::{clean, set_paused};
-pub use detect::{Candidate, has_workers, is_in_use, recognize};
+pub use detect::{Candidate, has_workers, newest_jobs, recognize};
 pub use job_ids::KeysWithJobIds;
 pub use memory::Memory;
 pub use queues::complete_queues;
