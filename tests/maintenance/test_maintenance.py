@@ -499,3 +499,12 @@ def test_confirmation_for_other_data(server, setting):
             contains(confirm(seen)["message"], "its database was replaced")
             same(queues(broker), ["mine"])
         same(confirm(data_id())["ok"], True)
+
+
+def test_port_of_a_broker_without_a_socket():
+    """TCP_PORT never falls back to the default database if it names a broker, such as one in a container"""
+    with Home() as home, Broker(data=home.default_data) as own, Broker() as other, Proxy(other.port) as proxy:
+        add(own, "mine")
+        own.stop()
+        contains(home.run("reset", env={"TCP_PORT": str(proxy.port)}, code=USAGE), "TCP_PORT")
+        same(queues(own.start()), ["mine"])

@@ -54,10 +54,15 @@ pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery, RowLinks};
-pub use key::{Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, StuckReason, Verdict};
+pub use key::{
+    Assumption, Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, StuckReason, Verdict,
+};
 pub use pages::{Omission, Page, Pages};
 pub use plan::{AddJob, Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, ReplayJob, RestoreKeys, SetPaused};
-pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, Throttle};
+pub use queue::{
+    Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause,
+    Throttle,
+};
 pub use refusal::{JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};

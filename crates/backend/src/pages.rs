@@ -53,6 +53,14 @@ pub enum Omission {
         /// The full name of one of them.
         example: String,
     },
+    /// The server is a replica that may not have received the latest changes.
+    Outdated,
+    /// A stored value is not what its name implies, so it holds none of the list's rows.
+    WrongType {
+        name: String,
+        /// The server's name for the value's type.
+        found: Option<String>,
+    },
     /// Part of the server could not be read.
     Unreadable {
         /// What was skipped, such as `queue mail` or `node 10.0.0.7:6379`.

@@ -3,13 +3,13 @@
 use crate::connection::Connection;
 use crate::flavor::{self, Flavor};
 use crate::keyspace::{DEFAULT_PREFIX, Keyspace};
+use crate::libraries::{self, Version};
 use crate::links::CHILD_KEYS;
 use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, text};
-use crate::version::Version;
-use crate::{bull, queues};
-use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName};
+use crate::{bull, mistyped, queues};
+use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName, System};
 use redis::Pipeline;
 use serde_json::{Value as Json, json};
 
@@ -18,26 +18,6 @@ const DEFAULT_NAME: &str = "default";
 /// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
 const PRIORITY_MAX: i32 = (1 << 21) - 1;
-/// The Redis keys of a queue that a job's hash would overwrite if the job had that ID.
-const RESERVED_IDS: [&str; 17] = [
-    "active",
-    "completed",
-    "delayed",
-    "events",
-    "failed",
-    "id",
-    "limiter",
-    "marker",
-    "meta",
-    "paused",
-    "pc",
-    "prioritized",
-    "repeat",
-    "stalled",
-    "stalled-check",
-    "wait",
-    "waiting-children",
-];
 
 /// A job as BullMQ or Bull stores it.
 pub struct StoredJob<'a> {
@@ -90,7 +70,26 @@ pub async fn check(
             problem.map(|problem| format!("BullMQ does not allow a job ID that {problem}."))
         }
     };
-    problem.map_or(Ok((conn, keyspace, flavor)), |problem| Err(Error::new(ErrorKind::InvalidInput, problem)))
+    if let Some(problem) = problem {
+        return Err(Error::new(ErrorKind::InvalidInput, problem));
+    }
+    if flavor == Flavor::BullMq {
+        check_queue(&conn, &keyspace, job.priority > Some(0)).await?;
+    }
+    Ok((conn, keyspace, flavor))
+}
+
+/// Fails unless the result of an add to this BullMQ queue is known. Returns the version to act as.
+async fn check_queue(conn: &Connection, keyspace: &Keyspace, has_priority: bool) -> Result<Version, Error> {
+    let version = Version::read(conn, keyspace).await?;
+    if let Some(reason) = version.add_refusal() {
+        return Err(Error::new(ErrorKind::Forbidden, reason));
+    }
+    mistyped::check_writable(conn, keyspace).await?;
+    if has_priority {
+        libraries::check_priority(conn, keyspace).await?;
+    }
+    Ok(version)
 }
 
 /// Returns the options that BullMQ stores for this add.
@@ -119,23 +118,14 @@ fn without_nulls(mut object: Json) -> Json {
 }
 
 fn job_id_problem(id: &str) -> Option<&'static str> {
-    if id.parse::<i64>().is_ok_and(|number| number.to_string() == id) {
-        Some("is an integer")
-    } else if id.contains(':') && (id.split(':').count() != 3 || id.starts_with("0:")) {
-        Some("contains a colon")
-    } else {
-        let is_reserved = RESERVED_IDS.contains(&id) || ["de:", "dn:"].iter().any(|start| id.starts_with(start));
-        is_reserved.then_some("is the name of one of its own Redis keys")
-    }
+    let is_reserved = mistyped::is_queue_key(id) || ["de:", "dn:"].iter().any(|start| id.starts_with(start));
+    System::BullMq.job_id_rejection(id).or(is_reserved.then_some("is the name of one of its own Redis keys"))
 }
 
 /// Runs `scripts/add.lua`.
 pub async fn send(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -> Result<AddResult, Error> {
-    let version = Version::read(conn, keyspace).await?;
-    if let Some(reason) = version.add_refusal() {
-        return Err(Error::new(ErrorKind::Forbidden, reason));
-    }
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
+    let version = check_queue(conn, keyspace, options["priority"].as_f64() > Some(0.0)).await?;
     if let Some(limit) = options["sizeLimit"].as_u64().filter(|limit| (1..job.data.len() as u64).contains(limit)) {
         let message = format!("The payload is larger than the job's sizeLimit of {limit} bytes.");
         return Err(Error::new(ErrorKind::InvalidInput, message));
@@ -201,7 +191,7 @@ fn script_args<'a>(
         flag(dedup["extend"] == true),
         flag(dedup["replace"] == true),
         flag(dedup["keepLastIfActive"] == true),
-        flag(dedup["reschedule"] == true && !version.is_before_v6()),
+        flag(dedup["reschedule"] == true && version.has_reschedule()),
         owner.into(),
         flag(version.frees_orphaned_keys()),
         flag(version.is_before_v6()),

@@ -35,11 +35,13 @@ mod jobs;
 mod key_changes;
 mod key_scan;
 mod keyspace;
+mod libraries;
 mod links;
 mod live_adds;
 mod logs;
 mod lookup;
 mod metrics;
+mod mistyped;
 mod monitor;
 mod old_jobs;
 mod owners;
@@ -52,7 +54,9 @@ mod rediscovery;
 mod release;
 mod renewals;
 mod replay;
+mod replica;
 mod scan;
+mod schedule_state;
 mod schedules;
 mod script;
 mod sentinel;
@@ -63,7 +67,6 @@ mod state;
 mod topology;
 mod unreadable;
 mod value;
-mod version;
 mod waiting;
 mod watch;
 mod workers;
@@ -73,6 +76,7 @@ pub use address::{Endpoint, Login, Settings};
 use crate::connection::Connection;
 use crate::detail::Scope;
 use crate::discovery::Discovery;
+use crate::mistyped::reporting;
 use crate::servers::Servers;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup, Error,
@@ -133,8 +137,10 @@ impl Backend for BullMq {
                 "This Redis server evicts keys when its memory is full (`{policy}`). BullMQ requires `maxmemory-policy noeviction`."
             )
         };
-        policy
-            .map(text)
+        let role = self.servers.role().warning().map(str::to_owned);
+        role.into_iter()
+            .chain(policy.map(text))
+            .chain(self.servers.info.version_warning.clone())
             .chain(self.servers.memory_warning())
             .chain(self.servers.missing_permissions())
             .chain(self.servers.resharding_warning())
@@ -145,7 +151,7 @@ impl Backend for BullMq {
         let capabilities = Capabilities::all()
             .without(Capability::AddClient, "BullMQ does not record which client sent an add.")
             .without(Capability::DuplicatePayloads, "The payloads of duplicates are not stored in Redis.");
-        if !self.servers.info.is_replica {
+        if self.servers.role() == replica::Role::Primary {
             return capabilities;
         }
         let reason = "This server is a read-only replica. To make changes, connect to its primary.";
@@ -165,11 +171,12 @@ impl Backend for BullMq {
     }
 
     async fn now(&self) -> Result<i64, Error> {
+        self.servers.refresh_role().await?;
         now(&self.servers.any().await?).await
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
-        Box::new(queues::Queues(self.discover(None)))
+        reporting(queues::Queues(self.discover(None)))
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {
@@ -184,11 +191,13 @@ impl Backend for BullMq {
             flavor::Flavor::BullMq => System::BullMq,
             flavor::Flavor::Bull => System::Bull,
         };
-        Ok(QueuePolicy { queue: keyspace.queue(), system, rule: None })
+        let outdated = self.servers.refresh_role().await?.doubt().map(str::to_owned);
+        let doubts = outdated.into_iter().chain(mistyped::damage(&conn, &keyspace).await?).collect();
+        Ok(QueuePolicy { queue: keyspace.queue(), system, rule: None, doubts })
     }
 
     fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
-        Box::new(watch::QueueWatcher::new(self.discover(None)))
+        reporting(watch::QueueWatcher::new(self.discover(None)))
     }
 
     async fn probe_keys(&self, keys: &[Key]) -> Result<Vec<bool>, Error> {
@@ -197,7 +206,7 @@ impl Backend for BullMq {
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
         let keys = Box::new(key_scan::KeyScan::new(self.servers.clone(), queue));
-        Box::new(bull::KeysWithJobIds::new(self.clone(), queue, keys))
+        reporting(replica::Checked::new(self.servers.clone(), bull::KeysWithJobIds::new(self.clone(), queue, keys)))
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
@@ -217,7 +226,7 @@ impl Backend for BullMq {
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
-        Box::new(jobs::Jobs::new(self.discover(query.queue.as_deref()), query))
+        reporting(jobs::Jobs::new(self.discover(query.queue.as_deref()), query))
     }
 
     async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
@@ -247,12 +256,12 @@ impl Backend for BullMq {
         if mode == AddsMode::Capture {
             adds
         } else {
-            Box::new(bull::AddsWithBull::new(self.clone(), queue, mode, adds))
+            reporting(bull::AddsWithBull::new(self.clone(), queue, mode, adds))
         }
     }
 
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
-        Box::new(schedules::Schedules(self.discover(queue)))
+        reporting(schedules::Schedules(self.discover(queue)))
     }
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {

@@ -3,12 +3,11 @@
 use crate::blockers;
 use crate::connection::Connection;
 use crate::fields::{self, Selection};
-use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::snapshot::{self, Lists, Snapshot, Target, Unlisted};
 use crate::value::{list, number, text, time_ms};
-use crate::version::Version;
 use crate::waiting::WaitingJobs;
+use crate::{libraries, mistyped};
 use onceover_backend::budget::batches;
 use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
 use redis::Pipeline;
@@ -49,7 +48,7 @@ pub async fn read(conn: &Connection, waiting: &mut WaitingJobs, refs: &[KeyRef])
     }
     let mut found = reader.finish(unlisted).await?;
     read_options(conn, &mut found).await?;
-    mark_healing(conn, &mut found).await?;
+    libraries::judge_orphans(conn, &mut found).await?;
     Ok(found)
 }
 
@@ -196,30 +195,6 @@ async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> 
     Ok(())
 }
 
-/// Marks the keys that the queue's version of BullMQ frees on the next add.
-async fn mark_healing(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> {
-    let mut orphans: BTreeMap<Keyspace, Vec<&mut Key>> = BTreeMap::new();
-    for key in keys {
-        if key.ttl_ms.is_none() && key.owner.as_ref().is_some_and(|owner| owner.state == JobState::Gone) {
-            orphans.entry(Keyspace::from(&key.queue)).or_default().push(key);
-        }
-    }
-    let queues: Vec<Keyspace> = orphans.keys().cloned().collect();
-    for batch in queues.chunks(BATCH_SIZE) {
-        let mut commands = Pipeline::new();
-        for keyspace in batch {
-            commands.cmd("HMGET").arg(keyspace.key("meta")).arg("version");
-        }
-        for (keyspace, response) in batch.iter().zip(conn.query(&commands).await?) {
-            let version = Version::parse(list(&response).first().and_then(text).as_deref());
-            // BullMQ also records its version in a Bull queue that it has merely opened.
-            let heals = version.frees_orphaned_keys() && flavor::of(conn, keyspace).await? == Flavor::BullMq;
-            orphans.remove(keyspace).into_iter().flatten().for_each(|key| key.heals_on_next_add = heals);
-        }
-    }
-    Ok(())
-}
-
 /// Returns the held keys with their owners' IDs. Free keys that have a deferred add are appended to `found`.
 async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>) -> Result<Vec<Target>, Error> {
     let mut commands = Pipeline::new();
@@ -234,13 +209,24 @@ async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>
     for (KeyRef { keyspace, key }, responses) in refs.iter().zip(responses.chunks(2)) {
         match text(&responses[0]) {
             Some(owner) => held.push(Target { keyspace: keyspace.clone(), key: Some(key.clone()), owner }),
-            None if number(&responses[1]) == Some(1) => {
+            None if number(&responses[1]) == Some(1) && is_deferred_add(conn, &keyspace.deferred_key(key)).await? => {
                 found.push(Key { has_deferred_add: true, ..Key::new(keyspace.queue(), key.clone(), None, now) });
             }
             None => {}
         }
     }
     Ok(held)
+}
+
+/// Tells a deferred add from a job whose ID starts with `dn:`. Only a job has a timestamp.
+async fn is_deferred_add(conn: &Connection, redis_key: &str) -> Result<bool, Error> {
+    let mut command = Pipeline::new();
+    command.cmd("HMGET").arg(redis_key).arg("timestamp");
+    let is_deferred = conn.query(&command).await?.first().map(list) == Some(&[redis::Value::Nil][..]);
+    if !is_deferred {
+        mistyped::report(conn, redis_key);
+    }
+    Ok(is_deferred)
 }
 
 /// Returns a token that changes when the job finishes, is retried, or its ID is reused.

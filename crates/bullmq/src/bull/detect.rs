@@ -2,11 +2,13 @@
 //! supporting evidence.
 
 use crate::connection::Connection;
+use crate::duplicates::is_scheduled;
+use crate::error;
 use crate::fields::{self, Selection};
 use crate::flavor::{Flavor, probe};
 use crate::keyspace::Keyspace;
 use crate::value::{list, number, text};
-use onceover_backend::Error;
+use onceover_backend::{Error, ErrorKind};
 use redis::Pipeline;
 
 /// The commands that return the ID of one job in each state.
@@ -67,8 +69,31 @@ pub async fn recognize(conn: &Connection, candidates: Vec<Candidate<'_>>) -> Res
 
 /// Returns whether a Bull worker is known to wait on a queue. Only Bull's workers subscribe to its `delayed` channel.
 pub async fn has_workers(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    if conn.is_denied("PUBSUB") {
+        return Ok(false);
+    }
     let response = conn.command(&["PUBSUB", "NUMSUB", &keyspace.key("delayed")]).await?;
+    if error::is_unavailable(&response) {
+        conn.deny("PUBSUB");
+    }
     Ok(list(&response).get(1).and_then(number) > Some(0))
+}
+
+/// Returns those of a queue's newest numbered and waiting jobs that have Bull's options. Older jobs remain after a migration to BullMQ.
+pub async fn newest_jobs(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<String>, Error> {
+    let (mut commands, mut found) = (Pipeline::new(), Vec::new());
+    commands.cmd("GET").arg(keyspace.key("id"));
+    commands.cmd("LRANGE").arg(keyspace.key("wait")).arg(0).arg(0);
+    let responses = probe(conn, &commands).await?;
+    let ids: Vec<String> = responses.iter().filter_map(|id| text(list(id).first().unwrap_or(id))).collect();
+    // BullMQ gives a schedule's jobs the same options.
+    for id in ids.into_iter().filter(|id| !is_scheduled(id)) {
+        match has_bull_jobs(conn, keyspace, vec![id.clone()]).await {
+            Err(error) if error.kind == ErrorKind::TooLarge => {}
+            is_bull => found.extend((is_bull? == Some(true)).then_some(id)),
+        }
+    }
+    Ok(found)
 }
 
 /// Returns whether `id` is a counter under Bull's default prefix, which is all that remains of an empty queue.

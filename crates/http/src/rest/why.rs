@@ -31,6 +31,7 @@ pub fn schema() -> Value {
             "ok": { "const": true },
             "blocked": { "type": "boolean", "description": "Whether an add with this key or job ID would create no job" },
             "stuck": { "type": "boolean", "description": "Whether waiting will not end that" },
+            "certain": { "type": "boolean", "description": "False if the answer rests on an assumption" },
             "kind": { "enum": ["key", "job-id", null] },
             "owner": optional("string"),
             "ownerState": optional("string"),

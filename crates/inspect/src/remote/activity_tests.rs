@@ -9,6 +9,8 @@ fn row() -> Queue {
         name: queue(),
         counts: [].into(),
         is_paused: None,
+        stranded: 0,
+        chained_schedules: 0,
         workers: None,
         written_by: None,
         limits: Limits::default(),

@@ -9,9 +9,11 @@ use crate::payload::Needle;
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
-use crate::text::queue::{lacks_workers, throttle_label, throttle_sentence};
+use crate::text::queue::{STRANDED_LABEL, lacks_workers, stop_cause, throttle_label, throttle_sentence};
 use crate::text::schedule::describe;
-use onceover_backend::{Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule};
+use onceover_backend::{
+    Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState,
+};
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
@@ -42,6 +44,7 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
     let note = match queue.throttle() {
         _ if queue.is_paused == Some(true) => Some("paused"),
+        _ if queue.stranded > 0 => Some(STRANDED_LABEL),
         _ if lacks_workers(queue) => Some("no workers"),
         throttle => throttle.map(throttle_label),
     };
@@ -75,7 +78,12 @@ fn action_statuses(capabilities: &Capabilities, queue: &Queue) -> Vec<ActionStat
     let is_empty = JobState::LISTED.iter().all(|state| queue.counts.get(state) == Some(&0));
     let actions = [
         (Action::Pause, Capability::Pause, queue.is_paused == Some(true), "The queue is already paused."),
-        (Action::Resume, Capability::Pause, queue.is_paused == Some(false), "The queue is not paused."),
+        (
+            Action::Resume,
+            Capability::Pause,
+            queue.is_paused == Some(false) && queue.stranded == 0,
+            "The queue is not paused.",
+        ),
         (Action::Clean, Capability::Clean, is_empty, "The queue has no jobs."),
     ];
     let status = |(action, capability, is_pointless, why): (Action, Capability, bool, &str)| {
@@ -176,9 +184,14 @@ fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
         next_run: schedule.next_at.unwrap_or(i64::MAX),
         executions: 0,
         limit: None,
-        finished: schedule.next_at.is_none(),
+        finished: schedule.next_at.is_none() || schedule.state == ScheduleState::Finished,
         last_at: None,
-        last: if schedule.is_stopped { "stopped".to_owned() } else { String::new() },
+        last: if matches!(schedule.state, ScheduleState::Stopped(_)) { "stopped".to_owned() } else { String::new() },
         last_job: None,
+        note: match &schedule.state {
+            ScheduleState::Running => None,
+            ScheduleState::Finished => Some("The schedule has reached its limit or its end date.".to_owned()),
+            ScheduleState::Stopped(cause) => Some(format!("The schedule has stopped. {}", stop_cause(cause))),
+        },
     }
 }

@@ -4,9 +4,9 @@ use crate::actions::keys::removal_refusal;
 use crate::api::view::{ApiError, Diagnosis, WhySearch};
 use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
-use crate::text::diagnosis::{Context, diagnose, needs_fix};
+use crate::text::diagnosis::{Context, add_doubts, diagnose, needs_fix};
 use crate::why::server;
-use onceover_backend::{Backend, Key, QueueName, Verdict};
+use onceover_backend::{Backend, Key, KeyKind, QueueName, QueuePolicy, Verdict};
 
 /// Answers for one queue, or for the queues in which the text is in use. The answers name queues as the UI displays them.
 pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) -> Result<WhySearch, ApiError> {
@@ -43,8 +43,17 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
     if !needs_fix(key) {
         return Ok(None);
     }
-    let system = connection.backend.policy(&key.queue.to_string()).await?.system;
+    let QueuePolicy { system, doubts, .. } = connection.backend.policy(&key.queue.to_string()).await?;
     let cannot_remove = removal_refusal(&connection.backend, key).await?;
+    // Lists do not read the job options that the advice depends on.
+    let mut key = key.clone();
+    if key.kind == KeyKind::JobId
+        && let Some(fresh) = connection.backend.job_id(&key.queue.to_string(), &key.key).await?
+        && let Some((owner, fresh)) = key.owner.as_mut().zip(fresh.owner)
+    {
+        (owner.retention, owner.has_ignored_fail_option) = (fresh.retention, fresh.has_ignored_fail_option);
+    }
+    let key = &key;
     let context = Context {
         queue: &key.queue,
         system,
@@ -54,6 +63,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
         obstacle: None,
     };
     let mut diagnosis = diagnose(key, context);
+    add_doubts(&mut diagnosis, &doubts);
     let cache = connection.cache();
     for fix in &mut diagnosis.fixes {
         let queue = cache.names.find(&fix.queue).map_or(fix.queue.as_str(), |queue| cache.names.display(queue));

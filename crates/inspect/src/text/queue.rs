@@ -1,7 +1,7 @@
 //! Explains what keeps a remote queue's jobs from running.
 
-use crate::text::words::{count, duration, exact_duration, plural};
-use onceover_backend::{Job, JobState, Limits, Owner, Queue, System, Throttle};
+use crate::text::words::{code, count, duration, exact_duration, plural};
+use onceover_backend::{Job, JobState, Limits, Owner, Queue, StopCause, System, Throttle};
 use onceover_engine::time::Millis;
 
 /// Explains a job in the state [`JobState::Gone`].
@@ -13,7 +13,9 @@ pub const GONE_JOB: &str = "A job that is gone leaves only its ID, which the que
 #[must_use]
 pub fn unknown_workers_reason(system: System) -> &'static str {
     match system {
-        System::BullMq | System::Bull => "Redis refused `CLIENT LIST` or `INFO`, or has too many clients to list.",
+        System::BullMq | System::Bull => {
+            "Redis is a replica, refused `CLIENT LIST` or `INFO`, or has too many clients to list."
+        }
         _ => "No worker has registered for the queue, but a client can process jobs without registering.",
     }
 }
@@ -56,6 +58,14 @@ pub fn lacks_workers(queue: &Queue) -> bool {
     is_waiting && queue.workers == Some(0) && count(JobState::Active) == Some(0)
 }
 
+pub const STRANDED_LABEL: &str = "partly resumed";
+
+/// Explains the waiting jobs that an incomplete resume has left behind, if there are any.
+pub fn stranded_sentence(queue: &Queue) -> Option<String> {
+    let jobs = plural(queue.stranded, "job");
+    (queue.stranded > 0).then(|| format!("The last resume left {jobs} where no worker looks. Resume the queue again."))
+}
+
 /// Returns a few words for a list of queues.
 pub fn throttle_label(throttle: Throttle) -> &'static str {
     match throttle {
@@ -67,6 +77,9 @@ pub fn throttle_label(throttle: Throttle) -> &'static str {
 
 /// Explains in a sentence which limit holds a queue's waiting jobs back, if any does. `now` is the server's time.
 pub fn throttle_sentence(queue: &Queue, now: i64) -> Option<String> {
+    if queue.stranded > 0 {
+        return stranded_sentence(queue);
+    }
     Some(match queue.throttle()? {
         Throttle::Rate(window) => {
             let left = duration(Millis(window.ends_at.saturating_sub(now).max(0)));
@@ -104,4 +117,23 @@ pub fn limits(limits: &Limits) -> Vec<String> {
         format!("rate limit: {} per {period}", plural(rate.max, "job"))
     });
     concurrency.into_iter().chain(rate).collect()
+}
+
+/// Gives the cause and the fix for a stopped schedule.
+pub fn stop_cause(cause: &StopCause) -> String {
+    let restart = "add the schedule again from your application.";
+    match cause {
+        StopCause::Missing => format!("Its next job no longer exists. To restart it, {restart}"),
+        StopCause::MissingOrLast => {
+            format!(
+                "Its last job no longer exists and added no other. Unless it has reached its limit or end date, {restart}"
+            )
+        }
+        StopCause::Unlisted(job) => {
+            format!("Its next job, {}, is in none of the queue's lists. Remove that job, then {restart}", code(job))
+        }
+        StopCause::NotContinued(job) => {
+            format!("Job {} finished without adding the next one. Remove that job, then {restart}", code(job))
+        }
+    }
 }

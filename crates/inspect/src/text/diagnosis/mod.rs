@@ -6,8 +6,9 @@ mod cause;
 mod fixes;
 mod prevention;
 
-use crate::api::view::{BlockKind, Diagnosis};
+use crate::api::view::{BlockKind, Diagnosis, Prevention};
 use crate::text::queue::Obstacle;
+use crate::text::words::code;
 use onceover_backend::{Key, KeyKind, QueueName, System, Verdict};
 
 /// The facts about a question that the key itself does not have.
@@ -31,6 +32,7 @@ pub fn diagnose(key: &Key, context: Context<'_>) -> Diagnosis {
     Diagnosis {
         blocked: key.blocks_adds(),
         stuck: key.is_stuck(),
+        certain: key.assumption.is_none(),
         kind: Some(match key.kind {
             KeyKind::Key => BlockKind::Key,
             KeyKind::JobId => BlockKind::JobId,
@@ -50,6 +52,7 @@ pub fn unused(text: &str, context: Context<'_>) -> Diagnosis {
     Diagnosis {
         blocked: false,
         stuck: false,
+        certain: true,
         kind: None,
         owner: None,
         owner_state: None,
@@ -61,9 +64,42 @@ pub fn unused(text: &str, context: Context<'_>) -> Diagnosis {
     }
 }
 
-/// Returns whether the key or job ID blocks adds until somebody acts.
+/// Describes a key that cannot be used, because `job` is stored under the key's name in Redis.
+pub fn collision(text: &str, job: &Key, context: Context<'_>) -> Diagnosis {
+    let explanation = format!(
+        "Adds with key {} fail in {} with a WRONGTYPE error, because job {} is stored under the Redis key that they need.",
+        code(text),
+        code(&context.queue.to_string()),
+        code(&job.key)
+    );
+    let mut diagnosis = diagnose(job, Context { cannot_remove: None, ..context });
+    diagnosis.fixes.retain(|fix| fix.unblocks);
+    diagnosis.fixes.iter_mut().for_each(|fix| fix.effect = fix.effect.replace("with this ID", "with this key"));
+    let prevention = Prevention {
+        text: "Do not start a job ID with `de:`.".to_owned(),
+        code: format!("jobId: {}", serde_json::Value::from(job.key.replace(':', "-"))),
+    };
+    Diagnosis {
+        kind: Some(BlockKind::Key),
+        title: "Key collides with a job ID".to_owned(),
+        explanation,
+        prevention: vec![prevention],
+        ..diagnosis
+    }
+}
+
+/// Adds the reasons why any prediction for the queue can be wrong.
+pub fn add_doubts(diagnosis: &mut Diagnosis, doubts: &[String]) {
+    if !doubts.is_empty() {
+        diagnosis.certain = false;
+        diagnosis.title += " (not certain)";
+        diagnosis.explanation += &format!(" {}", doubts.join(" "));
+    }
+}
+
+/// Returns whether the key or job ID blocks adds, or may, until somebody acts.
 pub fn needs_fix(key: &Key) -> bool {
-    key.is_stuck() || key.verdict() == Verdict::Retained
+    key.is_stuck() || key.heals_on_next_add || key.verdict() == Verdict::Retained
 }
 
 #[cfg(test)]
