@@ -16,6 +16,9 @@ FILE_LINES_MAX = 500
 # Which of our crates a crate may use. A crate that is not listed here fails the check.
 OURS = {
     "onceover-engine": set(),
+    "onceover-keyspace": set(),
+    "onceover-lua": {"onceover-keyspace"},
+    "onceover-redis-server": {"onceover-keyspace", "onceover-lua"},
     "onceover-wire": {"onceover-engine"},
     "onceover-store": {"onceover-engine"},
     "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store"},
@@ -45,8 +48,9 @@ OURS = {
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
     "rusqlite": {"onceover-store", "onceover-migrate"},
-    "tokio": {"onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-bunqueue", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover-test-features", "onceover"},
+    "tokio": {"onceover-redis-server", "onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-bunqueue", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover-test-features", "onceover"},
     "redis": {"onceover-bullmq"},
+    "mlua": {"onceover-lua"},
     "axum": {"onceover-http"},
     "tauri": {"onceover", "onceover-test-features"},
     "rmp": {"onceover-wire"},
@@ -136,10 +140,10 @@ def shape(paths):
                 yield f"{path}: contains {word}"
         if path.startswith(PRINTING_CRATES) and (found := RAW_OUTPUT.search(without_texts(source))):
             yield f"{path}: uses {found[0]}; print with onceover_terminal instead"
-        if path.startswith("crates/engine/src/"):
+        if path.startswith(("crates/engine/src/", "crates/keyspace/src/")):
             for word in ENGINE_FORBIDS:
                 if word in without_texts(source):
-                    yield f"{path}: the engine must not use {word}"
+                    yield f"{path}: the engine and the keyspace must not use {word}"
 
 
 def imported(root, name):

@@ -1,0 +1,159 @@
+//! What commands changed, as rows for storage: one for each key, and one for each element of a collection.
+
+use crate::Bytes;
+use hashbrown::HashSet;
+
+/// The estimated memory of an element besides its name and value.
+pub(crate) const ELEMENT_OVERHEAD: usize = 80;
+
+/// Links elements to their key, so that a rename changes only one row. IDs ascend.
+pub type KeyId = i64;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    String,
+    Hash,
+    List,
+    Set,
+    SortedSet,
+    Stream,
+}
+
+impl Kind {
+    /// Returns the name that `TYPE` reports.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Kind::String => "string",
+            Kind::Hash => "hash",
+            Kind::List => "list",
+            Kind::Set => "set",
+            Kind::SortedSet => "zset",
+            Kind::Stream => "stream",
+        }
+    }
+
+    #[must_use]
+    pub fn from_name(name: &str) -> Option<Kind> {
+        let kinds = [Kind::String, Kind::Hash, Kind::List, Kind::Set, Kind::SortedSet, Kind::Stream];
+        kinds.into_iter().find(|kind| kind.name() == name)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeyRow {
+    pub id: KeyId,
+    pub db: u8,
+    pub name: Bytes,
+    pub kind: Kind,
+    /// Milliseconds since 1970.
+    pub expires_at: Option<i64>,
+    /// Only strings have a value here.
+    pub value: Option<Bytes>,
+}
+
+/// A row to write or delete. Numbers within elements are big-endian.
+///
+/// | Type | Element name | Element value |
+/// |---|---|---|
+/// | hash | field | value |
+/// | list | position (8 bytes) | item |
+/// | set | member | empty |
+/// | sorted set | member | score (a double) |
+/// | stream | entry ID (16 bytes) | fields and values, each after its length (4 bytes) |
+/// | stream | empty | the last entry ID, if that entry was deleted |
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Change {
+    PutKey(KeyRow),
+    /// Also deletes the key's elements.
+    DeleteKey {
+        id: KeyId,
+        kind: Kind,
+    },
+    PutElement {
+        key: KeyId,
+        name: Bytes,
+        value: Bytes,
+    },
+    DeleteElement {
+        key: KeyId,
+        name: Bytes,
+    },
+}
+
+impl Change {
+    /// Identifies the row. A key sorts before its elements.
+    fn row(&self) -> (KeyId, Option<&[u8]>) {
+        match self {
+            Change::PutKey(KeyRow { id, .. }) | Change::DeleteKey { id, .. } => (*id, None),
+            Change::PutElement { key, name, .. } | Change::DeleteElement { key, name } => (*key, Some(name)),
+        }
+    }
+
+    fn bytes(&self) -> usize {
+        ELEMENT_OVERHEAD
+            + match self {
+                Change::PutKey(row) => row.name.len() + row.value.as_ref().map_or(0, |value| value.len()),
+                Change::DeleteKey { .. } => 0,
+                Change::PutElement { name, value, .. } => name.len() + value.len(),
+                Change::DeleteElement { name, .. } => name.len(),
+            }
+    }
+}
+
+/// The changes since they were last taken, in order.
+#[derive(Default)]
+pub(crate) struct Journal {
+    changes: Vec<Change>,
+    pub(crate) bytes: usize,
+    /// Keys from this ID on have not been stored yet.
+    pub(crate) first_new_key: KeyId,
+}
+
+impl Journal {
+    pub(crate) fn push(&mut self, change: Change) {
+        self.bytes += change.bytes();
+        self.changes.push(change);
+    }
+
+    /// Returns the last change of each row, in the order of the rows. Leaves out deletions of rows that were never stored.
+    pub(crate) fn take(&mut self, next_key: KeyId) -> Vec<Change> {
+        let first_new_key = std::mem::replace(&mut self.first_new_key, next_key);
+        let mut changes = std::mem::take(&mut self.changes);
+        self.bytes = 0;
+        let deleted_id = |change: &Change| matches!(change, Change::DeleteKey { .. }).then(|| change.row().0);
+        let deleted: HashSet<KeyId> = changes.iter().filter_map(deleted_id).collect();
+        changes.retain(|change| matches!(change, Change::DeleteKey { .. }) || !deleted.contains(&change.row().0));
+        changes.reverse();
+        changes.sort_by(|left, right| left.row().cmp(&right.row()));
+        changes.dedup_by(|left, right| left.row() == right.row());
+        changes.retain(|change| {
+            matches!(change, Change::PutKey(_) | Change::PutElement { .. }) || change.row().0 < first_new_key
+        });
+        changes
+    }
+}
+
+/// Records the changes to the elements of one key, and their effect on its size.
+pub(crate) struct Log<'a> {
+    pub(crate) key: KeyId,
+    pub(crate) journal: &'a mut Journal,
+    pub(crate) bytes: &'a mut usize,
+    pub(crate) has_changes: bool,
+}
+
+impl Log<'_> {
+    /// `previous` is the length of the value that the element had, if it existed.
+    pub(crate) fn put(&mut self, name: Bytes, value: Bytes, previous: Option<usize>) {
+        *self.bytes += value.len() + if previous.is_none() { ELEMENT_OVERHEAD + name.len() } else { 0 };
+        *self.bytes -= previous.unwrap_or(0);
+        self.has_changes = true;
+        self.journal.push(Change::PutElement { key: self.key, name, value });
+    }
+
+    pub(crate) fn delete(&mut self, name: Bytes, value_len: usize) {
+        *self.bytes -= ELEMENT_OVERHEAD + name.len() + value_len;
+        self.has_changes = true;
+        self.journal.push(Change::DeleteElement { key: self.key, name });
+    }
+}

@@ -1,0 +1,94 @@
+//! Set commands.
+
+use super::Access::{Grow, Read, Write};
+use super::{Args, Command, Outcome, command, pop_count, scan};
+use crate::context::Context;
+use crate::types::{Map, Set};
+use crate::{Bytes, Error, Reply};
+
+pub(super) const COMMANDS: &[Command] = &[
+    command("sadd", -3, Grow, |context, args| {
+        context.edit(args[1], |set: &mut Set, log| {
+            Ok(Reply::count(args[2..].iter().filter(|member| set.add(member, log)).count()))
+        })
+    }),
+    command("scard", 2, Read, |context, args| Ok(Reply::count(len(context.get(args[1])?)))),
+    command("sdiff", -2, Read, |context, args| {
+        let sets = sets(context, args)?;
+        Ok(reply(members(sets[0]).filter(|member| !sets[1..].iter().any(|set| contains(*set, member)))))
+    }),
+    command("sinter", -2, Read, |context, args| {
+        let sets = sets(context, args)?;
+        let smallest = sets.iter().copied().min_by_key(|set| len(*set)).flatten();
+        Ok(reply(members(smallest).filter(|member| sets.iter().all(|set| contains(*set, member)))))
+    }),
+    command("sismember", 3, Read, |context, args| Ok(Reply::flag(contains(context.get(args[1])?, args[2])))),
+    command("smembers", 2, Read, |context, args| Ok(reply(members(context.get(args[1])?)))),
+    command("smismember", -3, Read, |context, args| {
+        let set = context.get(args[1])?;
+        Ok(Reply::Array(args[2..].iter().map(|member| Reply::flag(contains(set, member))).collect()))
+    }),
+    command("smove", 4, Write, move_member),
+    command("spop", -2, Write, pop),
+    command("srem", -3, Write, |context, args| {
+        context.edit(args[1], |set: &mut Set, log| {
+            Ok(Reply::count(args[2..].iter().filter(|member| set.remove(member, log)).count()))
+        })
+    }),
+    command("sscan", -3, Read, |context, args| {
+        let members = context.get::<Set>(args[1])?.map(|set| &set.members);
+        scan::elements(args, members, |()| 0, |found, member, ()| found.push(Reply::shared(member)))
+    }),
+    command("sunion", -2, Read, |context, args| {
+        let union: Map<()> =
+            sets(context, args)?.into_iter().flat_map(members).map(|name| (name.clone(), ())).collect();
+        Ok(reply(union.keys()))
+    }),
+];
+
+fn len(set: Option<&Set>) -> usize {
+    set.map_or(0, |set| set.members.len())
+}
+
+fn contains(set: Option<&Set>, member: &[u8]) -> bool {
+    set.is_some_and(|set| set.members.contains_key(member))
+}
+
+fn members(set: Option<&Set>) -> impl Iterator<Item = &Bytes> {
+    set.into_iter().flat_map(|set| set.members.keys())
+}
+
+fn sets<'a>(context: &'a Context, args: Args) -> Result<Vec<Option<&'a Set>>, Error> {
+    args[1..].iter().map(|name| context.get(name)).collect()
+}
+
+fn reply<'a>(members: impl Iterator<Item = &'a Bytes>) -> Reply {
+    Reply::Set(members.map(Reply::shared).collect())
+}
+
+fn move_member(context: &mut Context, args: Args) -> Outcome {
+    let Some(source) = context.get::<Set>(args[1])? else { return Ok(Reply::flag(false)) };
+    context.get::<Set>(args[2])?;
+    let is_member = source.members.contains_key(args[3]);
+    if is_member && args[1] != args[2] {
+        context.edit(args[1], |set: &mut Set, log| Ok(set.remove(args[3], log)))?;
+        context.edit(args[2], |set: &mut Set, log| Ok(set.add(args[3], log)))?;
+    }
+    Ok(Reply::flag(is_member))
+}
+
+fn pop(context: &mut Context, args: Args) -> Outcome {
+    if args.len() > 3 {
+        return Err(Error::SYNTAX);
+    }
+    let (count, len) = (pop_count(args.get(2))?, len(context.get(args[1])?));
+    let indexes: Vec<usize> = (1..=len).rev().take(count.unwrap_or(1)).map(|left| context.random_index(left)).collect();
+    context.edit(args[1], |set: &mut Set, log| {
+        let mut popped = indexes.into_iter().filter_map(|index| {
+            let member = set.members.get_index(index)?.0.clone();
+            set.remove(&member, log);
+            Some(Reply::Bulk(member))
+        });
+        Ok(if count.is_some() { Reply::Set(popped.collect()) } else { popped.next().unwrap_or(Reply::Nil) })
+    })
+}

@@ -1,0 +1,221 @@
+//! The databases, with their expirations, memory use and observed keys.
+
+use crate::change::{Change, Journal, KeyId, KeyRow, Kind};
+use crate::context::{Context, Wait};
+use crate::types::{Map, Value};
+use crate::{Bytes, Command, Reply};
+use hashbrown::HashMap;
+use std::collections::BTreeSet;
+
+pub const DATABASES: u8 = 16;
+
+/// The estimated memory of a key besides its name and contents.
+const KEY_OVERHEAD: usize = 160;
+
+pub(crate) struct Entry {
+    pub(crate) id: KeyId,
+    pub(crate) expires_at: Option<i64>,
+    /// The estimated memory of the value.
+    pub(crate) bytes: usize,
+    pub(crate) value: Value,
+}
+
+impl Entry {
+    pub(crate) fn memory(&self, name: &[u8]) -> usize {
+        KEY_OVERHEAD + name.len() + self.bytes
+    }
+
+    pub(crate) fn row(&self, db: u8, name: &Bytes) -> Change {
+        let value = if let Value::String(value) = &self.value { Some(Bytes::clone(value)) } else { None };
+        let (id, kind, expires_at) = (self.id, self.value.kind(), self.expires_at);
+        Change::PutKey(KeyRow { id, db, name: Bytes::clone(name), kind, expires_at, value })
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Database {
+    pub(crate) keys: Map<Entry>,
+    expiring: usize,
+    observed: HashMap<Bytes, Observed>,
+}
+
+#[derive(Default)]
+struct Observed {
+    observers: usize,
+    version: u64,
+    is_listed: bool,
+}
+
+#[derive(Default)]
+pub struct Keyspace {
+    pub(crate) databases: [Database; DATABASES as usize],
+    pub(crate) expirations: BTreeSet<(i64, u8, Bytes)>,
+    pub(crate) journal: Journal,
+    pub(crate) now: i64,
+    pub(crate) next_key: KeyId,
+    pub(crate) memory: usize,
+    pub(crate) random: u64,
+    pub(crate) has_writes: bool,
+    touched: Vec<(u8, Bytes)>,
+}
+
+impl Keyspace {
+    /// Sets the time in milliseconds since 1970, and deletes the keys that have expired. Time stands still between two calls, so
+    /// commands never see an expired key.
+    pub fn set_time(&mut self, now: i64) {
+        self.now = now;
+        let had_writes = self.has_writes;
+        while let Some((_, db, name)) = self.expirations.first().filter(|(at, ..)| *at < now).cloned() {
+            self.delete(db, &name);
+        }
+        self.has_writes = had_writes;
+    }
+
+    /// Executes a command. `args` starts with its name. If a blocking command finds nothing, it returns the reply for a timeout,
+    /// and what to wait for.
+    ///
+    /// # Panics
+    /// `db` is not below [`DATABASES`].
+    pub fn execute(&mut self, db: u8, command: &Command, args: &[&[u8]]) -> (Reply, Option<Wait>) {
+        let mut context = Context { keyspace: self, db, wait: None };
+        (command.run(&mut context, args).into(), context.wait)
+    }
+
+    /// Returns whether a command has changed anything since the changes were last taken. Expirations do not count: they need no
+    /// commit of their own, because they would happen again after a restart.
+    #[must_use]
+    pub fn has_writes(&self) -> bool {
+        self.has_writes
+    }
+
+    /// Returns the rows that changed since the last call.
+    pub fn take_changes(&mut self) -> Vec<Change> {
+        self.has_writes = false;
+        self.journal.take(self.next_key)
+    }
+
+    /// Returns the estimated memory of all keys, in bytes.
+    #[must_use]
+    pub fn memory(&self) -> usize {
+        self.memory
+    }
+
+    /// Returns the estimated memory of the changes that were not taken yet, in bytes.
+    #[must_use]
+    pub fn pending_bytes(&self) -> usize {
+        self.journal.bytes
+    }
+
+    /// Returns the number of keys in each database, and how many of them expire.
+    pub fn key_counts(&self) -> impl Iterator<Item = (usize, usize)> {
+        self.databases.iter().map(|database| (database.keys.len(), database.expiring))
+    }
+
+    #[must_use]
+    pub fn kind(&self, db: u8, name: &[u8]) -> Option<Kind> {
+        self.databases[usize::from(db)].keys.get(name).map(|entry| entry.value.kind())
+    }
+
+    /// Starts tracking changes to a key, which need not exist, and returns its version. Each call needs one [`Keyspace::unobserve`].
+    pub fn observe(&mut self, db: u8, name: &Bytes) -> u64 {
+        let observed = self.databases[usize::from(db)].observed.entry(Bytes::clone(name)).or_default();
+        observed.observers += 1;
+        observed.version
+    }
+
+    pub fn unobserve(&mut self, db: u8, name: &[u8]) {
+        let all = &mut self.databases[usize::from(db)].observed;
+        let Some(observed) = all.get_mut(name) else { return };
+        observed.observers -= 1;
+        if observed.observers == 0 {
+            all.remove(name);
+        }
+    }
+
+    /// Returns a number that changes whenever an observed key changes or expires.
+    #[must_use]
+    pub fn version(&self, db: u8, name: &[u8]) -> Option<u64> {
+        self.databases[usize::from(db)].observed.get(name).map(|observed| observed.version)
+    }
+
+    /// Returns the observed keys that changed since the last call, in the order of their first change.
+    pub fn take_touched(&mut self) -> Vec<(u8, Bytes)> {
+        for (db, name) in &self.touched {
+            if let Some(observed) = self.databases[usize::from(*db)].observed.get_mut(name) {
+                observed.is_listed = false;
+            }
+        }
+        std::mem::take(&mut self.touched)
+    }
+
+    /// Notes that a key has changed.
+    pub(crate) fn touch(&mut self, db: u8, name: &[u8]) {
+        self.has_writes = true;
+        if let Some((name, observed)) = self.databases[usize::from(db)].observed.get_key_value_mut(name) {
+            observed.version += 1;
+            if !std::mem::replace(&mut observed.is_listed, true) {
+                self.touched.push((db, Bytes::clone(name)));
+            }
+        }
+    }
+
+    pub(crate) fn new_id(&mut self) -> KeyId {
+        self.next_key += 1;
+        self.next_key - 1
+    }
+
+    /// Inserts a key that does not exist, and records its row.
+    pub(crate) fn attach(&mut self, db: u8, name: Bytes, entry: Entry) {
+        self.touch(db, &name);
+        self.journal.push(entry.row(db, &name));
+        self.memory += entry.memory(&name);
+        let database = &mut self.databases[usize::from(db)];
+        if let Some(at) = entry.expires_at {
+            self.expirations.insert((at, db, Bytes::clone(&name)));
+            database.expiring += 1;
+        }
+        database.keys.insert(name, entry);
+    }
+
+    /// Takes a key out without recording that, so that it can be attached under another name.
+    pub(crate) fn detach(&mut self, db: u8, name: &[u8]) -> Option<Entry> {
+        let database = &mut self.databases[usize::from(db)];
+        let (name, entry) = database.keys.swap_remove_entry(name)?;
+        if let Some(at) = entry.expires_at {
+            self.expirations.remove(&(at, db, Bytes::clone(&name)));
+            database.expiring -= 1;
+        }
+        self.memory -= entry.memory(&name);
+        self.touch(db, &name);
+        Some(entry)
+    }
+
+    /// Returns whether the key existed.
+    pub(crate) fn delete(&mut self, db: u8, name: &[u8]) -> bool {
+        let Some(entry) = self.detach(db, name) else { return false };
+        self.journal.push(Change::DeleteKey { id: entry.id, kind: entry.value.kind() });
+        true
+    }
+
+    /// Changes the expiration of an existing key, and its value if one is given. The key keeps its place in scans.
+    pub(crate) fn update(&mut self, db: u8, name: &[u8], value: Option<Bytes>, expires_at: Option<i64>) {
+        let database = &mut self.databases[usize::from(db)];
+        let Some((_, stored_name, entry)) = database.keys.get_full_mut(name) else { return };
+        if let Some(value) = value {
+            self.memory = self.memory - entry.bytes + value.len();
+            (entry.bytes, entry.value) = (value.len(), Value::String(value));
+        }
+        if entry.expires_at != expires_at {
+            if let Some(at) = std::mem::replace(&mut entry.expires_at, expires_at) {
+                self.expirations.remove(&(at, db, Bytes::clone(stored_name)));
+                database.expiring -= 1;
+            }
+            if let Some(at) = expires_at {
+                self.expirations.insert((at, db, Bytes::clone(stored_name)));
+                database.expiring += 1;
+            }
+        }
+        self.journal.push(entry.row(db, stored_name));
+        self.touch(db, name);
+    }
+}

@@ -1,0 +1,201 @@
+//! Changes, expirations and scans. `tests/redis_server` compares the replies of all commands with those of Redis.
+
+use crate::{Bytes, Change, Command, KeyId, Keyspace, Reply, glob_matches};
+use std::collections::{BTreeMap, BTreeSet};
+
+fn run(keyspace: &mut Keyspace, line: &str) -> Reply {
+    let args: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();
+    keyspace.execute(0, Command::find(args[0]).unwrap(), &args).0
+}
+
+fn texts(reply: &Reply) -> Vec<String> {
+    match reply {
+        Reply::Bulk(bytes) => vec![String::from_utf8(bytes.to_vec()).unwrap()],
+        Reply::Double(score) => vec![score.to_string()],
+        Reply::Array(items) | Reply::Set(items) | Reply::Map(items) | Reply::Pairs(items) => {
+            items.iter().flat_map(texts).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Stores changes as the database does.
+#[derive(Default)]
+struct Rows(BTreeMap<(KeyId, Option<Bytes>), Change>);
+
+impl Rows {
+    fn commit(&mut self, keyspace: &mut Keyspace) -> usize {
+        let changes = keyspace.take_changes();
+        for change in changes.clone() {
+            match change.clone() {
+                Change::PutKey(row) => drop(self.0.insert((row.id, None), change)),
+                Change::DeleteKey { id, .. } => self.0.retain(|(key, _), _| *key != id),
+                Change::PutElement { key, name, .. } => drop(self.0.insert((key, Some(name)), change)),
+                Change::DeleteElement { key, name } => drop(self.0.remove(&(key, Some(name)))),
+            }
+        }
+        changes.len()
+    }
+
+    fn load(&self) -> Keyspace {
+        Keyspace::load(self.0.values().cloned().collect()).unwrap()
+    }
+}
+
+fn random(state: &mut u64, below: usize) -> usize {
+    *state = state.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
+    (*state >> 33) as usize % below
+}
+
+fn dump(keyspace: &mut Keyspace) -> BTreeMap<String, Vec<String>> {
+    let names = texts(&run(keyspace, "keys *"));
+    let contents = |name: String| {
+        let mut read = |line: &str| texts(&run(keyspace, &line.replace('K', &name)));
+        let mut pairs: Vec<String> = read("hgetall K").chunks(2).map(<[String]>::concat).collect();
+        pairs.extend(read("smembers K"));
+        pairs.sort();
+        pairs.extend(["get K", "lrange K 0 -1", "zrange K 0 -1 withscores", "xrange K - +"].into_iter().flat_map(read));
+        pairs.push(format!("{:?}", run(keyspace, &format!("pexpiretime {name}"))));
+        (name, pairs)
+    };
+    names.into_iter().map(contents).collect()
+}
+
+#[test]
+fn stored_changes_reproduce_the_data_and_its_size() {
+    let lines = "set K N|set K N px N|incr K|del K|rename K K|pexpire K N|persist K|hset K N N N N|hdel K N|sadd K N N|\
+                 spop K|srem K N|lpush K N N|rpush K N|linsert K before N N|lrem K 0 N|lrem K -1 N|lset K 1 N|ltrim K 1 N|\
+                 rpoplpush K K|zadd K N N N N|zpopmin K|zrem K N|xadd K maxlen N * a N|xtrim K maxlen 0";
+    let lines: Vec<&str> = lines.split('|').collect();
+    let (mut keyspace, mut rows, mut state) = (Keyspace::default(), Rows::default(), 1);
+    for step in 0..20_000 {
+        keyspace.set_time(step / 10);
+        let template = lines[random(&mut state, lines.len())];
+        let fill = |word| match word {
+            "K" => format!("k{}", random(&mut state, 12)),
+            "N" => random(&mut state, 9).to_string(),
+            word => str::to_owned(word),
+        };
+        run(&mut keyspace, &template.split(' ').map(fill).collect::<Vec<_>>().join(" "));
+        if random(&mut state, 30) == 0 {
+            rows.commit(&mut keyspace);
+            let mut loaded = rows.load();
+            assert_eq!((dump(&mut loaded), loaded.memory()), (dump(&mut keyspace), keyspace.memory()), "step {step}");
+        }
+    }
+    run(&mut keyspace, "flushall");
+    rows.commit(&mut keyspace);
+    assert_eq!((keyspace.memory(), rows.0.len()), (0, 0));
+}
+
+#[test]
+fn a_commit_has_only_the_last_change_of_each_row() {
+    let (mut keyspace, mut rows) = (Keyspace::default(), Rows::default());
+    for line in ["incr counter", "incr counter", "hset gone a 1", "del gone", "rpush list a b c", "lpop list"] {
+        run(&mut keyspace, line);
+    }
+    assert_eq!(rows.commit(&mut keyspace), 4);
+    run(&mut keyspace, "rename list renamed");
+    assert_eq!(rows.commit(&mut keyspace), 1);
+}
+
+#[test]
+fn repeated_insertions_at_one_place_rewrite_few_rows() {
+    let (mut keyspace, mut rows) = (Keyspace::default(), Rows::default());
+    run(&mut keyspace, &format!("rpush list {0} pivot {0}", ["x"; 1_000].join(" ")));
+    rows.commit(&mut keyspace);
+    let insert = |number| {
+        run(&mut keyspace, &format!("linsert list before pivot {number}"));
+        rows.commit(&mut keyspace)
+    };
+    let written: usize = (0..2_000).map(insert).sum();
+    assert!(written < 2_000 * 60, "{written} rows");
+    assert_eq!(dump(&mut rows.load()), dump(&mut keyspace));
+}
+
+#[test]
+fn a_sorted_set_keeps_its_order_and_ranks() {
+    let (mut keyspace, mut scores, mut state) = (Keyspace::default(), BTreeMap::new(), 2);
+    for step in 0..4_000 {
+        let (member, score) = (random(&mut state, 300).to_string(), random(&mut state, 50));
+        if random(&mut state, 4_000) < step {
+            run(&mut keyspace, &format!("zrem set {member}"));
+            scores.remove(&member);
+        } else {
+            run(&mut keyspace, &format!("zadd set {score} {member}"));
+            scores.insert(member, score);
+        }
+        let sorted: BTreeSet<_> = scores.iter().map(|(member, score)| (*score, member)).collect();
+        let page = sorted.iter().filter(|item| item.0 >= score).skip(3).take(9).map(|item| item.1.clone());
+        let found = run(&mut keyspace, &format!("zrangebyscore set {score} inf limit 3 9"));
+        assert_eq!(texts(&found), page.collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn a_key_expires_after_its_last_millisecond_without_needing_a_commit() {
+    let mut keyspace = Keyspace::default();
+    run(&mut keyspace, "set lock token px 100");
+    keyspace.take_changes();
+    let version = keyspace.observe(0, &Bytes::from(*b"lock"));
+    keyspace.set_time(100);
+    assert_eq!(run(&mut keyspace, "pttl lock"), Reply::Integer(0));
+    keyspace.set_time(101);
+    assert_eq!(run(&mut keyspace, "pttl lock"), Reply::Integer(-2));
+    assert_ne!(keyspace.version(0, b"lock"), Some(version));
+    assert!(!keyspace.has_writes());
+    assert!(matches!(keyspace.take_changes()[..], [Change::DeleteKey { .. }]));
+}
+
+#[test]
+fn a_stream_remembers_its_last_id_after_that_entry_is_deleted() {
+    let (mut keyspace, mut rows) = (Keyspace::default(), Rows::default());
+    run(&mut keyspace, "xadd events maxlen 0 500-7 a b");
+    rows.commit(&mut keyspace);
+    assert_eq!(run(&mut rows.load(), "xadd events * a b"), Reply::bulk("500-8"));
+}
+
+#[test]
+fn a_scan_returns_every_key_that_exists_throughout() {
+    let (mut keyspace, mut state) = (Keyspace::default(), 3);
+    (0..1_000).for_each(|number| drop(run(&mut keyspace, &format!("set {number} x"))));
+    let (mut missing, mut cursor): (BTreeSet<String>, _) =
+        ((0..1_000).map(|n| n.to_string()).collect(), "0".to_owned());
+    loop {
+        let mut page = texts(&run(&mut keyspace, &format!("scan {cursor} count 7")));
+        cursor = page.remove(0);
+        let deleted = random(&mut state, 1_000).to_string();
+        run(&mut keyspace, &format!("del {deleted}"));
+        run(&mut keyspace, &format!("set new{cursor} x"));
+        missing.retain(|name| !page.contains(name) && *name != deleted);
+        if cursor == "0" {
+            break;
+        }
+    }
+    assert_eq!(missing, BTreeSet::new());
+}
+
+#[test]
+fn damaged_rows_are_refused() {
+    let mut keyspace = Keyspace::default();
+    run(&mut keyspace, "zadd set 1 a");
+    let rows = keyspace.take_changes();
+    let error = |rows: &[Change]| Keyspace::load(rows.to_vec()).err().unwrap().to_string();
+    let short = Change::PutElement { key: 0, name: Bytes::default(), value: Bytes::default() };
+    assert_eq!(error(&rows[1..]), "an element has no key");
+    assert_eq!(error(&rows[..1]), "the key 'set' has no elements");
+    assert_eq!(error(&[rows[0].clone(), short]), "the key 'set' has an invalid element");
+    assert_eq!(error(&[&rows[..], &rows[..]].concat()), "the key 'set' is stored twice");
+}
+
+#[test]
+fn patterns_match_whole_names() {
+    let matches = |pattern: &str, text: &str| glob_matches(pattern.as_bytes(), text.as_bytes());
+    for (pattern, text) in [("*", ""), ("a*b*c", "aXbbYc"), ("h?[a-c]", "hxb"), ("[^a]", "b"), (r"a\*", "a*")] {
+        assert!(matches(pattern, text), "{pattern}");
+    }
+    for (pattern, text) in [("?", ""), ("a*b", "aXbY"), ("[^a]", "a"), (r"a\*", "ab")] {
+        assert!(!matches(pattern, text), "{pattern}");
+    }
+    assert!(!matches(&format!("{}b", "a*".repeat(100)), &"a".repeat(1_000)));
+}

@@ -1,0 +1,140 @@
+//! The data types. Their methods record every changed element in a [`Log`].
+
+mod list;
+mod rank_tree;
+mod sorted_set;
+mod stream;
+
+pub(crate) use list::{End, List};
+pub(crate) use sorted_set::{Scored, SortedSet};
+pub(crate) use stream::{Stream, StreamId, unpack_fields};
+
+use crate::Bytes;
+use crate::change::{Kind, Log};
+
+/// Removing an entry moves others only to lower positions, so a scan from the last position to the first misses none.
+pub(crate) type Map<V> = indexmap::IndexMap<Bytes, V, hashbrown::DefaultHashBuilder>;
+
+/// Up to this size, Redis keeps a collection in insertion order and scans it in one call. Programs come to rely on both.
+pub(crate) const SMALL_LEN: usize = 128;
+
+pub(crate) enum Value {
+    String(Bytes),
+    Hash(Box<Hash>),
+    List(Box<List>),
+    Set(Box<Set>),
+    SortedSet(Box<SortedSet>),
+    Stream(Box<Stream>),
+}
+
+impl Value {
+    pub(crate) fn kind(&self) -> Kind {
+        match self {
+            Value::String(_) => Kind::String,
+            Value::Hash(_) => Kind::Hash,
+            Value::List(_) => Kind::List,
+            Value::Set(_) => Kind::Set,
+            Value::SortedSet(_) => Kind::SortedSet,
+            Value::Stream(_) => Kind::Stream,
+        }
+    }
+
+    /// Adds a stored element. Returns `None` if it is invalid.
+    pub(crate) fn load(&mut self, name: Bytes, value: Bytes) -> Option<()> {
+        match self {
+            Value::String(_) => None,
+            Value::Hash(hash) => hash.fields.insert(name, value).is_none().then_some(()),
+            Value::List(list) => list.load(&name, value),
+            Value::Set(set) => set.members.insert(name, ()).is_none().then_some(()),
+            Value::SortedSet(set) => set.load(name, &value),
+            Value::Stream(stream) => stream.load(&name, value),
+        }
+    }
+}
+
+pub(crate) trait Collection: Default {
+    fn of(value: &Value) -> Option<&Self>;
+    fn of_mut(value: &mut Value) -> Option<&mut Self>;
+    fn into_value(self) -> Value;
+    /// Returns whether the key must be deleted.
+    fn is_gone(&self) -> bool;
+}
+
+macro_rules! collection {
+    ($name:ident, $is_gone:expr) => {
+        impl Collection for $name {
+            fn of(value: &Value) -> Option<&Self> {
+                if let Value::$name(collection) = value { Some(collection) } else { None }
+            }
+
+            fn of_mut(value: &mut Value) -> Option<&mut Self> {
+                if let Value::$name(collection) = value { Some(collection) } else { None }
+            }
+
+            fn into_value(self) -> Value {
+                Value::$name(Box::new(self))
+            }
+
+            fn is_gone(&self) -> bool {
+                $is_gone(self)
+            }
+        }
+    };
+}
+
+collection!(Hash, |hash: &Hash| hash.fields.is_empty());
+collection!(List, |list: &List| list.len() == 0);
+collection!(Set, |set: &Set| set.members.is_empty());
+collection!(SortedSet, |set: &SortedSet| set.len() == 0);
+collection!(Stream, |_| false);
+
+#[derive(Default)]
+pub(crate) struct Hash {
+    pub(crate) fields: Map<Bytes>,
+}
+
+impl Hash {
+    /// Returns whether the field is new.
+    pub(crate) fn set(&mut self, field: &[u8], value: &[u8], log: &mut Log) -> bool {
+        let value = Bytes::from(value);
+        if let Some((_, field, stored)) = self.fields.get_full_mut(field) {
+            log.put(field.clone(), value.clone(), Some(stored.len()));
+            *stored = value;
+            return false;
+        }
+        let field = Bytes::from(field);
+        log.put(field.clone(), value.clone(), None);
+        self.fields.insert(field, value);
+        true
+    }
+
+    pub(crate) fn remove(&mut self, field: &[u8], log: &mut Log) -> bool {
+        remove(&mut self.fields, field).map(|(field, value)| log.delete(field, value.len())).is_some()
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Set {
+    pub(crate) members: Map<()>,
+}
+
+impl Set {
+    /// Returns whether the member is new.
+    pub(crate) fn add(&mut self, member: &[u8], log: &mut Log) -> bool {
+        if self.members.contains_key(member) {
+            return false;
+        }
+        let member = Bytes::from(member);
+        log.put(member.clone(), Bytes::default(), None);
+        self.members.insert(member, ());
+        true
+    }
+
+    pub(crate) fn remove(&mut self, member: &[u8], log: &mut Log) -> bool {
+        remove(&mut self.members, member).map(|(member, ())| log.delete(member, 0)).is_some()
+    }
+}
+
+fn remove<V>(map: &mut Map<V>, name: &[u8]) -> Option<(Bytes, V)> {
+    if map.len() <= SMALL_LEN { map.shift_remove_entry(name) } else { map.swap_remove_entry(name) }
+}

@@ -1,0 +1,94 @@
+//! Streams. Each entry's fields are packed into one string, which is also its stored form.
+
+use crate::Bytes;
+use crate::change::Log;
+use std::collections::BTreeMap;
+
+const ID_BYTES: usize = size_of::<u128>();
+
+/// The time in milliseconds in the upper half, and the sequence number in the lower half.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct StreamId(pub(crate) u128);
+
+impl StreamId {
+    pub(crate) const MAX: StreamId = StreamId(u128::MAX);
+
+    pub(crate) fn new(time: u64, sequence: u64) -> StreamId {
+        StreamId(u128::from(time) << 64 | u128::from(sequence))
+    }
+
+    pub(crate) fn time(self) -> u64 {
+        (self.0 >> 64) as u64
+    }
+
+    pub(crate) fn next(self) -> Option<StreamId> {
+        self.0.checked_add(1).map(StreamId)
+    }
+
+    fn to_bytes(self) -> Bytes {
+        self.0.to_be_bytes().into()
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<StreamId> {
+        Some(StreamId(u128::from_be_bytes(bytes.try_into().ok()?)))
+    }
+}
+
+impl std::fmt::Display for StreamId {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "{}-{}", self.time(), self.0 as u64)
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Stream {
+    pub(crate) entries: BTreeMap<StreamId, Bytes>,
+    /// The highest ID that was ever added.
+    pub(crate) last_id: StreamId,
+    has_last_id_row: bool,
+}
+
+impl Stream {
+    pub(crate) fn load(&mut self, name: &[u8], value: Bytes) -> Option<()> {
+        let id = StreamId::from_bytes(if name.is_empty() { &value } else { name })?;
+        self.last_id = self.last_id.max(id);
+        if name.is_empty() {
+            self.has_last_id_row = true;
+            return Some(());
+        }
+        let is_whole = unpack_fields(&value).map(|field| size_of::<u32>() + field.len()).sum::<usize>() == value.len();
+        (is_whole && self.entries.insert(id, value).is_none()).then_some(())
+    }
+
+    /// `id` must be above the last one.
+    pub(crate) fn add(&mut self, id: StreamId, fields: &[&[u8]], log: &mut Log) {
+        let mut packed = Vec::with_capacity(fields.iter().map(|field| size_of::<u32>() + field.len()).sum());
+        for field in fields {
+            packed.extend((field.len() as u32).to_be_bytes());
+            packed.extend_from_slice(field);
+        }
+        let packed = Bytes::from(packed);
+        log.put(id.to_bytes(), packed.clone(), None);
+        self.entries.insert(id, packed);
+        self.last_id = id;
+    }
+
+    pub(crate) fn remove(&mut self, id: StreamId, log: &mut Log) -> bool {
+        let Some(packed) = self.entries.remove(&id) else { return false };
+        log.delete(id.to_bytes(), packed.len());
+        if id == self.last_id {
+            let previous = std::mem::replace(&mut self.has_last_id_row, true).then_some(ID_BYTES);
+            log.put(Bytes::default(), id.to_bytes(), previous);
+        }
+        true
+    }
+}
+
+/// Returns an entry's alternating fields and values.
+pub(crate) fn unpack_fields(mut packed: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let (len, rest) = packed.split_first_chunk()?;
+        packed = rest;
+        packed.split_off(..u32::from_be_bytes(*len) as usize)
+    })
+}

@@ -1,0 +1,91 @@
+//! Converts between replies and Lua values, by the rules that Redis documents for RESP2.
+
+use crate::DEPTH_MAX;
+use mlua::{Lua, LuaString, Result, Table, Value};
+use onceover_keyspace::number::format_double;
+use onceover_keyspace::{Error, Reply};
+
+const MESSAGE_BYTES_MAX: usize = 4_096;
+
+pub(crate) fn string(lua: &Lua, bytes: impl AsRef<[u8]>) -> Result<Value> {
+    lua.create_string(bytes).map(Value::String)
+}
+
+/// Returns the number in a value. mlua reports whole numbers as integers, but Lua 5.1 has only doubles.
+pub(crate) fn number(value: &Value) -> Option<f64> {
+    match value {
+        Value::Integer(number) => Some(*number as f64),
+        Value::Number(number) => Some(*number),
+        _ => None,
+    }
+}
+
+pub(crate) fn to_lua(lua: &Lua, reply: &Reply) -> Result<Value> {
+    let field = |name, text: &str| lua.create_table_from([(name, text)]).map(Value::Table);
+    match reply {
+        Reply::Nil | Reply::NilArray => Ok(Value::Boolean(false)),
+        Reply::Status(text) => field("ok", text),
+        Reply::Error(Error(text)) => field("err", text),
+        Reply::Integer(number) => Ok(Value::Number(*number as f64)),
+        Reply::Double(number) => string(lua, format_double(*number)),
+        Reply::Bulk(bytes) => string(lua, bytes),
+        Reply::Text(text) => string(lua, text),
+        Reply::Array(items) | Reply::Set(items) | Reply::Map(items) | Reply::Pairs(items) | Reply::Push(items) => {
+            array(lua, items)
+        }
+        Reply::Streams(items) => sequence(lua, items.chunks(2).map(|pair| array(lua, pair))),
+    }
+}
+
+fn array(lua: &Lua, items: &[Reply]) -> Result<Value> {
+    sequence(lua, items.iter().map(|item| to_lua(lua, item)))
+}
+
+fn sequence(lua: &Lua, items: impl ExactSizeIterator<Item = Result<Value>>) -> Result<Value> {
+    let table = lua.create_table_with_capacity(items.len(), 0)?;
+    for (index, item) in (1..).zip(items) {
+        table.raw_seti(index, item?)?;
+    }
+    Ok(Value::Table(table))
+}
+
+/// Returns the start of a message.
+pub(crate) fn excerpt(text: &LuaString) -> String {
+    let bytes = text.as_bytes();
+    String::from_utf8_lossy(&bytes[..bytes.len().min(MESSAGE_BYTES_MAX)]).into_owned()
+}
+
+pub(crate) fn text_field(table: &Table, name: &str) -> Result<Option<String>> {
+    Ok(table.raw_get::<Value>(name)?.as_string().map(excerpt))
+}
+
+/// Converts a script's result. A small table can refer to itself or to one string many times, so the size is checked as it grows.
+pub(crate) fn to_reply(value: &Value, mut bytes_max: usize) -> Result<Reply> {
+    reply(value, &mut bytes_max, 0)
+}
+
+fn reply(value: &Value, room: &mut usize, depth: usize) -> Result<Reply> {
+    let mut spend = |bytes: usize| {
+        let left = room.checked_sub(size_of::<Reply>() + bytes).filter(|_| depth <= DEPTH_MAX);
+        *room = left.ok_or_else(|| mlua::Error::runtime("The script's result is too large or too deeply nested."))?;
+        Ok::<(), mlua::Error>(())
+    };
+    spend(value.as_string().map_or(0, |text| text.as_bytes().len()))?;
+    Ok(match value {
+        Value::Boolean(true) => Reply::Integer(1),
+        Value::String(text) => Reply::bulk(text.as_bytes()),
+        Value::Table(table) => {
+            if let Some(text) = text_field(table, "err")? {
+                spend(text.len())?;
+                Reply::Error(Error::new(text))
+            } else if let Some(text) = text_field(table, "ok")? {
+                spend(text.len())?;
+                Reply::Status(text.into())
+            } else {
+                let items = table.sequence_values().map(|item| reply(&item?, room, depth + 1));
+                Reply::Array(items.collect::<Result<_>>()?)
+            }
+        }
+        other => number(other).map_or(Reply::Nil, |number| Reply::Integer(number as i64)),
+    })
+}

@@ -1,0 +1,183 @@
+//! Runs the Lua scripts of Redis clients in a sandbox.
+//!
+//! Scripts are untrusted. They are compiled from text, see only the read-only globals of `sandbox.lua`, and are stopped when they
+//! exceed their [`Limits`]. As in Redis, a script that fails keeps its earlier writes.
+
+mod budget;
+mod convert;
+mod json;
+mod library;
+mod msgpack;
+
+use crate::budget::Budget;
+use hashbrown::HashMap;
+use mlua::{Function, Lua, LuaOptions, StdLib, Table, Value};
+use onceover_keyspace::{Error, Reply};
+use sha1::{Digest, Sha1};
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::Duration;
+
+const SOURCE_BYTES_MAX: usize = 1 << 20;
+/// When the cached scripts exceed this size, the cache is emptied. Clients then send their scripts again.
+const CACHE_BYTES_MAX: usize = 16 << 20;
+/// What a cached script costs besides its source.
+const SCRIPT_OVERHEAD: usize = 1 << 10;
+/// The deepest nesting of tables in a reply, JSON or MessagePack.
+const DEPTH_MAX: usize = 200;
+
+/// Executes the commands that scripts call.
+pub trait Host {
+    /// `args` starts with the command's name.
+    fn call(&mut self, args: &[&[u8]]) -> Reply;
+
+    fn has_command(&self, name: &[u8]) -> bool;
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The most function calls, returns and loop iterations in one run.
+    pub steps: u64,
+    /// Stops a script whose steps are expensive.
+    pub time: Duration,
+    /// The memory of the interpreter, in bytes.
+    pub memory: usize,
+    /// The size of a command, a reply or an encoded JSON text, in bytes.
+    pub value_bytes: usize,
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits { steps: 100_000_000, time: Duration::from_secs(5), memory: 512 << 20, value_bytes: 128 << 20 }
+    }
+}
+
+/// The SHA-1 of a script's source, in lowercase hexadecimal.
+pub type ScriptId = [u8; 40];
+
+pub struct Scripts {
+    lua: Lua,
+    /// Lua's own `pcall`, which returns an error as the value that was raised.
+    protect: Function,
+    cache: HashMap<ScriptId, Function>,
+    cache_bytes: usize,
+    budget: Rc<Budget>,
+    limits: Limits,
+}
+
+impl Scripts {
+    /// `host` must not be borrowed while a script runs.
+    ///
+    /// # Errors
+    /// The system is out of memory.
+    pub fn new(host: Rc<RefCell<dyn Host>>, limits: Limits) -> Result<Scripts, Error> {
+        let create = || {
+            let libraries = StdLib::STRING | StdLib::TABLE | StdLib::MATH;
+            let lua = Lua::new_with(libraries, LuaOptions::new().catch_rust_panics(false))?;
+            let protect = lua.globals().get("pcall")?;
+            library::install(&lua, &host, limits.value_bytes)?;
+            lua.set_memory_limit(limits.memory)?;
+            let budget = Rc::new(Budget::new(limits));
+            let counter = Rc::clone(&budget);
+            lua.set_interrupt(move |_| counter.step());
+            Ok(Scripts { lua, protect, cache: HashMap::new(), cache_bytes: 0, budget, limits })
+        };
+        create().map_err(|error| Error::new(format!("ERR cannot start Lua: {}", describe(&error))))
+    }
+
+    /// Compiles a script, unless it is cached.
+    ///
+    /// # Errors
+    /// The script is too large or has a syntax error.
+    pub fn load(&mut self, source: &[u8]) -> Result<ScriptId, Error> {
+        let id = sha1_hex(source);
+        if self.cache.contains_key(&id) {
+            return Ok(id);
+        }
+        if source.len() > SOURCE_BYTES_MAX {
+            return Err(Error::new(format!("ERR the script is larger than {} MiB", SOURCE_BYTES_MAX >> 20)));
+        }
+        if source.starts_with(b"#!") {
+            return Err(Error::fixed("ERR Onceover does not support scripts that start with '#!'"));
+        }
+        if self.cache_bytes + source.len() > CACHE_BYTES_MAX {
+            self.flush();
+        }
+        self.budget.restart();
+        // Passing these as arguments lets the globals stay constant. The prefix also ensures that the chunk is not bytecode.
+        let text = [b"local KEYS, ARGV = ...; ", source].concat();
+        let function = self.lua.load(text).set_name("=user_script").into_function();
+        let invalid = |error| Error::new(format!("ERR Error compiling script (new function): {}", describe(&error)));
+        self.cache.insert(id, function.map_err(invalid)?);
+        self.cache_bytes += source.len() + SCRIPT_OVERHEAD;
+        Ok(id)
+    }
+
+    /// Returns the ID of a cached script. `name` is its SHA-1 in any case.
+    #[must_use]
+    pub fn find(&self, name: &[u8]) -> Option<ScriptId> {
+        let mut id = ScriptId::try_from(name).ok()?;
+        id.make_ascii_lowercase();
+        self.cache.contains_key(&id).then_some(id)
+    }
+
+    pub fn flush(&mut self) {
+        self.cache.clear();
+        self.cache_bytes = 0;
+    }
+
+    #[must_use]
+    pub fn run(&self, id: &ScriptId, keys: &[&[u8]], args: &[&[u8]]) -> Reply {
+        let Some(function) = self.cache.get(id) else { return Reply::Error(NO_SCRIPT) };
+        self.budget.restart();
+        let result = self.call(function, keys, args).unwrap_or_else(|error| Err(format!("ERR {}", describe(&error))));
+        // Luau does not collect garbage when an allocation fails, so one script's garbage could make the next one fail.
+        if self.lua.used_memory() > self.limits.memory / 4 {
+            let _ = self.lua.gc_collect();
+        }
+        result.unwrap_or_else(|text| Reply::Error(Error::new(format!("{text} script: {}", id.escape_ascii()))))
+    }
+
+    /// The inner error is the one that the script raised.
+    fn call(&self, function: &Function, keys: &[&[u8]], args: &[&[u8]]) -> mlua::Result<Result<Reply, String>> {
+        let (succeeded, value): (bool, Value) = self.protect.call((function, self.table(keys)?, self.table(args)?))?;
+        if succeeded {
+            return convert::to_reply(&value, self.limits.value_bytes).map(Ok);
+        }
+        Ok(Err(match value {
+            Value::Error(error) => return Err(*error),
+            Value::Table(table) => {
+                convert::text_field(&table, "err")?.unwrap_or_else(|| "ERR unknown error".to_owned())
+            }
+            other => {
+                let text = self.lua.coerce_string(other)?.map(|text| convert::excerpt(&text));
+                format!("ERR {}", text.as_deref().unwrap_or("unknown error"))
+            }
+        }))
+    }
+
+    fn table(&self, items: &[&[u8]]) -> mlua::Result<Table> {
+        self.lua.create_sequence_from(items.iter().map(mlua::LuaString::wrap))
+    }
+}
+
+pub const NO_SCRIPT: Error = Error::fixed("NOSCRIPT No matching script. Please use EVAL.");
+
+fn sha1_hex(bytes: &[u8]) -> ScriptId {
+    let digest = Sha1::digest(bytes);
+    std::array::from_fn(|index| b"0123456789abcdef"[usize::from(digest[index / 2] >> (4 - index % 2 * 4) & 15)])
+}
+
+/// Returns the cause of an error, without a stack trace.
+fn describe(error: &mlua::Error) -> String {
+    match error {
+        mlua::Error::CallbackError { cause, .. } => describe(cause),
+        mlua::Error::RuntimeError(message)
+        | mlua::Error::MemoryError(message)
+        | mlua::Error::SyntaxError { message, .. } => message.lines().next().unwrap_or_default().to_owned(),
+        other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod lua_tests;

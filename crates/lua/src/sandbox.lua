@@ -1,0 +1,64 @@
+-- Builds the environment of scripts: the safe part of Lua 5.1's library, and the libraries that Redis adds. Everything is read-only,
+-- so no script can affect another.
+local native = ...
+local call, describe, protect, freeze = native.call, native.describe, pcall, table.freeze
+
+local function keep(library, names)
+  local kept = {}
+  for name in string.gmatch(names, '%S+') do kept[name] = true end
+  for name in pairs(library) do
+    if not kept[name] then library[name] = nil end
+  end
+  return library
+end
+
+keep(_G, [[_G assert error getmetatable ipairs math next pairs rawequal rawget rawset select setmetatable string table tonumber
+  tostring type unpack xpcall]])
+freeze(keep(table, 'concat foreach foreachi getn insert maxn remove sort'))
+freeze(keep(math, [[abs acos asin atan atan2 ceil cos cosh deg exp floor fmod frexp huge ldexp log log10 max min modf pi pow rad
+  random randomseed sin sinh sqrt tan tanh]]))
+freeze(keep(string, 'byte char find format gmatch gsub len lower match rep reverse sub upper'))
+freeze(getmetatable(''))
+
+-- Scripts expect a caught error to be a string.
+local function with_text_error(succeeded, ...)
+  if succeeded then return true, ... end
+  local raised = ...
+  if type(raised) == 'userdata' then return false, describe(raised) or raised end
+  if type(raised) == 'table' and type(rawget(raised, 'err')) == 'string' then return false, raised.err end
+  return false, raised
+end
+
+_G.pcall = function(...) return with_text_error(protect(...)) end
+
+_G.redis = freeze({
+  call = function(...)
+    local reply, failed = call(...)
+    if failed then error(reply) end
+    return reply
+  end,
+  pcall = function(...) return (call(...)) end,
+  error_reply = function(text)
+    text = string.gsub(text, '^%-', '')
+    return {err = string.find(text, ' ', 1, true) and text or 'ERR ' .. text}
+  end,
+  status_reply = function(text) return {ok = text} end,
+  acl_check_cmd = function(name)
+    return native.has_command(name) or error({err = 'ERR Invalid command passed to redis.acl_check_cmd()'})
+  end,
+  setresp = function(version)
+    if version ~= 2 then error({err = 'ERR Onceover supports only redis.setresp(2)'}) end
+  end,
+  sha1hex = native.sha1hex,
+  replicate_commands = function() return true end,
+  -- Redis writes these messages to its own log. Onceover discards them.
+  log = function() end,
+  LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
+})
+_G.cjson = freeze({encode = native.encode, decode = native.decode, null = native.null})
+_G.cmsgpack = freeze({unpack = native.unpack})
+_G.bit = freeze(native.bit)
+
+freeze(setmetatable(_G, freeze({
+  __index = function(_, name) error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2) end,
+})))

@@ -1,0 +1,88 @@
+//! The state of one connection.
+
+use crate::limits::ITEM_OVERHEAD;
+use crate::output::Output;
+use crate::resp::{Encoder, Parser, Protocol};
+use hashbrown::HashMap;
+use onceover_keyspace::{Bytes, Wait};
+use std::collections::BTreeSet;
+
+pub type ClientId = u64;
+
+#[derive(Default)]
+pub(crate) struct Client {
+    pub(crate) address: String,
+    pub(crate) name: String,
+    pub(crate) library_name: String,
+    pub(crate) library_version: String,
+    pub(crate) connected_at: i64,
+    pub(crate) active_at: i64,
+    pub(crate) last_command: &'static str,
+    pub(crate) db: u8,
+    pub(crate) protocol: Protocol,
+    pub(crate) is_authenticated: bool,
+    /// No further request runs. The connection closes when its output is sent.
+    pub(crate) is_closing: bool,
+    pub(crate) input: Input,
+    pub(crate) output: Output,
+    /// Whether the client is in the list of those with output that is not sealed yet.
+    pub(crate) is_listed: bool,
+    pub(crate) transaction: Option<Transaction>,
+    /// The version of each key when it was watched.
+    pub(crate) watched: HashMap<(u8, Bytes), u64>,
+    pub(crate) blocked: Option<Blocked>,
+    /// Channels, then patterns.
+    pub(crate) subscriptions: [BTreeSet<Bytes>; 2],
+    /// The estimated memory of the subscriptions and watched keys.
+    pub(crate) held_bytes: usize,
+    /// This client's share of the server's total.
+    pub(crate) counted_bytes: usize,
+}
+
+#[derive(Default)]
+pub(crate) struct Input {
+    pub(crate) bytes: Vec<u8>,
+    /// Where the next request starts.
+    pub(crate) start: usize,
+    pub(crate) parser: Parser,
+}
+
+#[derive(Default)]
+pub(crate) struct Transaction {
+    pub(crate) commands: Vec<Vec<Bytes>>,
+    pub(crate) bytes: usize,
+    /// A command was refused, so `EXEC` will fail.
+    pub(crate) is_aborted: bool,
+}
+
+pub(crate) struct Blocked {
+    /// Ascends in the order in which clients began to wait.
+    pub(crate) ticket: u64,
+    pub(crate) wait: Wait,
+}
+
+pub(crate) fn item_bytes(item: &[u8]) -> usize {
+    ITEM_OVERHEAD + item.len()
+}
+
+impl Client {
+    pub(crate) fn encoder(&mut self, bytes_max: usize) -> Encoder<'_> {
+        Encoder { output: &mut self.output.bytes, protocol: self.protocol, bytes_max }
+    }
+
+    pub(crate) fn subscription_count(&self) -> usize {
+        self.subscriptions.iter().map(BTreeSet::len).sum()
+    }
+
+    /// Returns whether the connection accepts only the commands of a subscriber.
+    pub(crate) fn is_resp2_subscriber(&self) -> bool {
+        self.protocol == Protocol::Resp2 && self.subscription_count() > 0
+    }
+
+    /// Returns the estimated memory of everything except the input.
+    pub(crate) fn memory(&self) -> usize {
+        let queued = self.transaction.as_ref().map_or(0, |transaction| transaction.bytes);
+        let waiting = self.blocked.iter().flat_map(|blocked| [&blocked.wait.keys, &blocked.wait.retry]).flatten();
+        self.output.bytes.len() + queued + self.held_bytes + waiting.map(|item| item_bytes(item)).sum::<usize>()
+    }
+}

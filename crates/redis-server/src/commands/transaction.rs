@@ -1,0 +1,77 @@
+//! `MULTI`, `EXEC`, `DISCARD` and `WATCH`.
+
+use super::{Args, Executor, Outcome, Target};
+use crate::client::{Transaction, item_bytes};
+use crate::state::{OUT_OF_MEMORY, State};
+use onceover_keyspace::{Access, Bytes, Error, Reply};
+
+pub(super) fn multi(state: &mut State, _: Args) -> Outcome {
+    let transaction = &mut state.client().transaction;
+    if transaction.is_some() {
+        return Err(Error::fixed("ERR MULTI calls can not be nested"));
+    }
+    *transaction = Some(Transaction::default());
+    Ok(Reply::OK)
+}
+
+pub(super) fn discard(state: &mut State, args: Args) -> Outcome {
+    state.client().transaction.take().ok_or(Error::fixed("ERR DISCARD without MULTI"))?;
+    unwatch(state, args)
+}
+
+pub(super) fn watch(state: &mut State, args: Args) -> Outcome {
+    if state.client().transaction.is_some() {
+        return Err(Error::fixed("ERR WATCH inside MULTI is not allowed"));
+    }
+    for name in &args[1..] {
+        let key = (state.client().db, Bytes::from(*name));
+        if !state.client().watched.contains_key(&key) {
+            let version = state.keyspace.observe(key.0, &key.1);
+            state.client().held_bytes += item_bytes(name);
+            state.client().watched.insert(key, version);
+        }
+    }
+    Ok(Reply::OK)
+}
+
+pub(super) fn unwatch(state: &mut State, _: Args) -> Outcome {
+    state.unwatch(state.current);
+    Ok(Reply::OK)
+}
+
+/// Ends the transaction. Returns its commands, or the reply if they must not run.
+fn take_commands(state: &mut State) -> Result<Vec<Vec<Bytes>>, Reply> {
+    let error = |text| Reply::Error(Error::fixed(text));
+    let transaction = state.client().transaction.take().ok_or(error("ERR EXEC without MULTI"))?;
+    let mut watched = state.clients.get(&state.current).into_iter().flat_map(|client| &client.watched);
+    let has_changed = watched.any(|((db, name), version)| state.keyspace.version(*db, name) != Some(*version));
+    state.unwatch(state.current);
+    if transaction.is_aborted {
+        return Err(error("EXECABORT Transaction discarded because of previous errors."));
+    }
+    if has_changed { Err(Reply::NilArray) } else { Ok(transaction.commands) }
+}
+
+impl Executor {
+    /// Encodes each reply as soon as it exists, so that the limit on unread replies also bounds a transaction.
+    pub(super) fn exec(&mut self) {
+        let commands = take_commands(&mut self.state());
+        let commands = match commands {
+            Ok(commands) if commands.is_empty() => return self.reply(&Reply::Array(Vec::new())),
+            Ok(commands) => commands,
+            Err(reply) => return self.reply(&reply),
+        };
+        self.state().client().encoder(usize::MAX).header('*', commands.len());
+        for command in &commands {
+            let args: Vec<&[u8]> = command.iter().map(|arg| &**arg).collect();
+            let target = self.state().resolve(&args);
+            match target {
+                Ok(Target::Data(command)) if command.access == Access::Grow && self.state().is_overfull() => {
+                    self.reply(&Reply::Error(OUT_OF_MEMORY));
+                }
+                Ok(target) => self.run(target, &args, true),
+                Err(error) => self.reply(&Reply::Error(error)),
+            }
+        }
+    }
+}

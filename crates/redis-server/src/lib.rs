@@ -1,0 +1,27 @@
+//! A Redis-compatible server for developing and testing BullMQ programs.
+//!
+//! [`Server`] turns the bytes of clients into replies and changed rows, without any I/O. [`Listener`] runs it on a thread with
+//! sockets, and gives the rows to a [`Host`] to commit. No reply or message leaves before every earlier change is committed.
+
+mod blocking;
+mod client;
+mod commands;
+mod host;
+mod limits;
+mod listener;
+mod output;
+pub mod resp;
+mod server;
+mod socket;
+mod state;
+
+pub use crate::client::ClientId;
+pub use crate::host::{DataVersion, Host};
+pub use crate::limits::Limits;
+pub use crate::listener::{Listener, StartError};
+pub use crate::server::{Progress, Server};
+
+#[cfg(test)]
+mod listener_tests;
+#[cfg(test)]
+mod server_tests;

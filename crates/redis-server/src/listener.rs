@@ -1,0 +1,206 @@
+//! The server's thread: accepts connections on loopback, commits changes, and reloads the data when that fails.
+
+use crate::socket::{self, Shared};
+use crate::{Host, Limits, Server};
+use onceover_keyspace::{Error, Keyspace};
+use std::cell::{Cell, RefCell};
+use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::rc::Rc;
+use std::sync::mpsc;
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+use tokio::net::TcpListener;
+use tokio::sync::{Notify, oneshot};
+use tokio::task::{LocalSet, spawn_local};
+use tokio::time::{Instant, sleep};
+
+/// Lua's compiler and deeply nested values need more than the default in an unoptimized build.
+const STACK_BYTES: usize = 16 << 20;
+/// The pause after a failed commit or accept, so that a full disk does not cause constant reloads.
+const AFTER_FAILURE: Duration = Duration::from_millis(200);
+const LOAD_RETRY: Duration = Duration::from_secs(5);
+/// How long clients may take to read their last replies when the server stops.
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
+
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error("the Redis port {0} is in use by another program.")]
+    PortInUse(u16),
+    #[error("cannot load the Redis data: {0}")]
+    Data(String),
+    #[error("cannot start the Redis server: {0}")]
+    System(#[from] io::Error),
+}
+
+/// A running server. Dropping it commits what has run, and blocks until its connections are closed.
+pub struct Listener {
+    address: SocketAddr,
+    running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
+}
+
+impl Listener {
+    /// Listens on loopback, and blocks until the data is loaded. Port 0 selects any free port.
+    ///
+    /// # Errors
+    /// The port is in use, or the data cannot be loaded.
+    pub fn start(port: u16, host: impl Host, limits: Limits) -> Result<Listener, StartError> {
+        let sockets = bind(port)?;
+        let address = sockets[0].local_addr()?;
+        let ((ready, started), (stop, stopped)) = (mpsc::channel(), oneshot::channel());
+        let run = move || {
+            let serve = async {
+                let shared = open(host, limits, sockets).await?;
+                let _ = ready.send(Ok(()));
+                commit_until_stopped(&shared, stopped).await;
+                close(&shared).await;
+                Ok(())
+            };
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+            let result =
+                runtime.map_err(StartError::from).and_then(|runtime| LocalSet::new().block_on(&runtime, serve));
+            // Only a failed start still has a receiver.
+            let _ = ready.send(result);
+        };
+        let thread = thread::Builder::new().name("onceover-redis".to_owned()).stack_size(STACK_BYTES).spawn(run)?;
+        let listener = Listener { address, running: Some((stop, thread)) };
+        started.recv().map_err(io::Error::other)?.map(|()| listener)
+    }
+
+    #[must_use]
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    #[must_use]
+    pub fn url(&self) -> String {
+        format!("redis://{}", self.address)
+    }
+}
+
+impl Drop for Listener {
+    fn drop(&mut self) {
+        if let Some((stop, thread)) = self.running.take() {
+            drop(stop);
+            // A panic has already been reported.
+            let _ = thread.join();
+        }
+    }
+}
+
+/// Binds IPv4, and IPv6 if the machine has it, because `localhost` may resolve to either.
+fn bind(port: u16) -> Result<Vec<std::net::TcpListener>, StartError> {
+    let is_taken = |error: &io::Error| error.kind() == io::ErrorKind::AddrInUse && port != 0;
+    let explain = |error| if is_taken(&error) { StartError::PortInUse(port) } else { error.into() };
+    let first = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(explain)?;
+    match std::net::TcpListener::bind((Ipv6Addr::LOCALHOST, first.local_addr()?.port())) {
+        Err(error) if is_taken(&error) => Err(explain(error)),
+        second => Ok([first].into_iter().chain(second).collect()),
+    }
+}
+
+async fn open<H: Host>(
+    host: H,
+    limits: Limits,
+    sockets: Vec<std::net::TcpListener>,
+) -> Result<Rc<Shared<H>>, StartError> {
+    let host = Rc::new(host);
+    let tokens = Rc::clone(&host);
+    let server = Server::new(limits, move |password| tokens.lets_in(password), host.now());
+    let shared = Rc::new(Shared {
+        server: RefCell::new(server.map_err(|error| io::Error::other(error.0))?),
+        sockets: RefCell::default(),
+        changed: Notify::new(),
+        stored_version: host.data_version(),
+        loaded_version: Cell::new(0),
+        has_panicked: Cell::new(false),
+        host,
+    });
+    let keyspace = load(&shared).await.map_err(StartError::Data)?;
+    shared.server.borrow_mut().resume(Ok(keyspace));
+    for socket in sockets {
+        socket.set_nonblocking(true)?;
+        spawn_local(accept(Rc::clone(&shared), TcpListener::from_std(socket)?));
+    }
+    Ok(shared)
+}
+
+async fn accept<H: Host>(shared: Rc<Shared<H>>, listener: TcpListener) {
+    loop {
+        match listener.accept().await {
+            Ok((stream, address)) => drop(spawn_local(socket::serve(Rc::clone(&shared), stream, address.to_string()))),
+            Err(error) => {
+                tracing::warn!(%error, "cannot accept a Redis connection");
+                sleep(AFTER_FAILURE).await;
+            }
+        }
+    }
+}
+
+async fn load<H: Host>(shared: &Shared<H>) -> Result<Keyspace, String> {
+    // If loading fails, the next attempt must not wait for a replacement that has already happened.
+    shared.loaded_version.set(*shared.stored_version.borrow());
+    let (version, rows) = shared.host.load().await?;
+    shared.loaded_version.set(version);
+    Keyspace::load(rows).map_err(|error| error.to_string())
+}
+
+async fn commit_until_stopped<H: Host>(shared: &Shared<H>, mut stopped: oneshot::Receiver<()>) {
+    let (mut versions, mut is_loaded) = (shared.host.data_version(), true);
+    loop {
+        tokio::select! {
+            biased;
+            _ = &mut stopped => return,
+            Ok(()) = versions.changed() => {}
+            () = shared.changed.notified() => {}
+            () = async { sleep(LOAD_RETRY).await }, if !is_loaded => {}
+        }
+        if let Err(error) = commit(shared).await {
+            shared.server.borrow_mut().abort(&error);
+            shared.has_panicked.set(false);
+            shared.wake();
+            if !shared.is_replaced() {
+                tracing::error!(error = &*error.0, "closing the Redis connections and reloading their data");
+                sleep(AFTER_FAILURE).await;
+            }
+        } else if is_loaded {
+            continue;
+        }
+        let data = load(shared).await.inspect_err(|error| tracing::error!(error, "cannot load the Redis data"));
+        is_loaded = data.is_ok();
+        shared.server.borrow_mut().resume(data.map_err(storage_error));
+        shared.wake();
+    }
+}
+
+/// Commits the pending changes. After an error, the data in memory differs from the stored data.
+async fn commit<H: Host>(shared: &Shared<H>) -> Result<(), Error> {
+    if shared.has_panicked.get() {
+        return Err(Error::fixed("ERR Internal error in Onceover. The command was not stored. See the broker's log."));
+    }
+    if shared.is_replaced() {
+        return Err(Error::fixed("ERR The database was restored or reset. The command was not stored."));
+    }
+    let Some(changes) = shared.server.borrow_mut().begin_commit() else { return Ok(()) };
+    shared.wake();
+    shared.host.commit(shared.loaded_version.get(), changes).await.map_err(storage_error)?;
+    shared.server.borrow_mut().committed();
+    shared.wake();
+    Ok(())
+}
+
+fn storage_error(message: String) -> Error {
+    Error::new(format!("ERR Storage error: {message}"))
+}
+
+async fn close<H: Host>(shared: &Shared<H>) {
+    shared.server.borrow_mut().suspend();
+    let error = commit(shared).await.err().unwrap_or(Error::fixed("ERR The server is shutting down."));
+    shared.server.borrow_mut().abort(&error);
+    shared.has_panicked.set(false);
+    shared.wake();
+    let deadline = Instant::now() + STOP_TIMEOUT;
+    while !shared.sockets.borrow().is_empty() && Instant::now() < deadline {
+        sleep(Duration::from_millis(1)).await;
+    }
+}

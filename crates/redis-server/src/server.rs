@@ -1,0 +1,282 @@
+//! The server without I/O. Its driver passes in bytes and the time, commits the changes, and sends the released output.
+//!
+//! Commands keep running while a commit is in progress. Their changes and replies wait for the next commit.
+
+use crate::client::{Client, ClientId, Input};
+use crate::commands::Executor;
+use crate::limits::{COMMANDS_PER_TURN, IDLE_BUFFER_BYTES, Limits, PENDING_BYTES_MAX, UNAUTHENTICATED_REQUEST_BYTES};
+use crate::resp::ParseError;
+use crate::state::State;
+use onceover_keyspace::{Change, Error, Keyspace, Reply};
+use onceover_lua::Scripts;
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// Why [`Server::process`] returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Progress {
+    NeedsInput,
+    /// More requests may be ready, but other clients should run first.
+    Yielded,
+    /// The client is woken when it can continue.
+    Paused,
+    /// Call [`Server::time_out`] after the timeout. The ticket identifies this wait.
+    Blocked {
+        ticket: u64,
+        timeout: Option<Duration>,
+    },
+    /// Close the connection once [`Server::has_output`] is false.
+    Closing,
+}
+
+enum Mode {
+    Serving,
+    /// Requests wait until there is data.
+    Suspended,
+    /// The data cannot be loaded, so each client gets this error and is closed.
+    Unavailable(Error),
+}
+
+pub struct Server {
+    executor: Executor,
+    mode: Mode,
+    /// The clients whose output waits for the commit in progress.
+    committing: Option<Vec<ClientId>>,
+    paused: Vec<ClientId>,
+    last_id: ClientId,
+}
+
+impl Server {
+    /// Creates a server that is suspended until [`Server::resume`] gives it data. `lets_in` checks a password, or whether none
+    /// is needed.
+    ///
+    /// # Errors
+    /// The Lua interpreter cannot be started.
+    pub fn new(limits: Limits, lets_in: impl Fn(Option<&str>) -> bool + 'static, now: i64) -> Result<Server, Error> {
+        let state = Rc::new(RefCell::new(State::new(limits, Box::new(lets_in), now)));
+        let executor = Executor { scripts: Scripts::new(state.clone(), limits.scripts)?, state };
+        Ok(Server { executor, mode: Mode::Suspended, committing: None, paused: Vec::new(), last_id: 0 })
+    }
+
+    /// Starts serving the data, or refusing clients with the reason why there is none. The server must not be serving.
+    pub fn resume(&mut self, data: Result<Keyspace, Error>) {
+        let mut state = self.executor.state();
+        (state.keyspace, self.mode) = match data {
+            Ok(keyspace) => (keyspace, Mode::Serving),
+            Err(error) => (Keyspace::default(), Mode::Unavailable(error)),
+        };
+        state.woken.append(&mut self.paused);
+    }
+
+    /// Stops executing requests. Changes that were already made can still be committed.
+    pub fn suspend(&mut self) {
+        self.mode = Mode::Suspended;
+    }
+
+    pub fn connect(&mut self, address: String, now: i64) -> ClientId {
+        self.last_id += 1;
+        let mut state = self.executor.state();
+        let is_authenticated = (state.lets_in)(None);
+        let client = Client { address, connected_at: now, active_at: now, is_authenticated, ..Client::default() };
+        state.clients.insert(self.last_id, client);
+        if state.clients.len() > state.limits.connections {
+            state.send(self.last_id, &Reply::Error(Error::fixed("ERR max number of clients reached")));
+            state.close(self.last_id);
+        }
+        self.last_id
+    }
+
+    pub fn disconnect(&mut self, id: ClientId) {
+        let mut state = self.executor.state();
+        state.close(id);
+        state.all_clients_bytes -= state.clients.remove(&id).map_or(0, |client| client.counted_bytes);
+    }
+
+    /// Notes that a client sends nothing more. It still gets the replies to the requests that have run.
+    pub fn hang_up(&mut self, id: ClientId) {
+        self.executor.state().close(id);
+    }
+
+    pub fn receive(&mut self, id: ClientId, bytes: &[u8]) {
+        let mut state = self.executor.state();
+        if let Some(client) = state.clients.get_mut(&id).filter(|client| !client.is_closing) {
+            client.input.bytes.extend_from_slice(bytes);
+            state.account(id);
+        }
+    }
+
+    /// Returns how many received bytes have not been executed.
+    #[must_use]
+    pub fn input_len(&self, id: ClientId) -> usize {
+        self.executor.state().clients.get(&id).map_or(0, |client| client.input.bytes.len() - client.input.start)
+    }
+
+    /// Executes a client's complete requests. `now` is in milliseconds since 1970.
+    pub fn process(&mut self, id: ClientId, now: i64) -> Progress {
+        let mut input = {
+            let state = &mut *self.executor.state();
+            let Some(client) = state.clients.get_mut(&id) else { return Progress::Closing };
+            (state.current, state.now) = (id, now);
+            state.keyspace.set_time(now);
+            std::mem::take(&mut client.input)
+        };
+        let progress = (0..COMMANDS_PER_TURN).find_map(|_| self.step(id, &mut input)).unwrap_or(Progress::Yielded);
+        // Waiting for half of the buffer keeps the cost of moving the rest linear.
+        if input.start > 0 && input.start >= input.bytes.len() - input.start {
+            input.bytes.drain(..std::mem::take(&mut input.start));
+            input.bytes.shrink_to(IDLE_BUFFER_BYTES);
+        }
+        if progress != Progress::Closing {
+            self.executor.state().client().input = input;
+        }
+        self.executor.state().account(id);
+        self.release_if_committed();
+        progress
+    }
+
+    /// Executes one request, or returns why there is none to execute.
+    fn step(&mut self, id: ClientId, input: &mut Input) -> Option<Progress> {
+        let mut state = self.executor.state();
+        let is_behind = state.keyspace.has_writes() && state.keyspace.pending_bytes() > PENDING_BYTES_MAX;
+        let (now, request_bytes, client) = (state.now, state.limits.request_bytes, state.client());
+        if client.is_closing {
+            return Some(Progress::Closing);
+        }
+        if let Some(blocked) = &client.blocked {
+            return Some(Progress::Blocked { ticket: blocked.ticket, timeout: blocked.wait.timeout });
+        }
+        if input.start < input.bytes.len() && (is_behind || matches!(self.mode, Mode::Suspended)) {
+            self.paused.extend((self.paused.last() != Some(&id)).then_some(id));
+            return Some(Progress::Paused);
+        }
+        let bytes_max = if client.is_authenticated { request_bytes } else { UNAUTHENTICATED_REQUEST_BYTES };
+        let error = match (input.parser.parse(&input.bytes[input.start..], bytes_max), &self.mode) {
+            (Ok(None), _) => return Some(Progress::NeedsInput),
+            (Ok(Some(_)), Mode::Unavailable(error)) => Some(error.clone()),
+            (Ok(Some((args, len))), _) => {
+                (client.active_at, input.start) = (now, input.start + len);
+                drop(state);
+                if !args.is_empty() {
+                    self.executor.request(&args);
+                }
+                return None;
+            }
+            (Err(ParseError::Http), _) => {
+                tracing::warn!(client = client.address, "Redis connection closed: the client sent an HTTP request");
+                None
+            }
+            (Err(ParseError::TooLarge), _) => {
+                Some(Error::new(format!("ERR Protocol error: the request is larger than {bytes_max} bytes")))
+            }
+            (Err(ParseError::Malformed(what)), _) => Some(Error::new(format!("ERR Protocol error: {what}"))),
+        };
+        error.into_iter().for_each(|error| state.send(id, &Reply::Error(error)));
+        state.close(id);
+        Some(Progress::Closing)
+    }
+
+    /// Ends a client's blocking command with an empty reply.
+    pub fn time_out(&mut self, id: ClientId) {
+        self.executor.state().end_wait(id, &Reply::NilArray);
+        self.release_if_committed();
+    }
+
+    #[must_use]
+    pub fn needs_commit(&self) -> bool {
+        self.committing.is_none() && self.executor.state().keyspace.has_writes()
+    }
+
+    /// Takes the changes for one commit. Follow it with [`Server::committed`] or [`Server::abort`].
+    pub fn begin_commit(&mut self) -> Option<Vec<Change>> {
+        if !self.needs_commit() {
+            return None;
+        }
+        self.committing = Some(self.seal());
+        let mut state = self.executor.state();
+        state.woken.append(&mut self.paused);
+        Some(state.keyspace.take_changes())
+    }
+
+    pub fn committed(&mut self) {
+        let clients = self.committing.take().unwrap_or_default();
+        self.release(clients);
+        self.release_if_committed();
+    }
+
+    /// Discards the data and suspends the server. Every request whose reply was not released gets `error` instead, and all
+    /// connections are closed, as in a restart.
+    pub fn abort(&mut self, error: &Error) {
+        (self.mode, self.committing) = (Mode::Suspended, None);
+        let mut state = self.executor.state();
+        let ids: Vec<ClientId> = state.clients.keys().copied().collect();
+        for id in ids {
+            let Some(client) = state.clients.get_mut(&id) else { continue };
+            for _ in 0..client.output.retract() {
+                client.encoder(usize::MAX).reply(&Reply::Error(error.clone()));
+            }
+            client.output.seal();
+            client.output.release();
+            state.close(id);
+        }
+        state.own_messages.clear();
+        state.keyspace = Keyspace::default();
+    }
+
+    /// Passes a client's released output to `send`, which returns how many bytes it took.
+    ///
+    /// # Errors
+    /// `send` failed.
+    pub fn send<E>(&mut self, id: ClientId, send: impl FnOnce(&[u8]) -> Result<usize, E>) -> Result<(), E> {
+        let mut state = self.executor.state();
+        if let Some(client) = state.clients.get_mut(&id).filter(|client| !client.output.sendable().is_empty()) {
+            let count = send(client.output.sendable())?;
+            client.output.mark_sent(count);
+            state.account(id);
+        }
+        Ok(())
+    }
+
+    #[must_use]
+    pub fn can_send(&self, id: ClientId) -> bool {
+        self.executor.state().clients.get(&id).is_some_and(|client| !client.output.sendable().is_empty())
+    }
+
+    /// Returns whether a client has unsent output, released or not.
+    #[must_use]
+    pub fn has_output(&self, id: ClientId) -> bool {
+        self.executor.state().clients.get(&id).is_some_and(|client| !client.output.bytes.is_empty())
+    }
+
+    /// Reports the clients that have new output, can continue, or must be closed.
+    pub fn wake(&mut self, wake: impl FnMut(ClientId)) {
+        self.executor.state().woken.drain(..).for_each(wake);
+    }
+
+    fn release_if_committed(&mut self) {
+        if self.committing.is_none() && !self.needs_commit() {
+            let clients = self.seal();
+            self.release(clients);
+        }
+    }
+
+    fn seal(&mut self) -> Vec<ClientId> {
+        let mut state = self.executor.state();
+        let ids = std::mem::take(&mut state.unsealed);
+        for id in &ids {
+            if let Some(client) = state.clients.get_mut(id) {
+                client.output.seal();
+                client.is_listed = false;
+            }
+        }
+        ids
+    }
+
+    fn release(&mut self, mut ids: Vec<ClientId>) {
+        let mut state = self.executor.state();
+        for id in &ids {
+            state.clients.get_mut(id).into_iter().for_each(|client| client.output.release());
+        }
+        state.woken.append(&mut ids);
+    }
+}

@@ -1,0 +1,195 @@
+//! The data and the clients: everything that a command can reach, including a command that a script calls.
+
+use crate::client::{Client, ClientId, item_bytes};
+use crate::commands::{self, Handler, Target};
+use crate::limits::Limits;
+use hashbrown::HashMap;
+use onceover_keyspace::{Access, Bytes, Command, Error, Keyspace, Reply, Wait};
+use std::collections::{BTreeMap, BTreeSet};
+
+const UNSUPPORTED_NAMES_MAX: usize = 100;
+/// redis-py and redis-cli send these when they connect, and expect that a server may refuse them.
+const PROBES: [&str; 3] = ["CLIENT MAINT_NOTIFICATIONS", "COMMAND", "COMMAND DOCS"];
+
+pub(crate) const OUT_OF_MEMORY: Error = Error::fixed("OOM command not allowed when used memory > 'maxmemory'.");
+
+/// Checks a password, or whether none is needed.
+pub(crate) type Authenticator = Box<dyn Fn(Option<&str>) -> bool>;
+
+pub(crate) struct State {
+    pub(crate) keyspace: Keyspace,
+    pub(crate) limits: Limits,
+    pub(crate) lets_in: Authenticator,
+    pub(crate) now: i64,
+    pub(crate) started_at: i64,
+    pub(crate) clients: HashMap<ClientId, Client>,
+    /// The client whose command is running.
+    pub(crate) current: ClientId,
+    pub(crate) script: ScriptRun,
+    /// The subscribers of each channel, then of each pattern.
+    pub(crate) subscribers: [BTreeMap<Bytes, BTreeSet<ClientId>>; 2],
+    /// What the current client has published to itself. It is sent after the reply, so that it cannot land inside an `EXEC`'s.
+    pub(crate) own_messages: Vec<u8>,
+    /// The blocked clients of each key, by ticket.
+    pub(crate) waiters: HashMap<(u8, Bytes), BTreeMap<u64, ClientId>>,
+    pub(crate) tickets: u64,
+    /// Clients with output that is not sealed yet.
+    pub(crate) unsealed: Vec<ClientId>,
+    /// Clients whose sockets have something to do.
+    pub(crate) woken: Vec<ClientId>,
+    pub(crate) all_clients_bytes: usize,
+    pub(crate) unsupported: BTreeSet<String>,
+}
+
+#[derive(Default)]
+pub(crate) struct ScriptRun {
+    pub(crate) is_read_only: bool,
+    pub(crate) has_written: bool,
+}
+
+impl State {
+    pub(crate) fn new(limits: Limits, lets_in: Authenticator, now: i64) -> State {
+        State {
+            keyspace: Keyspace::default(),
+            limits,
+            lets_in,
+            now,
+            started_at: now,
+            clients: HashMap::new(),
+            current: 0,
+            script: ScriptRun::default(),
+            subscribers: Default::default(),
+            own_messages: Vec::new(),
+            waiters: HashMap::new(),
+            tickets: 0,
+            unsealed: Vec::new(),
+            woken: Vec::new(),
+            all_clients_bytes: 0,
+            unsupported: BTreeSet::new(),
+        }
+    }
+
+    pub(crate) fn client(&mut self) -> &mut Client {
+        self.clients.get_mut(&self.current).expect("a client is removed only between its commands")
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.keyspace.memory() > self.limits.memory
+    }
+
+    /// Returns whether a running script or transaction must be refused further data. Stopping one halfway can damage a queue,
+    /// so it may exceed the limit by half.
+    pub(crate) fn is_overfull(&self) -> bool {
+        self.keyspace.memory() + self.keyspace.pending_bytes() > self.limits.memory + self.limits.memory / 2
+    }
+
+    pub(crate) fn execute(&mut self, command: &Command, args: &[&[u8]]) -> (Reply, Option<Wait>) {
+        let db = self.client().db;
+        self.keyspace.execute(db, command, args)
+    }
+
+    /// Finds a command and checks its number of arguments.
+    pub(crate) fn resolve(&mut self, args: &[&[u8]]) -> Result<Target, Error> {
+        let Some(target) = Target::find(args[0]) else {
+            self.note_unsupported(&args[..1]);
+            return Err(Error::unknown_command(args[0]));
+        };
+        target.check_arity(args.len())
+    }
+
+    /// Logs an unsupported command once, and lists it in `INFO`.
+    pub(crate) fn note_unsupported(&mut self, words: &[&[u8]]) {
+        let printable =
+            |byte: &u8| if byte.is_ascii_alphanumeric() || b"._-".contains(byte) { *byte as char } else { '?' };
+        let words: Vec<String> = words.iter().map(|word| word.iter().take(32).map(printable).collect()).collect();
+        let name = words.join(" ").to_ascii_uppercase();
+        let is_listed = !PROBES.contains(&name.as_str()) && self.unsupported.len() < UNSUPPORTED_NAMES_MAX;
+        if is_listed && self.unsupported.insert(name.clone()) {
+            tracing::warn!("a Redis client sent the unsupported command {name}");
+        }
+    }
+
+    /// Appends to a client's output. Nothing is sent before the changes made so far are committed.
+    pub(crate) fn send(&mut self, id: ClientId, reply: &Reply) {
+        let Some(client) = self.clients.get_mut(&id).filter(|client| !client.is_closing) else { return };
+        client.encoder(self.limits.client_bytes).reply(reply);
+        if !std::mem::replace(&mut client.is_listed, true) {
+            self.unsealed.push(id);
+        }
+        self.account(id);
+    }
+
+    /// Updates the total memory of the clients, and drops this client if it exceeds a limit.
+    pub(crate) fn account(&mut self, id: ClientId) {
+        let Some(client) = self.clients.get_mut(&id) else { return };
+        let memory = client.memory();
+        let counted = memory + client.input.bytes.len() + client.input.parser.memory();
+        let previous = std::mem::replace(&mut client.counted_bytes, counted);
+        self.all_clients_bytes = self.all_clients_bytes - previous + counted;
+        // When all clients together have too much, those with more than an equal share must go.
+        let share = self.limits.all_clients_bytes / self.limits.connections.max(1);
+        let cause = if memory > self.limits.client_bytes {
+            format!("its unread replies and queued commands exceed {} bytes", self.limits.client_bytes)
+        } else if self.all_clients_bytes > self.limits.all_clients_bytes && counted > previous.max(share) {
+            format!("the buffers of all clients exceed {} bytes", self.limits.all_clients_bytes)
+        } else {
+            return;
+        };
+        if !client.is_closing {
+            tracing::warn!(client = client.address, "Redis connection closed: {cause}");
+            // The requests whose replies are dropped have run, so they must not get an error.
+            client.output = Default::default();
+            self.close(id);
+        }
+    }
+
+    /// Ends a client's waits and subscriptions, and closes it once its output is sent.
+    pub(crate) fn close(&mut self, id: ClientId) {
+        self.unblock(id);
+        self.unwatch(id);
+        commands::unsubscribe_all(self, id);
+        if let Some(client) = self.clients.get_mut(&id) {
+            (client.is_closing, client.transaction) = (true, None);
+            self.woken.push(id);
+        }
+    }
+
+    pub(crate) fn unwatch(&mut self, id: ClientId) {
+        let Some(client) = self.clients.get_mut(&id) else { return };
+        for ((db, name), _) in client.watched.drain() {
+            client.held_bytes -= item_bytes(&name);
+            self.keyspace.unobserve(db, &name);
+        }
+    }
+
+    fn call_from_script(&mut self, args: &[&[u8]]) -> Result<Reply, Error> {
+        let command = match self.resolve(args)? {
+            Target::Data(command) => command,
+            Target::Server(command) => match command.handler {
+                Handler::Anywhere(handler) => return handler(self, args),
+                _ => return Err(Error::fixed("ERR This Redis command is not allowed from script")),
+            },
+        };
+        if command.access != Access::Read {
+            if self.script.is_read_only {
+                return Err(Error::fixed("ERR Write commands are not allowed from read-only scripts."));
+            }
+            let is_full = if self.script.has_written { self.is_overfull() } else { self.is_full() };
+            if is_full && command.access == Access::Grow {
+                return Err(OUT_OF_MEMORY);
+            }
+            self.script.has_written = true;
+        }
+        Ok(self.execute(command, args).0)
+    }
+}
+
+impl onceover_lua::Host for State {
+    fn call(&mut self, args: &[&[u8]]) -> Reply {
+        self.call_from_script(args).into()
+    }
+
+    fn has_command(&self, name: &[u8]) -> bool {
+        Target::find(name).is_some()
+    }
+}
