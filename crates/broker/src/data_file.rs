@@ -77,7 +77,9 @@ impl BrokerHandle {
         }
         let (file, engine, time) = (self.data_file(), self.0.engine.clone(), self.0.time);
         let (outcome_sender, outcome) = oneshot::channel();
+        let announce = self.data_replacer();
         let next: Opening = Box::new(move || {
+            announce();
             // Checked again, because a busy core may reach this message long after it was sent.
             let (core, outcome) = if progress.is_canceled() {
                 (open_file(&file, engine, time)?, Err(DataError::Canceled))

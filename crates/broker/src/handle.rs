@@ -80,6 +80,7 @@ pub(crate) struct Shared {
     state: Mutex<State>,
     /// Held by whoever changes the data for other data.
     pub(crate) switching: tokio::sync::Mutex<()>,
+    pub(crate) data_version: watch::Sender<u64>,
 }
 
 pub(crate) struct State {
@@ -427,6 +428,7 @@ impl Shared {
             event_feed: EventFeed::default(),
             state,
             switching,
+            data_version: watch::Sender::new(0),
         }
     }
 

@@ -10,6 +10,7 @@ pub mod common;
 pub mod core;
 mod data_file;
 mod handle;
+pub mod keyspace;
 pub mod load;
 mod net;
 pub mod observe;

@@ -148,7 +148,12 @@ impl BrokerHandle {
         let opened = self.0.runtime.spawn_blocking(open).await.map_err(|_| self.down())?;
         let (core, file) = opened.inspect_err(|_| place.let_go())?;
         let (answer, answered) = oneshot::channel();
-        let switch = Message::Switch(Box::new(Switch { next: Box::new(|| Ok(core)), answer }));
+        let announce = self.data_replacer();
+        let next = Box::new(|| {
+            announce();
+            Ok(core)
+        });
+        let switch = Message::Switch(Box::new(Switch { next, answer }));
         self.0.inbox.send(switch).map_err(|_| self.down())?;
         answered.await.map_err(|_| self.down())?;
         self.0.state().data = Data { place, file };

@@ -66,7 +66,9 @@ impl BrokerHandle {
     /// The broker is not ephemeral, or has stopped.
     pub async fn reset_in_memory(&self) -> Result<ClockState, TestingError> {
         let _exclusive = self.lock_data().await;
+        let announce = self.data_replacer();
         self.control(|core, now, outbox| {
+            announce();
             let state = ClockState { now: now.minus(core.clock_offset.get()), offset: Millis(0) };
             Ok(core.reset(now, random_seed(), outbox)?.map(|()| state))
         })

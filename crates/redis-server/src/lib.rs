@@ -4,6 +4,7 @@
 //! sockets, and gives the rows to a [`Host`] to commit. No reply or message leaves before every earlier change is committed.
 
 mod blocking;
+mod broker_host;
 mod client;
 mod commands;
 mod host;

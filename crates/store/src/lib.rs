@@ -15,6 +15,7 @@ mod connect;
 mod error;
 mod identify;
 mod import_log;
+mod keyspace;
 mod last_adds;
 mod load;
 mod lock_file;
@@ -66,6 +67,7 @@ use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::{Change, Snapshot};
 use onceover_engine::time::Timestamp;
+use onceover_keyspace::Change as KeyspaceChange;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
@@ -280,6 +282,22 @@ pub trait Storage: Send {
         Ok(Generation(0))
     }
 
+    /// Returns the rows of the Redis keyspace, each key followed by its elements.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn load_keyspace(&self) -> Result<Vec<KeyspaceChange>, StoreError> {
+        Ok(Vec::new())
+    }
+
+    /// Writes changes to the Redis keyspace in one transaction, between two commits of the engine.
+    ///
+    /// # Errors
+    /// Nothing was stored. `Busy` means that another program holds the lock, which is not waited for.
+    fn commit_keyspace(&mut self, _changes: &[KeyspaceChange]) -> Result<(), StoreError> {
+        Err(StoreError::from_io("write to", Path::new("this storage"), std::io::ErrorKind::Unsupported.into()))
+    }
+
     /// Bytes on disk, with what is not yet checkpointed into the main file.
     fn file_bytes(&self) -> u64;
 
@@ -383,6 +401,14 @@ impl Storage for Box<dyn Storage> {
 
     fn import_log_start(&self) -> Result<Generation, StoreError> {
         (**self).import_log_start()
+    }
+
+    fn load_keyspace(&self) -> Result<Vec<KeyspaceChange>, StoreError> {
+        (**self).load_keyspace()
+    }
+
+    fn commit_keyspace(&mut self, changes: &[KeyspaceChange]) -> Result<(), StoreError> {
+        (**self).commit_keyspace(changes)
     }
 
     fn file_bytes(&self) -> u64 {

@@ -6,13 +6,14 @@ use crate::pieces::{Pieces, blob_of};
 use crate::records::{self, Record};
 use crate::sqlite::{PAYLOAD, RESULT};
 use crate::writer::{Scratch, Writer, row_id};
-use crate::{RowSource, Storage, backup, import_log, load, schema, space};
+use crate::{RowSource, Storage, backup, import_log, keyspace, load, schema, space};
 use onceover_engine::model::history::Curve;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::Snapshot;
 use onceover_engine::time::Timestamp;
+use onceover_keyspace::Change;
 use rusqlite::Connection;
 use rusqlite::backup::Backup;
 use std::collections::BTreeSet;
@@ -140,6 +141,15 @@ impl Storage for MemoryStore {
 
     fn import_log_start(&self) -> Result<Generation, StoreError> {
         import_log::start(&self.conn).map_err(failed(READ))
+    }
+
+    fn load_keyspace(&self) -> Result<Vec<Change>, StoreError> {
+        keyspace::read(&self.conn).map_err(failed(READ))
+    }
+
+    fn commit_keyspace(&mut self, changes: &[Change]) -> Result<(), StoreError> {
+        let transaction = self.conn.unchecked_transaction().map_err(failed(WRITE))?;
+        keyspace::write(&self.conn, changes).and_then(|()| transaction.commit()).map_err(failed(WRITE))
     }
 
     fn file_bytes(&self) -> u64 {

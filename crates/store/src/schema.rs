@@ -19,7 +19,7 @@ pub const NEWEST: u32 = STEPS.len() as u32;
 /// Step n makes format n of format n - 1.
 const STEPS: &[&str] = &[
     FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
-    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17,
+    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17, FORMAT_18,
 ];
 
 const FORMAT_1: &str = "
@@ -368,6 +368,23 @@ CREATE TABLE import_log (                   -- what was imported from bunqueue; 
     PRIMARY KEY (kind, name, queue, created_at_ms, received_at_ms)
 ) WITHOUT ROWID;
 INSERT INTO meta SELECT 'import_log_starts_at_generation', value FROM meta WHERE name = 'numbers_reserved_below';
+";
+
+const FORMAT_18: &str = "
+CREATE TABLE redis_keys (                   -- the data of Redis clients
+    id INTEGER PRIMARY KEY,
+    db INTEGER NOT NULL,
+    name BLOB NOT NULL,
+    type TEXT NOT NULL,                     -- string, hash, list, set, zset, stream
+    expires_at_ms INTEGER,
+    value BLOB                              -- NULL unless the key is a string
+);
+CREATE TABLE redis_elements (
+    key_id INTEGER NOT NULL,
+    name BLOB NOT NULL,                     -- a field, list position, member or stream entry ID
+    value BLOB NOT NULL,                    -- a value, list item, score or stream entry
+    PRIMARY KEY (key_id, name)
+) WITHOUT ROWID;
 ";
 
 /// The format of an open file; 0 when it has no tables yet.

@@ -16,13 +16,14 @@ use crate::set_aside::set_aside;
 use crate::space::{self, STEP_EVERY, Space};
 use crate::volume::{self, Access};
 use crate::writer::{Scratch, Writer, row_id};
-use crate::{Loaded, PIECE_BYTES, RowSource, Storage, Stored, backup, import_log, last_adds, load, rights};
+use crate::{Loaded, PIECE_BYTES, RowSource, Storage, Stored, backup, import_log, keyspace, last_adds, load, rights};
 use onceover_engine::model::history::Curve;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::Snapshot;
 use onceover_engine::time::Timestamp;
+use onceover_keyspace::Change;
 use rusqlite::Connection;
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -310,6 +311,21 @@ impl Storage for SqliteStore {
 
     fn import_log_start(&self) -> Result<Generation, StoreError> {
         import_log::start(&self.conn).map_err(self.unread())
+    }
+
+    fn load_keyspace(&self) -> Result<Vec<Change>, StoreError> {
+        keyspace::read(&self.conn).map_err(self.unread())
+    }
+
+    fn commit_keyspace(&mut self, changes: &[Change]) -> Result<(), StoreError> {
+        self.begin()?;
+        if let Err(cause) = keyspace::write(&self.conn, changes).and_then(|()| run(&self.conn, "COMMIT")) {
+            let error = StoreError::from_sqlite("write to", &self.file, cause);
+            self.abandon()?;
+            return Err(error);
+        }
+        self.checkpoints.look(&self.conn);
+        Ok(())
     }
 
     fn file_bytes(&self) -> u64 {

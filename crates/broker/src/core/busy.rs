@@ -17,6 +17,7 @@ use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::ids::{ConnId, Origin};
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::time::{Millis, Timestamp};
+use onceover_keyspace::Change;
 use onceover_store::{Storage, StoreError};
 use rustc_hash::FxHashSet;
 use std::collections::VecDeque;
@@ -113,6 +114,17 @@ impl<S: Storage> Core<S> {
             }
             self.notices.failed(now, error);
         }
+    }
+
+    /// Commits rows of the Redis keyspace between two turns. A failure appears in the broker's health, unless the caller can
+    /// still wait for another program's lock.
+    pub(crate) fn commit_keyspace(&mut self, now: Timestamp, changes: &[Change]) -> Result<(), StoreError> {
+        self.storage.commit_keyspace(changes).inspect_err(|error| {
+            if !matches!(error, StoreError::Busy { .. }) {
+                self.notices.failed(now, error);
+                self.revision += 1;
+            }
+        })
     }
 
     /// Writes what a start has changed. While another program writes to the file that is left to the first turns.

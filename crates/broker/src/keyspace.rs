@@ -1,0 +1,71 @@
+//! Stores the Redis keyspace in the broker's database. The Redis server has its own thread, but commits on the core's thread and
+//! connection, because the core would treat a second connection as another program.
+
+use crate::common::error::BrokerDown;
+use crate::common::limits::FILE_WAIT;
+use crate::core::message::{Control, Message};
+use crate::handle::BrokerHandle;
+use onceover_keyspace::Change;
+use onceover_store::StoreError;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{oneshot, watch};
+use tokio::time::{Instant, sleep};
+
+/// The pause between two attempts to lock a database that another program is writing to.
+const BUSY_PAUSE: Duration = Duration::from_millis(20);
+
+#[derive(Debug, thiserror::Error)]
+pub enum KeyspaceError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Down(#[from] BrokerDown),
+    #[error("the database was restored or reset")]
+    Replaced,
+}
+
+impl BrokerHandle {
+    /// Returns a number that changes whenever the database is replaced, before the restore or reset returns.
+    #[must_use]
+    pub fn data_version(&self) -> watch::Receiver<u64> {
+        self.0.data_version.subscribe()
+    }
+
+    /// Returns a function that announces other data. It must be called on the core's thread, so that no commit comes in between.
+    pub(crate) fn data_replacer(&self) -> impl FnOnce() + Send + use<> {
+        let version = self.0.data_version.clone();
+        move || version.send_modify(|version| *version += 1)
+    }
+
+    /// Reads all rows of the keyspace, and the version of their database.
+    ///
+    /// # Errors
+    /// The rows cannot be read, or the broker has stopped.
+    pub async fn load_keyspace(&self) -> Result<(u64, Vec<Change>), KeyspaceError> {
+        let version = self.data_version();
+        self.view(move |core| Ok((*version.borrow(), core.storage.load_keyspace()?))).await?
+    }
+
+    /// Commits the changes in one transaction between two turns. Waits for another program's lock as long as other writes do.
+    ///
+    /// # Errors
+    /// The database cannot be written or no longer has this version, or the broker has stopped.
+    pub async fn commit_keyspace(&self, version: u64, changes: Vec<Change>) -> Result<(), KeyspaceError> {
+        let (changes, deadline) = (Arc::new(changes), Instant::now() + FILE_WAIT);
+        loop {
+            let (changes, current, (sender, result)) = (Arc::clone(&changes), self.data_version(), oneshot::channel());
+            let control: Control = Box::new(move |core, now, _| {
+                let is_current = *current.borrow() == version;
+                // The caller may have stopped waiting.
+                let _ = sender.send(is_current.then(|| core.commit_keyspace(now, &changes)));
+                Ok(())
+            });
+            self.0.inbox.send(Message::Control(control)).map_err(|_| self.down())?;
+            match result.await.map_err(|_| self.down())?.ok_or(KeyspaceError::Replaced)? {
+                Err(StoreError::Busy { .. }) if Instant::now() < deadline => sleep(BUSY_PAUSE).await,
+                committed => return Ok(committed?),
+            }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! The rows of the Redis keyspace. [`Change`] describes their contents.
+
+use onceover_keyspace::{Bytes, Change, KeyRow, Kind};
+use rusqlite::types::{FromSqlError, Type};
+use rusqlite::{Connection, Error, Result, Row, params};
+
+/// Writes within the caller's transaction.
+pub(crate) fn write(conn: &Connection, changes: &[Change]) -> Result<()> {
+    let mut put_key = conn.prepare_cached("REPLACE INTO redis_keys VALUES (?1, ?2, ?3, ?4, ?5, ?6)")?;
+    let mut delete_key = conn.prepare_cached("DELETE FROM redis_keys WHERE id = ?1")?;
+    let mut put_element = conn.prepare_cached("REPLACE INTO redis_elements VALUES (?1, ?2, ?3)")?;
+    let mut delete_element = conn.prepare_cached("DELETE FROM redis_elements WHERE key_id = ?1 AND name = ?2")?;
+    let mut delete_elements = conn.prepare_cached("DELETE FROM redis_elements WHERE key_id = ?1")?;
+    for change in changes {
+        match change {
+            Change::PutKey(KeyRow { id, db, name, kind, expires_at, value }) => {
+                put_key.execute(params![id, db, &**name, kind.name(), expires_at, value.as_deref()])
+            }
+            Change::DeleteKey { id, kind: Kind::String } => delete_key.execute([id]),
+            Change::DeleteKey { id, .. } => delete_key.execute([id]).and_then(|_| delete_elements.execute([id])),
+            Change::PutElement { key, name, value } => put_element.execute(params![key, &**name, &**value]),
+            Change::DeleteElement { key, name } => delete_element.execute(params![key, &**name]),
+        }?;
+    }
+    Ok(())
+}
+
+/// Returns each key followed by its elements. An element without a key is returned too, so that loading reports it.
+pub(crate) fn read(conn: &Connection) -> Result<Vec<Change>> {
+    let mut statement = conn.prepare(
+        "SELECT id, NULL AS element, value, db, name, type, expires_at_ms FROM redis_keys
+         UNION ALL SELECT key_id, name, value, NULL, NULL, NULL, NULL FROM redis_elements
+         ORDER BY 1, 2",
+    )?;
+    statement.query_map([], change)?.collect()
+}
+
+fn change(row: &Row) -> Result<Change> {
+    let invalid = |column, cause: FromSqlError| Error::FromSqlConversionFailure(column, Type::Blob, cause.into());
+    let optional = |column| {
+        let bytes = row.get_ref(column)?.as_blob_or_null().map_err(|cause| invalid(column, cause))?;
+        Ok::<_, Error>(bytes.map(Bytes::from))
+    };
+    let required = |column| optional(column)?.ok_or_else(|| invalid(column, FromSqlError::InvalidType));
+    if let Some(name) = optional(1)? {
+        return Ok(Change::PutElement { key: row.get(0)?, name, value: required(2)? });
+    }
+    let kind = row.get_ref(5)?.as_str().ok().and_then(Kind::from_name);
+    Ok(Change::PutKey(KeyRow {
+        id: row.get(0)?,
+        db: row.get(3)?,
+        name: required(4)?,
+        kind: kind.ok_or_else(|| invalid(5, FromSqlError::InvalidType))?,
+        expires_at: row.get(6)?,
+        value: optional(2)?,
+    }))
+}
