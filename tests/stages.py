@@ -46,6 +46,7 @@ MAIN = [
     Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
     Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row")),
     Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover", ["conformance"]),
+    Stage("redis-server", "Redis commands, scripts and BullMQ programs behave on --redis-port as they do on Redis", ["redis_server"]),
     Stage("dedup", "Deduplication scenarios", ["dedup"]),
 ]
 

@@ -38,7 +38,7 @@ OURS = {
     "onceover-version": {"onceover-broker"},
     "onceover-args": {"onceover-activity", "onceover-terminal", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-inspect", "onceover-maintenance"},
     "onceover-cli": {"onceover-activity", "onceover-broker", "onceover-maintenance", "onceover-terminal", "onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
-    "onceover-headless": {"onceover-activity", "onceover-terminal", "onceover-backend", "onceover-connect", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
+    "onceover-headless": {"onceover-redis-server", "onceover-activity", "onceover-terminal", "onceover-backend", "onceover-connect", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-test-features": set(),
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},

@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 
 from faults.jobs import accepted, add, expect, expect_after_kill, expect_no_trouble, expect_trouble, told
-from kit.assertions import contains
+from kit.assertions import contains, same
 from kit.broker import Broker
+from redis_server.client import OK, RedisBroker, error_text
 
 
 class SmallDisk:
@@ -23,8 +24,8 @@ class SmallDisk:
         self.libc = ctypes.CDLL(None, use_errno=True)
         self.ballast = Path(f"/proc/{pid}/root{folder}/ballast")
 
-    def broker(self):
-        return Broker(data=str(self.folder), setup=self._enter_namespaces)
+    def broker(self, kind=Broker):
+        return kind(data=str(self.folder), setup=self._enter_namespaces)
 
     def _enter_namespaces(self):
         directory = os.getcwd()
@@ -59,6 +60,24 @@ def test_full_disk(disk):
         expect_no_trouble(broker)
         told(broker, "is writable again")
         expect_after_kill(broker, ids)
+
+
+def test_full_disk_with_redis_clients(disk):
+    disk.ballast.write_bytes(b"\0" * 3_000_000)
+    with disk.broker(RedisBroker) as broker:
+        stored = 0
+        with broker.client() as client:
+            while (reply := client("SET", stored, "x" * 50_000)) == OK:
+                stored += 1
+        contains(error_text(reply), "storage error", "disk is full")
+        assert stored, "nothing was accepted before the disk was full"
+        with broker.client() as client:
+            same(client("DBSIZE"), stored)
+            disk.ballast.unlink()
+            same(client("SET", "later", 1), OK)
+        broker.kill()
+        with broker.start().client() as client:
+            same(client("DBSIZE"), stored + 1)
 
 
 def test_full_disk_without_clients(disk):

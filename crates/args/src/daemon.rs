@@ -76,6 +76,8 @@ pub struct Settings {
     /// Prints the addresses as JSON instead of text.
     pub json: bool,
     pub exit_on_stdin_close: bool,
+    /// The loopback port for Redis clients. 0 selects any free port.
+    pub redis_port: Option<u16>,
 }
 
 /// The port for the web UI and the HTTP API.
@@ -158,6 +160,10 @@ struct ServeFlags {
     /// Make the web UI and the HTTP API read-only
     #[arg(long)]
     read_only: bool,
+    /// Also serve Redis clients such as BullMQ on this loopback port,
+    /// for development and tests. 0 selects any free port
+    #[arg(long, setting("PORT"), verbatim_doc_comment)]
+    redis_port: Option<u16>,
     /// Stop when standard input closes. Use this to make sure that
     /// the broker exits when its parent process dies
     #[arg(long, verbatim_doc_comment)]
@@ -223,6 +229,9 @@ impl ServeFlags {
         if self.broker.no_ui {
             return Err("--no-ui cannot be used with ADDRESS, which serves the web UI for that server.".into());
         }
+        if self.redis_port.is_some() {
+            return Err("--redis-port cannot be used with ADDRESS, which serves the web UI for that server.".into());
+        }
         // Clients may be told about a fixed port, and their jobs must not end up in a temporary database.
         if location.port.is_some_and(|port| port != 0) {
             return Ok(Settings { server: Some(server), ..self.settings(self.broker.data_place(env)?, env)? });
@@ -247,6 +256,7 @@ impl ServeFlags {
     fn settings(&self, data: DataPlace, env: Env) -> Result<Settings> {
         let broker = self.broker.config(data, env)?;
         let (read_only, json, exit_on_stdin_close) = (self.read_only, self.broker.json, self.exit_on_stdin_close);
+        let redis_port = self.redis_port;
         if self.broker.no_ui {
             return Ok(Settings {
                 broker,
@@ -257,6 +267,7 @@ impl ServeFlags {
                 server: None,
                 json,
                 exit_on_stdin_close,
+                redis_port,
             });
         }
         let ui = environment::http_port(self.broker.ui_port, env)?
@@ -265,6 +276,6 @@ impl ServeFlags {
         let behind_proxy = environment::flag_or(self.behind_proxy.then_some(true), env, "BEHIND_PROXY", parse_flag)?;
         let ui_opening =
             ListenOptions { host: self.ui_host, behind_proxy: behind_proxy == Some(true) }.resolve(&broker)?;
-        Ok(Settings { broker, ui, ui_opening, read_only, cors, server: None, json, exit_on_stdin_close })
+        Ok(Settings { broker, ui, ui_opening, read_only, cors, server: None, json, exit_on_stdin_close, redis_port })
     }
 }

@@ -11,6 +11,8 @@ pub struct Addresses {
     pub clients: Option<SocketAddr>,
     /// Whether clients must use TLS.
     pub has_tls: bool,
+    /// The URL for Redis clients.
+    pub redis: Option<String>,
     /// The title of the server that the web UI opens on.
     pub connection: Option<String>,
     /// Whether the broker's database is deleted at exit. Such a broker only hosts the web UI.
@@ -33,6 +35,8 @@ impl Addresses {
     /// Scripts parse these lines, so their wording must not change.
     fn print_lines(&self) {
         let lines = [
+            // Comes first, so that a script that waits for the next line has already received it.
+            ("Redis at", &self.redis),
             ("onceoverd listening on", &self.clients.map(|address| address.to_string())),
             ("window at", &self.web_ui),
             ("from elsewhere at", &self.remote),
@@ -52,6 +56,7 @@ impl Addresses {
         let rows = [
             ("Connected to", &self.connection),
             ("Broker", &self.clients.filter(|_| !self.is_temporary).map(|address| format!("{address}{tls}"))),
+            ("Redis", &self.redis),
             ("Web UI", &self.web_ui),
             ("Remote link", &self.remote),
             ("Read-only link", &self.read_only),

@@ -22,6 +22,7 @@ use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, RemoteAccess, Soc
 use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
 use onceover_maintenance::Move;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
+use onceover_redis_server as redis;
 use onceover_terminal as terminal;
 use std::io;
 use std::net::IpAddr;
@@ -32,6 +33,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 const PROGRAM: &str = "onceoverd";
+const REDIS_PORT_FIX: &str = " Stop that program, or choose another port with --redis-port.";
 
 const FAILURE: u8 = 1;
 const PORT_IN_USE: u8 = 3;
@@ -99,6 +101,8 @@ enum Error {
         "the web UI port {port} is in use by another program. Stop that program, or choose another port with --ui-port."
     )]
     UiPort { port: u16 },
+    #[error("{0}{fix}", fix = if matches!(.0, redis::StartError::PortInUse(_)) { REDIS_PORT_FIX } else { "" })]
+    Redis(#[from] redis::StartError),
     #[error(transparent)]
     Maintenance(#[from] maintenance::Error),
     #[error("{message} {remedy}")]
@@ -127,9 +131,11 @@ impl From<StartError> for Error {
 impl Error {
     fn exit_code(&self) -> u8 {
         match self {
-            Error::Port(_) | Error::UiPort { .. } => PORT_IN_USE,
+            Error::Port(_) | Error::UiPort { .. } | Error::Redis(redis::StartError::PortInUse(_)) => PORT_IN_USE,
             Error::DataInUse(_) => DATA_IN_USE,
-            Error::Start(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
+            Error::Start(StartError::Data(_) | StartError::Rows(_)) | Error::Redis(redis::StartError::Data(_)) => {
+                DATA_NOT_USABLE
+            }
             Error::Maintenance(error) => match error {
                 maintenance::Error::Target(_) | maintenance::Error::Ephemeral => USAGE,
                 maintenance::Error::Data(StartError::DataInUse(_)) | maintenance::Error::Unresponsive(_) => DATA_IN_USE,
@@ -138,7 +144,9 @@ impl Error {
                 maintenance::Error::Interrupted(_) => INTERRUPTED,
                 _ => FAILURE,
             },
-            Error::Start(_) | Error::Broker { .. } | Error::Connection(_) | Error::System(_) => FAILURE,
+            Error::Start(_) | Error::Broker { .. } | Error::Connection(_) | Error::System(_) | Error::Redis(_) => {
+                FAILURE
+            }
         }
     }
 }
@@ -166,6 +174,9 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let activity = ActivityLog::for_broker(&location, &settings.broker.data, Source::Web);
     let broker = Broker::start(settings.broker)?;
     let handle = broker.handle();
+    let start_redis = |port| redis::Listener::start(port, handle.clone(), redis::Limits::default());
+    let redis = settings.redis_port.map(start_redis).transpose()?;
+    let redis_url = redis.as_ref().map(redis::Listener::url);
     let maintenance = maintenance::Server::start(handle.clone());
     if let Some(missing) = opening.disabled_because {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
@@ -178,10 +189,12 @@ async fn serve(settings: Settings) -> Result<(), Error> {
         .with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
     if settings.json {
-        ReadyLine::new(&handle, interface.as_deref()).iter().for_each(terminal::print_json);
+        let line = ReadyLine::new(&handle, interface.as_deref());
+        line.map(|line| line.with_redis_url(redis_url)).iter().for_each(terminal::print_json);
     } else {
         Addresses {
             connection: title,
+            redis: redis_url,
             is_temporary,
             ..addresses(&handle, interface.as_deref(), opening.remote_access)
         }
@@ -195,7 +208,11 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     tracing::info!("stopping");
     drop((interface, maintenance));
     // Stops on another thread, because this one must keep running to close the WebSockets. The broker catches its own panics.
-    let _ = tokio::task::spawn_blocking(move || broker.stop()).await;
+    let _ = tokio::task::spawn_blocking(move || {
+        drop(redis);
+        broker.stop();
+    })
+    .await;
     result
 }
 

@@ -15,6 +15,8 @@ pub struct ReadyLine {
     http_url: Option<String>,
     /// Contains the web UI's token.
     ui_url: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    redis_url: Option<String>,
 }
 
 impl ReadyLine {
@@ -32,6 +34,12 @@ impl ReadyLine {
             port: addr.port(),
             http_url: http.and_then(HttpServer::addr).map(|addr| format!("http://{addr}")),
             ui_url: http.and_then(HttpServer::web_ui_link),
+            redis_url: None,
         })
+    }
+
+    #[must_use]
+    pub fn with_redis_url(self, redis_url: Option<String>) -> ReadyLine {
+        ReadyLine { redis_url, ..self }
     }
 }
