@@ -42,7 +42,7 @@ OURS = {
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-test-features": set(),
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
-    "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},
+    "onceover-fuzz": {"onceover-keyspace", "onceover-redis-server", "onceover-engine", "onceover-wire", "onceover-store"},
     "onceover": {"onceover-activity", "onceover-terminal", "onceover-args", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.

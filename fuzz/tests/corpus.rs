@@ -1,7 +1,7 @@
 //! Replays what the fuzzer found, and a thousand inputs that nobody looked for.
 
 use onceover_fuzz::memory::Counting;
-use onceover_fuzz::{frames, requests};
+use onceover_fuzz::{frames, redis, requests};
 use onceover_wire::decode::command_names;
 use std::collections::BTreeSet;
 use std::panic::catch_unwind;
@@ -78,6 +78,11 @@ fn empty_truncated_and_overlong_packs_are_rejected() {
 #[test]
 fn byte_streams_bring_nothing_down() {
     replay("frames", frames::run);
+}
+
+#[test]
+fn no_input_makes_the_redis_server_panic() {
+    replay("redis", redis::run);
 }
 
 #[test]
