@@ -90,7 +90,9 @@ impl BrokerHandle {
         }
         let (file, engine, time, broker) = (self.data_file(), self.0.engine.clone(), self.0.time, self.clone());
         let (outcome_sender, outcome) = oneshot::channel();
+        let announce = self.data_replacer();
         let next: Opening = Box::new(move || {
+            announce();
             let (reserve, draft) = prepared;
             drop(reserve);
             // Checked again, because a busy core may reach this message long after it was sent.
