@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// How a broker is recognized.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum Identity {
     /// Onceover's `serverId`, which stays the same across restarts.
     Reported(String),
@@ -18,18 +18,29 @@ pub enum Identity {
 
 impl Identity {
     /// Returns the identity that the response to `Stats` states, if it does.
-    pub fn reported(stats: &Value) -> Option<Identity> {
+    pub(crate) fn reported(stats: &Value) -> Option<Identity> {
         stats["stats"]["serverId"].as_str().map(|id| Identity::Reported(id.to_owned()))
     }
 
     /// Calculates the start time from the responses to `Stats` and a following `Ping`, which together took `elapsed`.
-    pub fn from_uptime(stats: &Value, ping: &Value, elapsed: Duration) -> Identity {
+    pub(crate) fn from_uptime(stats: &Value, ping: &Value, elapsed: Duration) -> Identity {
         let (Some(uptime), Some(now)) = (stats["stats"]["uptime"].as_f64(), ping["data"]["time"].as_f64()) else {
             return Identity::Unknown;
         };
         // Both values are rounded to milliseconds.
         let (latest, elapsed) = ((now - uptime) as i64 + 2, i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX));
         Identity::StartedAt(latest.saturating_sub(elapsed).saturating_sub(4)..=latest)
+    }
+
+    /// Returns whether both are known to identify the same broker.
+    pub fn matches(&self, other: &Identity) -> bool {
+        match (self, other) {
+            (Identity::Reported(own), Identity::Reported(other)) => own == other,
+            (Identity::StartedAt(own), Identity::StartedAt(other)) => {
+                own.start() <= other.end() && other.start() <= own.end()
+            }
+            _ => false,
+        }
     }
 }
 
@@ -47,19 +58,18 @@ impl Pin {
         Pin { first: OnceLock::new(), check: Arc::clone(&self.check) }
     }
 
+    /// Returns the identity of the broker that the connection first reached.
+    pub fn first(&self) -> &Identity {
+        self.first.get().unwrap_or(&Identity::Unknown)
+    }
+
     pub fn verify(&self, identity: Identity) -> Result<(), Error> {
         let Err(identity) = self.first.set(identity) else { return Ok(()) };
-        let is_same = match (self.first.get(), &identity) {
-            (Some(Identity::Reported(first)), Identity::Reported(id)) => first == id,
-            (Some(Identity::StartedAt(first)), Identity::StartedAt(at)) => {
-                first.start() <= at.end() && at.start() <= first.end()
-            }
-            (Some(Identity::Unknown), Identity::Unknown) => {
-                self.check.record_unverified();
-                true
-            }
-            _ => false,
-        };
-        if is_same { Ok(()) } else { Err(self.check.record_change()) }
+        match (self.first(), &identity) {
+            (Identity::Unknown, Identity::Unknown) => self.check.record_unverified(),
+            (first, _) if first.matches(&identity) => {}
+            _ => return Err(self.check.record_change()),
+        }
+        Ok(())
     }
 }

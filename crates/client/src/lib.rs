@@ -35,6 +35,7 @@ pub use crate::address::{Address, Security};
 pub use crate::cache::Row;
 pub use crate::connection::Connection;
 pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
+pub use crate::identity::Identity;
 pub use crate::job_list::JobList;
 pub use crate::link::{Link, base_path};
 pub use crate::page_size::SizedPage;
@@ -101,6 +102,11 @@ impl Client {
     /// Returns the record of the reconnects of this client and its clones.
     pub fn identity(&self) -> Arc<IdentityCheck> {
         Arc::clone(&self.connection.pin.check)
+    }
+
+    /// Returns the identity of the broker that this client is connected to.
+    pub fn server_identity(&self) -> &Identity {
+        self.connection.pin.first()
     }
 
     pub fn kind(&self) -> ServerKind {

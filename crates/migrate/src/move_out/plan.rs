@@ -3,10 +3,11 @@
 use super::inventory::Inventory;
 use super::journal::Journal;
 use super::report::Report;
-use super::server::{Server, Started};
+use super::server::Server;
 use super::{LocalQueue, Move, Mover, survey};
 use crate::{Error, Finished};
 use onceover_broker::{BrokerHandle, Progress};
+use onceover_client::Identity;
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::moving::MoveVersion;
 use onceover_engine::model::schedule::Schedule;
@@ -21,7 +22,7 @@ const MAX_CONNECTIONS: usize = 8;
 pub struct MovePlan {
     request: Move,
     data_id: String,
-    server_started: Started,
+    server_identity: Identity,
     queues: Vec<LocalQueue>,
     /// The queues of the interrupted move that this one finishes.
     interrupted: Option<Vec<Arc<str>>>,
@@ -72,7 +73,7 @@ async fn plan(broker: BrokerHandle, request: Move, progress: Progress) -> Result
     }
     let _exclusive = broker.lock_data(None).await.map_err(|error| Error::Move(error.to_string()))?;
     let mut server = Server::open(&request, progress.clone()).await?;
-    let server_started = server.started().await?;
+    let server_identity = server.identity().clone();
     let journal = Journal::read(&broker.data_file(), server.address())?;
     let interrupted = journal.as_ref().map(Journal::queue_names);
     let (requested, also) = (request.queue.clone(), interrupted.clone().unwrap_or_default());
@@ -82,7 +83,7 @@ async fn plan(broker: BrokerHandle, request: Move, progress: Progress) -> Result
     let mut mover = Mover { broker: broker.clone(), server, inventory, progress, report, targets };
     let preview = mover.preview(&queues, journal).await?;
     let (targets, report) = (mover.targets, mover.report.without_counts());
-    Ok(MovePlan { request, data_id: broker.data_id(), server_started, queues, interrupted, targets, report, preview })
+    Ok(MovePlan { request, data_id: broker.data_id(), server_identity, queues, interrupted, targets, report, preview })
 }
 
 impl MovePlan {
@@ -141,8 +142,8 @@ impl MovePlan {
 
     async fn find_server(&self, progress: &Progress) -> Result<Server, Error> {
         for _ in 0..MAX_CONNECTIONS {
-            let mut server = Server::open(&self.request, progress.clone()).await?;
-            if server.started().await?.matches(&self.server_started) {
+            let server = Server::open(&self.request, progress.clone()).await?;
+            if server.identity().matches(&self.server_identity) {
                 return Ok(server);
             }
         }

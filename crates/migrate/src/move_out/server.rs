@@ -5,39 +5,18 @@ use crate::Error;
 use bytes::BytesMut;
 use onceover_backend::Error as BackendError;
 use onceover_broker::Progress;
-use onceover_client::{Address, Client, ServerKind};
+use onceover_client::{Address, Client, Identity, ServerKind};
 use onceover_connect::{ServerUrl, broker_address};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
-use std::time::{Duration, Instant};
 
 /// Requests in one round trip.
 pub(super) const MAX_REQUESTS: usize = 500;
 /// Bytes of jobs in one round trip, unless a single job is larger.
 pub(super) const MAX_BYTES: usize = 1024 * 1024;
 
-/// Covers the rounding of an uptime. Clocks may also drift apart by 0.1% of the time between two measurements.
-const START_TOLERANCE: Duration = Duration::from_millis(20);
-
 /// A response, or the server's reason for refusing the command.
 pub(super) type Response = Result<Value, String>;
-
-/// When a server was started. bunqueue has no server ID, so this identifies it.
-pub(super) struct Started {
-    uptime: Duration,
-    /// The server measured its uptime between these two times.
-    asked_at: Instant,
-    answered_at: Instant,
-}
-
-impl Started {
-    /// Returns whether the uptime has grown by the time that has passed since an earlier measurement.
-    pub(super) fn matches(&self, earlier: &Started) -> bool {
-        let (least, most) = (self.asked_at - earlier.answered_at, self.answered_at - earlier.asked_at);
-        let tolerance = START_TOLERANCE + most / 1_000;
-        ((earlier.uptime + least).saturating_sub(tolerance)..=earlier.uptime + most + tolerance).contains(&self.uptime)
-    }
-}
 
 pub(super) struct Server {
     client: Client,
@@ -61,19 +40,16 @@ impl Server {
                 "{address} is an Onceover server, not bunqueue. Use backup and restore to transfer the data."
             )));
         }
+        if matches!(client.server_identity(), Identity::Unknown) {
+            return Err(Error::Move(
+                "The server does not report its uptime, which a move needs to recognize it.".into(),
+            ));
+        }
         Ok(Server { client, address, progress, reconnect_to: Some(parsed) })
     }
 
-    pub(super) async fn started(&mut self) -> Result<Started, Error> {
-        let asked_at = Instant::now();
-        let uptime = self.require(vec![json!({ "cmd": "Stats" })]).await?[0]["stats"]["uptime"].as_u64();
-        let unknown =
-            || Error::Move("The server does not report its uptime, which a move needs to recognize it.".into());
-        Ok(Started {
-            uptime: Duration::from_millis(uptime.ok_or_else(unknown)?),
-            asked_at,
-            answered_at: Instant::now(),
-        })
+    pub(super) fn identity(&self) -> &Identity {
+        self.client.server_identity()
     }
 
     /// Returns the host and port.
@@ -115,7 +91,11 @@ impl Server {
     /// Lets a canceled move finish its batch and resume its queues without waiting a minute: the rate limit is per connection.
     async fn reconnect_after_cancel(&mut self) -> Result<(), Error> {
         let limited = || Error::Move("The move was canceled while it waited for the server's rate limit.".into());
-        self.client = Client::connect(self.reconnect_to.take().ok_or_else(limited)?).await.map_err(failed)?;
+        let client = Client::connect(self.reconnect_to.take().ok_or_else(limited)?).await.map_err(failed)?;
+        if !client.server_identity().matches(self.identity()) {
+            return Err(limited());
+        }
+        self.client = client;
         Ok(())
     }
 
