@@ -1,7 +1,7 @@
 //! Jobs, job queries and job changes.
 
 use crate::{Content, QueueName};
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+use sha1::{Digest, Sha1};
 
 /// The state of a job, in list order. The last two occur only for a key's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -116,9 +116,7 @@ impl Job {
     /// or may have been altered by decoding it.
     pub fn data_digest(&self) -> Option<String> {
         let Some(text) = self.data.text() else { return self.truncated_digest.clone() };
-        let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes());
-        let hex = || hash.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
-        (!text.contains(char::REPLACEMENT_CHARACTER)).then(hex)
+        (!text.contains(char::REPLACEMENT_CHARACTER)).then(|| format!("{:x}", Sha1::digest(text.as_bytes())))
     }
 
     /// Returns `false` if the two payloads are known to differ.
