@@ -1,91 +1,21 @@
 """Maintenance commands act on the broker and the file that were named, and only while their caller lives."""
-import contextlib
 import json
 import os
-import pty
-import resource
 import shutil
 import signal
 import socket
-import sqlite3
 import stat
-import subprocess
-import tempfile
 import threading
 from pathlib import Path
 
 import pytest
 
-from attach.bunqueue_servers import TOKEN, Server
+from attach.bunqueue_servers import TOKEN
 from kit.assertions import PATIENCE_S, contains, same, until
-from kit.broker import NAMES, Broker, closed_port, program
+from kit.broker import Broker, closed_port
 from kit.certificates import authority
 from kit.proxy import Proxy
-
-USAGE, DATA_NOT_USABLE, INTERRUPTED = 2, 5, 130
-
-
-@pytest.fixture(autouse=True)
-def interruptible_commands():
-    """A background job ignores SIGINT, and so would the commands that it starts. A handler is not inherited."""
-    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
-    yield
-    signal.signal(signal.SIGINT, previous)
-
-
-@pytest.fixture
-def server():
-    with Server() as bunqueue:
-        yield bunqueue
-
-
-class Home:
-    """A user's home folder, with a working directory and the default data folder in it."""
-
-    def __enter__(self):
-        self.path = Path(tempfile.mkdtemp(prefix="onceover-home-"))
-        self.cwd, self.default_data = self.path / "work", str(self.path / ".local/share/onceover")
-        self.cwd.mkdir()
-        self.processes = []
-        return self
-
-    def __exit__(self, *_):
-        for process in self.processes:
-            process.kill()
-            process.wait(PATIENCE_S)
-        shutil.rmtree(self.path)
-
-    def start(self, *args, env=None, name="onceoverd", stderr=subprocess.STDOUT):
-        clean = {key: value for key, value in os.environ.items() if key not in [*NAMES, "XDG_DATA_HOME"]}
-        self.processes.append(subprocess.Popen(
-            [program(name), *map(str, args)], cwd=self.cwd, env={**clean, "HOME": str(self.path), **(env or {})},
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr, text=True,
-        ))
-        return self.processes[-1]
-
-    def run(self, *args, code=0, **options):
-        return finish(self.start(*args, **options), code)
-
-
-def finish(process, code):
-    output = process.communicate(timeout=PATIENCE_S)[0]
-    assert process.returncode == code, f"{process.args[1:]} exited with {process.returncode}, not {code}: {output}"
-    return output
-
-
-def add(broker, queue, count=1):
-    with broker.connect() as wire:
-        same(wire.call("PUSHB", queue=queue, jobs=[{"name": "n", "data": {}}] * count)["ok"], True)
-
-
-def queues(broker):
-    with broker.connect() as wire:
-        return sorted(wire.call("ListQueues")["queues"])
-
-
-def waiting(broker, queue):
-    with broker.connect() as wire:
-        return wire.call("Count", queue=queue)["count"]
+from maintenance.home import DATA_NOT_USABLE, INTERRUPTED, USAGE, Home, Terminal, add, finish, queues, waiting
 
 
 class Gate(Proxy):
@@ -103,29 +33,6 @@ class Gate(Proxy):
         if b"PUSHB" in chunk:
             self.reached.set()
             self.opened.wait()
-
-
-class Terminal:
-    """A pseudo-terminal that records what is written to it."""
-
-    def __init__(self):
-        self.text, (reader, self.fd) = "", pty.openpty()
-        threading.Thread(target=self._read, args=(reader,), daemon=True).start()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        os.close(self.fd)
-
-    def _read(self, reader):
-        # Linux reports the end of a terminal's output as an error.
-        with contextlib.suppress(OSError), open(reader, "rb", buffering=0) as stream:
-            while chunk := stream.read(4096):
-                self.text += chunk.decode()
-
-    def shows(self, text):
-        until(f"the terminal shows {text!r}", lambda: text in self.text)
 
 
 def start_move(home, broker, gate, queue, **options):
@@ -390,115 +297,6 @@ def test_killed_caller(server):
         contains(finish(restore, 1), "missing.db")
         left = waiting(broker, "killed")
         assert left > 0 and left + server.wire.call("Count", queue="killed")["count"] == 3_000, left
-
-
-def last_entry(home, env):
-    entry = json.loads(home.run("activity", "--json", env=env).splitlines()[0])
-    return entry["outcome"], entry["summary"], entry["detail"]
-
-
-def copy_of(server, home, jobs):
-    """Returns a bunqueue database with this many jobs."""
-    for _ in range(jobs // 500):
-        same(server.wire.call("PUSHB", queue="theirs", jobs=[{"name": "n", "data": "x" * 100, "durable": True}] * 500)["ok"], True)
-    for suffix in ("", "-wal"):
-        shutil.copy(server.file + suffix, home.cwd / f"bunq.db{suffix}")
-    return home.cwd / "bunq.db"
-
-
-def limit_file_size(broker, size):
-    """Makes writes fail as on a full disk, which needs no privileges."""
-    resource.prlimit(broker.process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
-
-
-def test_no_room_to_replace():
-    """a reset or a restore that cannot write leaves the broker running, its clients connected and no file behind"""
-    with Home() as home, Broker(data=home.default_data) as broker, broker.connect() as wire:
-        home.run("backup", "empty.db")
-        add(broker, "mine", 5)
-        files = sorted(os.listdir(broker.data))
-        limit_file_size(broker, 20_000)
-        for command in (["reset"], ["restore", "empty.db"]):
-            contains(home.run(*command, code=1, env=broker.activity_env), "cannot replace", "file too large")
-            same((wire.call("Count", queue="mine")["count"], sorted(os.listdir(broker.data))), (5, files))
-            same(last_entry(home, broker.activity_env)[0], "failed")
-        limit_file_size(broker, resource.RLIM_INFINITY)
-        home.run("reset")
-        same(queues(broker), [])
-
-
-def test_no_room_to_import(server):
-    """an import that runs out of space leaves the broker running, and prints and records what it has imported"""
-    with Home() as home, Broker(data=home.default_data) as broker:
-        source, files = copy_of(server, home, 4_000), sorted(os.listdir(broker.data))
-        limit_file_size(broker, Path(broker.data, "onceover.db-wal").stat().st_size + 600_000)
-        output = home.run("import", source, code=1, env=broker.activity_env)
-        limit_file_size(broker, resource.RLIM_INFINITY)
-        count = waiting(broker, "theirs")
-        contains(output, f"Imported so far: {count} waiting jobs")
-        outcome, summary, detail = last_entry(home, broker.activity_env)
-        same((outcome, summary), ("partial", f"Imported {count} waiting jobs from the bunqueue database `{source}`"))
-        contains(detail, "The import stopped")
-        same(sorted(os.listdir(broker.data)), files)
-        home.run("import", source, env=broker.activity_env)
-        same(last_entry(home, broker.activity_env), ("done", f"Imported {4_000 - count} waiting jobs from the bunqueue database `{source}`", None))
-
-
-def test_interrupted_import(server):
-    """Ctrl-C stops an import, which prints and records what it has imported"""
-    with Home() as home, Broker(data=home.default_data) as broker:
-        source = copy_of(server, home, 2_000)
-        # The first batch waits for this lock.
-        with contextlib.closing(sqlite3.connect(Path(broker.data, "onceover.db"), timeout=PATIENCE_S)) as other, Terminal() as terminal:
-            other.execute("BEGIN IMMEDIATE")
-            command = home.start("import", source, env=broker.activity_env, stderr=terminal.fd)
-            terminal.shows("0/2000 jobs")
-            command.send_signal(signal.SIGINT)
-            until("the broker cancels the import", lambda: "import is being canceled" in "".join(broker.output))
-            other.rollback()
-            finish(command, INTERRUPTED)
-            count = waiting(broker, "theirs")
-            terminal.shows(f"Imported so far: {count or 'nothing'}")
-        outcome, summary, _ = last_entry(home, broker.activity_env)
-        same((outcome, summary.split(" `")[0]), ("partial", f"Imported {count} waiting jobs from the bunqueue database") if count
-             else ("failed", "Import the bunqueue database"))
-
-
-def test_killed_backup():
-    """the next backup removes what a killed one has left in its folder"""
-    with Home() as home, Broker(data=home.default_data) as broker:
-        add(broker, "mine", 5_000)
-        # The system kills the command when its copy reaches this size.
-        limits = ((resource.RLIMIT_FSIZE, 100_000), (resource.RLIMIT_CORE, 0))
-        killed = subprocess.run(
-            [program(), "backup", "first.db", "--data", broker.data], cwd=home.cwd, env={"ONCEOVER_ACTIVITY_LOG": "off"}, timeout=PATIENCE_S,
-            preexec_fn=lambda: [resource.setrlimit(name, (size, size)) for name, size in limits], check=False,
-        )
-        same(killed.returncode, -signal.SIGXFSZ)
-        assert list(home.cwd.glob("first.db.part-*")), os.listdir(home.cwd)
-        home.run("backup", "second.db")
-        same(os.listdir(home.cwd), ["second.db"])
-
-
-@pytest.mark.parametrize("setting", ["startAfresh", "restore", "import", "empty"])
-def test_confirmation_for_other_data(server, setting):
-    """the UI's confirmation is refused after a restart or a reset"""
-    def data_id():
-        return broker.rpc({"type": "settings"})["dataId"]
-
-    def confirm(seen):
-        return broker.rpc({"type": "changeSetting", "change": {"setting": setting, "path": str(path), "dataId": seen}})
-
-    with Home() as home, Broker(data=home.default_data) as broker:
-        home.run("backup", "empty.db")
-        path = copy_of(server, home, 500) if setting == "import" else home.cwd / "empty.db"
-        for replace in (lambda: (broker.stop(), broker.start()), lambda: home.run("reset")):
-            seen = data_id()
-            replace()
-            add(broker, "mine")
-            contains(confirm(seen)["message"], "its database was replaced")
-            same(queues(broker), ["mine"])
-        same(confirm(data_id())["ok"], True)
 
 
 def test_port_of_a_broker_without_a_socket():
