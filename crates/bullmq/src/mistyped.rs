@@ -1,4 +1,4 @@
-//! Redis keys that hold another type than their name implies. A job ID or a queue name can put a job's hash in the place of any of the
+//! Redis keys that hold another type than their name implies. A job ID or a queue name can give a job's hash the name of any of the
 //! library's own keys, because all share one namespace.
 //!
 //! Reads treat such a key as missing, which is true of the value that they asked for. Lists report it by name.
@@ -41,7 +41,8 @@ const NAME_BYTES_MAX: usize = 200;
 const RECHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A skipped key's server, and its type and the time at which that was read.
-type Skipped = BTreeMap<String, (Connection, Option<(String, Instant)>)>;
+type SkippedKey = (Connection, Option<(String, Instant)>);
+type Skipped = BTreeMap<String, SkippedKey>;
 
 tokio::task_local! {
     /// The skipped keys of the list whose page is being read. Lists share connections, so a connection cannot keep them.
@@ -126,7 +127,7 @@ impl<T: Send, P: Pages<T>> Pages<T> for Reporting<P> {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        let omission = |(key, (_, checked)): (&String, &(Connection, Option<(String, Instant)>))| Omission::WrongType {
+        let omission = |(key, (_, checked)): (&String, &SkippedKey)| Omission::WrongType {
             name: key[..key.floor_char_boundary(NAME_BYTES_MAX)].to_owned(),
             found: checked.as_ref().map(|(found, _)| found.clone()),
         };

@@ -191,22 +191,7 @@ fn address(broker: &BrokerHandle) -> Option<SocketAddr> {
 pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingChange) -> Outcome {
     let result = match change {
         SettingChange::Address { host, port } => set_address(broker, settings, &host, port)?,
-        SettingChange::Tokens { tokens } => match broker.set_auth_tokens(&tokens) {
-            Ok(()) => {
-                let message = match tokens.len() as u64 {
-                    0 => "Clients no longer need a token.".to_owned(),
-                    1 => "Clients now need the token. Clients without it were disconnected.".to_owned(),
-                    number => {
-                        format!(
-                            "Clients now need one of {}. Clients without one were disconnected.",
-                            plural(number, "token")
-                        )
-                    }
-                };
-                ActionResult { detail: settings.save(|saved| saved.auth_tokens = Some(tokens)), ..done(message) }
-            }
-            Err(error) => refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
-        },
+        SettingChange::Tokens { tokens } => set_tokens(broker, settings, tokens),
         SettingChange::Data { data } => open_data(broker, settings, data).await?,
         SettingChange::Empty { data_id } => match broker.lock_data(data_id.as_deref()).await {
             Ok(_exclusive) => clear_workspace(broker).await?,
@@ -273,6 +258,20 @@ fn bad_request(message: &str) -> ApiError {
 pub(super) fn capitalize(text: &str) -> String {
     let mut chars = text.chars();
     chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).collect())
+}
+
+fn set_tokens(broker: &BrokerHandle, settings: &Settings, tokens: Vec<String>) -> ActionResult {
+    if let Err(error) = broker.set_auth_tokens(&tokens) {
+        return refused(RefusalCode::NotPossible, capitalize(&error.to_string()));
+    }
+    let message = match tokens.len() as u64 {
+        0 => "Clients no longer need a token.".to_owned(),
+        1 => "Clients now need the token. Clients without it were disconnected.".to_owned(),
+        number => {
+            format!("Clients now need one of {}. Clients without one were disconnected.", plural(number, "token"))
+        }
+    };
+    ActionResult { detail: settings.save(|saved| saved.auth_tokens = Some(tokens)), ..done(message) }
 }
 
 fn set_address(broker: &BrokerHandle, settings: &Settings, host: &str, port: u16) -> Result<ActionResult, ApiError> {
