@@ -28,7 +28,7 @@ fn children_are_retried_before_their_parents() {
 fn a_parent_is_retried_without_its_failed_child_only_if_it_is_named() {
     let flow = || {
         let refused = Candidate { refusal: Some(Refusal::InGroup), ..candidate("child", None, &[]) };
-        vec![candidate("parent", None, &["child"]), refused, candidate("other", None, &["elsewhere"])]
+        vec![candidate("parent", None, &["child"]), refused, candidate("other", None, &["unselected"])]
     };
     let matching = Targets::select(RETRY, Selection::Matching, flow());
     assert_eq!((matching.targets.len(), matching.skipped.len()), (0, 3));

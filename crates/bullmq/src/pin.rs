@@ -24,7 +24,7 @@ impl Pin {
         Arc::new(Pin { mode, known: Mutex::default(), check: Arc::default() })
     }
 
-    /// Fails with [`ErrorKind::ServerChanged`](onceover_backend::ErrorKind::ServerChanged) if the socket leads elsewhere.
+    /// Fails with [`ErrorKind::ServerChanged`](onceover_backend::ErrorKind::ServerChanged) if the socket leads to another server.
     pub fn verify(&self, socket: &mut Socket, address: &Address) -> Result<(), Error> {
         self.check.require_same()?;
         let response = self.request(socket).map_err(|cause| error::from_redis(&cause, address))?;

@@ -197,7 +197,7 @@ impl Keyspace {
         true
     }
 
-    /// Changes the expiration of an existing key, and its value if one is given. The key keeps its place in scans.
+    /// Changes the expiration of an existing key, and its value if one is given. The key keeps its position in scans.
     pub(crate) fn update(&mut self, db: u8, name: &[u8], value: Option<Bytes>, expires_at: Option<i64>) {
         let database = &mut self.databases[usize::from(db)];
         let Some((_, stored_name, entry)) = database.keys.get_full_mut(name) else { return };

@@ -130,7 +130,7 @@ impl Draft {
         Ok(draft)
     }
 
-    /// Returns the place for an empty database that is to replace `file`. Opening it creates the database.
+    /// Returns a draft for an empty database that will replace `file`. Opening it creates the database.
     #[must_use]
     pub fn empty(file: &Path) -> Draft {
         Draft::beside(file, ".empty")

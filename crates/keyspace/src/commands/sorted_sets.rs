@@ -61,7 +61,7 @@ enum By {
     Member,
 }
 
-/// A place between two members: before a value, or after it if the flag is set.
+/// One end of a range. It lies before the score or member, or after it if the flag is set.
 enum Cut<'a> {
     Start,
     End,
