@@ -1,5 +1,6 @@
 """BullMQ's Python client, which records no version and accepts any job ID."""
 import asyncio
+from concurrent.futures import ThreadPoolExecutor
 
 from bullmq import Queue
 from redis.exceptions import ResponseError
@@ -13,7 +14,9 @@ def call(url, queue, method, *arguments):
         finally:
             await client.close()
 
-    return asyncio.run(run())
+    # Playwright keeps an event loop running in the main thread.
+    with ThreadPoolExecutor(1) as thread:
+        return thread.submit(asyncio.run, run()).result()
 
 
 def attempt(url, queue, data, options):
