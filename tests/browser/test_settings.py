@@ -158,8 +158,10 @@ def test_reset_of_another_database(page):
     page.show("settings")
     expect_connected(page.page)
     page.at("settings.startAfresh").click()
+    expect(page.at("settings.startAfresh.dialog")).to_be_visible()
     same(page.broker.rpc({"type": "changeSetting", "change": {"setting": "data", "data": {"kind": "temporary"}}})["ok"], True)
-    page.add("q")
+    with page.broker.connect() as wire:
+        same(wire.call("PUSH", queue="q", data={})["ok"], True)
     expect(page.at("settings.dataFile")).not_to_contain_text(page.broker.data)
     page.at("settings.startAfresh.dialog.confirm").click()
     expect(page.at("settings.startAfresh.done")).to_contain_text("Nothing was changed")

@@ -6,6 +6,7 @@
   import type { Perform } from '../lib/actions';
   import { plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
+  import { readDataId } from './changeSetting';
   import SettingRow from './SettingRow.svelte';
   import SettingsGroup from './SettingsGroup.svelte';
   import TaskReport from './TaskReport.svelte';
@@ -21,8 +22,8 @@
   /** Identifies the database that was open when the dialog was opened. */
   let dataId = '';
 
-  function ask(dialog: keyof typeof dialogs): void {
-    dataId = view.dataId;
+  async function ask(dialog: keyof typeof dialogs): Promise<void> {
+    dataId = await readDataId();
     dialogs[dialog] = true;
   }
 

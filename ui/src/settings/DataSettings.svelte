@@ -9,7 +9,7 @@
   import { live } from '../lib/live.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { theHost } from '../platform';
-  import { changeSetting, type ChangeResult } from './changeSetting';
+  import { changeSetting, readDataId, type ChangeResult } from './changeSetting';
   import FileTaskDialog from './FileTaskDialog.svelte';
   import { backupName, choosePath, FILE_TASKS, type FileTask } from './fileTasks';
   import MoveDialog from './MoveDialog.svelte';
@@ -63,8 +63,8 @@
 
   /** The desktop app starts with the system's file dialog, and falls back to the path field if that cannot be shown. */
   async function begin(next: FileTask): Promise<void> {
+    dataId = await readDataId();
     if (busy) return;
-    dataId = view.dataId;
     const start = next === 'import' ? '' : folder;
     const suggestion = next === 'backUp' ? (folder || '~/') + backupName(new Date()) : start;
     if (!shell) return askForPath(next, suggestion);

@@ -1,6 +1,6 @@
 // Sends a change from a dialog that shows the result itself.
 import type { SettingChange } from '../bindings/SettingChange';
-import { act } from '../lib/live.svelte';
+import { act, ask } from '../lib/live.svelte';
 import { LOCAL } from '../lib/route.svelte';
 
 export interface ChangeResult {
@@ -17,3 +17,10 @@ export async function changeSetting(change: SettingChange): Promise<ChangeResult
     return { ok: false, message: reason instanceof Error ? reason.message : String(reason) };
   }
 }
+
+/** Identifies the open database for a confirmation. The settings on the screen can be a second old. After an error, the ID matches nothing. */
+export const readDataId = (): Promise<string> =>
+  ask({ type: 'settings' }).then(
+    (view) => view.dataId,
+    () => '',
+  );
