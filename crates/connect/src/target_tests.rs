@@ -16,7 +16,7 @@ fn redis_addresses_get_default_values() {
     };
     let tcp = |host: &str, port, tls| (Endpoint::Tcp { host: host.to_owned(), port }, tls);
     let fallback = || Some("fallback".to_owned());
-    assert_eq!(settings(parse("").or_password(fallback())), (tcp("localhost", 6379, false), 0, fallback()));
+    assert_eq!(settings(parse("localhost").or_password(fallback())), (tcp("localhost", 6379, false), 0, fallback()));
     assert_eq!(
         settings(parse("rediss://:p%40ss@[::1]:7000/3").or_password(fallback())),
         (tcp("::1", 7000, true), 3, Some("p@ss".to_owned()))

@@ -8,6 +8,7 @@ import type { DryRun } from '../bindings/DryRun';
 import type { JobDetail } from '../bindings/JobDetail';
 import type { JobRow } from '../bindings/JobRow';
 import type { JobsPage } from '../bindings/JobsPage';
+import type { JobsPreview } from '../bindings/JobsPreview';
 import type { KeyDetail } from '../bindings/KeyDetail';
 import type { KeyRow } from '../bindings/KeyRow';
 import type { KeysPage } from '../bindings/KeysPage';
@@ -347,6 +348,23 @@ export function jobsPage(rows: JobRow[], over: Partial<JobsPage> = {}): JobsPage
       failed: of('failed'),
     },
     note: null,
+    ...over,
+  };
+}
+
+export function jobsPreview(rows: JobRow[], over: Partial<JobsPreview> = {}): JobsPreview {
+  const { counts } = jobsPage(rows);
+  const total = rows.length;
+  return {
+    revision: 1,
+    now: NOW,
+    total,
+    possible: total,
+    counts,
+    keys: 0,
+    sample: rows,
+    note: null,
+    plan: 'p1',
     ...over,
   };
 }

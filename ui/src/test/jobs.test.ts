@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
 import { FakeHost } from './fakeHost';
-import { NOW, done, jobDetail, jobId, jobRow, jobsPage } from './fixtures';
+import { NOW, done, jobDetail, jobId, jobRow, jobsPage, jobsPreview } from './fixtures';
 import { setupUser } from './user';
 
 const waiting = jobRow();
@@ -30,17 +30,8 @@ beforeEach(() => {
   host = new FakeHost({
     jobs: () => jobsPage([active, waiting]),
     job: (request) => jobDetail(request.id === active.id ? active : waiting),
-    jobsPreview: () => ({
-      revision: 1,
-      now: NOW,
-      total: 2,
-      possible: 1,
-      counts: { ...jobsPage([active, waiting]).counts },
-      keys: 1,
-      sample: [active, waiting],
-      note: '1 job will be skipped: The job is active.',
-      plan: 'p1',
-    }),
+    jobsPreview: () =>
+      jobsPreview([active, waiting], { possible: 1, keys: 1, note: '1 job will be skipped: The job is active.' }),
     bulkJobs: () =>
       done('Removed 1 job. 1 was left alone.', {
         leftAlone: [{ id: active.id, queue: '', reason: 'It is active: a worker has it.' }],
@@ -81,6 +72,7 @@ it('a letter asks whether to retry, Enter does it, and the focus is back in the 
   const failed = jobRow({ state: 'failed', finishedAt: NOW - 5000 });
   host.handlers.jobs = () => jobsPage([failed]);
   host.handlers.job = () => jobDetail(failed);
+  host.handlers.jobsPreview = () => jobsPreview([failed]);
   host.handlers.retryJob = () => done('It waits again.');
   const { user } = await open();
   const table = screen.getByTestId('jobs.table');
@@ -93,7 +85,7 @@ it('a letter asks whether to retry, Enter does it, and the focus is back in the 
   await user.keyboard('r');
   await waitFor(() => expect(document.activeElement).toBe(screen.getByTestId('jobs.retry.confirm')));
   await user.keyboard('{Enter}');
-  await waitFor(() => expect(host.sent('retryJob')).toEqual([{ type: 'retryJob', id: failed.id }]));
+  await waitFor(() => expect(host.sent('retryJob')).toEqual([{ type: 'retryJob', id: failed.id, plan: 'p1' }]));
   await waitFor(() => expect(document.activeElement).toBe(table));
 });
 

@@ -54,7 +54,7 @@ it('sends owner and generation as they were on the screen, and offers an undo', 
   const user = await openRelease();
   await waitFor(() => expect(document.activeElement).toBe(screen.getByTestId('keys.release.confirm')));
   await user.click(screen.getByTestId('keys.release.confirm'));
-  expect(host.sent('releaseKey')).toEqual([{ type: 'releaseKey', ...seen }]);
+  expect(host.sent('releaseKey')).toEqual([{ type: 'releaseKey', ...seen, ownerState: 'waiting' }]);
   await user.click(await screen.findByTestId('toast.offer'));
   await waitFor(() => expect(host.sent('restoreKeys')).toEqual([{ type: 'restoreKeys', keys: [seen] }]));
 });

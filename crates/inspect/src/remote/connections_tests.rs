@@ -24,7 +24,7 @@ fn addresses_are_shown_without_their_password() {
         ("rediss://:p@ss@shop", "rediss://shop"),
         (" shop:6379 ", "shop:6379"),
         ("ada:secret@shop", "ada@shop"),
-        ("", "localhost"),
+        ("6380", "localhost:6380"),
         ("redis://shop?password=s3cret&ssl=true", "rediss://shop"),
         ("bunqueue://s3cret@shop", "bunqueue://shop"),
         ("https://shop:6791/#token=s3cret", "https://shop:6791/"),
