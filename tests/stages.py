@@ -74,7 +74,8 @@ EXTENDED = [
           files("attach", "server tls topology saved_connections")),
     Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers",
           files("attach", "bunqueue broker_reads import move import_values import_flows import_repeat")),
-    Stage("move", "A move applies only its plan, overwrites nothing and removes only what the server has stored", files("attach", "move_safety move_plan")),
+    Stage("move", "A move applies only its plan, overwrites nothing and removes only what the server has stored",
+          files("attach", "move_safety move_plan")),
     Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", files(
         "http", "rest rules events websocket webhooks metrics why elsewhere long_numbers rule_input ingest keys_and_adds access ephemeral")),
     Stage("ipv6", "The HTTP API on IPv6 loopback", files("http", "ipv6")),

@@ -259,7 +259,8 @@ def test_interruption_is_recorded(server, broker, local, front_end):
 
     ok(local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": {}}] * 600))
     with Relay(server.port) as relay:
-        for batch, expected in ((1, ("unconfirmed", "Move all queues to a bunqueue server")), (2, ("partial", "Moved 500 jobs to a bunqueue server"))):
+        entries = [("unconfirmed", "Move all queues to a bunqueue server"), ("partial", "Moved 500 jobs to a bunqueue server")]
+        for batch, expected in enumerate(entries, 1):
             relay.hook = cut_at(batch)
             with front_end(broker, relay.url) as move:
                 move.confirm(code=1)
@@ -331,7 +332,8 @@ class History:
             self.random.choice(changes)(self.random.choice(self.queues), self.random.randrange(1_000, 1_000_000))
 
     def add(self, queue, number):
-        options = self.random.choice([{}, {"delay": HOUR}, {"priority": 2}, {"uniqueKey": f"k{number}"}, {"uniqueKey": f"k{number}", "dedup": {"ttl": HOUR}}])
+        key = {"uniqueKey": f"k{number}"}
+        options = self.random.choice([{}, {"delay": HOUR}, {"priority": 2}, key, {**key, "dedup": {"ttl": HOUR}}])
         self.ids.append(push(self.local, f"j{number}", queue, data=number, backoff=HOUR, maxAttempts=9, **options))
 
     def pick(self):

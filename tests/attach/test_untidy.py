@@ -153,9 +153,11 @@ def test_failover_on_another_sentinel(redis):
     address = f"127.0.0.1 {redis.port}"
     # Without `PUBLISH`, the first Sentinel never hears about the newer primary.
     isolated = "user default on nopass ~* &* +@all -publish"
-    newer = [f"sentinel monitor shop 127.0.0.1 {reserve_port()} 2", "sentinel config-epoch shop 5", "sentinel current-epoch 5", f"sentinel myid {'a' * 40}"]
+    newer = [f"sentinel monitor shop 127.0.0.1 {reserve_port()} 2", "sentinel config-epoch shop 5", "sentinel current-epoch 5",
+             f"sentinel myid {'a' * 40}"]
     with Redis(sentinel=newer) as other, sentinel(shop=redis) as alone:
-        with Redis(sentinel=[isolated, f"sentinel monitor shop {address} 2", f"sentinel known-sentinel shop 127.0.0.1 {other.port} {'a' * 40}"]) as first:
+        known = f"sentinel known-sentinel shop 127.0.0.1 {other.port} {'a' * 40}"
+        with Redis(sentinel=[isolated, f"sentinel monitor shop {address} 2", known]) as first:
             contains(onceoverd("pause", first.url, "orders", "--yes")[2], "failover")
         same(rows("pause", alone.url, "orders", "--yes")[0]["changed"], True)
 

@@ -135,7 +135,8 @@ def fail_flow(t):
         if t.server.take("q"):
             t.server.fail("q", parent)
         return parent, "child"
-    child = {"name": "child", "data": {"__parentId": "parent", "__parentQueue": "q"}, "parentId": "parent", "maxAttempts": 1, "failParentOnFailure": True}
+    child = {"name": "child", "data": {"__parentId": "parent", "__parentQueue": "q"}, "parentId": "parent",
+             "maxAttempts": 1, "failParentOnFailure": True}
     parent = {"name": "parent", "data": {"__childrenIds": ["child"]}, "dependsOn": ["child"], "childrenIds": ["child"]}
     t.server._call("PUSHF", jobs=[{"id": "child", "queue": "q", "input": child}, {"id": "parent", "queue": "q", "input": parent}])
     t.server.fail("q", t.server.take("q"))

@@ -51,7 +51,9 @@ def is_untouched(t):
     return t.other.take(t.queue) == t.jobs[1]
 
 
-@pytest.mark.parametrize("server", [*SERVERS, pytest.param((BullMqCluster, "bullmq5"), id="cluster"), pytest.param((BullMqSentinel, "bullmq5"), id="sentinel")])
+@pytest.mark.parametrize("server", [
+    *SERVERS, pytest.param((BullMqCluster, "bullmq5"), id="cluster"), pytest.param((BullMqSentinel, "bullmq5"), id="sentinel"),
+])
 def test_command_line(pair):
     t, move = pair
     commands = [("pause",), ("remove", "order-1"), ("replay", "order-1"), ("add", "--data={}", "--job-id=new")]
