@@ -1,5 +1,5 @@
-//! Transfers data between the local broker and bunqueue: [`import()`] reads a bunqueue database, and [`move_out()`] sends queues to a
-//! bunqueue server.
+//! Transfers data between the local broker and bunqueue: [`import()`] reads a bunqueue database, and [`plan_move()`] plans a move of
+//! queues to a bunqueue server.
 //!
 //! Both change the local broker only through engine commands, while it keeps serving clients, and both can be repeated after an
 //! interruption.
