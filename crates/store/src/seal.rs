@@ -100,7 +100,9 @@ pub(crate) fn log_of(file: &Path) -> Log {
         Ok(_) if !has_log => Log::Fits,
         // Whole copies are made in the old mode, and we write in no other than the log's.
         Ok(_) if !is_in_log_mode(file) => Log::Strange,
-        Ok(alone) => match with_log(file) {
+        Ok(alone) => match with_log(file).and_then(|conn| Numbers::read(&conn)) {
+            // Equal numbers prove nothing: a log of a file with another page layout may not have replaced the page that holds them.
+            Ok(both) if both == alone && is_damaged_by_log(file) => Log::Strange,
             Ok(both) if (both.log_begun_at..=both.now).contains(&alone.now) => Log::Fits,
             Ok(_) => Log::Strange,
             // All that was read is sound in the file, so the log's pages are those of another one.
@@ -112,13 +114,26 @@ pub(crate) fn log_of(file: &Path) -> Log {
     }
 }
 
-fn with_log(file: &Path) -> rusqlite::Result<Numbers> {
+/// Returns whether the database is intact without its log, and damaged with it. This reads the whole file.
+fn is_damaged_by_log(file: &Path) -> bool {
+    let is_damaged = match with_log(file).and_then(quick_check) {
+        Ok(verdict) => verdict != "ok",
+        Err(cause) => cause.sqlite_error_code() == Some(ErrorCode::DatabaseCorrupt),
+    };
+    is_damaged && refuse_torn(file).is_ok()
+}
+
+fn quick_check(conn: Connection) -> rusqlite::Result<String> {
+    conn.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))
+}
+
+fn with_log(file: &Path) -> rusqlite::Result<Connection> {
     let conn = open_existing(file)?;
     // It leaves nothing in memory that is shared.
     conn.pragma_update_and_check(None, "locking_mode", "EXCLUSIVE", |_| Ok(()))?;
     // Else the log would be checkpointed now.
     conn.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
-    Numbers::read(&conn)
+    Ok(conn)
 }
 
 /// Moves what lies beside a missing or another database out of SQLite's way. Says where it is now.
@@ -143,8 +158,7 @@ pub(crate) fn set_log_aside(file: &Path) -> Result<Option<PathBuf>, StoreError> 
 
 /// Refuses a copy whose pages are of different moments.
 pub(crate) fn refuse_torn(file: &Path) -> Result<(), StoreError> {
-    let check = |conn: Connection| conn.query_row("PRAGMA quick_check(1)", [], |row| row.get::<_, String>(0));
-    match open_alone(file).and_then(check) {
+    match open_alone(file).and_then(quick_check) {
         Ok(verdict) if verdict == "ok" => Ok(()),
         Ok(what) => Err(StoreError::Torn { file: file.to_owned(), what }),
         Err(cause) => match StoreError::from_sqlite("open", file, cause) {

@@ -70,6 +70,28 @@ fn the_log_of_a_later_time_is_strange_and_a_missing_one_is_missed() {
 }
 
 #[test]
+fn a_foreign_log_is_detected_even_if_it_leaves_the_numbers_unchanged() {
+    let (own, other) = (Folder::new(), Folder::new());
+    Box::new(SqliteStore::open(&own.file()).unwrap()).close().unwrap();
+    fs::copy(own.file(), other.file()).unwrap();
+    let log_after = |sql: &str| {
+        let conn = Connection::open(other.file()).unwrap();
+        conn.execute_batch(sql).unwrap();
+        fs::copy(beside(&other.file(), "-wal"), beside(&own.file(), "-wal")).unwrap();
+        log_of(&own.file())
+    };
+    assert_eq!(log_after("INSERT INTO meta VALUES ('note', 1)"), Log::Fits, "another program wrote to this database");
+    // In the other database, the page of one table belongs to a table with other columns.
+    let other_layout = "PRAGMA writable_schema = ON;
+        UPDATE sqlite_schema SET sql = 'CREATE TABLE redis_keys (text)' WHERE name = 'redis_keys';
+        DELETE FROM sqlite_schema WHERE type = 'index' AND tbl_name = 'redis_keys';
+        PRAGMA writable_schema = RESET;
+        PRAGMA wal_checkpoint(TRUNCATE);
+        INSERT INTO redis_keys VALUES ('text')";
+    assert_eq!(log_after(other_layout), Log::Strange);
+}
+
+#[test]
 fn a_store_that_is_dropped_while_its_log_is_merged_leaves_a_whole_file() {
     let folder = Folder::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
