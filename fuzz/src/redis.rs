@@ -41,8 +41,8 @@ fn serve(bytes: &[u8]) {
     (limits.scripts.steps, limits.scripts.memory, limits.scripts.value_bytes) = (10_000, 8 << 20, 1 << 20);
     let mut server = Server::new(limits, |_| true, 0).expect("Lua starts");
     server.resume(Ok(Keyspace::default()));
-    let mut eval = b"*4\r\n".to_vec();
-    for word in [b"eval", DECODE, b"0", bytes] {
+    let mut eval = b"*7\r\n".to_vec();
+    for word in [b"eval", DECODE, b"1", b"q:id", bytes, b"{}", b""] {
         eval.extend([format!("${}\r\n", word.len()).as_bytes(), word, b"\r\n"].concat());
     }
     for stream in [bytes, &eval] {

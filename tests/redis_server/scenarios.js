@@ -150,6 +150,31 @@ const scenarios = {
     return [results, await queue.getJobCounts()];
   },
 
+  async everyDecision(name) {
+    const queue = queueOf(name);
+    const ttl = 3_600_000;
+    let data = 0;
+    const add = (options) => queue.add('job', ++data, options);
+    const deferring = { deduplication: { id: 'last', keepLastIfActive: true } };
+    await add(deferring);
+    await workerOf(name, null).getNextJob('token');
+    await add(deferring);
+    await add(deferring);
+    for (const options of [
+      { jobId: 'custom' },
+      { deduplication: { id: 'simple' } },
+      { deduplication: { id: 'extend', ttl, extend: true } },
+      { deduplication: { id: 'replace', ttl, replace: true }, delay: ttl },
+      { deduplication: { id: 'silent', ttl, replace: true }, priority: 1 },
+    ]) {
+      await queue.addBulk([1, 2].map(() => ({ name: 'job', data: ++data, opts: options })));
+    }
+    const node = (jobId, children) => ({ name: 'job', queueName: name, data: ++data, opts: { jobId }, children });
+    await open(new FlowProducer({ connection })).add(node('parent', [node('child')]));
+    await add({ parent: { id: 'missing', queue: `bull:${name}` } }).catch(() => null);
+    return Object.fromEntries((await queue.getJobs()).map((job) => [job.id, job.data]));
+  },
+
   async addWithKey(name) {
     return (await queueOf(name).add('job', {}, { deduplication: { id: 'invoice-7' } })).id;
   },

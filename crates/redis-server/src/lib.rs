@@ -11,6 +11,7 @@ mod host;
 mod limits;
 mod listener;
 mod output;
+mod recorder;
 pub mod resp;
 mod server;
 mod socket;

@@ -220,6 +220,7 @@ impl Server {
             state.close(id);
         }
         state.own_messages.clear();
+        state.adds.clear();
         state.keyspace = Keyspace::default();
     }
 

@@ -3,6 +3,7 @@
 use crate::client::{Client, ClientId, item_bytes};
 use crate::commands::{self, Handler, Target};
 use crate::limits::Limits;
+use crate::recorder::AddLog;
 use hashbrown::HashMap;
 use onceover_keyspace::{Access, Bytes, Command, Error, Keyspace, Reply, Wait};
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +19,7 @@ pub(crate) type Authenticator = Box<dyn Fn(Option<&str>) -> bool>;
 
 pub(crate) struct State {
     pub(crate) keyspace: Keyspace,
+    pub(crate) adds: AddLog,
     pub(crate) limits: Limits,
     pub(crate) lets_in: Authenticator,
     pub(crate) now: i64,
@@ -51,6 +53,7 @@ impl State {
     pub(crate) fn new(limits: Limits, lets_in: Authenticator, now: i64) -> State {
         State {
             keyspace: Keyspace::default(),
+            adds: AddLog::default(),
             limits,
             lets_in,
             now,

@@ -57,6 +57,7 @@ const COMMANDS: &[ServerCommand] = &[
     command("hello", -1, Connection(connection::hello)),
     command("info", -1, Anywhere(info::info)),
     command("multi", 1, Immediate(transaction::multi)),
+    command("onceover", -2, Connection(scripting::onceover)),
     command("ping", -1, Anywhere(connection::ping)),
     command("psubscribe", -2, Subscription(|state, args| pubsub::subscribe(state, args, PATTERNS))),
     command("publish", 3, Anywhere(pubsub::publish)),

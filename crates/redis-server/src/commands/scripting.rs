@@ -1,7 +1,8 @@
-//! `EVAL`, `EVALSHA` and `SCRIPT`.
+//! `EVAL`, `EVALSHA` and `SCRIPT`, and the log of the adds that scripts make.
 
 use super::{Args, Executor, Outcome, is, subcommand_error};
-use crate::state::ScriptRun;
+use crate::recorder::PendingAdd;
+use crate::state::{ScriptRun, State};
 use onceover_keyspace::{Error, Reply, number};
 use onceover_lua::{NO_SCRIPT, ScriptId};
 
@@ -10,6 +11,17 @@ fn split_keys(args: Args) -> Result<(Args, Args), Error> {
     let count = usize::try_from(number::integer(args[2])?);
     let count = count.map_err(|_| Error::fixed("ERR Number of keys can't be negative"))?;
     args[3..].split_at_checked(count).ok_or(Error::fixed("ERR Number of keys can't be greater than number of args"))
+}
+
+/// Handles `ONCEOVER ADDS after count`.
+pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
+    match args[1..] {
+        [name, after, count] if is(name, "adds") => {
+            let (db, count) = (state.client().db, usize::try_from(number::integer(count)?));
+            Ok(state.adds.page(db, number::integer(after)?, count.map_err(|_| Error::NOT_INTEGER)?))
+        }
+        _ => Err(subcommand_error(state, "onceover", args, &["adds"])),
+    }
 }
 
 impl Executor {
@@ -28,8 +40,17 @@ impl Executor {
         self.state().script = ScriptRun { is_read_only, has_written: false };
         // A `SELECT` in the script does not affect the client.
         let db = self.state().client().db;
+        let add = PendingAdd::begin(&mut self.state().keyspace, db, keys, args);
         let reply = self.scripts.run(id, keys, args);
-        self.state().client().db = db;
+        let state = &mut *self.state();
+        state.client().db = db;
+        if let Some(add) = add {
+            let mut fields = add.finish(&mut state.keyspace, &reply);
+            let (at, client) = (Reply::Integer(state.now), state.client());
+            fields.extend([("at", at), ("client", Reply::bulk(&client.address))]);
+            fields.extend((!client.name.is_empty()).then(|| ("clientName", Reply::bulk(&client.name))));
+            state.adds.push(db, fields);
+        }
         reply
     }
 
