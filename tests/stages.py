@@ -45,7 +45,8 @@ MAIN = [
     Stage("browser", "The main flows of the web UI in Chromium", files("browser", "browser settings fields")),
     Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
     Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row confirmations")),
-    Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover", ["conformance"]),
+    Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover",
+          files("conformance", "conformance consequences plans server_identity why why_mixed")),
     Stage("redis-server", "Redis commands, scripts and BullMQ programs behave on --redis-port as they do on Redis", ["redis_server"]),
     Stage("dedup", "Deduplication scenarios", ["dedup"]),
 ]
@@ -106,6 +107,7 @@ EXTENDED = [
     Stage("docs", "Shell commands in the manual run as written", files("docs", "commands")),
     Stage("npm", "The npm package installs offline; its API, the examples and the testing guide work", files("install", "npm")),
     Stage("codegen", "Code copied from the UI reproduces the original add", ["codegen"]),
+    Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
     Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", ["rule_sets"]),
     Stage("bad-input", "Invalid requests are rejected with specific errors", files("badinput", "wire")),
     Stage("bad-start", "Invalid flags and files are rejected with specific errors", files("badinput", "start")),

@@ -42,20 +42,24 @@ SERVERS = [
 ]
 
 
-def combinations():
+def combinations(servers):
     """Pairs each server with the cases for which it has the features."""
     for path in sorted(Path(__file__).parent.glob("cases_*.py")):
         importlib.import_module(f"conformance.{path.stem}")
     return [
         pytest.param(server, case, id=f"{server.name}-{case.__name__}")
-        for server in SERVERS for case in CASES if server.driver.lacks.keys().isdisjoint(getattr(case, "needs", ()))
+        for server in servers for case in CASES if server.driver.lacks.keys().isdisjoint(getattr(case, "needs", ()))
     ]
 
 
-@pytest.mark.parametrize(("server", "case"), combinations())
-def test_case(server, case, running, broker):
+def run_case(server, case, running, broker):
     driver = running(server.driver, *server.args)
     driver.clear()
     with Proxy(driver.port, cut_reads() if server.cuts else None, server.latency, driver.announced) as proxy, contextlib.suppress(RefusalVerified):
         case(Session(broker, driver, proxy, driver.queue_template.format(f"q{CASES.index(case):03}")))
     driver.verify()
+
+
+@pytest.mark.parametrize(("server", "case"), combinations(SERVERS))
+def test_case(server, case, running, broker):
+    run_case(server, case, running, broker)

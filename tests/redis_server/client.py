@@ -1,6 +1,7 @@
 """A Redis client that keeps the type of every reply, and a broker that serves Redis clients."""
 import re
 import socket
+import threading
 from dataclasses import dataclass
 
 from kit.assertions import PATIENCE_S
@@ -87,3 +88,41 @@ class RedisBroker(Broker):
 
     def client(self, protocol=2):
         return Client(redis_port(self), protocol)
+
+    def unsupported_commands(self):
+        with self.client() as client:
+            return client.info("unsupported_commands")
+
+
+class TextClient:
+    """Calls a `RedisBroker` as `attach.servers.Redis` calls Redis, so that a driver can use either server."""
+
+    def __init__(self, broker, password=None):
+        self.port, self.url, self.client = redis_port(broker), broker.redis_url, broker.client()
+        # Proxy hooks send commands from other threads.
+        self.lock = threading.Lock()
+        if password:
+            self("AUTH", password)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.client.__exit__()
+
+    def __call__(self, *words):
+        with self.lock:
+            return as_text(self.client(*words))
+
+    def unsupported_commands(self):
+        with self.lock:
+            return self.client.info("unsupported_commands")
+
+
+def as_text(reply):
+    if isinstance(reply, Typed):
+        assert reply.kind != "-", reply.value
+        return reply.value.decode() if reply.kind == "+" else None
+    if isinstance(reply, list):
+        return [as_text(item) for item in reply]
+    return reply.decode() if isinstance(reply, bytes) else reply

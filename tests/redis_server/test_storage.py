@@ -4,8 +4,9 @@ import os
 import shutil
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
-from attach.servers import onceoverd
+from attach.servers import Program, onceoverd
 from kit.assertions import contains, same, until
 from kit.broker import ROOT
 from redis_server.client import FLAGS, OK, RedisBroker, error_text
@@ -71,6 +72,20 @@ def test_backup_reset_and_restore_include_the_data(server, tmp_path):
     same(contents(server), before)
     same(server.stop(), 0)
     same(contents(server.start()), before)
+
+
+def test_a_running_bullmq_program_continues_after_reset_and_restore(server, tmp_path):
+    backup = str(tmp_path / "backup.db")
+    with Program(SimpleNamespace(url=server.redis_url)) as program:
+        def add(job):
+            return program.ask("send", "bullmq6", "bull", "mail", name="job", data={}, options={"jobId": job, "deduplication": {"id": "key"}})
+
+        same([add("first"), add("duplicate")], ["first", "first"])
+        maintain(server, "backup", backup)
+        maintain(server, "reset")
+        same(add("second"), "second")
+        maintain(server, "restore", backup)
+        same(add("third"), "first")
 
 
 def test_a_broker_without_the_flag_keeps_the_data(server):

@@ -11,6 +11,7 @@ import time
 from attach.bunqueue_servers import Server
 from attach.servers import Redis
 from kit.assertions import PATIENCE_S, same
+from redis_server.client import RedisBroker, TextClient
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 HOUR = 3_600_000
@@ -38,11 +39,14 @@ class BullMq:
     rules = "bullmq"
 
     def __init__(self, stack, package):
-        self.redis, self.now = stack.enter_context(Redis()), int(time.time() * 1000)
+        self.redis, self.now = self._start_server(stack), int(time.time() * 1000)
         command = ["node", os.path.join(HERE, "bullmq.js"), package, self.redis.url]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         stack.callback(self.process.wait, PATIENCE_S)
         stack.callback(self.process.stdin.close)
+
+    def _start_server(self, stack):
+        return stack.enter_context(Redis())
 
     def _call(self, action, **fields):
         print(json.dumps({"action": action, "now": self.now, **fields}), file=self.process.stdin, flush=True)
@@ -74,6 +78,15 @@ class BullMq:
 
     def jobs(self, queue, state):
         return self._call("jobs", queue=queue, state=state)
+
+
+class BullMqOnOnceover(BullMq):
+    """BullMQ on Onceover's Redis port."""
+
+    def _start_server(self, stack):
+        client = stack.enter_context(TextClient(stack.enter_context(RedisBroker())))
+        stack.callback(lambda: same(client.unsupported_commands(), ""))
+        return client
 
 
 class Bunqueue:

@@ -11,13 +11,18 @@ import random
 
 import pytest
 
-from rule_sets.systems import BullMq, Bunqueue
+from rule_sets.systems import BullMq, BullMqOnOnceover, Bunqueue
 
 DEFAULT_SEEDS, STEPS = [1, 3], 45
 LANES_MAX = 3
 QUEUES = ["first", "second"]
 UNFINISHED = ["delayed", "waiting", "active"]
-SYSTEMS = {"bullmq5": lambda stack: BullMq(stack, "bullmq5"), "bullmq6": lambda stack: BullMq(stack, "bullmq6"), "bunqueue": Bunqueue}
+SYSTEMS = {
+    "bullmq5": lambda stack: BullMq(stack, "bullmq5"),
+    "bullmq6": lambda stack: BullMq(stack, "bullmq6"),
+    "bullmq5-onceover": lambda stack: BullMqOnOnceover(stack, "bullmq5"),
+    "bunqueue": Bunqueue,
+}
 # The decisions that the default seeds must include, so that the test cannot pass on trivial scripts.
 COVERED = {"created", "created.freed", "created.twin", "existing.key", "existing.job_id", "extended", "replaced"}
 COVERED_BY_RULES = {"bullmq": {"next.held", "rejected.invalid"}, "bunqueue": {"moved", "rejected.extend", "existing.elsewhere", "created.again"}}
