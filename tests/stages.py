@@ -108,6 +108,7 @@ EXTENDED = [
     Stage("npm", "The npm package installs offline; its API, the examples and the testing guide work", files("install", "npm")),
     Stage("codegen", "Code copied from the UI reproduces the original add", ["codegen"]),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
+    Stage("frameworks", "NestJS and Bull Board run on --redis-port", ["frameworks"]),
     Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", ["rule_sets"]),
     Stage("bad-input", "Invalid requests are rejected with specific errors", files("badinput", "wire")),
     Stage("bad-start", "Invalid flags and files are rejected with specific errors", files("badinput", "start")),
