@@ -44,7 +44,7 @@ def verify(client, acknowledged):
     completed = set(states["completed"])
 
     reached = {"added": set(jobs), "started": completed.union(states["active"]), "completed": completed}
-    same([(change, job) for change, job, sent in acknowledged if job not in reached[change] or data[job] != sent], [])
+    same([(change, job) for change, job, sent in acknowledged if job not in reached[change] or data.get(job) != sent], [])
 
     same(sorted(job for ids in states.values() for job in ids), sorted(jobs))
     same(states["wait"], sorted(states["wait"], key=int, reverse=True))
