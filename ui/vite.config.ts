@@ -36,7 +36,15 @@ export default defineConfig({
   // Tests run the browser build of Svelte; without this Node would get the server build.
   resolve: process.env.VITEST ? { conditions: ['browser'] } : undefined,
   server: { port: 5173, strictPort: true },
-  build: { target: ['es2022', 'safari16'], outDir: 'dist', emptyOutDir: true, modulePreload: { polyfill: false } },
+  build: {
+    target: ['es2022', 'safari16'],
+    outDir: 'dist',
+    emptyOutDir: true,
+    modulePreload: { polyfill: false },
+    // Everything that loads at startup compresses better as one file. tests/budget/bundle.py limits its size.
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'startup', tags: ['$initial'] }] } } },
+    chunkSizeWarningLimit: 1000,
+  },
   test: {
     restoreMocks: true,
     // A new process for each file would load jsdom and warm up the JIT compiler again. The setup files reset what a file leaves behind.
