@@ -64,6 +64,83 @@ def test_deferred_add(t):
     same((named.confirm()[0], t.server.state("q", job)), (0, None))
 
 
+@pytest.mark.parametrize("server", [*BULLMQ, ONCEOVER])
+def test_release_names_a_deferred_add(t):
+    job = add_deferred(t)
+    prompt = ask(t, "release", "user:2")
+    contains(prompt.preview, "A deferred add remains")
+    prompt.finish()
+    if isinstance(t.server, Onceover):
+        contains(local(t).rpc("releasePreview", queue="q", key="user:2")["text"], "A deferred add remains")
+        same((ask(t, "release", "user:2", "--drop-deferred").confirm()[0], t.server.owner("q", "user:2")), (3, job))
+
+
+@pytest.mark.parametrize("server", BULLMQ)
+def test_overwritten_deferred_add(t):
+    """neither a release nor a replay discards a deferred add that its preview did not know"""
+    def add(version):
+        return t.server.add("q", data={"v": version}, deduplication={"id": "user:2", "keepLastIfActive": True})
+
+    job = add(1)
+    t.server.take("q")
+    early_replay = ask(t, "replay", job)
+    add(2)
+    release, replay = ask(t, "release", "user:2", "--drop-deferred"), ask(t, "replay", job)
+    contains(replay.preview, "overwrites a deferred add")
+    add(3)
+    same([prompt.confirm()[0] for prompt in (early_replay, release, replay)], [3, 3, 3])
+    same(t.server.redis("HGET", "bull:q:dn:user:2", "data"), '{"v":3}')
+
+
+@pytest.mark.parametrize("server", [*BULLMQ, ONCEOVER, BUNQUEUE])
+def test_add_that_replaces_a_job(t):
+    """the preview names the job, and a job that took the key after the preview is kept"""
+    old = t.server.add_in_state("q", "failed", key="user:42", replace=True)
+    t.connect(allow_changes=True)
+    selection = {"by": "ids", "ids": [t.id(old)]}
+    plan = t.rpc("jobsPreview", action="replay", jobs=selection)["plan"]
+    commands = [("replay", old), ("add", "--data", "{}", "--key", "user:42", "--replace")]
+    early = [ask(t, *command) for command in commands]
+    owner = t.server.add("q", key="user:42", delay=HOUR)
+    t.refusal("replayJob", id=t.id(old), plan=plan)
+    same(([prompt.confirm()[0] for prompt in early], t.server.state("q", owner)), ([3, 3], "delayed"))
+    contains(t.rpc("jobsPreview", action="replay", jobs=selection)["note"], f"deletes job `{owner}`")
+    add, replay = [ask(t, *command) for command in reversed(commands)]
+    for prompt in (add, replay):
+        contains(prompt.preview, f"deletes job `{owner}`")
+    add.finish()
+    same((replay.confirm()[0], t.server.state("q", owner)), (0, None))
+
+
+@pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
+def test_replay_that_reuses_an_id(t):
+    job = t.server.add_in_state("q", "failed", jobId="order-1")
+    prompt = ask(t, "replay", job)
+    contains(prompt.preview, "deletes the failed job with that ID")
+    same((prompt.confirm()[0], t.cli("jobs", "--state", "failed")), (0, []))
+
+
+@pytest.mark.parametrize("server", BULLMQ)
+def test_retry_of_a_completed_child(t):
+    _, child = t.server.add_flow("q")
+    t.server.complete("q", t.server.take("q"))
+    prompt = ask(t, "retry", child, "--state", "completed")
+    contains(prompt.preview, "parent has not finished")
+    prompt.finish()
+
+
+@pytest.mark.parametrize("server", [BULLMQ[0], ONCEOVER])
+def test_the_key_that_was_typed_comes_first(t):
+    """a shortcut after the filter acts on the first row"""
+    for key in ("user:20", "user:2", "user:21"):
+        t.server.add("q", key=key)
+    ui = local(t) if isinstance(t.server, Onceover) else t
+    if ui is t:
+        t.connect()
+    found = [row["key"] for row in ui.rows("keys", filter="user:2", limit=1)]
+    same((found[0], sorted(found)), ("user:2", ["user:2", "user:20", "user:21"]))
+
+
 @pytest.mark.parametrize("server", [ONCEOVER])
 def test_waiting_parent(t):
     """also if the parent is added while the prompt is open"""

@@ -37,16 +37,23 @@ impl Guarded {
         self.write_one(Capability::Pause, self.backend.set_paused(&queue, is_paused)).await
     }
 
-    pub async fn add(&self, plan: Plan<AddJob>) -> Result<AddResult> {
-        let AddJob { queue, job } = self.open(plan, Capability::Add).await?;
-        self.write_one(Capability::Add, self.backend.add(&queue, &job)).await
+    /// Returns `None` if the add would delete something that the plan does not name.
+    pub async fn add(&self, plan: Plan<AddJob>) -> Result<Option<AddResult>> {
+        let AddJob { queue, job, losses } = self.open(plan, Capability::Add).await?;
+        if !self.counted_error(self.add_losses(&queue, &job).await)?.iter().all(|loss| losses.contains(loss)) {
+            return Ok(None);
+        }
+        self.write_one(Capability::Add, self.backend.add(&queue, &job)).await.map(Some)
     }
 
-    /// Replays an add. Returns `None` if the job is gone, its ID has been reused, or the payload to be sent has been edited.
+    /// Replays an add. Returns `None` if the job is gone, its ID has been reused, the payload to be sent has been edited, or the add
+    /// would delete something that the plan does not name.
     pub async fn replay(&self, plan: Plan<ReplayJob>) -> Result<Option<AddResult>> {
-        let ReplayJob { job, data } = self.open(plan, Capability::Replay).await?;
+        let ReplayJob { job, data, losses } = self.open(plan, Capability::Replay).await?;
         let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
-        if !current.is_some_and(|now| now.added_at == job.added_at && (data.is_some() || now.may_have_data_of(&job))) {
+        if !current.is_some_and(|now| now.added_at == job.added_at && (data.is_some() || now.may_have_data_of(&job)))
+            || !self.replay_losses(&job).await?.iter().all(|loss| losses.contains(loss))
+        {
             return Ok(None);
         }
         self.write_one(Capability::Replay, self.backend.replay(&job, data.as_deref())).await.map(Some)

@@ -18,6 +18,8 @@ pub enum Consequence {
     RunsTwice { key: String, other_job: String },
     /// A retry runs the job although one of its children or dependencies has failed.
     RunsWithoutChild,
+    /// A retry of a completed child takes its result away from an unfinished parent.
+    WithdrawsResult,
 }
 
 impl Consequence {
@@ -42,6 +44,9 @@ impl fmt::Display for Consequence {
             Consequence::RunsWithoutChild => {
                 "A child of the job has failed, so the job would run without that child's result."
             }
+            Consequence::WithdrawsResult => {
+                "The job's parent has not finished, and loses this job's result until it completes again."
+            }
         })
     }
 }
@@ -54,7 +59,7 @@ impl JobAction {
             Consequence::DeletesDeferredAdd | Consequence::LeavesParentWaiting | Consequence::EndsSeries => {
                 self.is_removal()
             }
-            Consequence::RunsTwice { .. } | Consequence::RunsWithoutChild => is_retry,
+            Consequence::RunsTwice { .. } | Consequence::RunsWithoutChild | Consequence::WithdrawsResult => is_retry,
         };
         let without_child = (is_retry && !links.failed_children.is_empty()).then_some(Consequence::RunsWithoutChild);
         links.consequences.iter().filter(applies).cloned().chain(without_child).collect()

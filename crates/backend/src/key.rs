@@ -42,6 +42,8 @@ pub struct Key {
     pub renewed_at: Option<i64>,
     /// Whether a deferred add will become a job when the owner finishes.
     pub has_deferred_add: bool,
+    /// Changes when a newer add overwrites the deferred one; `None` if the server does not show that.
+    pub deferred_version: Option<String>,
     /// Whether the server frees the key on the next add, which then creates a job.
     pub heals_on_next_add: bool,
     /// What `heals_on_next_add` rests on, if the result depends on the library that sends the next add.
@@ -240,6 +242,7 @@ impl Key {
             is_ttl_minimum: false,
             renewed_at: None,
             has_deferred_add: false,
+            deferred_version: None,
             heals_on_next_add: false,
             assumption: None,
             duplicates: None,

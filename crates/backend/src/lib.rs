@@ -35,6 +35,7 @@ mod guarded;
 mod identity;
 mod job;
 mod key;
+mod loss;
 mod pages;
 mod plan;
 mod queue;
@@ -57,6 +58,7 @@ pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery, RowLinks
 pub use key::{
     Assumption, Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, StuckReason, Verdict,
 };
+pub use loss::Loss;
 pub use pages::{Omission, Page, Pages};
 pub use plan::{AddJob, Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, ReplayJob, RestoreKeys, SetPaused};
 pub use queue::{

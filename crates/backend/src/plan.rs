@@ -1,13 +1,13 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
 use crate::{
-    Backend, Candidate, Cleanup, Guarded, Instant, Job, JobAction, JobChange, Key, NewJob, QueueName, Refusal, Result,
-    Selection, Target, Targets,
+    Backend, Candidate, Cleanup, Guarded, Instant, Job, JobAction, JobChange, Key, Loss, NewJob, QueueName, Refusal,
+    Result, Selection, Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
 
-/// A change with its exact targets, as they were read from one server. It cannot be modified or copied, and is applied at most once.
+/// A change with its exact targets, as they were read from one server. The targets cannot be modified, and a plan is applied at most once.
 #[derive(Debug)]
 pub struct Plan<C> {
     /// The backend's number and its count of unverified reconnects.
@@ -48,18 +48,22 @@ pub struct SetPaused {
     pub is_paused: bool,
 }
 
-/// Adds a job, and creates the queue if necessary.
+/// Adds a job, and creates the queue if necessary. Only [`Guarded::plan_add`] creates one.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct AddJob {
     pub queue: QueueName,
     pub job: NewJob,
+    pub losses: Vec<Loss>,
 }
 
-/// Sends a job's add again, optionally with another JSON payload.
+/// Sends a job's add again, optionally with another JSON payload. Only [`Guarded::plan_replay`] creates one.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct ReplayJob {
     pub job: Job,
     pub data: Option<String>,
+    pub losses: Vec<Loss>,
 }
 
 /// Replaces a job's payload with JSON.

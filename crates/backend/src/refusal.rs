@@ -1,6 +1,6 @@
 //! The rules for which actions a job allows. They are the same for every backend and every front end.
 
-use crate::{Capabilities, Capability, Consequence, Job, JobChange, JobState, Outcome};
+use crate::{Capabilities, Capability, Consequence, Dedup, Job, JobChange, JobState, Outcome};
 use std::fmt;
 
 /// An action on one job.
@@ -32,6 +32,10 @@ pub struct JobLinks {
     pub is_next_run: bool,
     /// The job belongs to a group whose order and limits the backend cannot maintain.
     pub is_in_group: bool,
+    /// The job was added with a custom ID. Read only for a replay, like `dedup`.
+    pub has_custom_id: bool,
+    /// The deduplication options that a replay sends.
+    pub dedup: Dedup,
     /// What a removal or a retry would do to other work.
     pub consequences: Vec<Consequence>,
     /// The queue and ID of each failed child or dependency whose result the job needs.

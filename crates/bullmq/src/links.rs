@@ -2,10 +2,11 @@
 
 use crate::bull;
 use crate::connection::Connection;
+use crate::fields::{self, Selection};
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::libraries::Version;
-use crate::owners::BATCH_SIZE;
+use crate::owners::{BATCH_SIZE, parse_dedup};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
@@ -39,7 +40,10 @@ pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Res
             unsupported.extend(reason.map(|reason| (JobAction::Replay, reason)));
         }
         for batch in same_queue.chunks(BATCH_SIZE) {
-            let found = read_batch(&conn, &keyspace, batch, actions).await?;
+            let mut found = read_batch(&conn, &keyspace, batch, actions).await?;
+            if actions.contains(&JobAction::Replay) {
+                read_add_options(&conn, &keyspace, batch, &mut found).await?;
+            }
             links.extend(found.into_iter().map(|links| JobLinks { unsupported: unsupported.clone(), ..links }));
         }
     }
@@ -80,6 +84,7 @@ async fn read_batch(
         };
         links.push((found, parent, schedule));
     }
+    let parents: Vec<Option<String>> = links.iter().map(|(_, parent, _)| parent.clone()).collect();
     let responses = if follow_ups.is_empty() { Vec::new() } else { conn.try_query(&follow_ups).await? };
     let mut responses = responses.into_iter();
     let complete = |(job, (mut links, parent, schedule)): (&Job, (JobLinks, Option<String>, Option<String>))| {
@@ -98,11 +103,57 @@ async fn read_batch(
     let is_retry = actions.contains(&JobAction::Change(JobChange::Retry));
     if is_retry {
         read_failed_children(conn, keyspace, jobs, &mut links).await?;
+        read_unfinished_parents(conn, jobs, &parents, &mut links).await?;
     }
     if is_retry || actions.iter().any(|action| action.is_removal()) {
         read_key_consequences(conn, keyspace, jobs, &mut links).await?;
     }
     Ok(links)
+}
+
+/// Reads the options that decide what a replay can delete.
+async fn read_add_options(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    jobs: &[Job],
+    links: &mut [JobLinks],
+) -> Result<(), Error> {
+    let keyed: Vec<_> = jobs.iter().zip(links).filter(|(job, _)| job.key.is_some()).collect();
+    let hashes: Vec<String> = keyed.iter().map(|(job, _)| keyspace.key(&job.id)).collect();
+    let records = fields::read(conn, &hashes, Selection { values: &["opts"], ..Selection::default() }).await?;
+    for (((_, links), mut record), hash) in keyed.into_iter().zip(records).zip(&hashes) {
+        record.load(conn, hash, "opts", "the job's options").await?;
+        let options = record.text("opts").unwrap_or_default();
+        links.dedup = parse_dedup(options).unwrap_or_default();
+        links.has_custom_id = options.parse::<serde_json::Value>().is_ok_and(|options| !options["jobId"].is_null());
+    }
+    Ok(())
+}
+
+/// Finds the completed jobs whose parent has yet to finish. `parents` has each job's parent key.
+async fn read_unfinished_parents(
+    conn: &Connection,
+    jobs: &[Job],
+    parents: &[Option<String>],
+    links: &mut [JobLinks],
+) -> Result<(), Error> {
+    let completed = jobs.iter().zip(parents).zip(links).filter(|((job, _), _)| job.state == JobState::Completed);
+    let (mut commands, mut children) = (Pipeline::new(), Vec::new());
+    for (parent, links) in completed.filter_map(|((_, parent), links)| Some((parent.as_ref()?, links))) {
+        commands.cmd("HMGET").arg(parent).arg(&["timestamp", "finishedOn"]);
+        children.push(links);
+    }
+    let responses = if commands.is_empty() { Vec::new() } else { conn.try_query(&commands).await? };
+    for (links, parent) in children.into_iter().zip(responses) {
+        links.consequences.extend(is_unfinished(&parent).then_some(Consequence::WithdrawsResult));
+    }
+    Ok(())
+}
+
+/// Interprets a job's `timestamp` and `finishedOn`.
+fn is_unfinished(times: &Value) -> bool {
+    let [exists, has_finished] = [0, 1].map(|index| list(times).get(index).and_then(text).is_some());
+    exists && !has_finished
 }
 
 async fn read_failed_children(
@@ -154,8 +205,7 @@ async fn read_key_consequences(
         }
     }
     for ((links, runs_twice), owner) in twins.into_iter().zip(query_if_any(conn, &owners).await?) {
-        let [exists, has_finished] = [0, 1].map(|index| list(&owner).get(index).and_then(text).is_some());
-        links.consequences.extend((exists && !has_finished).then_some(runs_twice));
+        links.consequences.extend(is_unfinished(&owner).then_some(runs_twice));
     }
     Ok(())
 }

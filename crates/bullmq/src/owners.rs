@@ -12,6 +12,7 @@ use onceover_backend::budget::batches;
 use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
 use redis::Pipeline;
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Rows read per round trip. Redis serves no other client meanwhile.
 pub const BATCH_SIZE: usize = 50;
@@ -48,6 +49,7 @@ pub async fn read(conn: &Connection, waiting: &mut WaitingJobs, refs: &[KeyRef])
     }
     let mut found = reader.finish(unlisted).await?;
     read_options(conn, &mut found).await?;
+    read_deferred_versions(conn, &mut found).await?;
     libraries::judge_orphans(conn, &mut found).await?;
     Ok(found)
 }
@@ -195,6 +197,23 @@ async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> 
     Ok(())
 }
 
+/// Identifies each deferred add by its job ID and payload. Only recent versions of BullMQ store the ID.
+async fn read_deferred_versions(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> {
+    let keys: Vec<&mut Key> = keys.iter_mut().filter(|key| key.has_deferred_add).collect();
+    let hashes: Vec<String> = keys.iter().map(|key| Keyspace::from(&key.queue).deferred_key(&key.key)).collect();
+    let records =
+        match fields::read(conn, &hashes, Selection { values: &["jid", "data"], ..Selection::default() }).await {
+            Err(error) if error.kind == ErrorKind::TooLarge => return Ok(()),
+            records => records?,
+        };
+    for (key, record) in keys.into_iter().zip(records) {
+        let mut hasher = DefaultHasher::new();
+        (record.text("jid"), record.get("data").map(|data| (data.text(), data.bytes()))).hash(&mut hasher);
+        key.deferred_version = Some(format!("{:x}", hasher.finish()));
+    }
+    Ok(())
+}
+
 /// Returns the held keys with their owners' IDs. Free keys that have a deferred add are appended to `found`.
 async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>) -> Result<Vec<Target>, Error> {
     let mut commands = Pipeline::new();
@@ -235,7 +254,7 @@ pub fn job_version(added: Option<&str>, finished: Option<&str>) -> String {
 }
 
 /// Extracts the deduplication options from a job's options.
-fn parse_dedup(options: &str) -> Option<Dedup> {
+pub fn parse_dedup(options: &str) -> Option<Dedup> {
     let options: serde_json::Value = serde_json::from_str(options).ok()?;
     // `debounce` is Bull's name for them.
     let dedup = options.get("de").or_else(|| options.get("debounce"))?;

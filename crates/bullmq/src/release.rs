@@ -57,8 +57,12 @@ pub async fn release(servers: &Servers, keys: &[Key], with_deferred: bool) -> Re
 async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
     // The script checks the owner's ID and version. The owner's state is checked here, because the verdict depends on it.
     let current = read_current(conn, &mut WaitingJobs::default(), keys).await?;
-    let is_unchanged =
-        |index: &usize| current[*index].as_ref().is_some_and(|now| now.is_unchanged_since(&keys[*index]));
+    let is_unchanged = |index: &usize| {
+        let (now, planned) = (current[*index].as_ref(), &keys[*index]);
+        now.is_some_and(|now| {
+            now.is_unchanged_since(planned) && (!with_deferred || now.deferred_version == planned.deferred_version)
+        })
+    };
     let unchanged: Vec<usize> = (0..keys.len()).filter(is_unchanged).collect();
     let (mut outcomes, mut commands) = (vec![Outcome::Stale; keys.len()], Pipeline::new());
     for &index in &unchanged {

@@ -5,7 +5,7 @@ use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::{CHANGED, FAILURE, note, print_result};
 use onceover_args::client::ReplayOptions;
 use onceover_args::queue::QueueOptions;
-use onceover_backend::{AddJob, Backend, Content, Error, ErrorKind, Guarded, NewJob};
+use onceover_backend::{Backend, Content, Error, ErrorKind, Guarded, NewJob};
 use onceover_inspect::actions::{adds, jobs};
 use onceover_inspect::text::visible;
 use onceover_terminal::{self as terminal, Prompt};
@@ -27,7 +27,8 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
     note(format!("{} {}", visible(&job.name), excerpt(&job.data.as_str().into(), PROMPT_BYTES_MAX)).trim_start());
     adds::describe_options(&job).inspect(|options| note(options));
     adds::new_queue_warning(backend, &target).await.inspect(|warning| terminal::warn(warning));
-    let plan = backend.plan(AddJob { queue: target.queue.clone(), job });
+    let plan = backend.plan_add(target.queue.clone(), job).await?;
+    adds::loss_warnings(&plan.losses).for_each(|warning| terminal::warn(&warning));
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Add the job?")) {
         return Ok(FAILURE);
     }
@@ -57,6 +58,7 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
     let shown = data.as_deref().map(Content::from);
     note(&format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), backend.title()));
     note(&format!("{} {}", visible(&job.name), excerpt(shown.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
+    adds::loss_warnings(&plan.losses).for_each(|warning| terminal::warn(&warning));
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Replay?")) {
         return Ok(FAILURE);
     }

@@ -43,7 +43,7 @@ pub fn lines(why: &Why, adds: Vec<String>) -> Vec<(Style, String)> {
             lines.push((Style::Plain, "No add with this key or job ID is known.".to_owned()))
         }
         Some(found) if found.is_empty() => {
-            lines.push((Style::Plain, "No recent add had this key or job ID.".to_owned()))
+            lines.push((Style::Plain, "No recent add is known to have had this key or job ID.".to_owned()))
         }
         Some(_) => lines.push((Style::Strong, "Recent adds, newest first:".to_owned())),
         None => {}

@@ -3,7 +3,7 @@
 use crate::Client;
 use crate::packed::PackedRecord;
 use crate::push::Push;
-use onceover_backend::{Error, ErrorKind, Job, JobAction, JobLinks, Refusal};
+use onceover_backend::{Dedup, Error, ErrorKind, Job, JobAction, JobLinks, Refusal};
 use serde_json::{Value, json};
 
 /// Fields of a job record that `PUSH` accepts under the same names.
@@ -67,6 +67,8 @@ pub(crate) fn links(record: &Value) -> JobLinks {
     JobLinks {
         is_in_flow: !record["parentId"].is_null() || has_items("childrenIds") || has_items("dependsOn"),
         is_scheduled: !record["repeat"].is_null(),
+        has_custom_id: !record["customId"].is_null(),
+        dedup: Dedup { replace: record["deduplicationReplace"] == true, ..Dedup::default() },
         unsupported: unknown_delay.into_iter().collect(),
         ..JobLinks::default()
     }

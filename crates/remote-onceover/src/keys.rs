@@ -172,6 +172,7 @@ fn parse_key(row: &Value, now: i64) -> Option<Key> {
     let listed_at = parse::timestamp(&row["expiresAt"]).zip(ttl_ms).map(|(end, ttl)| end.saturating_sub_unsigned(ttl));
     Some(Key {
         ttl_ms,
+        has_deferred_add: row["hasDeferredAdd"] == true,
         renewed_at: parse::timestamp(&row["renewedAt"]),
         duplicates: row["hits"]
             .as_u64()

@@ -17,6 +17,9 @@ use onceover_backend::{
 use onceover_client::{Client, DEPENDENCIES_MAX, Push, protocol_capabilities};
 use std::sync::Arc;
 
+const DEFERRED_ADD_STAYS: &str =
+    "An Onceover broker stores a deferred add with its job, so a release cannot discard it. Remove the job instead.";
+
 /// A connection to an Onceover server.
 pub struct RemoteOnceover {
     client: Client,
@@ -148,11 +151,14 @@ impl Writer for RemoteOnceover {
         self.client.identity()
     }
 
-    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
+    async fn release(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
         let mut outcomes = Vec::with_capacity(keys.len());
         let result = async {
             for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
-                outcomes.push(self.client.release(key, current).await?);
+                outcomes.push(match drop_deferred && key.has_deferred_add {
+                    true => Outcome::Refused(DEFERRED_ADD_STAYS.to_owned()),
+                    false => self.client.release(key, current).await?,
+                });
             }
             Ok(())
         };

@@ -163,6 +163,7 @@ fn logs_and_keys_are_pages() {
         renewed_at: None,
         finished_at: None,
         blocked_by: None,
+        has_deferred_add: false,
         last: None,
     };
     let forever = KeyRecord { state: None, ttl: None, expires_at: None, ..key.clone() };

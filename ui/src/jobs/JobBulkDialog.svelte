@@ -31,7 +31,7 @@
 
   const seen = $derived(preview.value);
   const possible = $derived(seen?.possible ?? 0);
-  const title = $derived(wording(seen?.total ?? 0));
+  const title = $derived(wording(possible || (seen?.total ?? 0)));
   const verb = $derived(wording(possible));
 
   function wording(number: number): string {

@@ -1,13 +1,28 @@
 <!-- @component Sends the add of a remote job again, with an editable payload. -->
 <script lang="ts">
+  import type { JobsPreview } from '../bindings/JobsPreview';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import type { Perform } from '../lib/actions';
+  import { Detail } from '../lib/detail.svelte';
+  import { ask } from '../lib/live.svelte';
   import { replaying } from './remoteReplay';
+
+  const preview = new Detail<JobsPreview>();
+  const warning = $derived(preview.error ?? preview.value?.note);
+
+  function load(id: string | null): void {
+    if (id === null) return;
+    void preview.load(() => ask({ type: 'jobsPreview', action: 'replay', jobs: { by: 'ids', ids: [id] } }), true);
+  }
+
+  $effect(() => load(replaying.id));
 
   async function run(send: Perform): Promise<void> {
     const { id, text, ownText } = replaying;
-    if (id !== null) await send({ type: 'replayJob', id, dataText: text === ownText ? null : text });
+    const plan = preview.value?.plan;
+    if (id !== null && plan) await send({ type: 'replayJob', id, dataText: text === ownText ? null : text, plan });
   }
 
   $effect(() => () => (replaying.id = null));
@@ -17,12 +32,14 @@
   bind:open={() => replaying.id !== null, (open) => !open && (replaying.id = null)}
   title="Edit and replay"
   verb="Replay"
-  danger={false}
+  danger={!!warning}
+  off={preview.value ? null : (preview.error ?? 'Loading…')}
   testid="jobs.replay.dialog"
   {run}
 >
   <div class="vstack">
     <p>The add uses this job's name, key and options. Deduplication applies as usual.</p>
     <JsonEditor bind:value={replaying.text} label="Payload" testid="jobs.replay.data" />
+    {#if warning}<p class="warn" data-testid="jobs.replay.warning"><Sentence text={warning} /></p>{/if}
   </div>
 </ConfirmDialog>

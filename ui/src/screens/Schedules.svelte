@@ -195,7 +195,7 @@
           <div class="cut" title={row.words}>{row.words}</div>
           {#if row.pattern}
             <div class="cut sub" title={row.ownZone ? `${row.zone} (broker time zone)` : row.zone}>
-              <code>{row.pattern}</code> · {row.zone}
+              <code>{row.pattern}</code>{row.zone && ` · ${row.zone}`}
             </div>
           {/if}
         {:else if column === 'next'}<span

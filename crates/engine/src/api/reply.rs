@@ -139,6 +139,7 @@ pub struct KeyRecord {
     /// When the owner finished. For a removed owner, the earliest time at which a renewal found it finished.
     pub finished_at: Option<Timestamp>,
     pub blocked_by: Option<Box<BlockerRecord>>,
+    pub has_deferred_add: bool,
     /// The last decision about it.
     pub last: Option<DecisionCode>,
 }

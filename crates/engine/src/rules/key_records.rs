@@ -73,6 +73,7 @@ impl Engine {
                 None => self.keys.renewed_after_finish.get(&entry.entry).copied(),
             },
             blocked_by: owner.and_then(|job| self.blocker(job, cache)).map(Box::new),
+            has_deferred_add: owner.is_some_and(Job::has_deferred_add),
             last: stats.last.map(|last| last.decision),
         }
     }

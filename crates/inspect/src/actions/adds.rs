@@ -1,10 +1,10 @@
 //! Adds jobs and replays adds.
 
-use crate::actions::{ActionError, jobs, queue_name};
+use crate::actions::{ActionError, queue_name};
 use crate::text::decision::add_result_sentence;
-use crate::text::words::{code, exact_duration};
+use crate::text::words::{code, exact_duration, visible};
 use onceover_backend::{
-    AddJob, AddResult, AddTarget, Backend, Decision, Error, ErrorKind, Guarded, Job, JobAction, NewJob, Plan, ReplayJob,
+    AddJob, AddResult, AddTarget, Backend, Decision, Error, ErrorKind, Guarded, Job, Loss, NewJob, Plan, ReplayJob,
 };
 use onceover_engine::time::Millis;
 use serde::de::IgnoredAny;
@@ -22,10 +22,21 @@ pub struct AddReport {
     pub is_deferred: bool,
 }
 
-impl From<AddResult> for AddReport {
-    fn from(result: AddResult) -> AddReport {
+impl AddReport {
+    /// The message names the planned losses that the decision confirms.
+    fn new(result: AddResult, losses: &[Loss]) -> AddReport {
+        let deleted = losses.iter().filter_map(|loss| match (loss, &result.decision) {
+            (Loss::Owner(id), Decision::Replaced) => Some(format!(" Job {} was deleted.", code(id))),
+            (Loss::DeferredAdd(_), Decision::Deferred | Decision::DeferredUpdated) => {
+                Some(" The earlier deferred add was overwritten.".to_owned())
+            }
+            (Loss::FinishedJob(_, state), Decision::Created | Decision::Replaced) => {
+                Some(format!(" The {} job with that ID was deleted.", state.as_str()))
+            }
+            _ => None,
+        });
         AddReport {
-            message: add_result_sentence(&result),
+            message: add_result_sentence(&result) + &deleted.collect::<String>(),
             is_created: matches!(result.decision, Decision::Created | Decision::Replaced),
             is_deferred: matches!(result.decision, Decision::Deferred | Decision::DeferredUpdated),
             result,
@@ -90,7 +101,14 @@ pub async fn new_queue_warning(backend: &dyn Backend, target: &AddTarget) -> Opt
 /// The job is invalid, or the add failed or may have been applied.
 pub async fn add(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, ActionError> {
     check_payload(&plan.job.data)?;
-    Ok(backend.add(plan).await?.into())
+    let (losses, changed) =
+        (plan.losses.clone(), "Nothing was added. The job that holds the key or ID changed after the preview.");
+    Ok(AddReport::new(backend.add(plan).await?.ok_or_else(|| ActionError::Refused(changed.to_owned()))?, &losses))
+}
+
+/// Returns one sentence for each thing that an add would delete.
+pub fn loss_warnings(losses: &[Loss]) -> impl Iterator<Item = String> {
+    losses.iter().map(|loss| loss.to_string().split('`').map(visible).collect::<Vec<_>>().join("`"))
 }
 
 /// Plans to send a job's add again, with `payload` (JSON) instead of its own if given. Changes nothing.
@@ -99,9 +117,7 @@ pub async fn add(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, Act
 /// The payload is not valid JSON, the job cannot be replayed, or the request failed.
 pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) -> Result<Plan<ReplayJob>, Error> {
     payload.map(check_payload).transpose()?;
-    let [refusal] = jobs::refusals(backend, job, [JobAction::Replay]).await?;
-    refusal.map_or(Ok(()), |refusal| Err(Error::from(refusal)))?;
-    Ok(backend.plan(ReplayJob { job: job.clone(), data: payload.map(str::to_owned) }))
+    Ok(backend.plan_replay(job.clone()).await?.with_data(payload.map(str::to_owned)))
 }
 
 /// Sends a planned replay. Deduplication applies as to any other add.
@@ -110,6 +126,7 @@ pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) ->
 /// The job has changed, or the add failed or may have been applied.
 pub async fn replay(backend: &Guarded, plan: Plan<ReplayJob>) -> Result<AddReport, ActionError> {
     let changed =
-        || ActionError::Refused("Nothing was added. The job was edited or removed after it was loaded.".to_owned());
-    Ok(backend.replay(plan).await?.ok_or_else(changed)?.into())
+        "Nothing was added. The job was edited or removed after it was loaded, or the holder of its key changed.";
+    let losses = plan.losses.clone();
+    Ok(AddReport::new(backend.replay(plan).await?.ok_or_else(|| ActionError::Refused(changed.to_owned()))?, &losses))
 }

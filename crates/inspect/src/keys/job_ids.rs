@@ -28,7 +28,7 @@ struct JobIdRow<'a> {
 /// order is newest first.
 pub fn page(core: &CoreView<'_>, query: &ParsedQuery, counts: KeyCounts) -> KeysPage {
     let newest_first = !query.page.reverse && sorts_newest_first(query.sort);
-    let after = query.page.after.as_ref().filter(|_| newest_first).map(|sort_key| {
+    let after = query.page.after.as_ref().filter(|key| newest_first && key.numbers().0 != i64::MIN).map(|sort_key| {
         let (created_at, _) = sort_key.numbers();
         (Timestamp(created_at.saturating_neg()), Generation(sort_key.tiebreaker()))
     });
@@ -39,7 +39,7 @@ pub fn page(core: &CoreView<'_>, query: &ParsedQuery, counts: KeyCounts) -> Keys
         jobs.map(|job| JobIdRow { job, now: core.now, id: job.id.to_string() }).collect();
     let accepted = candidates.iter().filter(|candidate| query.filter.accepts(*candidate));
     let rows: Vec<(Rank<'_>, &JobIdRow<'_>)> =
-        accepted.map(|candidate| (candidate.rank(query.sort), candidate)).collect();
+        accepted.map(|candidate| (query.prefer_exact(&candidate.id, candidate.rank(query.sort)), candidate)).collect();
     let total = if query.filter.is_empty() { counts.job_ids } else { rows.len() as u64 };
     let (rows, next) = query.page.select(rows);
     let mut blockers = BlockerCache::default();

@@ -5,7 +5,7 @@ use crate::keys::detail::{job_by_custom_id, key_not_found};
 use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
 use crate::query::worker::worker;
-use crate::text::key::release_effect;
+use crate::text::key::{DEFERRED_ADD_REMAINS, release_effect};
 use crate::text::words::{code, short_id, state_view};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::job::Job;
@@ -32,13 +32,14 @@ pub fn preview(core: &CoreView<'_>, inspector: &KeyInspector<'_>, entry: &KeyEnt
     let owner = core.engine.job_by_key(entry.owner);
     let state = owner.map(|job| job.state_name(core.now));
     let worker = owner.and_then(|job| worker(core, inspector, job)).map(|worker| worker.name);
+    let deferred = if owner.is_some_and(Job::has_deferred_add) { DEFERRED_ADD_REMAINS } else { "" };
     ReleasePreview {
         queue: inspector.queue(entry.queue).name.to_string(),
         key: entry.key.to_string(),
         owner_id: entry.owner_id.to_string(),
         owner_state: state_view(state),
         generation: entry.owner.0,
-        text: describe_effect(entry, state, worker.as_deref(), core.now),
+        text: describe_effect(entry, state, worker.as_deref(), core.now) + deferred,
         risky: state == Some(JobState::Active),
         allowed: true,
         reason: None,

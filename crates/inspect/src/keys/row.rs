@@ -7,7 +7,7 @@ use crate::api::view::{ApiError, KeyKind, KeyRow, LastDecision, ReleasedKey, Str
 use crate::keys::health;
 use crate::keys::order::SortFields;
 use crate::payload::Needle;
-use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_matches};
+use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_matches, literal_values};
 use crate::query::filter_choices;
 use crate::query::key_alerts::{AlertCodes, KeyInspector, code_name};
 use crate::query::limits::PAGE_ROWS_MAX;
@@ -67,6 +67,16 @@ pub struct ParsedQuery {
     pub chip: KeysChip,
     pub sort: KeysSort,
     pub page: Page,
+    /// The filter's search words.
+    pub words: Vec<String>,
+}
+
+impl ParsedQuery {
+    /// In the default order, moves the key that was typed ahead of the longer keys that contain it.
+    pub fn prefer_exact<'a>(&self, key: &str, rank: Rank<'a>) -> Rank<'a> {
+        let is_first = self.sort == KeysSort::Attention && self.words.iter().any(|word| word == key);
+        if is_first { Rank { numbers: (i64::MIN, 0), ..rank } } else { rank }
+    }
 }
 
 /// Validates a query's cursor and filter.
@@ -76,7 +86,8 @@ pub fn parse_query(query: &KeysQuery) -> Result<ParsedQuery, ApiError> {
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
         reverse: query.reverse,
     };
-    Ok(ParsedQuery { filter: Filter::parse(&query.filter, FIELDS)?, chip: query.chip, sort: query.sort, page })
+    let words = literal_values(&query.filter, FIELDS, None);
+    Ok(ParsedQuery { filter: Filter::parse(&query.filter, FIELDS)?, chip: query.chip, sort: query.sort, page, words })
 }
 
 /// A key with the context needed to filter, sort and display it. The owner is looked up only on demand.

@@ -120,7 +120,7 @@ impl Search {
             let held =
                 HeldKey { core, entry, queue: &inspector.queue(entry.queue).name, codes: self.health.codes(entry) };
             if matches_chip(self.query.chip, &held, &self.health) && self.query.filter.accepts(&held) {
-                rows.push((held.rank(self.query.sort), entry.entry));
+                rows.push((self.query.prefer_exact(&entry.key, held.rank(self.query.sort)), entry.entry));
             }
         }
         self.total += rows.len() as u64;

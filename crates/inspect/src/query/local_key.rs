@@ -19,6 +19,7 @@ pub fn key(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> K
     };
     Key {
         ttl_ms: record.expires_at.map(|end| u64::try_from(end.since(core.now).0).unwrap_or(0)),
+        has_deferred_add: record.has_deferred_add,
         renewed_at: record.renewed_at.map(|at| at.0),
         duplicates: Some(Duplicates::of_counters(record.hits, record.extended)),
         ..Key::new(queue(&record.queue), &*record.key, Some(owner), core.now.0)

@@ -1,8 +1,8 @@
-//! Handles the UI's requests to retry, promote, remove and replay jobs.
+//! Handles the UI's requests to retry, promote and remove jobs.
 
 use crate::actions::jobs::{self as actions, CompletedJobs};
-use crate::actions::{ActionError, Report, adds};
-use crate::api::request::{JobSelection, JobsQuery, ReplayJob};
+use crate::actions::{ActionError, Report};
+use crate::api::request::{JobSelection, JobsQuery};
 use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped};
 use crate::jobs::bulk::{BulkAction, bad_request, selection_kind, too_many_note};
 use crate::query::core_access::{done, refused};
@@ -240,21 +240,4 @@ fn cached_job(connection: &Connection, name: &str) -> Option<Job> {
     let cache = connection.cache();
     let mut rows = searches.iter().flat_map(|search| &search.rows);
     rows.find(|job| qualified_id(cache.names.display(&job.queue), &job.id) == name).cloned()
-}
-
-/// Replays a job's add, optionally with a different payload.
-pub async fn replay(connection: &Connection, request: ReplayJob) -> Result<ActionResult, ApiError> {
-    let ReplayJob { id, data_text } = request;
-    let job = read(connection, &id).await?.job;
-    let backend = &connection.backend;
-    let replay = async { adds::replay(backend, adds::plan_replay(backend, &job, data_text.as_deref()).await?).await };
-    let report = match replay.await {
-        Ok(report) => report,
-        Err(error) => return failed_change(error),
-    };
-    let ending = Some(Ending::of_add(&report.result.job, report.is_created));
-    let job_id = Some(qualified_id(connection.cache().names.display(&job.queue), &report.result.job));
-    let result =
-        if report.is_created { done(report.message) } else { refused(RefusalCode::NotPossible, report.message) };
-    Ok(ActionResult { job_id, ending, ..result })
 }

@@ -23,7 +23,7 @@ pub async fn send(connection: &Connection, add: &NewAdd) -> Outcome {
         Ok(prepared) => prepared,
         Err(Invalid { message, .. }) => return Ok(refused(RefusalCode::Rejected, message)),
     };
-    let plan = connection.backend.plan(onceover_backend::AddJob { queue: target.queue.clone(), job });
+    let plan = connection.backend.plan_add(target.queue.clone(), job).await?;
     let report = match adds::add(&connection.backend, plan).await {
         Ok(report) => report,
         Err(error) => return failed_change(error),

@@ -15,12 +15,12 @@ use crate::remote::edit::{self, LoadedPayloads};
 use crate::remote::jobs::Search;
 use crate::remote::new_job::ADD_OPTIONS;
 use crate::remote::poller::{Poller, is_disconnected};
-use crate::remote::{adds, changes, compose, control, flow, history, job, jobs, keys, queues, release, why};
+use crate::remote::{adds, changes, compose, control, flow, history, job, jobs, keys, queues, release, replay, why};
 use crate::text::key::stuck_rows;
 use crate::text::words::{count, duration, plural, recent_period};
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::{
-    Backend, Capability, CleanJobs, ErrorKind, Guarded, Instant, Key, KeyKind, Plan, Verdict, WriteAccess,
+    Backend, Capability, CleanJobs, ErrorKind, Guarded, Instant, Key, KeyKind, Plan, ReplayJob, Verdict, WriteAccess,
 };
 use onceover_engine::time::Millis;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -44,6 +44,7 @@ pub struct Connection {
     /// When this connection replaced one whose server had changed.
     replaced_at: Option<Instant>,
     pub job_plans: PlanStore<changes::JobsPlan>,
+    pub replay_plans: PlanStore<Plan<ReplayJob>>,
     pub clean_plans: PlanStore<Plan<CleanJobs>>,
     /// When the live capture that this window started ends.
     own_capture: Mutex<Option<Instant>>,
@@ -66,6 +67,7 @@ impl Connection {
             epoch: 0,
             replaced_at: None,
             job_plans: PlanStore::default(),
+            replay_plans: PlanStore::default(),
             clean_plans: PlanStore::default(),
             own_capture: Mutex::default(),
             loaded_payloads: Mutex::default(),
@@ -138,7 +140,7 @@ impl Connection {
                 result?
             }
             Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
-            Request::Connection(ConnectionRequest::ReplayJob(job)) => changes::replay(self, job).await?,
+            Request::Connection(ConnectionRequest::ReplayJob(job)) => replay::apply(self, plan, job).await?,
             Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
             Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
             Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) | Request::Activity(_) => {
@@ -167,6 +169,7 @@ impl Connection {
             QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
             QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
             QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
+            QueueQuery::JobsPreview { action: Action::Replay, jobs } => replay::preview(self, jobs).await?.into(),
             QueueQuery::JobsPreview { action, jobs } => Reply::JobsPreview(changes::preview(self, action, jobs).await?),
             QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
             QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),

@@ -189,8 +189,10 @@ impl Cache {
 
     /// Returns the requested page, the cursor after it, and the total number of matches.
     fn sorted_page(&self, parsed: &ParsedQuery) -> (Vec<KeyItem<'_>>, Option<String>, u64) {
-        let rows: Vec<(Rank<'_>, KeyItem<'_>)> =
-            self.filtered(parsed).map(|item| (item.rank(parsed.sort), item)).collect();
+        let rows: Vec<(Rank<'_>, KeyItem<'_>)> = self
+            .filtered(parsed)
+            .map(|item| (parsed.prefer_exact(&item.held.key.key, item.rank(parsed.sort)), item))
+            .collect();
         let total = rows.len() as u64;
         let (rows, next) = parsed.page.select(rows);
         (rows.into_iter().map(|(_, item)| item).collect(), next.map(|last| last.cursor()), total)

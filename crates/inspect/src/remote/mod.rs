@@ -26,6 +26,7 @@ mod omissions;
 mod poller;
 mod queues;
 mod release;
+mod replay;
 mod saved;
 mod why;
 

@@ -148,11 +148,15 @@ pub(crate) fn release(key: &Key, discard_deferred: bool) -> String {
     match (key.has_deferred_add, discard_deferred) {
         (false, _) => consequence,
         (true, true) => format!("{consequence} The deferred add will be discarded."),
+        (true, false) if owner.state.is_unfinished() => consequence + DEFERRED_ADD_REMAINS,
         (true, false) => {
-            format!("{consequence} When job {id} finishes, a deferred add also becomes a job and takes the key back.")
+            format!("{consequence} A deferred add remains, and becomes a job after the next job with this key.")
         }
     }
 }
+
+/// Follows the description of a release whose owner has a deferred add.
+pub(crate) const DEFERRED_ADD_REMAINS: &str = " A deferred add remains, and is sent when the current job finishes.";
 
 /// Follows the description of a release that cuts a TTL short.
 pub(crate) const EARLY_RELEASE_RISK: &str =

@@ -10,7 +10,7 @@ pub(crate) mod server;
 pub use local::ask_broker;
 pub use server::ask;
 
-use crate::api::view::{Diagnosis, Why, WhySearch};
+use crate::api::view::{BlockKind, Diagnosis, Why, WhySearch};
 use crate::text::diagnosis::{Context, add_doubts, collision, diagnose, unused};
 use crate::text::queue::Obstacle;
 use crate::text::rule::{self, DeduplicationRule};
@@ -76,6 +76,12 @@ impl Facts {
             "Not blocked as a key, but not usable as a job ID".clone_into(&mut diagnosis.title);
             diagnosis.explanation =
                 format!("New jobs with key {text} are not blocked in {queue}. No job holds that key. {caveat}");
+        }
+        if diagnosis.kind == Some(BlockKind::JobId) && self.system.is_reserved_job_id(&self.text) {
+            diagnosis.explanation += &format!(
+                " Do not use this ID again: {} stores the queue's own data under that name, so the job can make adds or workers fail with a WRONGTYPE error.",
+                self.system.name()
+            );
         }
         if let Some(state) = self.finished.filter(|_| diagnosis.kind.is_none()) {
             let (id, state) = (code(&self.text), state.as_str());

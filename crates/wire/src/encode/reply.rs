@@ -191,6 +191,9 @@ fn key_record(out: &mut BytesMut, key: &KeyRecord, now: Timestamp) {
     if let Some(finished_at) = key.finished_at {
         map.time("finishedAt", finished_at.0);
     }
+    if key.has_deferred_add {
+        map.bool("hasDeferredAdd", true);
+    }
     if let Some(blocker) = &key.blocked_by {
         let mut map = map.map("blockedBy");
         map.str("queue", &blocker.queue);

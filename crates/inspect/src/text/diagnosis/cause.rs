@@ -4,7 +4,7 @@ use crate::text::diagnosis::Context;
 use crate::text::key::{assumption, millis};
 use crate::text::queue::Obstacle;
 use crate::text::words::{ago, code, duration, plural, remaining_time};
-use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, Retention, StuckReason, System};
+use onceover_backend::{Assumption, Blocker, JobState, Key, KeyKind, Owner, Retention, StuckReason, System};
 use onceover_engine::time::Millis;
 
 pub const NOT_BLOCKED: &str = "Not blocked";
@@ -15,6 +15,7 @@ pub fn title(key: &Key) -> &'static str {
         return "Blocked unless the producer uses BullMQ 6.3.7 or later";
     }
     match (key.stuck(), key.kind) {
+        (Some(StuckReason::Stray), _) if key.assumption == Some(Assumption::BlockedAdds) => "Stuck key (not certain)",
         (Some(StuckReason::Stray), _) => "Stuck key",
         (Some(StuckReason::Renewed { .. }), _) => "Stuck key, kept alive by duplicates",
         (Some(StuckReason::Blocked(_)), _) => "Stuck behind another job",
@@ -47,8 +48,9 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
         KeyKind::Key => key_cause(key, owner),
         KeyKind::JobId => job_id_cause(key, owner, context),
     };
+    let probably = if key.assumption == Some(Assumption::BlockedAdds) { "probably " } else { "" };
     let sentences = [
-        Some(format!("{jobs} are blocked in {queue}. {cause}")),
+        Some(format!("{jobs} are {probably}blocked in {queue}. {cause}")),
         due(key, owner),
         owner.blocked_by.as_ref().map(|blocker| blocked(key, blocker)),
         owner.abandoned.then(|| "No worker is processing the job.".to_owned()),
@@ -110,6 +112,7 @@ fn key_cause(key: &Key, owner: &Owner) -> String {
             "{owner_status}, but adds with `extend` have kept resetting the key's TTL for {}. The key will not expire while they continue.",
             duration(millis(for_ms))
         ),
+        (Some(StuckReason::Stray), _) if key.assumption.is_some() => format!("{owner_status}. The key has no TTL."),
         (Some(StuckReason::Stray), _) => {
             format!("{owner_status}. The key has no TTL, so it will never be released automatically.")
         }

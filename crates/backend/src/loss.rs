@@ -1,0 +1,102 @@
+//! What an add or a replay would delete. Its plan names these losses, and is not applied if there is another one.
+
+use crate::{
+    AddJob, Backend, Dedup, ErrorKind, Guarded, Job, JobAction, JobState, NewJob, Plan, QueueName, ReplayJob, Result,
+    System,
+};
+use std::fmt;
+
+/// Displays as a sentence.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// `replace` deletes the job with this ID, which holds the key.
+    Owner(String),
+    /// `keepLastIfActive` overwrites the deferred add that has this [`Key::deferred_version`](crate::Key::deferred_version).
+    DeferredAdd(Option<String>),
+    /// The new job takes the ID of this finished job.
+    FinishedJob(String, JobState),
+}
+
+impl fmt::Display for Loss {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Loss::Owner(id) => {
+                write!(formatter, "The add has `replace`, so it deletes job `{id}`, which holds the key.")
+            }
+            Loss::DeferredAdd(_) => {
+                formatter.write_str("The add overwrites a deferred add, whose payload has not run.")
+            }
+            Loss::FinishedJob(id, state) => {
+                write!(
+                    formatter,
+                    "A new job reuses the ID `{id}`, which deletes the {} job with that ID.",
+                    state.as_str()
+                )
+            }
+        }
+    }
+}
+
+impl Plan<ReplayJob> {
+    /// Sets the payload, which the user can edit after the preview.
+    #[must_use]
+    pub fn with_data(mut self, data: Option<String>) -> Plan<ReplayJob> {
+        self.change.data = data;
+        self
+    }
+}
+
+impl Guarded {
+    pub async fn plan_add(&self, queue: QueueName, job: NewJob) -> Result<Plan<AddJob>> {
+        let losses = self.add_losses(&queue, &job).await?;
+        Ok(self.plan(AddJob { queue, job, losses }))
+    }
+
+    /// Plans to send a job's add again with its own payload. Fails if the job does not allow that.
+    pub async fn plan_replay(&self, job: Job) -> Result<Plan<ReplayJob>> {
+        let losses = self.replay_losses(&job).await?;
+        Ok(self.plan(ReplayJob { job, data: None, losses }))
+    }
+
+    pub(crate) async fn add_losses(&self, queue: &QueueName, job: &NewJob) -> Result<Vec<Loss>> {
+        let dedup = Dedup { replace: job.replace, ..Dedup::default() };
+        match self.losses(&queue.to_string(), job.id.as_deref(), job.key.as_deref(), dedup).await {
+            // The add will create its queue.
+            Err(error) if error.kind == ErrorKind::InvalidInput => Ok(Vec::new()),
+            losses => losses,
+        }
+    }
+
+    pub(crate) async fn replay_losses(&self, job: &Job) -> Result<Vec<Loss>> {
+        let (action, capabilities) = (JobAction::Replay, self.capabilities());
+        action.refusal_by_state(&capabilities, job).map_or(Ok(()), Err)?;
+        let links = self.job_links(std::slice::from_ref(job), &[action]).await?.pop().unwrap_or_default();
+        action.refusal(&capabilities, job, &links).map_or(Ok(()), Err)?;
+        let id = links.has_custom_id.then_some(&*job.id);
+        self.losses(&job.queue.to_string(), id, job.key.as_deref(), links.dedup).await
+    }
+
+    async fn losses(&self, queue: &str, id: Option<&str>, key: Option<&str>, dedup: Dedup) -> Result<Vec<Loss>> {
+        let (is_bullmq, mut losses) = (matches!(self.system(), System::BullMq | System::Bull), Vec::new());
+        let key = key.filter(|_| dedup.replace || dedup.keep_last);
+        if let Some(id) = id.filter(|_| !is_bullmq || key.is_some())
+            && let Some(existing) = self.job(queue, id).await?
+        {
+            // The add is ignored before its key is looked at.
+            if is_bullmq || existing.job.state.is_unfinished() {
+                return Ok(losses);
+            }
+            losses.push(Loss::FinishedJob(id.to_owned(), existing.job.state));
+        }
+        let Some(key) = key else { return Ok(losses) };
+        let Some(key) = self.key(queue, key).await? else { return Ok(losses) };
+        losses.extend(key.owner.and_then(|owner| match owner.state {
+            JobState::Active => {
+                (dedup.keep_last && key.has_deferred_add).then_some(Loss::DeferredAdd(key.deferred_version))
+            }
+            JobState::Delayed => dedup.replace.then_some(Loss::Owner(owner.id)),
+            state => (dedup.replace && !is_bullmq && state.is_unfinished()).then_some(Loss::Owner(owner.id)),
+        }));
+        Ok(losses)
+    }
+}

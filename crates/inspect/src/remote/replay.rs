@@ -1,0 +1,70 @@
+//! Previews and replays the add of a job on a connection.
+
+use crate::actions::adds;
+use crate::api::request::{JobSelection, ReplayJob};
+use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
+use crate::jobs::bulk::bad_request;
+use crate::query::core_access::{done, refused};
+use crate::query::plan_store::Subject;
+use crate::remote::changes::failed_change;
+use crate::remote::connection::Connection;
+use crate::remote::job::read;
+use crate::remote::names::qualified_id;
+use crate::text::plan::joined;
+use onceover_activity::Ending;
+use onceover_backend::Capability;
+use serde_json::Value;
+
+/// Plans the replay of one job. The note says what it would delete.
+pub async fn preview(connection: &Connection, selection: JobSelection) -> Result<JobsPreview, ApiError> {
+    let id = match &selection {
+        JobSelection::Ids { ids } if ids.len() == 1 => &ids[0],
+        _ => return Err(bad_request("jobs: a replay takes one job ID")),
+    };
+    let plan = connection.backend.plan_replay(read(connection, id).await?.job).await?;
+    let cache = connection.cache();
+    Ok(JobsPreview {
+        revision: cache.revision,
+        now: cache.now(),
+        total: 1,
+        possible: 1,
+        counts: JobCounts { all: 1, ..JobCounts::default() },
+        keys: 0,
+        sample: vec![cache.job_row(&plan.job, &Value::Null)],
+        note: joined(adds::loss_warnings(&plan.losses)),
+        plan: connection.replay_plans.insert(Subject::job(Action::Replay, id), 1, plan),
+    })
+}
+
+/// Applies the plan of a preview, or without one plans first. The request can have another payload.
+pub async fn apply(
+    connection: &Connection,
+    plan_id: Option<&str>,
+    request: ReplayJob,
+) -> Result<ActionResult, ApiError> {
+    let (ReplayJob { id, data_text }, backend) = (request, &connection.backend);
+    // The plan remains available until changes are allowed and the payload is valid.
+    if plan_id.is_some() {
+        backend.check_write(Capability::Replay)?;
+    }
+    if let Some(Err(error)) = data_text.as_deref().map(adds::check_payload) {
+        return failed_change(error.into());
+    }
+    let plan = match connection.replay_plans.take(plan_id, &Subject::job(Action::Replay, &id))? {
+        Some(plan) => plan,
+        None => match backend.plan_replay(read(connection, &id).await?.job).await {
+            Ok(plan) => plan,
+            Err(error) => return failed_change(error.into()),
+        },
+    };
+    let queue = plan.job.queue.clone();
+    let report = match adds::replay(backend, plan.with_data(data_text)).await {
+        Ok(report) => report,
+        Err(error) => return failed_change(error),
+    };
+    let ending = Some(Ending::of_add(&report.result.job, report.is_created));
+    let job_id = Some(qualified_id(connection.cache().names.display(&queue), &report.result.job));
+    let result =
+        if report.is_created { done(report.message) } else { refused(RefusalCode::NotPossible, report.message) };
+    Ok(ActionResult { job_id, ending, ..result })
+}
