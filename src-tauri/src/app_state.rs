@@ -41,10 +41,11 @@ struct Running {
 
 impl Running {
     /// Stops all services. Acknowledged changes are in the database, and pending responses are sent.
-    fn stop(&mut self) {
+    fn stop(&mut self, connections: &Connections) {
         // The HTTP server stops first, because its WebSockets are clients of the broker.
         self.http = None;
         self.maintenance = None;
+        connections.redis_port().close();
         if let Some(broker) = self.broker.take() {
             broker.stop();
         }
@@ -96,7 +97,7 @@ impl AppState {
     pub fn restart(&self) -> Result<(), String> {
         let mut running = locked(&self.running);
         // The database must be closed before it is opened again.
-        running.stop();
+        running.stop(&self.connections);
         let (started, current) =
             start_broker(&self.launch, &self.connections).map_err(|OpenError::InUse(error)| error.to_string())?;
         *running = started;
@@ -153,7 +154,7 @@ impl AppState {
 
     /// Stops the broker. Acknowledged changes are in the database, and pending responses are sent.
     pub fn stop(&self) {
-        locked(&self.running).stop();
+        locked(&self.running).stop(&self.connections);
     }
 }
 
@@ -189,6 +190,10 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
                 tracing::warn!("{error}");
             }
             let handle = broker.handle();
+            // The UI shows the error too.
+            if let Some(Err(error)) = saved.redis_port.map(|port| connections.redis_port().open(&handle, port)) {
+                tracing::warn!("{error}");
+            }
             let pinned = launch.pinned.iter().map(|name| (*name).to_owned()).collect();
             let settings = match handle.is_ephemeral() {
                 true => Settings::transient(false),
@@ -201,7 +206,10 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
             let http = serve_http(launch, &handle, web_inspector, &settings);
             let maintenance = onceover_maintenance::Server::start(handle.clone());
             if launch.json {
-                ReadyLine::new(&handle, http.as_deref()).iter().for_each(onceover_terminal::print_json);
+                let line = ReadyLine::new(&handle, http.as_deref());
+                line.map(|line| line.with_redis_url(connections.redis_port().url()))
+                    .iter()
+                    .for_each(onceover_terminal::print_json);
             }
             let running = Running { broker: Some(broker), http, maintenance };
             Ok((running, BrokerView { inspector, changes: Some(handle.changes()) }))

@@ -138,6 +138,25 @@ fn closing_is_confirmed_once_and_only_while_the_broker_runs() {
 }
 
 #[test]
+fn the_redis_port_is_remembered() {
+    let folder = Folder::new();
+    let file = folder.0.join("settings.json");
+    std::fs::write(&file, r#"{"redisPort": 0}"#).unwrap();
+    let (app, window) = app(DataPlace::Folder(folder.0.clone()));
+    let rpc = |request| invoke(&window, "rpc", json!({ "request": request })).unwrap();
+    let address = || rpc(json!({ "type": "overview" }))["redis"]["url"].clone();
+    let switch = |on: bool| {
+        assert_eq!(rpc(json!({ "type": "changeSetting", "change": { "setting": "redisPort", "on": on } }))["ok"], true);
+        serde_json::from_slice::<Value>(&std::fs::read(&file).unwrap()).unwrap()["redisPort"].clone()
+    };
+    assert!(address().is_string());
+    assert_eq!((switch(false), address()), (Value::Null, Value::Null));
+    let port = switch(true);
+    assert_eq!(address(), format!("redis://127.0.0.1:{port}"));
+    app.state::<AppState>().stop();
+}
+
+#[test]
 fn invalid_settings_are_reported_in_the_ui() {
     let folder = Folder::new();
     std::fs::write(folder.0.join("settings.json"), "{\"port\": \"many\"}").unwrap();

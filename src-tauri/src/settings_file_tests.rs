@@ -21,6 +21,7 @@ fn saved_settings_override_defaults_but_not_flags() {
         port: Some(7001),
         auth_tokens: Some(vec!["t".to_owned()]),
         data_file: Some(PathBuf::from("/other.db")),
+        redis_port: Some(6380),
         http: None,
         dedup_window: Some(SavedWindow::UntilDone),
         read_only: None,

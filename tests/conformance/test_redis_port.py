@@ -1,5 +1,5 @@
 """Runs the conformance cases on BullMQ queues that Onceover's own Redis port stores."""
-from types import MappingProxyType, SimpleNamespace
+from types import SimpleNamespace
 
 import pytest
 
@@ -11,13 +11,18 @@ from redis_server.client import RedisBroker, TextClient
 
 
 class BullMqOnOnceover(BullMq):
-    lacks = MappingProxyType({"liveCapture": "Onceover does not implement MONITOR."})
+    unsupported = frozenset({"liveCapture"})
 
     def __init__(self, stack, package):
         broker = stack.enter_context(RedisBroker(env={"AUTH_TOKENS": TOKEN}))
         self.package, self.redis = package, stack.enter_context(TextClient(broker, TOKEN))
         self.port = self.redis.port
         self.program = stack.enter_context(Program(SimpleNamespace(url=self.address())))
+
+    def discard_add_history(self, queue):
+        """Trimming the events does not affect the add log."""
+        super().discard_add_history(queue)
+        return False
 
     def verify(self):
         same(self.redis.unsupported_commands(), "")

@@ -69,3 +69,6 @@ def test_bull_board(board):
     same(queue()["isPaused"], True)
     board("PUT", "queues/mail/obliterate")
     same(counts(), {})
+    # Bull Board's Redis dialog throws an error if the peak is not a number.
+    memory = board("GET", "redis/stats")["memory"]
+    assert memory["peak"] >= stats["memory"]["used"] > memory["used"], memory

@@ -192,6 +192,11 @@ const scenarios = {
     return [counts, await results, await later.finished()];
   },
 
+  async bullDebounce(name) {
+    const queue = bullOf(name);
+    for (const data of [1, 2]) await queue.add(data, { debounce: { id: 'user:42' } });
+  },
+
   async bullEvents(name) {
     const queue = bullOf(name);
     const finished = collect(queue, 'global:completed', 1, (id, result) => [id, result]);

@@ -5,7 +5,6 @@ import re
 import subprocess
 from pathlib import Path
 
-import msgpack
 import pytest
 
 from attach.servers import onceoverd, rows
@@ -66,43 +65,3 @@ def test_our_commands_explain_and_release_a_key(server, library):
     same((code, error if code else ""), (0, ""))
     same(rows("keys", url), [])
     same(run(library, url, "addWithKey"), {"addWithKey": "3"})
-
-
-def recorded_adds(client, after=0, count=100):
-    dropped, records = client("ONCEOVER", "ADDS", after, count)
-    return dropped, [dict(zip([name.decode() for name in record[::2]], record[1::2], strict=True)) for record in records]
-
-
-@pytest.mark.parametrize("library", ["bullmq5", "bullmq6"])
-def test_every_add_is_recorded_with_its_decision(server, library):
-    jobs = run(library, server.redis_url, "everyDecision")["everyDecision"]
-    with server.client() as client:
-        dropped, adds = recorded_adds(client)
-        same(recorded_adds(client, after=3, count=2), (0, adds[3:5]))
-        same([client("SELECT", 1).value, recorded_adds(client)], [b"OK", (0, [])])
-    same((dropped, {add["queue"] for add in adds}), (0, {b"bull:everyDecision"}))
-    same([b" ".join(add.get(field, b"-") for field in ["data", "decision", "job", "key", "existingData"]).decode() for add in adds], [
-        "1 created 1 last -", "2 next.held 1 last 1", "3 next.updated 1 last 1",
-        "4 created custom - -", "5 existing.job_id custom - 4",
-        "6 created 6 simple -", "7 existing.key 6 simple 6",
-        "8 created 8 extend -", "9 extended 8 extend 8",
-        "10 created 10 replace -", "11 replaced 11 replace 10",
-        "12 created 12 silent -", "13 existing.key 12 silent 12",
-        "15 created parent - -", "14 created child - -", "16 rejected - - -",
-    ])
-    stored = {add["job"].decode(): int(add["data"]) for add in adds if add["decision"] in (b"created", b"replaced")}
-    del stored[adds[10]["replacedJob"].decode()]
-    same(stored, jobs)
-    same((msgpack.unpackb(adds[9]["options"])["delay"], adds[-1]["error"]), (3_600_000, -5))
-    contains(adds[0]["client"].decode(), "127.0.0.1:")
-
-
-def test_the_add_log_is_bounded_and_does_not_guess(server):
-    add = ["EVAL", "return 'elsewhere'", 1, "bull:mail:id", msgpack.packb(["bull:mail:", "", "job"])]
-    with server.client() as client:
-        same(client(*add[:-1], b"\x93\xdd\xff\xff\xff\xff", "{}", ""), b"elsewhere")
-        same(client(*add, "x" * 300_000, ""), b"elsewhere")
-        same([(record["decision"], record["data"]) for record in recorded_adds(client)[1]], [(b"unknown", 300_000)])
-        client.pipeline([[*add, "x" * 250_000, ""]] * 300)
-        dropped, page = recorded_adds(client)
-        assert 0 < dropped < 100 and page[0]["number"] == dropped + 1 and len(page) < 20

@@ -27,6 +27,10 @@ pub struct Add {
     pub name: Option<String>,
     /// The payload as JSON.
     pub data: Option<Content>,
+    /// The options as JSON.
+    pub options: Option<Content>,
+    /// The payload that the existing job had at the time, if this add's different one was discarded.
+    pub existing_data: Option<Content>,
     /// The client that sent the add.
     pub client: Option<String>,
     /// The current state of the key, if [`Add::job`] still holds it.
@@ -58,6 +62,8 @@ impl Add {
             schedule: None,
             name: None,
             data: None,
+            options: None,
+            existing_data: None,
             client: None,
             held_key: None,
             explanation: None,

@@ -229,6 +229,10 @@ impl Backend for Guarded {
         self.list(Some(mode.capability()), || self.backend.adds(queue, mode), limit_row)
     }
 
+    async fn load_add(&self, add: &Add) -> Result<Option<Add>> {
+        self.read(self.backend.load_add(add)).await
+    }
+
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         self.list(Some(Capability::Schedules), || self.backend.schedules(queue), |_| {})
     }

@@ -204,6 +204,11 @@ pub trait Backend: Send + Sync {
         Box::new(Failing(self.capabilities().unsupported(mode.capability())))
     }
 
+    /// Reads a listed add again, with all its values. Returns `None` if the server does not keep it.
+    async fn load_add(&self, _add: &Add) -> Result<Option<Add>> {
+        Ok(None)
+    }
+
     /// Lists the schedules of one queue or of all queues.
     fn schedules(&self, _queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         Box::new(Failing(self.capabilities().unsupported(Capability::Schedules)))

@@ -117,6 +117,8 @@ impl Describer {
                 schedule: add.job.as_deref().and_then(schedule),
                 name: add.name.clone().or(job.name).or(request.name),
                 data: job.data.or(request.data),
+                options: None,
+                existing_data: None,
                 client: Some(request.client).filter(|client| !client.is_empty()),
                 held_key: held.cloned(),
                 explanation: None,
@@ -232,7 +234,7 @@ async fn read_deferred_ids(
 }
 
 /// Extracts the schedule ID from a job ID of the form `repeat:SCHEDULE:TIMESTAMP`.
-fn schedule(job: &str) -> Option<String> {
+pub fn schedule(job: &str) -> Option<String> {
     let (schedule, _) = job.strip_prefix("repeat:")?.rsplit_once(':')?;
     Some(schedule.to_owned())
 }

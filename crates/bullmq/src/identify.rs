@@ -21,6 +21,8 @@ pub struct Identity {
     pub mode: Mode,
     /// The product, and its version if that is known.
     pub product: String,
+    /// Whether the server is the Redis port of an Onceover broker.
+    pub is_onceover: bool,
     /// `None` if the server does not report its role.
     pub is_replica: Option<bool>,
     /// The `maxmemory-policy`, if the server can evict keys.
@@ -75,7 +77,9 @@ pub async fn identify(conn: &Connection) -> Result<Identity, Error> {
         None if is_present(&conn.command(&["SENTINEL", "MASTERS"]).await?) => Mode::Sentinel,
         None => Mode::Single,
     };
+    let onceover = field("onceover_version");
     let product = match (field("valkey_version"), field("redis_version").or(field("version"))) {
+        _ if let Some(version) = onceover => format!("Onceover {version}"),
         (Some(version), _) => format!("Valkey {version}"),
         (None, Some(version)) if field("server") == Some("valkey") => format!("Valkey {version}"),
         (None, Some(version)) => format!("Redis {version}"),
@@ -86,7 +90,13 @@ pub async fn identify(conn: &Connection) -> Result<Identity, Error> {
     if mode == Mode::Single {
         conn.cache().role = Role::parse(field("role"), field("master_link_status"));
     }
-    Ok(Identity { mode, product, is_replica, eviction_policy: policy.map(str::to_owned) })
+    Ok(Identity {
+        mode,
+        product,
+        is_onceover: onceover.is_some(),
+        is_replica,
+        eviction_policy: policy.map(str::to_owned),
+    })
 }
 
 /// Returns the fields of `INFO`, or none if it is unavailable.

@@ -5,6 +5,7 @@
 //! never displayed.
 
 mod add;
+mod add_log;
 mod address;
 mod adds;
 mod atomic;
@@ -148,6 +149,9 @@ impl Backend for BullMq {
     }
 
     fn capabilities(&self) -> Capabilities {
+        if self.servers.info.has_add_log {
+            return Capabilities::all().without(Capability::LiveCapture, "This server already records every add.");
+        }
         let capabilities = Capabilities::all()
             .without(Capability::AddClient, "BullMQ does not record which client sent an add.")
             .without(Capability::DuplicatePayloads, "The payloads of duplicates are not stored in Redis.");
@@ -247,6 +251,9 @@ impl Backend for BullMq {
     }
 
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        if self.servers.info.has_add_log {
+            return reporting(add_log::LoggedAdds::new(self.clone(), queue, mode));
+        }
         let adds: Box<dyn Pages<Add>> = match mode {
             AddsMode::Past => Box::new(adds::PastAdds::new(self.discover(queue))),
             AddsMode::Live => Box::new(live_adds::LiveAdds::new(self.discover(queue))),
@@ -258,6 +265,10 @@ impl Backend for BullMq {
         } else {
             reporting(bull::AddsWithBull::new(self.clone(), queue, mode, adds))
         }
+    }
+
+    async fn load_add(&self, add: &Add) -> Result<Option<Add>, Error> {
+        if self.servers.info.has_add_log { add_log::load(&self.servers, add).await } else { Ok(None) }
     }
 
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {

@@ -24,6 +24,8 @@ enum Deployment {
 pub struct ServerInfo {
     /// The product, version and address.
     pub title: String,
+    /// Whether the server records every add.
+    pub has_add_log: bool,
     /// The `maxmemory-policy`, if the server can evict keys.
     pub eviction_policy: Option<String>,
     /// Says that the server is older than the minimum.
@@ -168,7 +170,7 @@ impl Servers {
 
 impl ServerInfo {
     fn new(identity: Identity, location: &str) -> ServerInfo {
-        let Identity { product, eviction_policy, .. } = identity;
+        let Identity { product, is_onceover, eviction_policy, .. } = identity;
         let numbers = |version: &str| version.split('.').map(str::parse).collect::<Result<Vec<u32>, _>>().ok();
         let is_old =
             product.strip_prefix("Redis ").and_then(numbers).is_some_and(|found| Some(found) < numbers(REDIS_MIN));
@@ -177,6 +179,11 @@ impl ServerInfo {
                 "{product} is not supported. Keys, adds, job details and most changes need Redis {REDIS_MIN} or later."
             )
         });
-        ServerInfo { title: format!("{product} {location}"), eviction_policy, version_warning }
+        ServerInfo {
+            title: format!("{product} {location}"),
+            has_add_log: is_onceover,
+            eviction_policy,
+            version_warning,
+        }
     }
 }

@@ -4,7 +4,7 @@ use crate::listing::Listing;
 use crate::{FAILURE, note};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind};
+use onceover_backend::{Add, AddsMode, Backend, Capability, Content, Error, ErrorKind};
 use onceover_inspect::actions::queue_name;
 use onceover_inspect::text::decision::remote_sentence;
 use onceover_inspect::text::visible;
@@ -36,6 +36,11 @@ struct Line<'a> {
     schedule: Option<&'a str>,
     name: Option<&'a str>,
     data: Option<&'a RawValue>,
+    /// Only the Redis port of an Onceover broker reports this field and the next.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    options: Option<&'a RawValue>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    existing_data: Option<&'a RawValue>,
     client: Option<&'a str>,
     why: &'a str,
     /// The size of `data` in bytes, if known, when that is null because it is too large.
@@ -148,12 +153,18 @@ fn print_json(add: &Add, why: &str) {
         removed: add.replaced_job.as_deref(),
         schedule: add.schedule.as_deref(),
         name: add.name.as_deref(),
-        data: add.data.as_ref().and_then(|data| serde_json::from_str(data.text()?).ok()),
+        data: raw_json(add.data.as_ref()),
+        options: raw_json(add.options.as_ref()),
+        existing_data: raw_json(add.existing_data.as_ref()),
         client: add.client.as_deref(),
         why,
         not_loaded: add.data.iter().filter(|data| !data.is_loaded()).map(|data| ("data", data.bytes())).collect(),
     };
     terminal::print_json(&line);
+}
+
+fn raw_json(value: Option<&Content>) -> Option<&RawValue> {
+    serde_json::from_str(value?.text()?).ok()
 }
 
 /// Formats a Unix timestamp in milliseconds as local time.

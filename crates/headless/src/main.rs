@@ -173,9 +173,10 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let activity = ActivityLog::for_broker(&location, &settings.broker.data, Source::Web);
     let broker = Broker::start(settings.broker)?;
     let handle = broker.handle();
-    let start_redis = |port| redis::Listener::start(port, handle.clone(), redis::Limits::default());
-    let redis = settings.redis_port.map(start_redis).transpose()?;
-    let redis_url = redis.as_ref().map(redis::Listener::url);
+    if let Some(port) = settings.redis_port {
+        connections.redis_port().open(&handle, port)?;
+    }
+    let redis_url = connections.redis_port().url();
     let maintenance = maintenance::Server::start(handle.clone());
     if let Some(missing) = opening.disabled_because {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
@@ -183,7 +184,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(handle.clone())
         .with_activity(activity)
-        .with_connections(connections.with_certificate_folder(certificate_folder(&handle)))
+        .with_connections(connections.clone().with_certificate_folder(certificate_folder(&handle)))
         .with_alert_folder(alert_folder)
         .with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
@@ -208,7 +209,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     drop((interface, maintenance));
     // Stops on another thread, because this one must keep running to close the WebSockets. The broker catches its own panics.
     let _ = tokio::task::spawn_blocking(move || {
-        drop(redis);
+        connections.redis_port().close();
         broker.stop();
     })
     .await;

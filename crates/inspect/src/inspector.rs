@@ -21,7 +21,7 @@ use crate::keys::health::HealthCache;
 use crate::keys::{self, alert_groups, bulk, release};
 use crate::playground::{self, Playgrounds};
 use crate::query::core_access::{Outcome, read_core};
-use crate::remote::{Connections, Editor, build_address, parse_address};
+use crate::remote::{Connections, Editor, build_address, built_in, parse_address};
 use crate::{whatif, why};
 use onceover_activity::{ActivityLog, Recording, Server};
 use onceover_backend::{Error, Instant, QueueName};
@@ -227,6 +227,7 @@ impl Inspector {
         let mut reply = connection.handle(request, plan).await?;
         if let Reply::Overview(overview) = &mut reply {
             overview.read_only |= read_only;
+            built_in::add_warning(self.connections.redis_port(), address, overview);
         }
         Ok(reply)
     }
@@ -363,7 +364,9 @@ impl Inspector {
             self.connections.check_files(address)?;
         }
         match action {
-            BrokerAction::ChangeSetting { change } => settings::change(broker, &self.settings, change).await,
+            BrokerAction::ChangeSetting { change } => {
+                settings::change(broker, &self.settings, self.connections.redis_port(), change).await
+            }
             BrokerAction::SetKeyWindow(window) => keys::actions::set_ttl(broker, window).await,
             BrokerAction::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
             BrokerAction::FailJob { id } => jobs::actions::change(broker, &self.plans, plan, Action::Fail, id).await,
@@ -416,7 +419,8 @@ impl Inspector {
         let found = broker.view(move |core| overview::from_core(core, health.as_deref())).await;
         let found =
             found.map_or_else(|_| overview::from_stopped_broker(broker), |found| overview::with_handle(found, broker));
-        Overview { read_only: self.settings.read_only(), http_url: self.settings.http_url(), alarms, alerts, ..found }
+        let (http_url, redis) = (self.settings.http_url(), built_in::view(self.connections.redis_port()));
+        Overview { read_only: self.settings.read_only(), http_url, redis, alarms, alerts, ..found }
     }
 }
 

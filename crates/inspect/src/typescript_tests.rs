@@ -155,6 +155,7 @@ const TYPES: &[Exported] = &types![
     NewAdd,
     QueueRef,
     Overview,
+    RedisPortView,
     PlayClock,
     PlayLine,
     PlayRun,

@@ -1,10 +1,20 @@
 //! What the server needs from the program that runs it: a clock, tokens and storage.
 
 use onceover_keyspace::Change;
+use std::collections::BTreeSet;
 use tokio::sync::watch;
 
 /// Changes whenever the stored data is replaced, as by a restore or a reset.
 pub type DataVersion = u64;
+
+/// What clients have done that the UI reports.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Usage {
+    /// The databases that have received an add since the data was loaded.
+    pub databases: BTreeSet<u8>,
+    /// The unsupported commands that clients have sent.
+    pub unsupported: BTreeSet<String>,
+}
 
 /// Errors are messages for clients and the log.
 pub trait Host: Send + 'static {
@@ -13,6 +23,9 @@ pub trait Host: Send + 'static {
 
     /// Returns whether a client with this password, or with none, may send commands.
     fn lets_in(&self, password: Option<&str>) -> bool;
+
+    /// Receives the usage after each change.
+    fn report(&self, _usage: &Usage) {}
 
     fn data_version(&self) -> watch::Receiver<DataVersion>;
 

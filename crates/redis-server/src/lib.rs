@@ -4,13 +4,13 @@
 //! sockets, and gives the rows to a [`Host`] to commit. No reply or message leaves before every earlier change is committed.
 
 mod blocking;
-mod broker_host;
 mod client;
 mod commands;
 mod host;
 mod limits;
 mod listener;
 mod output;
+mod port;
 mod recorder;
 pub mod resp;
 mod server;
@@ -18,9 +18,10 @@ mod socket;
 mod state;
 
 pub use crate::client::ClientId;
-pub use crate::host::{DataVersion, Host};
+pub use crate::host::{DataVersion, Host, Usage};
 pub use crate::limits::Limits;
 pub use crate::listener::{Listener, StartError};
+pub use crate::port::{PortStatus, RedisPort};
 pub use crate::server::{Progress, Server};
 
 #[cfg(test)]

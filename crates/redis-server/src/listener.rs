@@ -5,7 +5,7 @@ use crate::{Host, Limits, Server};
 use onceover_keyspace::{Error, Keyspace};
 use std::cell::{Cell, RefCell};
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::rc::Rc;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep};
 const STACK_BYTES: usize = 16 << 20;
 /// The pause after a failed commit or accept, so that a full disk does not cause constant reloads.
 const AFTER_FAILURE: Duration = Duration::from_millis(200);
+const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 const LOAD_RETRY: Duration = Duration::from_secs(5);
 /// How long clients may take to read their last replies when the server stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -71,11 +72,6 @@ impl Listener {
     pub fn address(&self) -> SocketAddr {
         self.address
     }
-
-    #[must_use]
-    pub fn url(&self) -> String {
-        format!("redis://{}", self.address)
-    }
 }
 
 impl Drop for Listener {
@@ -90,6 +86,10 @@ impl Drop for Listener {
 
 /// Binds IPv4, and IPv6 if the machine has it, because `localhost` may resolve to either.
 fn bind(port: u16) -> Result<Vec<std::net::TcpListener>, StartError> {
+    // On macOS and Windows, binding loopback succeeds beside a server that listens on all addresses, and would take its clients.
+    if port != 0 && TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, port).into(), PROBE_TIMEOUT).is_ok() {
+        return Err(StartError::PortInUse(port));
+    }
     let is_taken = |error: &io::Error| error.kind() == io::ErrorKind::AddrInUse && port != 0;
     let explain = |error| if is_taken(&error) { StartError::PortInUse(port) } else { error.into() };
     let first = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(explain)?;
@@ -116,6 +116,8 @@ async fn open<H: Host>(
         has_panicked: Cell::new(false),
         host,
     });
+    let host = Rc::clone(&shared.host);
+    shared.server.borrow_mut().on_usage(move |usage| host.report(usage));
     let keyspace = load(&shared).await.map_err(StartError::Data)?;
     shared.server.borrow_mut().resume(Ok(keyspace));
     for socket in sockets {

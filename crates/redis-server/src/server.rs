@@ -4,6 +4,7 @@
 
 use crate::client::{Client, ClientId, Input};
 use crate::commands::Executor;
+use crate::host::Usage;
 use crate::limits::{COMMANDS_PER_TURN, IDLE_BUFFER_BYTES, Limits, PENDING_BYTES_MAX, UNAUTHENTICATED_REQUEST_BYTES};
 use crate::resp::ParseError;
 use crate::state::State;
@@ -57,6 +58,11 @@ impl Server {
         let state = Rc::new(RefCell::new(State::new(limits, Box::new(lets_in), now)));
         let executor = Executor { scripts: Scripts::new(state.clone(), limits.scripts)?, state };
         Ok(Server { executor, mode: Mode::Suspended, committing: None, paused: Vec::new(), last_id: 0 })
+    }
+
+    /// Calls `report` whenever the usage changes.
+    pub fn on_usage(&mut self, report: impl Fn(&Usage) + 'static) {
+        self.executor.state().report = Box::new(report);
     }
 
     /// Starts serving the data, or refusing clients with the reason why there is none. The server must not be serving.
@@ -220,8 +226,7 @@ impl Server {
             state.close(id);
         }
         state.own_messages.clear();
-        state.adds.clear();
-        state.keyspace = Keyspace::default();
+        state.unload();
     }
 
     /// Passes a client's released output to `send`, which returns how many bytes it took.

@@ -2,11 +2,13 @@
 
 use crate::client::{Client, ClientId, item_bytes};
 use crate::commands::{self, Handler, Target};
+use crate::host::Usage;
 use crate::limits::Limits;
-use crate::recorder::AddLog;
+use crate::recorder::{AddLog, Record};
 use hashbrown::HashMap;
 use onceover_keyspace::{Access, Bytes, Command, Error, Keyspace, Reply, Wait};
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, RandomState};
 
 const UNSUPPORTED_NAMES_MAX: usize = 100;
 /// redis-py and redis-cli send these when they connect, and expect that a server may refuse them.
@@ -20,6 +22,8 @@ pub(crate) type Authenticator = Box<dyn Fn(Option<&str>) -> bool>;
 pub(crate) struct State {
     pub(crate) keyspace: Keyspace,
     pub(crate) adds: AddLog,
+    /// Identifies the loaded data, so that a client notices a restart, restore or reset.
+    pub(crate) run_id: u64,
     pub(crate) limits: Limits,
     pub(crate) lets_in: Authenticator,
     pub(crate) now: i64,
@@ -36,11 +40,14 @@ pub(crate) struct State {
     pub(crate) waiters: HashMap<(u8, Bytes), BTreeMap<u64, ClientId>>,
     pub(crate) tickets: u64,
     /// Clients with output that is not sealed yet.
+    /// The highest estimated memory of the data before any command. The current value may be higher.
+    pub(crate) peak_memory: usize,
     pub(crate) unsealed: Vec<ClientId>,
     /// Clients whose sockets have something to do.
     pub(crate) woken: Vec<ClientId>,
     pub(crate) all_clients_bytes: usize,
-    pub(crate) unsupported: BTreeSet<String>,
+    pub(crate) usage: Usage,
+    pub(crate) report: Box<dyn Fn(&Usage)>,
 }
 
 #[derive(Default)]
@@ -49,15 +56,21 @@ pub(crate) struct ScriptRun {
     pub(crate) has_written: bool,
 }
 
+fn new_run_id() -> u64 {
+    RandomState::new().hash_one(())
+}
+
 impl State {
     pub(crate) fn new(limits: Limits, lets_in: Authenticator, now: i64) -> State {
         State {
             keyspace: Keyspace::default(),
             adds: AddLog::default(),
+            run_id: new_run_id(),
             limits,
             lets_in,
             now,
             started_at: now,
+            peak_memory: 0,
             clients: HashMap::new(),
             current: 0,
             script: ScriptRun::default(),
@@ -68,12 +81,32 @@ impl State {
             unsealed: Vec::new(),
             woken: Vec::new(),
             all_clients_bytes: 0,
-            unsupported: BTreeSet::new(),
+            usage: Usage::default(),
+            report: Box::new(|_| {}),
         }
     }
 
     pub(crate) fn client(&mut self) -> &mut Client {
         self.clients.get_mut(&self.current).expect("a client is removed only between its commands")
+    }
+
+    /// Logs an add of the current client.
+    pub(crate) fn record(&mut self, mut record: Record) {
+        let client = self.client();
+        record.set("client", Some(client.address.as_bytes()));
+        record.set("clientName", Some(client.name.as_bytes()).filter(|name| !name.is_empty()));
+        let db = client.db;
+        self.adds.push(db, self.now, record);
+        if self.usage.databases.insert(db) {
+            (self.report)(&self.usage);
+        }
+    }
+
+    /// Forgets the data and its adds.
+    pub(crate) fn unload(&mut self) {
+        (self.keyspace, self.adds, self.run_id) = (Keyspace::default(), AddLog::default(), new_run_id());
+        self.usage.databases.clear();
+        (self.report)(&self.usage);
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -88,6 +121,7 @@ impl State {
 
     pub(crate) fn execute(&mut self, command: &Command, args: &[&[u8]]) -> (Reply, Option<Wait>) {
         let db = self.client().db;
+        self.peak_memory = self.peak_memory.max(self.keyspace.memory());
         self.keyspace.execute(db, command, args)
     }
 
@@ -106,9 +140,10 @@ impl State {
             |byte: &u8| if byte.is_ascii_alphanumeric() || b"._-".contains(byte) { *byte as char } else { '?' };
         let words: Vec<String> = words.iter().map(|word| word.iter().take(32).map(printable).collect()).collect();
         let name = words.join(" ").to_ascii_uppercase();
-        let is_listed = !PROBES.contains(&name.as_str()) && self.unsupported.len() < UNSUPPORTED_NAMES_MAX;
-        if is_listed && self.unsupported.insert(name.clone()) {
+        let is_listed = !PROBES.contains(&name.as_str()) && self.usage.unsupported.len() < UNSUPPORTED_NAMES_MAX;
+        if is_listed && self.usage.unsupported.insert(name.clone()) {
             tracing::warn!("a Redis client sent the unsupported command {name}");
+            (self.report)(&self.usage);
         }
     }
 

@@ -70,6 +70,11 @@
   {#if hasLog}
     <dt>Add number</dt>
     <dd>#{row.seq}</dd>
+  {:else if add.asked.length > 0}
+    <dt>Options</dt>
+    <dd data-testid="adds.asked">
+      {#each add.asked as { name, value } (name)}<div><code>{visible(`${name}: ${value}`)}</code></div>{/each}
+    </dd>
   {/if}
   {#if row.replayOf !== null}
     <dt>Replay of</dt>

@@ -6,6 +6,7 @@ import type { ConnectionView } from "./ConnectionView";
 import type { DedupWindow } from "./DedupWindow";
 import type { NavCounts } from "./NavCounts";
 import type { Notice } from "./Notice";
+import type { RedisPortView } from "./RedisPortView";
 
 /**
  * The broker's state and the counts in the navigation.
@@ -23,6 +24,10 @@ host: string, port: number,
  * Absent while the HTTP API is disabled.
  */
 httpUrl: string | null, 
+/**
+ * Empty on a connection.
+ */
+redis: RedisPortView, 
 /**
  * Absent for an in-memory database.
  */

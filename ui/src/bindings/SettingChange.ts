@@ -54,4 +54,4 @@ preview: boolean,
 /**
  * A name that the UI chooses for a preview, and repeats to confirm that preview.
  */
-plan?: string, } | { "setting": "readOnly", on: boolean, } | { "setting": "http", on: boolean, } | { "setting": "dedupWindow", window: DedupWindow, };
+plan?: string, } | { "setting": "readOnly", on: boolean, } | { "setting": "http", on: boolean, } | { "setting": "redisPort", on: boolean, } | { "setting": "dedupWindow", window: DedupWindow, };

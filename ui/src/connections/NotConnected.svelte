@@ -4,19 +4,19 @@
   import Sentence from '../components/Sentence.svelte';
   import EmptyState from '../controls/EmptyState.svelte';
   import { visible } from '../lib/format';
-  import { goHome, placeOf, places, savedConnection } from '../lib/places.svelte';
+  import { goHome, knownConnection, placeOf, places, savedConnection } from '../lib/places.svelte';
   import { connecting, connectTo, editConnection } from './open.svelte';
 
   let { address }: { address: string } = $props();
 
   const name = $derived(visible(placeOf(address)?.name ?? ''));
-  const isSaved = $derived(savedConnection(address) !== undefined);
+  const isKnown = $derived(knownConnection(address) !== undefined);
   const isConnecting = $derived(!places.loaded || connecting.address === address);
   const failure = $derived(connecting.failure?.address === address ? connecting.failure.message : null);
 
-  // A link can name any server, so only saved connections open without a click.
+  // A link can name any server, so only saved and built-in connections open without a click.
   $effect(() => {
-    if (places.loaded) untrack(() => isSaved && void connectTo(address));
+    if (places.loaded && isKnown) untrack(() => void connectTo(address));
   });
 </script>
 
@@ -27,7 +27,7 @@
   {:else if !isConnecting}
     {#if failure}
       <p role="alert" data-testid="closed.error"><Sentence text={failure} /></p>
-    {:else if !isSaved}
+    {:else if !isKnown}
       <p>This server is not a saved connection. Onceover will open it read-only and treat it as production.</p>
     {/if}
     <div class="row-buttons">
@@ -35,7 +35,7 @@
         {failure ? 'Try again' : 'Connect'}
       </button>
       <button class="btn" type="button" data-testid="closed.edit" onclick={() => editConnection(address)}>
-        {isSaved ? 'Edit connection…' : 'Save connection…'}
+        {savedConnection(address) ? 'Edit connection…' : 'Save connection…'}
       </button>
     </div>
   {/if}

@@ -1,9 +1,10 @@
-<!-- @component The first screen: a demo of deduplication, a first program, and a way to connect to BullMQ. -->
+<!-- @component The first screen: a demo of deduplication, a first program, and the ways to use BullMQ. -->
 <script lang="ts">
   import { live } from '../lib/live.svelte';
   import { places } from '../lib/places.svelte';
   import ConnectCard from '../start/ConnectCard.svelte';
   import DemoCard from '../start/DemoCard.svelte';
+  import RedisCard from '../start/RedisCard.svelte';
   import SnippetCard from '../start/SnippetCard.svelte';
 </script>
 
@@ -14,7 +15,7 @@
     {#if live.overview}
       <div class="ways" class:both={places.allowed}>
         <SnippetCard overview={live.overview} />
-        {#if places.allowed}<ConnectCard />{/if}
+        {#if places.allowed}<div class="ways"><RedisCard port={live.overview.redis} /><ConnectCard /></div>{/if}
       </div>
     {/if}
   </div>

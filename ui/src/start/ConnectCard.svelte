@@ -4,12 +4,6 @@
   import { openConnectionDialog } from '../connections/dialog.svelte';
 
   const EXAMPLE_URL = 'redis://localhost:6379';
-  const FEATURES = [
-    'Find and release stuck keys',
-    'See which job IDs block new jobs',
-    'Retry failed jobs',
-    'Pause, resume and clean queues',
-  ];
 
   let url = $state('');
 
@@ -37,11 +31,6 @@
     <button class="btn" data-testid="start.elsewhere">Connect</button>
   </form>
   <p class="hstack sub"><Icon name="lock" />Connections are read-only by default.</p>
-  <ul class="vstack">
-    {#each FEATURES as feature (feature)}
-      <li class="hstack t2"><span class="hstack good"><Icon name="check" size={16} /></span>{feature}</li>
-    {/each}
-  </ul>
   <p class="sub">Bull, bunqueue and remote Onceover brokers work too.</p>
 </section>
 
@@ -53,11 +42,5 @@
   }
   form {
     margin: 14px 0 var(--s2);
-  }
-  ul {
-    flex: 1;
-    margin: var(--s4) 0 var(--s3);
-    padding-top: var(--s4);
-    border-top: 1px solid var(--line);
   }
 </style>

@@ -140,9 +140,17 @@ pub fn key(key: &Key) -> String {
 }
 
 pub fn add(add: &Add) -> String {
-    let data = add.data.as_ref().map(|data| excerpt(data, ROW_VALUE_BYTES_MAX));
-    let facts =
-        [("key", &add.key), ("job", &add.job), ("name", &add.name), ("payload", &data), ("client", &add.client)];
+    let [data, options, kept] = [&add.data, &add.options, &add.existing_data]
+        .map(|value| value.as_ref().map(|value| excerpt(value, ROW_VALUE_BYTES_MAX)));
+    let facts = [
+        ("key", &add.key),
+        ("job", &add.job),
+        ("name", &add.name),
+        ("payload", &data),
+        ("existing payload", &kept),
+        ("options", &options),
+        ("client", &add.client),
+    ];
     let facts = facts.iter().filter_map(|(word, text)| Some(format!(" {word}: {}", visible(text.as_deref()?))));
     let facts: Vec<String> = facts.collect();
     format!("{} {}: {}{}", time(add.at), visible(&add.queue.to_string()), remote_sentence(add), facts.join(","))

@@ -164,6 +164,7 @@ fn setting(setting: &SettingChange) -> Option<Change> {
         }
         SettingChange::ReadOnly { on } => Change::new(switch(*on), "read-only mode"),
         SettingChange::Http { on } => Change::new(switch(*on), "the HTTP API"),
+        SettingChange::RedisPort { on } => Change::new(switch(*on), "the Redis port"),
         SettingChange::DedupWindow { .. } => Change::new(change, "when keys with a TTL are released"),
     })
 }

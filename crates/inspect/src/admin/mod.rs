@@ -11,6 +11,7 @@ pub(crate) mod queue_actions;
 pub(crate) mod queue_limits;
 pub(crate) mod queue_plan;
 pub(crate) mod queues;
+mod redis_port;
 pub(crate) mod rules;
 pub(crate) mod schedules;
 pub(crate) mod settings;

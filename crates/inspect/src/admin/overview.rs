@@ -3,7 +3,7 @@
 
 use crate::adds::row::client_label;
 use crate::admin::clients;
-use crate::api::view::{AlertSummary, BrokerState, DedupWindow, NavCounts, Notice, Overview};
+use crate::api::view::{AlertSummary, BrokerState, DedupWindow, NavCounts, Notice, Overview, RedisPortView};
 use crate::jobs::row::total_count;
 use crate::keys::health::Health;
 use crate::text::words::duration;
@@ -178,6 +178,7 @@ pub fn placeholder() -> Overview {
         host: String::new(),
         port: 0,
         http_url: None,
+        redis: RedisPortView::default(),
         data_file: None,
         data_bytes: 0,
         clock_offset_ms: None,

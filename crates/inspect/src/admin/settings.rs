@@ -5,7 +5,7 @@
 
 use crate::admin::http::{self, HttpHost};
 use crate::admin::transfer::{self, MovePlans};
-use crate::admin::{backup, ephemeral};
+use crate::admin::{backup, ephemeral, redis_port};
 use crate::api::view::{
     ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
 };
@@ -16,6 +16,7 @@ use onceover_broker::common::config::parse_path;
 use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use onceover_migrate::{Import, Move};
+use onceover_redis_server::RedisPort;
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -39,6 +40,9 @@ pub struct SavedSettings {
     /// Whether the HTTP API is on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub http: Option<bool>,
+    /// The Redis port, if it is on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redis_port: Option<u16>,
     /// When keys that have a TTL are released.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dedup_window: Option<DedupWindow>,
@@ -188,7 +192,7 @@ fn address(broker: &BrokerHandle) -> Option<SocketAddr> {
 }
 
 /// Changes one setting or runs a maintenance action. The error for an invalid value starts with the field's name.
-pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingChange) -> Outcome {
+pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, change: SettingChange) -> Outcome {
     let result = match change {
         SettingChange::Address { host, port } => set_address(broker, settings, &host, port)?,
         SettingChange::Tokens { tokens } => set_tokens(broker, settings, tokens),
@@ -235,6 +239,7 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
             }
         }
         SettingChange::Http { on } => http::switch(settings, on),
+        SettingChange::RedisPort { on } => redis_port::switch(broker, settings, redis, on),
         SettingChange::ReadOnly { on } => set_read_only(settings, on),
         SettingChange::DedupWindow { window } => {
             if !settings.is_persistent() {

@@ -3,7 +3,9 @@
 use crate::adds::row::Field;
 use crate::adds::search::build_filter;
 use crate::api::request::{AddsChip, AddsQuery};
-use crate::api::view::{AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, IdKind, Text};
+use crate::api::view::{
+    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, IdKind, Named, Text,
+};
 use crate::payload::{self, Needle};
 use crate::query::core_access::add_not_found;
 use crate::query::data::payload_text;
@@ -18,6 +20,17 @@ use crate::text::key::holder;
 use crate::text::words::{chip, decision_is, is_deduplicated, visible};
 use onceover_backend::{Add, Backend, Capability, Content, Decision, Key, KeyKind, StuckReason};
 use onceover_engine::model::key::DecisionCode;
+use serde_json::Value;
+
+/// The options that BullMQ sends under shorter names.
+const SHORT_OPTIONS: [(&str, &str); 6] = [
+    ("de", "deduplication"),
+    ("fpof", "failParentOnFailure"),
+    ("cpof", "continueParentOnFailure"),
+    ("idof", "ignoreDependencyOnFailure"),
+    ("rdof", "removeDependencyOnFailure"),
+    ("kl", "keepLogs"),
+];
 
 /// An add with the context needed to filter and display it.
 struct AddItem<'a> {
@@ -94,36 +107,53 @@ pub fn of_key(cache: &Cache, name: &KeyName, max: usize) -> Vec<AddRow> {
     cache.adds().filter(has_key).take(max).map(row).collect()
 }
 
-/// Returns an add's details, with its job's payload if the job still exists.
+/// Returns an add's details. If the server has no record of its payloads, they come from its job.
 pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
-    let (queue, job, is_duplicate) = {
-        let cache = connection.cache();
-        let add = cache.log.get(seq).ok_or_else(|| add_not_found(seq))?;
-        (add.queue.to_string(), add.job.clone(), is_deduplicated(code(&add.decision)))
+    let add = &connection.cache().log.get(seq).cloned().ok_or_else(|| add_not_found(seq))?;
+    let (data, owner_data, asked) = match connection.backend.load_add(add).await? {
+        Some(add) => (add.data, add.existing_data, add.options.as_ref().map(option_list).unwrap_or_default()),
+        None => {
+            let job = match &add.job {
+                Some(id) => connection.backend.job(&add.queue.to_string(), id).await?,
+                None => None,
+            };
+            let (recorded, stored) = (add.data.clone(), job.map(|job| job.job.data));
+            match add.decision {
+                // The payload waits for its own job, and was not discarded.
+                Decision::Deferred | Decision::DeferredUpdated if recorded.is_some() => (recorded, None, Vec::new()),
+                _ if is_deduplicated(code(&add.decision)) => (recorded, stored, Vec::new()),
+                _ => (stored.or(recorded), None, Vec::new()),
+            }
+        }
     };
-    let job = match job {
-        Some(id) => connection.backend.job(&queue, &id).await?,
-        None => None,
-    };
-    let data = job.map(|job| text(&job.job.data));
     let cache = connection.cache();
-    let add = cache.log.get(seq).ok_or_else(|| add_not_found(seq))?;
     let row = cache.add_row(&AddItem { seq, add, queue: cache.names.display(&add.queue), now: cache.now() });
-    let recorded = add.data.as_ref().map(text);
-    let (data, owner_data) = if is_duplicate { (recorded, data) } else { (data.or(recorded), None) };
     Ok(AddDetail {
         revision: cache.revision,
         now: cache.now(),
         row,
-        asked: Vec::new(),
+        asked,
         steps: Vec::new(),
         key_before: None,
         key_after: None,
-        data,
-        owner_data,
+        data: data.as_ref().map(text),
+        owner_data: owner_data.as_ref().map(text),
         answered: String::new(),
         can: connection.can(),
     })
+}
+
+/// Lists the options that have a value, with the names that BullMQ's documentation uses.
+fn option_list(options: &Content) -> Vec<Named> {
+    let Some(Value::Object(options)) = options.text().and_then(|json| json.parse().ok()) else {
+        return vec![Named { name: "options".to_owned(), value: text_or_size(options).into_owned() }];
+    };
+    let set = options.into_iter().filter(|(_, value)| !value.is_null());
+    let named = |(name, value): (String, Value)| {
+        let long_name = SHORT_OPTIONS.iter().find(|(short, _)| *short == name).map(|(_, long)| (*long).to_owned());
+        Named { name: long_name.unwrap_or(name), value: value.to_string() }
+    };
+    set.map(named).collect()
 }
 
 /// Formats a JSON value for the payload viewer.

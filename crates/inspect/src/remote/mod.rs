@@ -6,6 +6,7 @@
 mod activity;
 mod adds;
 mod alerts;
+pub mod built_in;
 mod cache;
 mod changes;
 mod compose;

@@ -1,7 +1,7 @@
 //! `EVAL`, `EVALSHA` and `SCRIPT`, and the log of the adds that scripts make.
 
 use super::{Args, Executor, Outcome, is, subcommand_error};
-use crate::recorder::PendingAdd;
+use crate::recorder::{Direction, PendingAdd, scheduled_add};
 use crate::state::{ScriptRun, State};
 use onceover_keyspace::{Error, Reply, number};
 use onceover_lua::{NO_SCRIPT, ScriptId};
@@ -13,15 +13,23 @@ fn split_keys(args: Args) -> Result<(Args, Args), Error> {
     args[3..].split_at_checked(count).ok_or(Error::fixed("ERR Number of keys can't be greater than number of args"))
 }
 
-/// Handles `ONCEOVER ADDS after count`.
+/// Handles `ONCEOVER ADDS AFTER|BEFORE number count [queue]`.
 pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
-    match args[1..] {
-        [name, after, count] if is(name, "adds") => {
-            let (db, count) = (state.client().db, usize::try_from(number::integer(count)?));
-            Ok(state.adds.page(db, number::integer(after)?, count.map_err(|_| Error::NOT_INTEGER)?))
-        }
-        _ => Err(subcommand_error(state, "onceover", args, &["adds"])),
+    if !is(args[1], "adds") {
+        return Err(subcommand_error(state, "onceover", args, &["adds"]));
     }
+    let (direction, start, count, queue) = match args[2..] {
+        [direction, start, count] => (direction, start, count, None),
+        [direction, start, count, queue] => (direction, start, count, Some(queue)),
+        _ => return Err(Error::arity("onceover|adds")),
+    };
+    let direction = match direction {
+        word if is(word, "after") => Direction::After,
+        word if is(word, "before") => Direction::Before,
+        _ => return Err(Error::SYNTAX),
+    };
+    let (db, count) = (state.client().db, usize::try_from(number::integer(count)?).map_err(|_| Error::NOT_INTEGER)?);
+    Ok(state.adds.page(db, queue, direction, number::integer(start)?, count))
 }
 
 impl Executor {
@@ -44,13 +52,11 @@ impl Executor {
         let reply = self.scripts.run(id, keys, args);
         let state = &mut *self.state();
         state.client().db = db;
-        if let Some(add) = add {
-            let mut fields = add.finish(&mut state.keyspace, &reply);
-            let (at, client) = (Reply::Integer(state.now), state.client());
-            fields.extend([("at", at), ("client", Reply::bulk(&client.address))]);
-            fields.extend((!client.name.is_empty()).then(|| ("clientName", Reply::bulk(&client.name))));
-            state.adds.push(db, fields);
-        }
+        let record = match add {
+            Some(add) => Some(add.finish(&mut state.keyspace, &reply)),
+            None => scheduled_add(&mut state.keyspace, db, keys, args, &reply),
+        };
+        record.into_iter().for_each(|record| state.record(record));
         reply
     }
 

@@ -1,7 +1,7 @@
 //! Derives an add's decision from what its script wrote. The codes are those of docs/decisions.md.
 
-use super::request::Request;
-use super::{shared_text, text};
+use super::Record;
+use super::request::{Request, find_prefix};
 use onceover_keyspace::{Bytes, Command, Keyspace, Reply, number};
 
 /// One database, read through ordinary commands.
@@ -90,9 +90,8 @@ impl<'a> PendingAdd<'a> {
         Some(PendingAdd { job: data.watch(&[prefix, &id]), request, db, id, owner })
     }
 
-    /// Returns the fields of the add's record.
-    pub(crate) fn finish(self, keyspace: &mut Keyspace, reply: &Reply) -> Vec<(&'static str, Reply)> {
-        let (PendingAdd { request, db, id, job, owner }, mut fields) = (self, Vec::with_capacity(14));
+    pub(crate) fn finish(self, keyspace: &mut Keyspace, reply: &Reply) -> Record {
+        let PendingAdd { request, db, id, job, owner } = self;
         let mut data = Data(keyspace, db);
         let (job_name, job, has_custom_id) = (job.name.clone(), data.finish(job), !request.custom_id.is_empty());
         let owner = owner.map(|owner| {
@@ -100,46 +99,66 @@ impl<'a> PendingAdd<'a> {
             (owner.id, owner.data, [owner.job, owner.key, owner.deferred_add].map(|key| data.finish(key)), expires)
         });
         let returned = if let Reply::Bulk(id) = reply { Some(id) } else { None };
-        let (decision, existing_data) = match (owner, reply) {
-            (_, Reply::Error(_) | Reply::Integer(..0)) => {
-                fields.push((
-                    "error",
-                    if let Reply::Error(error) = reply { text(error.0.as_bytes()) } else { reply.clone() },
-                ));
-                ("rejected", None)
+        let (mut error, mut replaced_job, mut existing_data) = (None, None, None);
+        let decision = match (owner, reply) {
+            (_, Reply::Error(cause)) => {
+                error = Some(cause.0.to_string());
+                "rejected.invalid"
+            }
+            (_, Reply::Integer(code @ ..0)) => {
+                error = Some(code.to_string());
+                "rejected.invalid"
             }
             _ if returned == Some(&id) && has_custom_id && matches!(job, Effect::Kept | Effect::Changed) => {
-                ("existing.job_id", data.string(&[b"hget", &job_name, b"data"]))
+                existing_data = data.string(&[b"hget", &job_name, b"data"]);
+                "existing.job_id"
             }
-            (Some((owner, data, [Effect::Deleted, ..], _)), _) if returned == Some(&id) && job == Effect::Created => {
-                fields.push(("replacedJob", shared_text(owner)));
-                ("replaced", data)
+            (Some((owner, _, [Effect::Deleted, ..], _)), _) if returned == Some(&id) && job == Effect::Created => {
+                replaced_job = Some(owner);
+                "replaced"
             }
-            _ if returned == Some(&id) && matches!(job, Effect::Created | Effect::Changed) => ("created", None),
-            (Some((owner, data, [_, key, deferred_add], expires)), _) if returned == Some(&owner) => {
-                let decision = match deferred_add {
-                    Effect::Created => "next.held",
-                    Effect::Changed => "next.updated",
-                    _ if key == Effect::Changed && expires => "extended",
-                    _ => "existing.key",
-                };
-                (decision, data)
-            }
-            _ => ("unknown", None),
+            _ if returned == Some(&id) && matches!(job, Effect::Created | Effect::Changed) => "created",
+            (Some((owner, data, [_, key, deferred_add], expires)), _) if returned == Some(&owner) => match deferred_add
+            {
+                Effect::Created => "next.held",
+                Effect::Changed => "next.updated",
+                Effect::Absent | Effect::Deleted | Effect::Kept => {
+                    existing_data = data;
+                    if key == Effect::Changed && expires { "extended" } else { "existing.key" }
+                }
+            },
+            _ => "unknown",
         };
-        fields.extend([
-            ("decision", Reply::bulk(decision)),
-            ("queue", text(&request.prefix[..request.prefix.len() - 1])),
-            ("data", text(request.data)),
-            ("options", text(request.options)),
-        ]);
-        let optional = [
-            ("job", returned.cloned().map(shared_text)),
-            ("name", request.name.map(text)),
-            ("key", request.key.map(text)),
-            ("existingData", existing_data.map(shared_text)),
-        ];
-        fields.extend(optional.into_iter().filter_map(|(name, value)| Some((name, value?))));
-        fields
+        let mut record = Record::new(request.prefix, decision);
+        record.set("name", request.name);
+        record.set("key", request.key);
+        record.set("data", Some(request.data));
+        record.set("options", Some(request.options));
+        record.set("job", returned.cloned());
+        record.set("replacedJob", replaced_job);
+        record.set("existingData", existing_data.filter(|existing| **existing != *request.data));
+        record.set("error", error.as_deref().map(str::as_bytes));
+        record
     }
+}
+
+/// Returns the record of the job that a scheduler's script has created. Such a script returns an ID only if it has created the job.
+pub(crate) fn scheduled_add(
+    keyspace: &mut Keyspace,
+    db: u8,
+    keys: &[&[u8]],
+    args: &[&[u8]],
+    reply: &Reply,
+) -> Option<Record> {
+    let first = if let Reply::Array(items) = reply { items.first()? } else { reply };
+    let Reply::Bulk(id) = first else { return None };
+    let prefix = id.starts_with(b"repeat:").then(|| find_prefix(keys, args))??;
+    let (mut data, job) = (Data(keyspace, db), [prefix, id].concat());
+    let name = data.string(&[b"hget", &job, b"name"])?;
+    let mut record = Record::new(prefix, "created");
+    record.set("name", Some(name));
+    record.set("data", data.string(&[b"hget", &job, b"data"]));
+    record.set("options", data.string(&[b"hget", &job, b"opts"]));
+    record.set("job", Some(Bytes::clone(id)));
+    Some(record)
 }

@@ -65,7 +65,7 @@ pub use schedules::{ScheduleRow, SchedulesView};
 pub use settings::{DataChoice, DataKind, SettingChange, SettingsView};
 pub use system::{
     BrokerState, ClientProcess, ClientRole, ClientsView, ConfigureQueue, DedupWindow, Lease, NavCounts, Notice,
-    Overview, ProtocolProblem, QueueConfig, QueueRow, QueuesView, WorkerRow,
+    Overview, ProtocolProblem, QueueConfig, QueueRow, QueuesView, RedisPortView, WorkerRow,
 };
 pub use webhooks::{WebhookRow, WebhooksView};
 pub use what_if::{ActiveRule, WhatIfAdd, WhatIfField, WhatIfGroup, WhatIfQueue, WhatIfValue, WhatIfView};

@@ -135,6 +135,10 @@ pub enum SettingChange {
     Http {
         on: bool,
     },
+    /// Opens or closes the Redis port.
+    RedisPort {
+        on: bool,
+    },
     /// Takes effect after a restart.
     DedupWindow {
         window: DedupWindow,

@@ -20,6 +20,9 @@ pub struct Overview {
     pub port: u16,
     /// Absent while the HTTP API is disabled.
     pub http_url: Option<String>,
+    /// Empty on a connection.
+    #[serde(default)]
+    pub redis: RedisPortView,
     /// Absent for an in-memory database.
     pub data_file: Option<String>,
     pub data_bytes: u64,
@@ -53,6 +56,21 @@ pub struct Overview {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub place: Option<Box<ConnectionView>>,
+}
+
+/// The local broker's port for Redis clients.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct RedisPortView {
+    /// The address for clients. Absent while the port is off.
+    pub url: Option<String>,
+    /// The built-in connections, starting with the one to database 0.
+    pub connections: Vec<super::SavedConnection>,
+    /// The address of a connection that has received an add.
+    pub adds_at: Option<String>,
+    /// Why the port could not be opened, or which unsupported commands clients have sent.
+    pub warning: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,0 +1,227 @@
+//! Reads the add log of an Onceover broker's Redis port, which has the exact request and decision of every add.
+
+use crate::connection::{Connection, locked};
+use crate::describe::schedule;
+use crate::duplicates::is_scheduled;
+use crate::flavor::{self, Flavor};
+use crate::jobs::label;
+use crate::keyspace::Keyspace;
+use crate::servers::Servers;
+use crate::value::{list, number, text};
+use crate::{BullMq, lookup, queues};
+use onceover_backend::{
+    Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages,
+    QueueName, Verdict, async_trait,
+};
+use redis::{Pipeline, Value};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The server also ends a page after 1 MiB.
+const PAGE_ADDS_MAX: usize = 1_000;
+/// How many pages of new adds one call reads to catch up.
+const LIVE_PAGES_MAX: usize = 10;
+
+/// Past adds, newest first, or new adds, oldest first.
+pub struct LoggedAdds {
+    backend: BullMq,
+    queue: Option<String>,
+    keyspace: Option<Keyspace>,
+    mode: AddsMode,
+    /// The number that the next page starts from.
+    cursor: Option<i64>,
+    /// Whether the server has dropped new adds before they were read.
+    has_gap: bool,
+}
+
+struct Response {
+    /// The numbers of the last record that the server has dropped, and of its newest one.
+    dropped: i64,
+    newest: i64,
+    adds: Vec<Add>,
+}
+
+impl LoggedAdds {
+    pub fn new(backend: BullMq, queue: Option<&str>, mode: AddsMode) -> LoggedAdds {
+        LoggedAdds { backend, queue: queue.map(str::to_owned), keyspace: None, mode, cursor: None, has_gap: false }
+    }
+
+    /// Returns the adds after the cursor, and the next cursor. The first call only finds the end of the log.
+    async fn read_new(&mut self, conn: &Connection) -> Result<(Vec<Add>, i64), Error> {
+        let Some(mut cursor) = self.cursor else {
+            return Ok((Vec::new(), fetch(conn, None, "AFTER", 0, 0).await?.newest));
+        };
+        let mut found = Vec::new();
+        for _ in 0..LIVE_PAGES_MAX {
+            let Response { dropped, newest, adds } =
+                fetch(conn, self.keyspace.as_ref(), "AFTER", cursor, PAGE_ADDS_MAX).await?;
+            self.has_gap |= dropped > cursor;
+            cursor = adds.last().and_then(position).unwrap_or(newest);
+            found.extend(adds);
+            if cursor == newest {
+                break;
+            }
+        }
+        Ok((found, cursor))
+    }
+
+    /// Sets [`Add::held_key`] for the duplicates whose key or job ID is still held by the same job.
+    async fn attach_keys(&self, conn: &Connection, adds: &mut [Add]) -> Result<(), Error> {
+        let unread: BTreeMap<_, Key> = adds.iter().filter_map(unread_key).map(|key| (name(&key), key)).collect();
+        let unread: Vec<Key> = unread.into_values().collect();
+        let mut held = BTreeMap::new();
+        for key in lookup::refresh(&self.backend.servers, &unread).await?.into_iter().flatten() {
+            let keyspace = Keyspace::from(&key.queue);
+            // Bull leaves no trace of a duplicate, so its key list depends on the adds that were seen.
+            if key.kind == KeyKind::JobId && flavor::of(conn, &keyspace).await? == Flavor::Bull {
+                locked(&self.backend.bull).record_blocking_id(&keyspace, &key.key);
+            }
+            if key.kind == KeyKind::Key || key.verdict() == Verdict::Retained {
+                held.insert(name(&key), key);
+            }
+        }
+        for add in adds {
+            let key = unread_key(add).and_then(|key| held.get(&name(&key)));
+            add.held_key = key.filter(|key| key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref()).cloned();
+        }
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl Pages<Add> for LoggedAdds {
+    async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
+        if let (Some(queue), None) = (&self.queue, &self.keyspace) {
+            self.keyspace = Some(queues::resolve(&self.backend.servers, queue).await?.1);
+        }
+        let conn = self.backend.servers.any().await?;
+        let (mut rows, cursor) = if self.mode == AddsMode::Past {
+            let before = self.cursor.unwrap_or(i64::MAX);
+            let adds = fetch(&conn, self.keyspace.as_ref(), "BEFORE", before, PAGE_ADDS_MAX).await?.adds;
+            let Some(oldest) = adds.last().and_then(position) else { return Ok(None) };
+            (adds, oldest)
+        } else {
+            self.read_new(&conn).await?
+        };
+        self.attach_keys(&conn, &mut rows).await?;
+        self.cursor = Some(cursor);
+        Ok(Some(Page { rows, scanned: 0, total: None }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        let error = Error::new(ErrorKind::Other, "The server dropped them from its add log before they were read.");
+        self.has_gap.then(|| Omission::Unreadable { part: "some adds".to_owned(), error }).into_iter().collect()
+    }
+}
+
+/// Reads one add again, unless the server has dropped it.
+pub async fn load(servers: &Servers, add: &Add) -> Result<Option<Add>, Error> {
+    let Some(number) = position(add) else { return Ok(None) };
+    let mut adds = fetch(&servers.any().await?, None, "AFTER", number - 1, 1).await?.adds;
+    Ok(adds.pop().filter(|found| found.id == add.id))
+}
+
+async fn fetch(
+    conn: &Connection,
+    queue: Option<&Keyspace>,
+    direction: &str,
+    start: i64,
+    count: usize,
+) -> Result<Response, Error> {
+    let mut command = Pipeline::new();
+    command.cmd("ONCEOVER").arg("ADDS").arg(direction).arg(start).arg(count).arg(queue.map(Keyspace::base));
+    let invalid = || Error::new(ErrorKind::Other, "The server's add log has an unknown format.");
+    let responses = conn.query(&command).await?;
+    let Some([dropped, newest, records]) = responses.first().map(list) else { return Err(invalid()) };
+    let records: Vec<Record> = list(records).iter().map(|record| Record(list(record))).collect();
+    // Only a detected queue knows whether a colon is part of its name.
+    let bases: BTreeSet<String> = records.iter().filter_map(|record| record.text("queue")).collect();
+    flavor::queues(conn, &bases.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+    let adds = records.iter().map(|record| record.parse(conn)).collect::<Option<_>>().ok_or_else(invalid)?;
+    let (dropped, newest) = number(dropped).zip(number(newest)).ok_or_else(invalid)?;
+    Ok(Response { dropped, newest, adds })
+}
+
+/// Alternating names and values.
+struct Record<'a>(&'a [Value]);
+
+impl Record<'_> {
+    fn field(&self, name: &str) -> Option<&Value> {
+        let has_name = |pair: &&[Value]| matches!(&pair[0], Value::BulkString(found) if found == name.as_bytes());
+        self.0.chunks_exact(2).find(has_name).map(|pair| &pair[1])
+    }
+
+    /// A number stands for a value of that many bytes, which was too large to record.
+    fn content(&self, name: &str) -> Option<Content> {
+        match self.field(name)? {
+            Value::BulkString(bytes) => Some(Content::from(&*String::from_utf8_lossy(bytes))),
+            size => Some(Content::not_loaded(number(size).and_then(|size| size.try_into().ok()))),
+        }
+    }
+
+    fn text(&self, name: &str) -> Option<String> {
+        self.content(name)?.text().map(str::to_owned)
+    }
+
+    fn parse(&self, conn: &Connection) -> Option<Add> {
+        let (id, at) = (text(self.field("number")?)?, number(self.field("at")?)?);
+        let (queue, decision) =
+            (flavor::keyspace(conn, &self.text("queue")?), Decision::parse(&self.text("decision")?));
+        let (job, data, address) = (self.text("job"), self.content("data"), self.text("client")?);
+        let existing_data = self.content("existingData").filter(|existing| !is_same_json(existing, data.as_ref()));
+        let explanation = match decision {
+            Decision::Unknown => Some("Unknown: the script's writes match none of the known decisions.".to_owned()),
+            _ => self.text("error").map(|error| rejection(&error)),
+        };
+        Some(Add {
+            schedule: job.as_deref().and_then(schedule),
+            job,
+            key: self.text("key"),
+            replaced_job: self.text("replacedJob"),
+            name: self.content("name").map(label),
+            data,
+            options: self.content("options"),
+            is_payload_discarded: existing_data.is_some(),
+            existing_data,
+            client: Some(self.text("clientName").map_or(address.clone(), |name| format!("{name} ({address})"))),
+            explanation,
+            ..Add::new(queue.queue(), at, id, decision)
+        })
+    }
+}
+
+/// Ignores spacing and the order of fields. The server has already compared the bytes.
+fn is_same_json(first: &Content, second: Option<&Content>) -> bool {
+    let parse = |value: &Content| value.text()?.parse::<serde_json::Value>().ok();
+    parse(first).is_some_and(|first| Some(first) == second.and_then(parse))
+}
+
+/// Explains the error code that an add script returned, or repeats its error.
+fn rejection(error: &str) -> String {
+    match error {
+        "-5" => "Rejected: the parent job does not exist.".to_owned(),
+        "-7" => "Rejected: a job with this ID already has another parent.".to_owned(),
+        _ => format!("Rejected: the script returned the error `{error}`."),
+    }
+}
+
+fn position(add: &Add) -> Option<i64> {
+    add.id.parse().ok()
+}
+
+/// Returns the key or job ID that made an add a duplicate, with no details.
+fn unread_key(add: &Add) -> Option<Key> {
+    let (queue, job) = (add.queue.clone(), add.job.clone()?);
+    match add.decision {
+        Decision::ExistingJobId => {
+            (!is_scheduled(&job)).then(|| Key::job_id(queue, Owner::new(job, JobState::Gone), 0))
+        }
+        Decision::ExistingKey | Decision::Extended | Decision::Deferred | Decision::DeferredUpdated => {
+            Some(Key::new(queue, add.key.clone()?, None, 0))
+        }
+        Decision::Created | Decision::Replaced | Decision::Unknown | Decision::Other(_) => None,
+    }
+}
+
+fn name(key: &Key) -> (QueueName, KeyKind, String) {
+    (key.queue.clone(), key.kind, key.key.clone())
+}

@@ -1,0 +1,21 @@
+//! Turns the local broker's Redis port on and off.
+
+use crate::admin::settings::{Settings, capitalize};
+use crate::api::view::{ActionResult, RefusalCode};
+use crate::query::core_access::{done, refused};
+use onceover_broker::BrokerHandle;
+use onceover_redis_server::RedisPort;
+
+/// Opens or closes the port, and saves the choice for the next start.
+pub fn switch(broker: &BrokerHandle, settings: &Settings, port: &RedisPort, on: bool) -> ActionResult {
+    let (number, message) = if on {
+        match port.open_any(broker) {
+            Ok(address) => (Some(address.port()), format!("Listening for Redis clients on {address}.")),
+            Err(error) => return refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
+        }
+    } else {
+        port.close();
+        (None, "The Redis port is off. Its data is kept.".to_owned())
+    };
+    ActionResult { detail: settings.save(|saved| saved.redis_port = number), ..done(message) }
+}

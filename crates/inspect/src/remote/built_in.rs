@@ -1,0 +1,53 @@
+//! The built-in connections to the local broker's Redis port. They behave like saved, writable ones while the port is open.
+
+use crate::api::view::{Environment, Overview, RedisPortView};
+use crate::remote::saved::record::Record;
+use crate::text::words::code;
+use onceover_connect::ServerUrl;
+use onceover_redis_server::{PortStatus, RedisPort};
+
+const NAME: &str = "Local BullMQ";
+
+/// Returns the connections to database 0 and to each other database that has received an add.
+fn records(status: &PortStatus) -> impl Iterator<Item = (u8, Record)> {
+    let databases = [0].into_iter().chain(status.usage.databases.iter().copied().filter(|database| *database != 0));
+    databases.filter_map(|database| {
+        let url = ServerUrl::parse(&format!("redis://{}/{database}", status.address?)).ok()?;
+        let mut record = Record::new(&url, None);
+        record.id = format!("built-in-{database}");
+        record.name = if database == 0 { NAME.to_owned() } else { format!("{NAME}, database {database}") };
+        (record.environment, record.read_only) = (Environment::Development, false);
+        Some((database, record))
+    })
+}
+
+/// Returns the built-in connection that has this redacted address.
+pub fn find(port: &RedisPort, address: &str) -> Option<Record> {
+    records(&port.status()).map(|(_, record)| record).find(|record| record.address() == address)
+}
+
+pub fn view(port: &RedisPort) -> RedisPortView {
+    let status = port.status();
+    let with_adds = records(&status).find(|(database, _)| status.usage.databases.contains(database));
+    RedisPortView {
+        url: port.url(),
+        connections: records(&status).map(|(_, record)| record.view()).collect(),
+        adds_at: with_adds.map(|(_, record)| record.address()),
+        warning: warning(&status),
+    }
+}
+
+/// Adds the port's warning to the overview of a built-in connection.
+pub fn add_warning(port: &RedisPort, address: &str, overview: &mut Overview) {
+    if let Some(connection) = overview.place.as_mut().filter(|_| find(port, address).is_some()) {
+        connection.warnings.extend(warning(&port.status()));
+    }
+}
+
+fn warning(status: &PortStatus) -> Option<String> {
+    if let Some(error) = &status.error {
+        return Some(format!("The server is off: {error}"));
+    }
+    let commands: Vec<String> = status.usage.unsupported.iter().map(|name| code(name)).collect();
+    (!commands.is_empty()).then(|| format!("Clients sent unsupported Redis commands: {}.", commands.join(", ")))
+}

@@ -1,0 +1,122 @@
+//! The newest records, in memory, and the pages of `ONCEOVER ADDS`.
+
+use onceover_keyspace::{Bytes, Reply};
+use onceover_wire::json::to_json;
+use onceover_wire::msgpack::{Raw, Value};
+use std::collections::VecDeque;
+
+const RECORDS_MAX: usize = 20_000;
+const LOG_BYTES_MAX: usize = 64 << 20;
+/// A page ends with the record that exceeds this size.
+const PAGE_BYTES: usize = 1 << 20;
+/// A longer field is recorded as its length.
+const FIELD_BYTES_MAX: usize = 256 << 10;
+
+/// One add. `crates/bullmq/src/add_log.rs` reads its fields.
+pub(crate) struct Record {
+    /// Such as `bull:mail`.
+    queue: Bytes,
+    decision: &'static str,
+    fields: Vec<(&'static str, Reply)>,
+    bytes: usize,
+}
+
+impl Record {
+    /// `prefix` ends with a colon.
+    pub(super) fn new(prefix: &[u8], decision: &'static str) -> Record {
+        let queue = Bytes::from(&prefix[..prefix.len() - 1]);
+        Record { bytes: queue.len(), queue, decision, fields: Vec::with_capacity(9) }
+    }
+
+    pub(crate) fn set(&mut self, name: &'static str, value: Option<impl AsRef<[u8]> + Into<Bytes>>) {
+        let Some(value) = value else { return };
+        let len = value.as_ref().len();
+        if len > FIELD_BYTES_MAX {
+            self.fields.push((name, Reply::count(len)));
+        } else {
+            self.bytes += len;
+            self.fields.push((name, Reply::Bulk(value.into())));
+        }
+    }
+}
+
+struct Entry {
+    number: i64,
+    db: u8,
+    at: i64,
+    record: Record,
+}
+
+impl Entry {
+    fn reply(&self) -> Reply {
+        let Record { queue, decision, fields, .. } = &self.record;
+        let fixed = [
+            ("number", Reply::Integer(self.number)),
+            ("at", Reply::Integer(self.at)),
+            ("queue", Reply::Bulk(Bytes::clone(queue))),
+            ("decision", Reply::bulk(decision)),
+        ];
+        // Options are converted here because most records are never read.
+        let fields = fields.iter().map(|(name, value)| match value {
+            Reply::Bulk(options) if *name == "options" => (*name, as_json(options)),
+            _ => (*name, value.clone()),
+        });
+        Reply::Map(fixed.into_iter().chain(fields).flat_map(|(name, value)| [Reply::bulk(name), value]).collect())
+    }
+}
+
+/// BullMQ sends MessagePack, Bull 3 sends JSON, and Bull 4 sends JSON in a MessagePack string.
+fn as_json(options: &[u8]) -> Reply {
+    match Raw::parse(options).map(Raw::value) {
+        Ok(Value::Str(json)) => Reply::bulk(json),
+        Ok(_) => Reply::bulk(to_json(options)),
+        Err(_) => Reply::bulk(options),
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Direction {
+    /// Oldest first.
+    After,
+    /// Newest first.
+    Before,
+}
+
+#[derive(Default)]
+pub(crate) struct AddLog {
+    entries: VecDeque<Entry>,
+    bytes: usize,
+    last_number: i64,
+}
+
+impl AddLog {
+    pub(crate) fn push(&mut self, db: u8, at: i64, record: Record) {
+        self.last_number += 1;
+        self.bytes += record.bytes;
+        self.entries.push_back(Entry { number: self.last_number, db, at, record });
+        while self.entries.len() > RECORDS_MAX || self.bytes > LOG_BYTES_MAX {
+            self.bytes -= self.entries.pop_front().map_or(0, |entry| entry.record.bytes);
+        }
+    }
+
+    /// Returns the numbers of the last dropped record and of the newest one, and the records that follow `number` in a direction.
+    pub(crate) fn page(&self, db: u8, queue: Option<&[u8]>, direction: Direction, number: i64, count: usize) -> Reply {
+        let entries: &mut dyn Iterator<Item = &Entry> = match direction {
+            Direction::After => &mut self.entries.range(self.entries.partition_point(|entry| entry.number <= number)..),
+            Direction::Before => {
+                &mut self.entries.range(..self.entries.partition_point(|entry| entry.number < number)).rev()
+            }
+        };
+        let is_wanted = |entry: &&Entry| entry.db == db && queue.is_none_or(|queue| *queue == *entry.record.queue);
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        for entry in entries.filter(is_wanted).take(count) {
+            found.push(entry.reply());
+            bytes += entry.record.bytes;
+            if bytes > PAGE_BYTES {
+                break;
+            }
+        }
+        let dropped = self.entries.front().map_or(self.last_number, |entry| entry.number - 1);
+        Reply::Array(vec![Reply::Integer(dropped), Reply::Integer(self.last_number), Reply::Array(found)])
+    }
+}

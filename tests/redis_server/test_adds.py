@@ -1,0 +1,82 @@
+"""Every add on the Redis port is recorded, and listed with its exact decision."""
+from types import SimpleNamespace
+
+import msgpack
+import pytest
+
+from attach.servers import Program, onceoverd, rows
+from kit.assertions import contains, same
+from redis_server.test_libraries import run
+
+
+def summary(add):
+    return " ".join(str(add.get(field) or "-") for field in ["data", "decision", "job", "key", "existingData"])
+
+
+def records(client, *words):
+    dropped, newest, found = client("ONCEOVER", "ADDS", *words)
+    return dropped, newest, [dict(zip([name.decode() for name in record[::2]], record[1::2], strict=True)) for record in found]
+
+
+@pytest.mark.parametrize("library", ["bullmq5", "bullmq6"])
+def test_every_decision_of_bullmq(server, library):
+    jobs = run(library, server.redis_url, "everyDecision")["everyDecision"]
+    adds = rows("adds", server.redis_url, "--queue", "everyDecision")
+    same([summary(add) for add in adds], [
+        "1 created 1 last -", "2 next.held 1 last -", "3 next.updated 1 last -",
+        "4 created custom - -", "5 existing.job_id custom - 4",
+        "6 created 6 simple -", "7 existing.key 6 simple 6",
+        "8 created 8 extend -", "9 extended 8 extend 8",
+        "10 created 10 replace -", "11 replaced 11 replace -",
+        "12 created 12 silent -", "13 existing.key 12 silent 12",
+        "15 created parent - -", "14 created child - -", "16 rejected.invalid - - -",
+    ])
+    stored = {add["job"]: add["data"] for add in adds if add["decision"] in ("created", "replaced")}
+    del stored[adds[10]["removed"]]
+    same(stored, jobs)
+    same(adds[9]["options"]["delay"], 3_600_000)
+    contains(adds[0]["client"], "127.0.0.1:")
+    contains(adds[6]["why"], "job `6` (waiting) holds", "different payload")
+    contains(adds[-1]["why"], "the parent job does not exist")
+    same(rows("adds", f"{server.redis_url}/1"), [])
+    with server.client() as client:
+        same(client.info("unsupported_commands"), "")
+
+
+def test_adds_of_bull(server):
+    run("bull4", server.redis_url, "bullOrder bullDebounce")
+    duplicates = [add for add in rows("adds", server.redis_url) if add["decision"] != "created"]
+    same([summary(add) for add in duplicates], ["2 existing.job_id custom - 1", "2 existing.key 1 user:42 1"])
+    same(duplicates[0]["options"]["jobId"], "custom")
+
+
+@pytest.mark.parametrize("library", ["bullmq5", "bullmq6"])
+def test_jobs_of_a_scheduler(server, library):
+    with Program(SimpleNamespace(url=server.redis_url)) as program:
+        program.ask("schedule", library, "bull", "reports", id="nightly", repeat={"every": 3_600_000})
+        first = program.ask("take", library, "bull", "reports")
+    adds = rows("adds", server.redis_url)
+    same([(add["decision"], add["schedule"]) for add in adds], [("created", "nightly")] * 2)
+    same(adds[0]["job"], first)
+
+
+def test_payloads_that_differ_only_in_their_order_are_equal(server):
+    with Program(SimpleNamespace(url=server.redis_url)) as program:
+        for data in ({"a": 1, "b": 2}, {"b": 2, "a": 1}):
+            program.ask("send", "bullmq6", "bull", "mail", name="n", data=data, options={"jobId": "once"})
+    duplicate = rows("adds", server.redis_url)[1]
+    same((duplicate["decision"], "existingData" in duplicate), ("existing.job_id", False))
+    contains(onceoverd("why", server.redis_url, "--queue", "mail", "once")[1], "Blocked by an unfinished job")
+
+
+def test_the_add_log_is_bounded_and_does_not_guess(server):
+    add = ["EVAL", "return 'elsewhere'", 1, "bull:mail:id", msgpack.packb(["bull:mail:", "", "job"])]
+    with server.client() as client:
+        same(client(*add[:-1], b"\x93\xdd\xff\xff\xff\xff", "{}", ""), b"elsewhere")
+        same(client(*add, "x" * 300_000, ""), b"elsewhere")
+        same([(record["decision"], record["data"]) for record in records(client, "AFTER", 0, 9)[2]], [(b"unknown", 300_000)])
+        client.pipeline([[*add, "x" * 250_000, ""]] * 300)
+        dropped, newest, page = records(client, "AFTER", 0, 100)
+        assert 0 < dropped < 100 and page[0]["number"] == dropped + 1 and len(page) < 6
+        same([record["number"] for record in records(client, "BEFORE", newest, 2, "bull:mail")[2]], [300, 299])
+        same(records(client, "BEFORE", newest, 2, "bull:other")[2], [])
