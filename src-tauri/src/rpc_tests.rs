@@ -144,7 +144,7 @@ fn the_redis_port_is_remembered() {
     std::fs::write(&file, r#"{"redisPort": 0}"#).unwrap();
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
     let rpc = |request| invoke(&window, "rpc", json!({ "request": request })).unwrap();
-    let address = || rpc(json!({ "type": "overview" }))["redis"]["url"].clone();
+    let address = || rpc(json!({ "type": "overview" }))["redis"]["connections"][0]["address"].clone();
     let switch = |on: bool| {
         assert_eq!(rpc(json!({ "type": "changeSetting", "change": { "setting": "redisPort", "on": on } }))["ok"], true);
         serde_json::from_slice::<Value>(&std::fs::read(&file).unwrap()).unwrap()["redisPort"].clone()

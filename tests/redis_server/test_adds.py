@@ -60,6 +60,19 @@ def test_jobs_of_a_scheduler(server, library):
     same(adds[0]["job"], first)
 
 
+@pytest.mark.parametrize(("library", "scenario"), [("bullmq6", "addWithKey"), ("bull4", "bullDebounce")])
+def test_our_own_adds_and_a_flush(server, library, scenario):
+    url = server.redis_url
+    run(library, url, scenario)
+    for key in ("user:7", "user:7"):
+        same(onceoverd("add", url, scenario, "--data", "7", "--key", key, "--yes")[0], 0)
+    created, duplicate = rows("adds", url)[-2:]
+    same([summary(created), summary(duplicate)], [f"7 {decision} {created['job']} user:7 -" for decision in ("created", "existing.key")])
+    with server.client() as client:
+        client("FLUSHALL")
+    same(rows("adds", url), [])
+
+
 def test_payloads_that_differ_only_in_their_order_are_equal(server):
     with Program(SimpleNamespace(url=server.redis_url)) as program:
         for data in ({"a": 1, "b": 2}, {"b": 2, "a": 1}):

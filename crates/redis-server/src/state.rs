@@ -122,7 +122,11 @@ impl State {
     pub(crate) fn execute(&mut self, command: &Command, args: &[&[u8]]) -> (Reply, Option<Wait>) {
         let db = self.client().db;
         self.peak_memory = self.peak_memory.max(self.keyspace.memory());
-        self.keyspace.execute(db, command, args)
+        let outcome = self.keyspace.execute(db, command, args);
+        if matches!(command.name, "flushall" | "flushdb") && outcome.0 == Reply::OK {
+            self.adds.flush((command.name == "flushdb").then_some(db));
+        }
+        outcome
     }
 
     /// Finds a command and checks its number of arguments.

@@ -6,11 +6,7 @@ import type { SavedConnection } from "./SavedConnection";
  */
 export type RedisPortView = { 
 /**
- * The address for clients. Absent while the port is off.
- */
-url: string | null, 
-/**
- * The built-in connections, starting with the one to database 0.
+ * The built-in connections, starting with the one to database 0. Empty while the port is off.
  */
 connections: Array<SavedConnection>, 
 /**

@@ -9,7 +9,7 @@
   let { port }: { port: RedisPortView } = $props();
 
   let error = $state('');
-  const address = $derived(port.url);
+  const address = $derived(port.connections[0]?.address);
 
   async function toggle({ currentTarget: input }: { currentTarget: HTMLInputElement }): Promise<void> {
     const { ok, message } = await changeSetting({ setting: 'redisPort', on: input.checked });
@@ -32,7 +32,7 @@
       <button
         class="link push"
         type="button"
-        onclick={() => goAt(port.addsAt ?? port.connections[0]!.address, port.addsAt ? 'adds' : 'queues')}
+        onclick={() => goAt(port.addsAt ?? address, port.addsAt ? 'adds' : 'queues')}
         >Show {port.addsAt ? 'adds' : 'queues'}</button
       >
     </p>

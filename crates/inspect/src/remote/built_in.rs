@@ -12,7 +12,8 @@ const NAME: &str = "Local BullMQ";
 fn records(status: &PortStatus) -> impl Iterator<Item = (u8, Record)> {
     let databases = [0].into_iter().chain(status.usage.databases.iter().copied().filter(|database| *database != 0));
     databases.filter_map(|database| {
-        let url = ServerUrl::parse(&format!("redis://{}/{database}", status.address?)).ok()?;
+        let path = if database == 0 { String::new() } else { format!("/{database}") };
+        let url = ServerUrl::parse(&format!("redis://{}{path}", status.address?)).ok()?;
         let mut record = Record::new(&url, None);
         record.id = format!("built-in-{database}");
         record.name = if database == 0 { NAME.to_owned() } else { format!("{NAME}, database {database}") };
@@ -30,7 +31,6 @@ pub fn view(port: &RedisPort) -> RedisPortView {
     let status = port.status();
     let with_adds = records(&status).find(|(database, _)| status.usage.databases.contains(database));
     RedisPortView {
-        url: port.url(),
         connections: records(&status).map(|(_, record)| record.view()).collect(),
         adds_at: with_adds.map(|(_, record)| record.address()),
         warning: warning(&status),

@@ -53,7 +53,7 @@ impl Executor {
         let state = &mut *self.state();
         state.client().db = db;
         let record = match add {
-            Some(add) => Some(add.finish(&mut state.keyspace, &reply)),
+            Some(add) => add.finish(&mut state.keyspace, &reply),
             None => scheduled_add(&mut state.keyspace, db, keys, args, &reply),
         };
         record.into_iter().for_each(|record| state.record(record));

@@ -71,7 +71,12 @@ pub(crate) struct PendingAdd<'a> {
 
 impl<'a> PendingAdd<'a> {
     /// Returns `None` unless the script is an add. Otherwise, [`PendingAdd::finish`] must follow.
-    pub(crate) fn begin(keyspace: &mut Keyspace, db: u8, keys: &[&[u8]], args: &[&'a [u8]]) -> Option<PendingAdd<'a>> {
+    pub(crate) fn begin(
+        keyspace: &mut Keyspace,
+        db: u8,
+        keys: &[&'a [u8]],
+        args: &[&'a [u8]],
+    ) -> Option<PendingAdd<'a>> {
         let (request, mut data) = (Request::parse(keys, args)?, Data(keyspace, db));
         let prefix = request.prefix;
         let id: Bytes = if request.custom_id.is_empty() {
@@ -90,7 +95,8 @@ impl<'a> PendingAdd<'a> {
         Some(PendingAdd { job: data.watch(&[prefix, &id]), request, db, id, owner })
     }
 
-    pub(crate) fn finish(self, keyspace: &mut Keyspace, reply: &Reply) -> Record {
+    /// Returns `None` if the script declined the add before it wrote anything.
+    pub(crate) fn finish(self, keyspace: &mut Keyspace, reply: &Reply) -> Option<Record> {
         let PendingAdd { request, db, id, job, owner } = self;
         let mut data = Data(keyspace, db);
         let (job_name, job, has_custom_id) = (job.name.clone(), data.finish(job), !request.custom_id.is_empty());
@@ -98,7 +104,16 @@ impl<'a> PendingAdd<'a> {
             let expires = matches!(data.read(&[b"pttl", &owner.key.name]), Reply::Integer(0..));
             (owner.id, owner.data, [owner.job, owner.key, owner.deferred_add].map(|key| data.finish(key)), expires)
         });
-        let returned = if let Reply::Bulk(id) = reply { Some(id) } else { None };
+        let returned = match reply {
+            Reply::Bulk(id) => Some(id),
+            // Onceover's own scripts return their decision first.
+            Reply::Array(items) => match &items[..] {
+                [Reply::Bulk(decision), _] if matches!(&**decision, b"again" | b"collision") => return None,
+                [_, Reply::Bulk(id)] => Some(id),
+                _ => None,
+            },
+            _ => None,
+        };
         let (mut error, mut replaced_job, mut existing_data) = (None, None, None);
         let decision = match (owner, reply) {
             (_, Reply::Error(cause)) => {
@@ -138,7 +153,7 @@ impl<'a> PendingAdd<'a> {
         record.set("replacedJob", replaced_job);
         record.set("existingData", existing_data.filter(|existing| **existing != *request.data));
         record.set("error", error.as_deref().map(str::as_bytes));
-        record
+        Some(record)
     }
 }
 

@@ -87,6 +87,8 @@ pub(crate) struct AddLog {
     entries: VecDeque<Entry>,
     bytes: usize,
     last_number: i64,
+    /// The number of the last entry that was dropped for lack of room.
+    dropped: i64,
 }
 
 impl AddLog {
@@ -94,9 +96,17 @@ impl AddLog {
         self.last_number += 1;
         self.bytes += record.bytes;
         self.entries.push_back(Entry { number: self.last_number, db, at, record });
-        while self.entries.len() > RECORDS_MAX || self.bytes > LOG_BYTES_MAX {
-            self.bytes -= self.entries.pop_front().map_or(0, |entry| entry.record.bytes);
+        while (self.entries.len() > RECORDS_MAX || self.bytes > LOG_BYTES_MAX)
+            && let Some(oldest) = self.entries.pop_front()
+        {
+            (self.bytes, self.dropped) = (self.bytes - oldest.record.bytes, oldest.number);
         }
+    }
+
+    /// Forgets the adds of one database, or of all. After a flush, their job IDs would name other jobs.
+    pub(crate) fn flush(&mut self, db: Option<u8>) {
+        self.entries.retain(|entry| db.is_some_and(|db| entry.db != db));
+        self.bytes = self.entries.iter().map(|entry| entry.record.bytes).sum();
     }
 
     /// Returns the numbers of the last dropped record and of the newest one, and the records that follow `number` in a direction.
@@ -116,7 +126,6 @@ impl AddLog {
                 break;
             }
         }
-        let dropped = self.entries.front().map_or(self.last_number, |entry| entry.number - 1);
-        Reply::Array(vec![Reply::Integer(dropped), Reply::Integer(self.last_number), Reply::Array(found)])
+        Reply::Array(vec![Reply::Integer(self.dropped), Reply::Integer(self.last_number), Reply::Array(found)])
     }
 }

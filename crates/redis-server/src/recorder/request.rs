@@ -19,12 +19,30 @@ pub(super) struct Request<'a> {
 }
 
 impl<'a> Request<'a> {
-    pub(super) fn parse(keys: &[&[u8]], args: &[&'a [u8]]) -> Option<Request<'a>> {
+    pub(super) fn parse(keys: &[&'a [u8]], args: &[&'a [u8]]) -> Option<Request<'a>> {
+        if let Some(request) = Request::of_onceover(keys, args) {
+            return Some(request);
+        }
         // Every add takes a number from its queue's counter. Most other scripts end here.
         if !keys.iter().any(|key| key.ends_with(b":id")) {
             return None;
         }
         Request::of_bullmq(args).or_else(|| Request::of_bull(args)).filter(|request| has_counter(keys, request.prefix))
+    }
+
+    /// Recognizes the scripts in `crates/bullmq` that send an add or a replay. Their first key is the counter, or for Bull the prefix.
+    fn of_onceover(keys: &[&'a [u8]], args: &[&'a [u8]]) -> Option<Request<'a>> {
+        let &[custom_id, name, data, options, _, _, _, b"LPUSH" | b"RPUSH", key, _, ..] = args else { return None };
+        let prefix =
+            keys.first().map(|key| key.strip_suffix(b"id").unwrap_or(key)).filter(|key| key.ends_with(b":"))?;
+        Some(Request {
+            prefix,
+            custom_id,
+            name: Some(name),
+            key: Some(key).filter(|key| !key.is_empty()),
+            data,
+            options,
+        })
     }
 
     /// The first argument is a MessagePack array that starts with the prefix, the custom ID and the name.

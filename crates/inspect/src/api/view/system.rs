@@ -63,9 +63,7 @@ pub struct Overview {
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct RedisPortView {
-    /// The address for clients. Absent while the port is off.
-    pub url: Option<String>,
-    /// The built-in connections, starting with the one to database 0.
+    /// The built-in connections, starting with the one to database 0. Empty while the port is off.
     pub connections: Vec<super::SavedConnection>,
     /// The address of a connection that has received an add.
     pub adds_at: Option<String>,
