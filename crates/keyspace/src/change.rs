@@ -1,7 +1,8 @@
-//! What commands changed, as rows for storage: one for each key, and one for each element of a collection.
+//! What commands changed, as rows for storage: one for each key, and one for each element of a collection. A small hash,
+//! such as a job, has its fields in the row of its key instead.
 
 use crate::Bytes;
-use hashbrown::HashSet;
+use hashbrown::{HashMap, HashSet};
 
 /// The estimated memory of an element besides its name and value.
 pub(crate) const ELEMENT_OVERHEAD: usize = 80;
@@ -48,7 +49,7 @@ pub struct KeyRow {
     pub kind: Kind,
     /// Milliseconds since 1970.
     pub expires_at: Option<i64>,
-    /// Only strings have a value here.
+    /// A string, or the fields and values of a small hash, each after its length (4 bytes).
     pub value: Option<Bytes>,
 }
 
@@ -56,7 +57,7 @@ pub struct KeyRow {
 ///
 /// | Type | Element name | Element value |
 /// |---|---|---|
-/// | hash | field | value |
+/// | large hash | field | value |
 /// | list | position (8 bytes) | item |
 /// | set | member | empty |
 /// | sorted set | member | score (a double) |
@@ -68,7 +69,7 @@ pub enum Change {
     /// Also deletes the key's elements.
     DeleteKey {
         id: KeyId,
-        kind: Kind,
+        has_elements: bool,
     },
     PutElement {
         key: KeyId,
@@ -105,6 +106,8 @@ impl Change {
 #[derive(Default)]
 pub(crate) struct Journal {
     changes: Vec<Change>,
+    /// The position of each `PutKey`. A later one replaces it, so that a busy hash or counter is held only once.
+    key_rows: HashMap<KeyId, usize>,
     pub(crate) bytes: usize,
     /// Keys from this ID on have not been stored yet.
     pub(crate) first_new_key: KeyId,
@@ -113,14 +116,20 @@ pub(crate) struct Journal {
 impl Journal {
     pub(crate) fn push(&mut self, change: Change) {
         self.bytes += change.bytes();
-        self.changes.push(change);
+        let end = self.changes.len();
+        let position =
+            if let Change::PutKey(row) = &change { *self.key_rows.entry(row.id).or_insert(end) } else { end };
+        match self.changes.get_mut(position) {
+            Some(earlier) => self.bytes -= std::mem::replace(earlier, change).bytes(),
+            None => self.changes.push(change),
+        }
     }
 
     /// Returns the last change of each row, in the order of the rows. Leaves out deletions of rows that were never stored.
     pub(crate) fn take(&mut self, next_key: KeyId) -> Vec<Change> {
         let first_new_key = std::mem::replace(&mut self.first_new_key, next_key);
         let mut changes = std::mem::take(&mut self.changes);
-        self.bytes = 0;
+        (self.bytes, self.key_rows) = (0, HashMap::new());
         let deleted_id = |change: &Change| matches!(change, Change::DeleteKey { .. }).then(|| change.row().0);
         let deleted: HashSet<KeyId> = changes.iter().filter_map(deleted_id).collect();
         changes.retain(|change| matches!(change, Change::DeleteKey { .. }) || !deleted.contains(&change.row().0));
@@ -137,23 +146,28 @@ impl Journal {
 /// Records the changes to the elements of one key, and their effect on its size.
 pub(crate) struct Log<'a> {
     pub(crate) key: KeyId,
-    pub(crate) journal: &'a mut Journal,
+    /// `None` if the elements have no rows of their own.
+    pub(crate) journal: Option<&'a mut Journal>,
     pub(crate) bytes: &'a mut usize,
     pub(crate) has_changes: bool,
 }
 
 impl Log<'_> {
     /// `previous` is the length of the value that the element had, if it existed.
-    pub(crate) fn put(&mut self, name: Bytes, value: Bytes, previous: Option<usize>) {
+    pub(crate) fn put(&mut self, name: &Bytes, value: &Bytes, previous: Option<usize>) {
         *self.bytes += value.len() + if previous.is_none() { ELEMENT_OVERHEAD + name.len() } else { 0 };
         *self.bytes -= previous.unwrap_or(0);
         self.has_changes = true;
-        self.journal.push(Change::PutElement { key: self.key, name, value });
+        if let Some(journal) = &mut self.journal {
+            journal.push(Change::PutElement { key: self.key, name: name.clone(), value: value.clone() });
+        }
     }
 
     pub(crate) fn delete(&mut self, name: Bytes, value_len: usize) {
         *self.bytes -= ELEMENT_OVERHEAD + name.len() + value_len;
         self.has_changes = true;
-        self.journal.push(Change::DeleteElement { key: self.key, name });
+        if let Some(journal) = &mut self.journal {
+            journal.push(Change::DeleteElement { key: self.key, name });
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Typed access to the keys of one database, for the duration of a command.
 
-use crate::change::Log;
+use crate::change::{Journal, Log};
 use crate::keyspace::{Entry, Keyspace};
 use crate::types::{Collection, Map, Value};
 use crate::{Bytes, Error, Kind};
@@ -90,26 +90,26 @@ impl Context<'_> {
         edit: impl FnOnce(&mut T, &mut Log) -> Result<R, Error>,
     ) -> Result<R, Error> {
         let keyspace = &mut *self.keyspace;
-        let Some(entry) = keyspace.databases[usize::from(self.db)].keys.get_mut(name) else {
-            let (mut collection, mut bytes, id) = (T::default(), 0, keyspace.next_key);
-            let mut log = Log { key: id, journal: &mut keyspace.journal, bytes: &mut bytes, has_changes: false };
-            let result = edit(&mut collection, &mut log);
-            if log.has_changes {
-                let entry = Entry { id: keyspace.new_id(), expires_at: None, bytes, value: collection.into_value() };
+        let Some((_, stored_name, entry)) = keyspace.databases[usize::from(self.db)].keys.get_full_mut(name) else {
+            let mut entry =
+                Entry { id: keyspace.next_key, expires_at: None, bytes: 0, value: T::default().into_value() };
+            let (result, effect) = entry.edit(&mut keyspace.journal, edit);
+            if effect != Effect::Unchanged {
+                keyspace.new_id();
                 keyspace.attach(self.db, name.into(), entry);
             }
             return result;
         };
-        let collection = T::of_mut(&mut entry.value).ok_or(Error::WRONG_TYPE)?;
-        let bytes_before = entry.bytes;
-        let mut log =
-            Log { key: entry.id, journal: &mut keyspace.journal, bytes: &mut entry.bytes, has_changes: false };
-        let result = edit(collection, &mut log);
-        if log.has_changes {
-            keyspace.memory = keyspace.memory - bytes_before + entry.bytes;
-            if collection.is_gone() {
-                keyspace.delete(self.db, name);
-            } else {
+        let (bytes_before, had_elements) = (entry.bytes, entry.value.has_elements());
+        let (result, effect) = entry.edit(&mut keyspace.journal, edit);
+        keyspace.memory = keyspace.memory - bytes_before + entry.bytes;
+        match effect {
+            Effect::Unchanged => {}
+            Effect::Emptied => _ = keyspace.delete(self.db, name),
+            Effect::Changed => {
+                if !had_elements {
+                    keyspace.journal.push(entry.row(self.db, stored_name));
+                }
                 keyspace.touch(self.db, name);
             }
         }
@@ -126,5 +126,32 @@ impl Context<'_> {
         let state = &mut self.keyspace.random;
         *state = state.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
         (*state >> 32) as usize % len
+    }
+}
+
+#[derive(PartialEq, Eq)]
+enum Effect {
+    Unchanged,
+    Changed,
+    Emptied,
+}
+
+impl Entry {
+    /// Changes the collection and records its element rows. The caller records the row of the key.
+    fn edit<T: Collection, R>(
+        &mut self,
+        journal: &mut Journal,
+        edit: impl FnOnce(&mut T, &mut Log) -> Result<R, Error>,
+    ) -> (Result<R, Error>, Effect) {
+        let rows = self.value.has_elements().then_some(&mut *journal);
+        let Some(collection) = T::of_mut(&mut self.value) else { return (Err(Error::WRONG_TYPE), Effect::Unchanged) };
+        let mut log = Log { key: self.id, journal: rows, bytes: &mut self.bytes, has_changes: false };
+        let result = edit(collection, &mut log);
+        if !log.has_changes {
+            return (result, Effect::Unchanged);
+        }
+        let effect = if collection.is_gone() { Effect::Emptied } else { Effect::Changed };
+        self.split_if_large(journal);
+        (result, effect)
     }
 }

@@ -11,6 +11,8 @@ pub const DATABASES: u8 = 16;
 
 /// The estimated memory of a key besides its name and contents.
 const KEY_OVERHEAD: usize = 160;
+/// The estimated memory up to which a hash is stored as one row. Each change rewrites that row, which fits into one SQLite page.
+const SMALL_HASH_BYTES_MAX: usize = 3 << 10;
 
 pub(crate) struct Entry {
     pub(crate) id: KeyId,
@@ -26,9 +28,21 @@ impl Entry {
     }
 
     pub(crate) fn row(&self, db: u8, name: &Bytes) -> Change {
-        let value = if let Value::String(value) = &self.value { Some(Bytes::clone(value)) } else { None };
-        let (id, kind, expires_at) = (self.id, self.value.kind(), self.expires_at);
+        let (id, kind, expires_at, value) = (self.id, self.value.kind(), self.expires_at, self.value.packed());
         Change::PutKey(KeyRow { id, db, name: Bytes::clone(name), kind, expires_at, value })
+    }
+
+    /// Gives each field its own row if this is a small hash that has become too large.
+    pub(crate) fn split_if_large(&mut self, journal: &mut Journal) {
+        if let Value::Hash(hash) = &mut self.value
+            && !hash.is_large
+            && self.bytes > SMALL_HASH_BYTES_MAX
+        {
+            hash.is_large = true;
+            for (name, value) in &hash.fields {
+                journal.push(Change::PutElement { key: self.id, name: name.clone(), value: value.clone() });
+            }
+        }
     }
 }
 
@@ -168,6 +182,11 @@ impl Keyspace {
     pub(crate) fn attach(&mut self, db: u8, name: Bytes, entry: Entry) {
         self.touch(db, &name);
         self.journal.push(entry.row(db, &name));
+        self.insert(db, name, entry);
+    }
+
+    /// Inserts a key that does not exist, without recording it.
+    pub(crate) fn insert(&mut self, db: u8, name: Bytes, entry: Entry) {
         self.memory += entry.memory(&name);
         let database = &mut self.databases[usize::from(db)];
         if let Some(at) = entry.expires_at {
@@ -193,7 +212,7 @@ impl Keyspace {
     /// Returns whether the key existed.
     pub(crate) fn delete(&mut self, db: u8, name: &[u8]) -> bool {
         let Some(entry) = self.detach(db, name) else { return false };
-        self.journal.push(Change::DeleteKey { id: entry.id, kind: entry.value.kind() });
+        self.journal.push(Change::DeleteKey { id: entry.id, has_elements: entry.value.has_elements() });
         true
     }
 

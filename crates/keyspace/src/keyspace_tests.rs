@@ -1,6 +1,6 @@
 //! Changes, expirations and scans. `tests/redis_server` compares the replies of all commands with those of Redis.
 
-use crate::{Bytes, Change, Command, KeyId, Keyspace, Reply, glob_matches};
+use crate::{Bytes, Change, Command, KeyId, KeyRow, Keyspace, Reply, glob_matches};
 use std::collections::{BTreeMap, BTreeSet};
 
 fn run(keyspace: &mut Keyspace, line: &str) -> Reply {
@@ -97,6 +97,51 @@ fn a_commit_has_only_the_last_change_of_each_row() {
     assert_eq!(rows.commit(&mut keyspace), 4);
     run(&mut keyspace, "rename list renamed");
     assert_eq!(rows.commit(&mut keyspace), 1);
+}
+
+#[test]
+fn a_hash_is_one_row_until_it_becomes_large() {
+    let (mut keyspace, mut rows) = (Keyspace::default(), Rows::default());
+    let large = format!("hset job data {}", "x".repeat(4_000));
+    let steps = [
+        ("hset job name a data b", 1),
+        ("hincrby job attempts 1", 1),
+        ("rename job moved", 1),
+        ("rename moved job", 1),
+        (&large, 4),
+        ("hdel job data", 1),
+        ("hset job name b", 1),
+    ];
+    for (line, written) in steps {
+        run(&mut keyspace, line);
+        assert_eq!(rows.commit(&mut keyspace), written, "{line}");
+        let mut loaded = rows.load();
+        assert_eq!((dump(&mut loaded), loaded.memory()), (dump(&mut keyspace), keyspace.memory()), "{line}");
+    }
+    run(&mut keyspace, "del job");
+    assert!(matches!(keyspace.take_changes()[..], [Change::DeleteKey { has_elements: true, .. }]));
+}
+
+#[test]
+fn a_small_hash_that_changes_repeatedly_is_pending_only_once() {
+    let mut keyspace = Keyspace::default();
+    let mut pending_after_changes = || {
+        ["hset first a 1", "hset second a 1"].into_iter().for_each(|line| drop(run(&mut keyspace, line)));
+        keyspace.pending_bytes()
+    };
+    assert_eq!(pending_after_changes(), pending_after_changes());
+}
+
+#[test]
+fn a_damaged_small_hash_is_refused() {
+    let mut keyspace = Keyspace::default();
+    run(&mut keyspace, "hset job a 1");
+    let Some(Change::PutKey(row)) = keyspace.take_changes().pop() else { panic!("the hash has no row") };
+    let packed = row.value.clone().unwrap();
+    for value in [&packed[..0], &packed[..3], &packed[..5], &packed[..9], &packed.repeat(2)[..]] {
+        let damaged = KeyRow { value: Some(value.into()), ..row.clone() };
+        assert!(Keyspace::load(vec![Change::PutKey(damaged)]).is_err(), "{value:?}");
+    }
 }
 
 #[test]

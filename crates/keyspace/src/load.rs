@@ -2,7 +2,7 @@
 
 use crate::change::{Change, ELEMENT_OVERHEAD, KeyRow, Kind};
 use crate::keyspace::{DATABASES, Entry, Keyspace};
-use crate::types::Value;
+use crate::types::{Hash, Value};
 
 /// The stored rows contradict each other.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +27,8 @@ impl Keyspace {
         while let Some(row) = rows.next() {
             let Change::PutKey(row) = row else { return Err(LoadError("an element has no key".to_owned())) };
             let invalid = |what: &str| LoadError(format!("the key '{}' {what}", row.name.escape_ascii()));
-            let mut entry = empty_entry(&row).ok_or_else(|| invalid("has an invalid ID, database or value"))?;
+            let mut entry =
+                entry_without_elements(&row).ok_or_else(|| invalid("has an invalid ID, database or value"))?;
             let is_own = |next: &Change| matches!(next, Change::PutElement { key, .. } if *key == row.id);
             while let Some(Change::PutElement { name, value, .. }) = rows.next_if(is_own) {
                 entry.bytes += ELEMENT_OVERHEAD + name.len() + value.len();
@@ -40,24 +41,29 @@ impl Keyspace {
                 return Err(invalid("is stored twice"));
             }
             keyspace.next_key = keyspace.next_key.max(row.id + 1);
-            keyspace.attach(row.db, row.name, entry);
+            keyspace.insert(row.db, row.name, entry);
         }
-        keyspace.take_changes();
+        keyspace.journal.first_new_key = keyspace.next_key;
         Ok(keyspace)
     }
 }
 
-fn empty_entry(row: &KeyRow) -> Option<Entry> {
+fn entry_without_elements(row: &KeyRow) -> Option<Entry> {
+    let mut bytes = row.value.as_ref().map_or(0, |value| value.len());
     let value = match (row.kind, &row.value) {
         (Kind::String, Some(value)) => Value::String(value.clone()),
-        (Kind::Hash, None) => Value::Hash(Box::default()),
+        (Kind::Hash, Some(packed)) => {
+            let hash;
+            (hash, bytes) = Hash::unpack(packed)?;
+            Value::Hash(Box::new(hash))
+        }
+        (Kind::Hash, None) => Value::Hash(Box::new(Hash { is_large: true, ..Hash::default() })),
         (Kind::List, None) => Value::List(Box::default()),
         (Kind::Set, None) => Value::Set(Box::default()),
         (Kind::SortedSet, None) => Value::SortedSet(Box::default()),
         (Kind::Stream, None) => Value::Stream(Box::default()),
         _ => return None,
     };
-    let bytes = row.value.as_ref().map_or(0, |value| value.len());
     let is_valid = row.db < DATABASES && (0..i64::MAX / 2).contains(&row.id);
     is_valid.then_some(Entry { id: row.id, expires_at: row.expires_at, bytes, value })
 }

@@ -16,7 +16,7 @@ pub(crate) fn write(conn: &Connection, changes: &[Change]) -> Result<()> {
             Change::PutKey(KeyRow { id, db, name, kind, expires_at, value }) => {
                 put_key.execute(params![id, db, &**name, kind.name(), expires_at, value.as_deref()])
             }
-            Change::DeleteKey { id, kind: Kind::String } => delete_key.execute([id]),
+            Change::DeleteKey { id, has_elements: false } => delete_key.execute([id]),
             Change::DeleteKey { id, .. } => delete_key.execute([id]).and_then(|_| delete_elements.execute([id])),
             Change::PutElement { key, name, value } => put_element.execute(params![key, &**name, &**value]),
             Change::DeleteElement { key, name } => delete_element.execute(params![key, &**name]),

@@ -377,7 +377,7 @@ CREATE TABLE redis_keys (                   -- the data of Redis clients
     name BLOB NOT NULL,
     type TEXT NOT NULL,                     -- string, hash, list, set, zset, stream
     expires_at_ms INTEGER,
-    value BLOB                              -- NULL unless the key is a string
+    value BLOB                              -- a string, or the fields of a small hash; otherwise NULL
 );
 CREATE TABLE redis_elements (
     key_id INTEGER NOT NULL,

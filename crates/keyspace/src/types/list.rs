@@ -51,7 +51,7 @@ impl List {
 
     pub(crate) fn set(&mut self, index: usize, item: Bytes, log: &mut Log) {
         let (position, stored) = &mut self.items[index];
-        log.put(row_name(*position), item.clone(), Some(stored.len()));
+        log.put(&row_name(*position), &item, Some(stored.len()));
         *stored = item;
     }
 
@@ -65,7 +65,7 @@ impl List {
                 (Some(_), Some(_)) => self.spread(index, log),
             }
         };
-        log.put(row_name(position), item.clone(), None);
+        log.put(&row_name(position), &item, None);
         self.items.insert(index, (position, item));
     }
 
@@ -119,7 +119,7 @@ impl List {
         self.items.range(range.clone()).for_each(|(position, item)| log.delete(row_name(*position), item.len()));
         for (step, (position, item)) in (0..).zip(self.items.range_mut(range)) {
             *position = first + step * gap;
-            log.put(row_name(*position), item.clone(), None);
+            log.put(&row_name(*position), item, None);
         }
     }
 }

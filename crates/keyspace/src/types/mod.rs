@@ -1,16 +1,19 @@
 //! The data types. Their methods record every changed element in a [`Log`].
 
 mod list;
+mod packed;
 mod rank_tree;
 mod sorted_set;
 mod stream;
 
 pub(crate) use list::{End, List};
+pub(crate) use packed::unpack_fields;
 pub(crate) use sorted_set::{Scored, SortedSet};
-pub(crate) use stream::{Stream, StreamId, unpack_fields};
+pub(crate) use stream::{Stream, StreamId};
 
 use crate::Bytes;
-use crate::change::{Kind, Log};
+use crate::change::{ELEMENT_OVERHEAD, Kind, Log};
+use packed::{pack_fields, packed_len};
 
 /// Removing an entry moves others only to lower positions, so a scan from the last position to the first misses none.
 pub(crate) type Map<V> = indexmap::IndexMap<Bytes, V, hashbrown::DefaultHashBuilder>;
@@ -39,11 +42,31 @@ impl Value {
         }
     }
 
+    /// Returns whether the contents are stored as rows of their own, rather than in the row of the key.
+    pub(crate) fn has_elements(&self) -> bool {
+        match self {
+            Value::String(_) => false,
+            Value::Hash(hash) => hash.is_large,
+            Value::List(_) | Value::Set(_) | Value::SortedSet(_) | Value::Stream(_) => true,
+        }
+    }
+
+    /// Returns the contents that are stored in the row of the key.
+    pub(crate) fn packed(&self) -> Option<Bytes> {
+        match self {
+            Value::String(value) => Some(value.clone()),
+            Value::Hash(hash) if !hash.is_large => {
+                Some(pack_fields(hash.fields.iter().flat_map(|(field, value)| [&**field, &**value])))
+            }
+            _ => None,
+        }
+    }
+
     /// Adds a stored element. Returns `None` if it is invalid.
     pub(crate) fn load(&mut self, name: Bytes, value: Bytes) -> Option<()> {
         match self {
             Value::String(_) => None,
-            Value::Hash(hash) => hash.fields.insert(name, value).is_none().then_some(()),
+            Value::Hash(hash) => (hash.is_large && hash.fields.insert(name, value).is_none()).then_some(()),
             Value::List(list) => list.load(&name, value),
             Value::Set(set) => set.members.insert(name, ()).is_none().then_some(()),
             Value::SortedSet(set) => set.load(name, &value),
@@ -91,19 +114,34 @@ collection!(Stream, |_| false);
 #[derive(Default)]
 pub(crate) struct Hash {
     pub(crate) fields: Map<Bytes>,
+    /// Each field has its own row. A large hash stays large until it is deleted.
+    pub(crate) is_large: bool,
 }
 
 impl Hash {
+    /// Returns a small hash and its estimated memory, or `None` if the stored value is invalid.
+    pub(crate) fn unpack(packed: &[u8]) -> Option<(Hash, usize)> {
+        let (mut hash, mut bytes, mut items) = (Hash::default(), 0, unpack_fields(packed));
+        while let Some(field) = items.next() {
+            let value = items.next()?;
+            bytes += ELEMENT_OVERHEAD + field.len() + value.len();
+            if hash.fields.insert(field.into(), value.into()).is_some() {
+                return None;
+            }
+        }
+        (packed_len(unpack_fields(packed)) == packed.len()).then_some((hash, bytes))
+    }
+
     /// Returns whether the field is new.
     pub(crate) fn set(&mut self, field: &[u8], value: &[u8], log: &mut Log) -> bool {
         let value = Bytes::from(value);
         if let Some((_, field, stored)) = self.fields.get_full_mut(field) {
-            log.put(field.clone(), value.clone(), Some(stored.len()));
+            log.put(field, &value, Some(stored.len()));
             *stored = value;
             return false;
         }
         let field = Bytes::from(field);
-        log.put(field.clone(), value.clone(), None);
+        log.put(&field, &value, None);
         self.fields.insert(field, value);
         true
     }
@@ -125,7 +163,7 @@ impl Set {
             return false;
         }
         let member = Bytes::from(member);
-        log.put(member.clone(), Bytes::default(), None);
+        log.put(&member, &Bytes::default(), None);
         self.members.insert(member, ());
         true
     }

@@ -59,7 +59,7 @@ impl SortedSet {
             Some(rank) => (self.order.remove(rank).member, Some(SCORE_BYTES)),
             None => (member.into(), None),
         };
-        log.put(member.clone(), score.to_be_bytes().into(), previous);
+        log.put(&member, &score.to_be_bytes().into(), previous);
         self.insert(member, score);
     }
 

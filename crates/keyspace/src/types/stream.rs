@@ -2,6 +2,7 @@
 
 use crate::Bytes;
 use crate::change::Log;
+use crate::types::packed::{pack_fields, packed_len, unpack_fields};
 use std::collections::BTreeMap;
 
 const ID_BYTES: usize = size_of::<u128>();
@@ -56,19 +57,14 @@ impl Stream {
             self.has_last_id_row = true;
             return Some(());
         }
-        let is_whole = unpack_fields(&value).map(|field| size_of::<u32>() + field.len()).sum::<usize>() == value.len();
+        let is_whole = packed_len(unpack_fields(&value)) == value.len();
         (is_whole && self.entries.insert(id, value).is_none()).then_some(())
     }
 
     /// `id` must be above the last one.
     pub(crate) fn add(&mut self, id: StreamId, fields: &[&[u8]], log: &mut Log) {
-        let mut packed = Vec::with_capacity(fields.iter().map(|field| size_of::<u32>() + field.len()).sum());
-        for field in fields {
-            packed.extend((field.len() as u32).to_be_bytes());
-            packed.extend_from_slice(field);
-        }
-        let packed = Bytes::from(packed);
-        log.put(id.to_bytes(), packed.clone(), None);
+        let packed = pack_fields(fields.iter().copied());
+        log.put(&id.to_bytes(), &packed, None);
         self.entries.insert(id, packed);
         self.last_id = id;
     }
@@ -78,17 +74,8 @@ impl Stream {
         log.delete(id.to_bytes(), packed.len());
         if id == self.last_id {
             let previous = std::mem::replace(&mut self.has_last_id_row, true).then_some(ID_BYTES);
-            log.put(Bytes::default(), id.to_bytes(), previous);
+            log.put(&Bytes::default(), &id.to_bytes(), previous);
         }
         true
     }
-}
-
-/// Returns an entry's alternating fields and values.
-pub(crate) fn unpack_fields(mut packed: &[u8]) -> impl Iterator<Item = &[u8]> {
-    std::iter::from_fn(move || {
-        let (len, rest) = packed.split_first_chunk()?;
-        packed = rest;
-        packed.split_off(..u32::from_be_bytes(*len) as usize)
-    })
 }

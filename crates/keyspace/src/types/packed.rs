@@ -1,0 +1,25 @@
+//! Packs the alternating fields and values of a stream entry or a small hash into one string.
+
+use crate::Bytes;
+
+pub(crate) fn packed_len<'a>(fields: impl Iterator<Item = &'a [u8]>) -> usize {
+    fields.map(|field| size_of::<u32>() + field.len()).sum()
+}
+
+pub(crate) fn pack_fields<'a>(fields: impl Iterator<Item = &'a [u8]> + Clone) -> Bytes {
+    let mut packed = Vec::with_capacity(packed_len(fields.clone()));
+    for field in fields {
+        packed.extend((field.len() as u32).to_be_bytes());
+        packed.extend_from_slice(field);
+    }
+    packed.into()
+}
+
+/// Stops at the first field that is incomplete.
+pub(crate) fn unpack_fields(mut packed: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let (len, rest) = packed.split_first_chunk()?;
+        packed = rest;
+        packed.split_off(..u32::from_be_bytes(*len) as usize)
+    })
+}
