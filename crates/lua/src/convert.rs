@@ -1,6 +1,7 @@
 //! Converts between replies and Lua values, by the rules that Redis documents for RESP2.
 
 use crate::DEPTH_MAX;
+use crate::memory::VALUE_OVERHEAD;
 use mlua::{Lua, LuaString, Result, Table, Value};
 use onceover_keyspace::number::format_double;
 use onceover_keyspace::{Error, Reply};
@@ -18,6 +19,23 @@ pub(crate) fn number(value: &Value) -> Option<f64> {
         Value::Number(number) => Some(*number),
         _ => None,
     }
+}
+
+/// Returns an upper bound for the memory that [`to_lua`] allocates.
+pub(crate) fn lua_bytes(reply: &Reply) -> usize {
+    VALUE_OVERHEAD
+        + match reply {
+            Reply::Nil | Reply::NilArray | Reply::Integer(_) | Reply::Double(_) => 0,
+            Reply::Status(text) | Reply::Error(Error(text)) => text.len(),
+            Reply::Bulk(bytes) => bytes.len(),
+            Reply::Text(text) => text.len(),
+            Reply::Array(items)
+            | Reply::Set(items)
+            | Reply::Map(items)
+            | Reply::Pairs(items)
+            | Reply::Push(items)
+            | Reply::Streams(items) => items.iter().map(lua_bytes).sum(),
+        }
 }
 
 pub(crate) fn to_lua(lua: &Lua, reply: &Reply) -> Result<Value> {

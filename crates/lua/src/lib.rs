@@ -7,10 +7,13 @@ mod budget;
 mod convert;
 mod json;
 mod library;
+mod memory;
 mod msgpack;
 
 use crate::budget::Budget;
+use crate::memory::{MemoryLimit, VALUE_OVERHEAD};
 use hashbrown::HashMap;
+use mlua::chunk::Compiler;
 use mlua::{Function, Lua, LuaOptions, StdLib, Table, Value};
 use onceover_keyspace::{Error, Reply};
 use sha1::{Digest, Sha1};
@@ -75,7 +78,9 @@ impl Scripts {
             let libraries = StdLib::STRING | StdLib::TABLE | StdLib::MATH;
             let lua = Lua::new_with(libraries, LuaOptions::new().catch_rust_panics(false))?;
             let protect = lua.globals().get("pcall")?;
-            library::install(&lua, &host, limits.value_bytes)?;
+            // Level 2 inlines the small local functions of which BullMQ's scripts consist.
+            lua.set_compiler(Compiler::new().set_optimization_level(2));
+            library::install(&lua, &host, limits)?;
             lua.set_memory_limit(limits.memory)?;
             let budget = Rc::new(Budget::new(limits));
             let counter = Rc::clone(&budget);
@@ -142,7 +147,8 @@ impl Scripts {
     fn call(&self, function: &Function, keys: &[&[u8]], args: &[&[u8]]) -> mlua::Result<Result<Reply, String>> {
         let (succeeded, value): (bool, Value) = self.protect.call((function, self.table(keys)?, self.table(args)?))?;
         if succeeded {
-            return convert::to_reply(&value, self.limits.value_bytes).map(Ok);
+            let convert = || convert::to_reply(&value, self.limits.value_bytes).map(Ok);
+            return MemoryLimit(self.limits.memory).with_room(&self.lua, 0, convert);
         }
         Ok(Err(match value {
             Value::Error(error) => return Err(*error),
@@ -157,7 +163,9 @@ impl Scripts {
     }
 
     fn table(&self, items: &[&[u8]]) -> mlua::Result<Table> {
-        self.lua.create_sequence_from(items.iter().map(mlua::LuaString::wrap))
+        let bytes = items.iter().map(|item| VALUE_OVERHEAD + item.len()).sum();
+        let create = || self.lua.create_sequence_from(items.iter().map(mlua::LuaString::wrap));
+        MemoryLimit(self.limits.memory).with_room(&self.lua, bytes, create)
     }
 }
 

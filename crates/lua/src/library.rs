@@ -1,27 +1,40 @@
 //! The functions that Redis adds to Lua. `sandbox.lua` arranges them into libraries.
 
-use crate::convert::{number, string, to_lua};
-use crate::{Host, describe, json, msgpack, sha1_hex};
-use mlua::{Function, Lua, LuaString, MultiValue, Result, Table, Value, Variadic};
+use crate::convert::{lua_bytes, number, string, to_lua};
+use crate::memory::{MemoryLimit, VALUE_OVERHEAD};
+use crate::{Host, Limits, describe, json, msgpack, sha1_hex};
+use mlua::{Function, IntoLuaMulti, Lua, LuaString, MultiValue, Result, Table, Value, Variadic};
 use onceover_keyspace::number::format_double;
 use onceover_keyspace::{Error, Reply};
 use std::cell::RefCell;
 use std::rc::Rc;
 
-pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, bytes_max: usize) -> Result<()> {
+pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, limits: Limits) -> Result<()> {
+    let (memory, bytes_max) = (MemoryLimit(limits.memory), limits.value_bytes);
     let native = lua.create_table()?;
     let add = |name: &str, function: Result<Function>| native.set(name, function?);
     let (caller, checker) = (Rc::clone(host), Rc::clone(host));
-    add("call", lua.create_function(move |lua, args| call(lua, &caller, args, bytes_max)))?;
+    let mut words = Words::default();
+    let call = move |lua: &Lua, args: MultiValue| {
+        let reply: Reply = words.read(args, bytes_max).map(|()| words.call(&caller)).into();
+        let value = match reply {
+            Reply::Nil | Reply::NilArray | Reply::Integer(_) => to_lua(lua, &reply),
+            _ => memory.with_room(lua, lua_bytes(&reply), || to_lua(lua, &reply)),
+        };
+        Ok((value?, matches!(reply, Reply::Error(_))))
+    };
+    add("call", lua.create_function_mut(call))?;
     add(
         "has_command",
         lua.create_function(move |_, name: LuaString| Ok(checker.borrow().has_command(&name.as_bytes()))),
     )?;
     add("sha1hex", lua.create_function(|lua, text: LuaString| string(lua, sha1_hex(&text.as_bytes()))))?;
     add("describe", lua.create_function(|_, error: Value| Ok(error.as_error().map(describe))))?;
-    add("encode", lua.create_function(move |lua, value: Value| string(lua, json::encode(&value, bytes_max)?)))?;
-    add("decode", lua.create_function(|lua, text: LuaString| json::decode(lua, &text.as_bytes())))?;
-    add("unpack", lua.create_function(|lua, bytes: LuaString| msgpack::unpack(lua, &bytes.as_bytes())))?;
+    let encode =
+        move |lua: &Lua, value: Value| string(lua, memory.with_room(lua, 0, || json::encode(&value, bytes_max))?);
+    add("encode", lua.create_function(encode))?;
+    add("decode", decoder(lua, memory, json::decode))?;
+    add("unpack", decoder(lua, memory, msgpack::unpack))?;
     native.set("null", Value::NULL)?;
     native.set("bit", bit(lua)?)?;
     lua.load(include_str!("sandbox.lua")).set_name("=sandbox").call::<()>(native)?;
@@ -30,27 +43,72 @@ pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, bytes_max: usize)
     Ok(())
 }
 
-/// Returns the reply, and whether it is an error.
-fn call(lua: &Lua, host: &RefCell<dyn Host>, args: MultiValue, bytes_max: usize) -> Result<(Value, bool)> {
-    let mut words = Vec::with_capacity(args.len());
-    for arg in &args {
-        match (arg, number(arg)) {
-            (Value::String(text), _) => words.push(text.as_bytes()),
-            (_, Some(number)) => words.push(lua.create_string(format_double(number))?.as_bytes()),
-            (_, None) => break,
+/// Creates a function that decodes a string, in which each value takes at least one byte.
+fn decoder<T: IntoLuaMulti + 'static>(
+    lua: &Lua,
+    memory: MemoryLimit,
+    decode: fn(&Lua, &[u8]) -> Result<T>,
+) -> Result<Function> {
+    lua.create_function(move |lua, input: LuaString| {
+        let input = input.as_bytes();
+        memory.with_room(lua, input.len().saturating_mul(VALUE_OVERHEAD), || decode(lua, &input))
+    })
+}
+
+/// The words of a command that a script calls. The buffers are reused.
+#[derive(Default)]
+struct Words {
+    bytes: Vec<u8>,
+    ends: Vec<usize>,
+}
+
+impl Words {
+    /// A command of up to this many words needs no allocation.
+    const SHORT_LEN: usize = 16;
+    const KEPT_BYTES: usize = 32 << 10;
+
+    fn read(&mut self, args: MultiValue, bytes_max: usize) -> std::result::Result<(), Error> {
+        self.clear();
+        if args.is_empty() {
+            return Err(Error::fixed("ERR Please specify at least one argument for this redis lib call"));
         }
+        for arg in args {
+            match arg {
+                Value::String(text) => self.bytes.extend_from_slice(&text.as_bytes()),
+                other => {
+                    let invalid = Error::fixed("ERR Lua redis lib command arguments must be strings or integers");
+                    self.bytes.extend_from_slice(format_double(number(&other).ok_or(invalid)?).as_bytes());
+                }
+            }
+            if self.bytes.len() > bytes_max {
+                self.clear();
+                return Err(Error::new(format!("ERR the command is larger than {bytes_max} bytes")));
+            }
+            self.ends.push(self.bytes.len());
+        }
+        Ok(())
     }
-    let words: Vec<&[u8]> = words.iter().map(|word| &**word).collect();
-    let reply = if args.is_empty() {
-        Reply::Error(Error::fixed("ERR Please specify at least one argument for this redis lib call"))
-    } else if words.len() < args.len() {
-        Reply::Error(Error::fixed("ERR Lua redis lib command arguments must be strings or integers"))
-    } else if words.iter().map(|word| word.len()).sum::<usize>() > bytes_max {
-        Reply::Error(Error::new(format!("ERR the command is larger than {bytes_max} bytes")))
-    } else {
-        host.borrow_mut().call(&words)
-    };
-    Ok((to_lua(lua, &reply)?, matches!(reply, Reply::Error(_))))
+
+    fn call(&mut self, host: &RefCell<dyn Host>) -> Reply {
+        let mut start = 0;
+        let words = self.ends.iter().map(|end| &self.bytes[std::mem::replace(&mut start, *end)..*end]);
+        let reply = if self.ends.len() <= Words::SHORT_LEN {
+            let mut short: [&[u8]; Words::SHORT_LEN] = [&[]; Words::SHORT_LEN];
+            short.iter_mut().zip(words).for_each(|(slot, word)| *slot = word);
+            host.borrow_mut().call(&short[..self.ends.len()])
+        } else {
+            host.borrow_mut().call(&words.collect::<Vec<_>>())
+        };
+        self.clear();
+        reply
+    }
+
+    fn clear(&mut self) {
+        self.bytes.clear();
+        self.bytes.shrink_to(Words::KEPT_BYTES);
+        self.ends.clear();
+        self.ends.shrink_to(Words::KEPT_BYTES / size_of::<usize>());
+    }
 }
 
 /// Creates the `bit` library, which works on signed 32-bit integers.

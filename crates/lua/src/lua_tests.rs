@@ -66,6 +66,11 @@ fn runaway_scripts_are_stopped() {
             ("return string.find(string.rep('a', 40), string.rep('a*', 40) .. 'b')", stopped),
             ("return string.rep('x', 16 * 2^20)", "not enough memory"),
             ("local all = {} for i = 1, 99 do all[i] = string.rep('x', 2^20 + i) end", "not enough memory"),
+            (
+                "local s, all = string.rep('x', 9999) for i = 1, 999 do all = {all, redis.call(s, i)} end",
+                "not enough memory",
+            ),
+            (r"cmsgpack.unpack('\221\0\8\0\0' .. string.rep('\144', 2^19))", "not enough memory"),
         ],
     );
 }
