@@ -2,6 +2,7 @@
 """Onceover beside its rivals, each driven by its official JavaScript client: `measure.py [--rounds N] [--jobs N] [WORD...]`.
 
 Every round of every row has a fresh server, and the rows take turns. With words, only rows that have one in their name are measured.
+`--redis-port` runs only BullMQ, on Onceover and on Redis. `--growth` compares the cost of a BullMQ add on a short and a long queue.
 """
 import argparse
 import contextlib
@@ -26,6 +27,7 @@ SDK = os.path.join(TESTS, "sdk", "npm", "node_modules")
 BUN = os.path.join(SDK, ".bin", "bun")
 # Each runs in an empty folder.
 ONCEOVER = [os.path.abspath(program()), "--no-ui"]
+REDIS_PORT = [*ONCEOVER, "--port", "0", "--redis-port", "{port}"]
 BUNQUEUE = [BUN, os.path.join(SDK, "bunqueue", "dist", "cli", "index.js"), "start"]
 REDIS = ["redis-server", "--bind", "127.0.0.1", "--port", "{port}", "--appendonly", "yes", "--save", ""]
 NATS = ["/usr/sbin/nats-server", "--jetstream", "--store_dir", ".", "--addr", "127.0.0.1", "--port", "{port}"]
@@ -33,11 +35,14 @@ NATS = ["/usr/sbin/nats-server", "--jetstream", "--store_dir", ".", "--addr", "1
 ROWS = {
     "Onceover": (ONCEOVER, "bunqueue", []),
     "Onceover, `batchSize: 100`": (ONCEOVER, "bunqueue", ["100"]),
+    "BullMQ on Onceover": (REDIS_PORT, "bullmq", []),
     "BullMQ on Redis": (REDIS, "bullmq", []),
     "JetStream": (NATS, "jetstream", []),
     "JetStream, `ackAck`": (NATS, "jetstream-confirmed", []),
     "bunqueue": (BUNQUEUE, "bunqueue", []),
 }
+BULLMQ_ROWS = ["BullMQ on Onceover", "BullMQ on Redis"]
+SHORT_QUEUE, LONG_QUEUE, GROWTH_ADDS = 1_000, 1_000_000, 10_000
 
 
 def listens(port):
@@ -69,11 +74,43 @@ def measure(command, client, batch, jobs):
         return [*json.loads(rates), processor_s([server.pid]) - idle]
 
 
-def versions():
-    programs = {"Onceover": ONCEOVER[0], "Redis": REDIS[0], "NATS": NATS[0], "Bun": BUN}
+def change_queue(port, *steps):
+    subprocess.run([BUN, os.path.join(HERE, "fill.ts"), str(port), *map(str, steps)], check=True, timeout=1800)
+
+
+def add_cost(server, port):
+    """Returns the server's CPU time per add, in microseconds."""
+    idle = processor_s([server.pid])
+    change_queue(port, GROWTH_ADDS)
+    return (processor_s([server.pid]) - idle) / GROWTH_ADDS * 1e6
+
+
+def print_growth(rounds):
+    short_port, long_port, costs = reserve_port(), reserve_port(), []
+    with running(REDIS_PORT, short_port) as short, running(REDIS_PORT, long_port) as long:
+        # Fills the event stream and the add log, so that both servers have to trim them.
+        change_queue(short_port, GROWTH_ADDS)
+        change_queue(long_port, LONG_QUEUE)
+        for _ in range(rounds):
+            change_queue(short_port, "drain", SHORT_QUEUE)
+            costs.append((add_cost(short, short_port), add_cost(long, long_port)))
+    print("| Stored jobs | Server CPU time per add | Range |\n|---:|---:|---:|")
+    for jobs, values in zip((SHORT_QUEUE, LONG_QUEUE), zip(*costs)):
+        print(f"| {jobs:,} | {statistics.median(values):.0f}µs | {min(values):.0f}–{max(values):.0f}µs |")
+
+
+def print_ratios(ours, theirs):
+    """Divides each of Onceover's rounds by the round of Redis that followed it."""
+    columns = [[mine / other for mine, other in zip(*pair)] for pair in zip(zip(*ours), zip(*theirs))]
+    cells = [f"{statistics.median(ratios):.2f} ({min(ratios):.2f}–{max(ratios):.2f})" for ratios in columns]
+    print("| BullMQ on Onceover ÷ on Redis (range) | " + " | ".join(cells) + " |")
+
+
+def versions(with_nats):
+    programs = {"Onceover": ONCEOVER[0], "Redis": REDIS[0], "Bun": BUN} | ({"NATS": NATS[0]} if with_nats else {})
     for name, path in programs.items():
         yield name, re.search(r"\d+\.\d+\.\d+", subprocess.check_output([path, "--version"], text=True))[0]
-    for folder, package in (("sdk", "bunqueue"), ("attach", "bullmq6"), ("rivals", "nats")):
+    for folder, package in (("sdk", "bunqueue"), ("attach", "bullmq6"), *([("rivals", "nats")] if with_nats else [])):
         with open(os.path.join(TESTS, folder, "npm", "node_modules", package, "package.json"), encoding="utf-8") as file:
             about = json.load(file)
         yield f"`{about['name']}`", about["version"]
@@ -83,9 +120,15 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--jobs", type=int, default=30_000)
+    parser.add_argument("--redis-port", action="store_true", help="compare only BullMQ on Onceover with BullMQ on Redis")
+    parser.add_argument("--growth", action="store_true", help="measure only a BullMQ add with 1,000 and 1,000,000 stored jobs")
     parser.add_argument("words", nargs="*", default=[""])
     options = parser.parse_args()
-    rows = {name: [] for name in ROWS if any(word.lower() in name.lower() for word in options.words)}
+    if options.growth:
+        print_growth(options.rounds)
+        return
+    words = BULLMQ_ROWS if options.redis_port else options.words
+    rows = {name: [] for name in ROWS if any(word.lower() in name.lower() for word in words)}
     for _ in range(options.rounds):
         for name, rounds in rows.items():
             rounds.append(measure(*ROWS[name], options.jobs))
@@ -93,7 +136,10 @@ def main():
     for name, rounds in rows.items():
         *rates, seconds = map(statistics.median, zip(*rounds))
         print(f"| {name} | " + " | ".join(f"{round(rate, -2):,.0f}" for rate in rates) + f" | {seconds:.1f}s |")
-    print("\n" + ", ".join(f"{name} {version}" for name, version in versions()))
+    if all(name in rows for name in BULLMQ_ROWS):
+        print_ratios(*(rows[name] for name in BULLMQ_ROWS))
+    with_nats = any(ROWS[name][0] is NATS for name in rows)
+    print("\n" + ", ".join(f"{name} {version}" for name, version in versions(with_nats)))
 
 
 if __name__ == "__main__":
