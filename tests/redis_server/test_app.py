@@ -5,7 +5,7 @@ import pytest
 from playwright.sync_api import expect
 
 from attach.servers import Program
-from kit.assertions import contains, same
+from kit.assertions import contains, same, until
 from kit.scenes import SIZES, THEMES, Stage
 from redis_server.client import Client, RedisBroker
 
@@ -41,7 +41,8 @@ def test_from_the_first_add_to_its_replay(server, app, database):
     app.click("keys.showAdds")
     app.at("adds.row").first.click()
     app.click("adds.remoteReplay")
-    app.click("jobs.replay.dialog.confirm")
+    expect(app.at("jobs.replay.dialog")).to_contain_text("with key user:42")
+    app.at("jobs.replay.dialog.cancel").press("Control+Enter")
     expect(app.at("adds.row")).to_have_count(3)
     expect(app.at("adds.row").first).to_contain_text("Created job")
     same(server.rpc({"type": "overview"})["redis"]["warning"], None)
@@ -62,8 +63,11 @@ def test_the_switch_keeps_the_data_and_the_card_names_unsupported_commands(serve
         server.client()
     app.click("start.redis")
     port = int(app.at("start.redis.address").inner_text().rsplit(":", 1)[1])
+    app.page.get_by_role("button", name="Show queues").click()
+    expect(app.page.get_by_role("button", name="Changes allowed")).to_be_visible()
     with Client(port) as client:
         same(client("GET", "session"), b"ada")
+        until("only the program counts as a client", lambda: server.rpc({"type": "overview"})["redis"]["clients"] == 1)
 
 
 def test_the_built_in_connection_sends_the_brokers_token():

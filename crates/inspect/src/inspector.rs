@@ -364,6 +364,10 @@ impl Inspector {
             self.connections.check_files(address)?;
         }
         match action {
+            BrokerAction::ChangeSetting { change: change @ SettingChange::RedisPort { on: false } } => {
+                built_in::disconnect(&self.connections);
+                settings::change(broker, &self.settings, self.connections.redis_port(), change).await
+            }
             BrokerAction::ChangeSetting { change } => {
                 settings::change(broker, &self.settings, self.connections.redis_port(), change).await
             }

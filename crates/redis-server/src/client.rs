@@ -21,6 +21,8 @@ pub(crate) struct Client {
     pub(crate) db: u8,
     pub(crate) protocol: Protocol,
     pub(crate) is_authenticated: bool,
+    /// The client has read the add log.
+    pub(crate) is_inspector: bool,
     /// No further request runs. The connection closes when its output is sent.
     pub(crate) is_closing: bool,
     pub(crate) input: Input,

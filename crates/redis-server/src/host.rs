@@ -10,6 +10,8 @@ pub type DataVersion = u64;
 /// What clients have done that the UI reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
+    /// The connected clients, apart from those of Onceover that follow the add log.
+    pub clients: usize,
     /// The databases that have received an add since the data was loaded.
     pub databases: BTreeSet<u8>,
     /// The unsupported commands that clients have sent.

@@ -51,12 +51,12 @@ impl RedisPort {
         Ok(address)
     }
 
-    /// Opens the port that was open last, or else Redis's default port. If that is in use, tries the ports after it.
+    /// Opens Redis's default port, or with `reuse` the port that was open last. If that is in use, tries the ports after it.
     ///
     /// # Errors
     /// All of them are in use, or the data cannot be loaded.
-    pub fn open_any(&self, broker: &BrokerHandle) -> Result<SocketAddr, StartError> {
-        let first = locked(&self.0).last_port.unwrap_or(DEFAULT_PORT);
+    pub fn open_any(&self, broker: &BrokerHandle, reuse: bool) -> Result<SocketAddr, StartError> {
+        let first = locked(&self.0).last_port.filter(|_| reuse).unwrap_or(DEFAULT_PORT);
         let mut attempts = (first..=u16::MAX).take(ATTEMPTS).map(|port| self.open(broker, port));
         let found = attempts.find(|result| !matches!(result, Err(StartError::PortInUse(_))));
         found.unwrap_or(Err(StartError::PortInUse(first)))

@@ -86,6 +86,7 @@ impl Server {
         let is_authenticated = (state.lets_in)(None);
         let client = Client { address, connected_at: now, active_at: now, is_authenticated, ..Client::default() };
         state.clients.insert(self.last_id, client);
+        state.update_usage(|usage| usage.clients += 1);
         if state.clients.len() > state.limits.connections {
             state.send(self.last_id, &Reply::Error(Error::fixed("ERR max number of clients reached")));
             state.close(self.last_id);
@@ -96,7 +97,9 @@ impl Server {
     pub fn disconnect(&mut self, id: ClientId) {
         let mut state = self.executor.state();
         state.close(id);
-        state.all_clients_bytes -= state.clients.remove(&id).map_or(0, |client| client.counted_bytes);
+        let Some(client) = state.clients.remove(&id) else { return };
+        state.all_clients_bytes -= client.counted_bytes;
+        state.update_usage(|usage| usage.clients -= usize::from(!client.is_inspector));
     }
 
     /// Notes that a client sends nothing more. It still gets the replies to the requests that have run.

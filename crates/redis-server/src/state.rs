@@ -105,7 +105,11 @@ impl State {
     /// Forgets the data and its adds.
     pub(crate) fn unload(&mut self) {
         (self.keyspace, self.adds, self.run_id) = (Keyspace::default(), AddLog::default(), new_run_id());
-        self.usage.databases.clear();
+        self.update_usage(|usage| usage.databases.clear());
+    }
+
+    pub(crate) fn update_usage(&mut self, change: impl FnOnce(&mut Usage)) {
+        change(&mut self.usage);
         (self.report)(&self.usage);
     }
 

@@ -7,6 +7,7 @@
   import { supports } from '../lib/capabilities';
   import { capitalized } from '../lib/format';
   import { hrefTo } from '../lib/links';
+  import { live } from '../lib/live.svelte';
 
   interface Props {
     add: AddDetail;
@@ -41,6 +42,8 @@
   {#if isLoss && add.row.idKind === 'key'}
     <p class="t2 gap">
       To use the newest payload, set <code>replace: true</code>.
+      {#if live.overview?.place?.ruleSet === 'bullmq'}BullMQ replaces only a delayed job, so also set <code>delay</code
+        >.{/if}
       <a class="compare" href={hrefTo('playground', { s: 'search-as-you-type' })}>Compare in Playground</a>
     </p>
   {/if}

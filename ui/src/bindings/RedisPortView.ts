@@ -10,6 +10,10 @@ export type RedisPortView = {
  */
 connections: Array<SavedConnection>, 
 /**
+ * The connected programs, without the UI's own connections.
+ */
+clients: number, 
+/**
  * The address of a connection that has received an add.
  */
 addsAt: string | null, 

@@ -70,6 +70,13 @@
     busy = false;
     open = false;
   }
+
+  /** `Ctrl+Enter` sends the **Add job** dialog, so it must not cancel this one. */
+  function keydown(event: KeyboardEvent): void {
+    if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    void go();
+  }
 </script>
 
 <Modal
@@ -112,6 +119,7 @@
       type="button"
       data-testid="{testid}.cancel"
       bind:this={cancel}
+      onkeydown={keydown}
       onclick={() => (open = false)}>Cancel</button
     >
     <button

@@ -2,7 +2,7 @@
 import type { ParsedAddress } from '../bindings/ParsedAddress';
 import { ask, live } from '../lib/live.svelte';
 import { places, savedConnection } from '../lib/places.svelte';
-import { currentTarget, goAt, onSwitch, replaceTarget } from '../lib/route.svelte';
+import { currentTarget, goAt, onSwitch, replaceTarget, type Screen } from '../lib/route.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { HostError, theHost } from '../platform';
 import { askForPassword, connectionDialogs } from './dialog.svelte';
@@ -35,17 +35,21 @@ export function parseAddress(text: string): Promise<ParsedAddress> {
 }
 
 /** Shows a connection that the host has opened. */
-export function showConnection(address: string): void {
+export function showConnection(address: string, screen: Screen = 'keys'): void {
   if (address === currentTarget()) live.opened();
-  else goAt(address, 'keys');
+  else goAt(address, screen);
 }
 
 /** Opens a connection and shows it. Rejects if that fails, unless the attempt was canceled or replaced by another. */
-export async function openConnection(address: string, credentials: Credentials = { password: null }): Promise<void> {
+export async function openConnection(
+  address: string,
+  credentials: Credentials = { password: null },
+  screen?: Screen,
+): Promise<void> {
   Object.assign(connecting, { address, failure: null });
   try {
     const opened = await theHost().rpc({ type: 'openPlace', address, ...credentials });
-    if (connecting.address === address) showConnection(opened.address);
+    if (connecting.address === address) showConnection(opened.address, screen);
   } catch (error) {
     if (connecting.address === address) throw error;
   } finally {
@@ -54,10 +58,10 @@ export async function openConnection(address: string, credentials: Credentials =
 }
 
 /** Opens a connection whose address has no password. Asks for the password or reports the error, as needed. */
-export async function connectTo(address: string): Promise<void> {
+export async function connectTo(address: string, screen?: Screen): Promise<void> {
   if (connecting.address === address) return;
   try {
-    await openConnection(address);
+    await openConnection(address, undefined, screen);
   } catch (error) {
     const message = messageOf(error);
     connecting.failure = { address, message };

@@ -6,11 +6,13 @@
   import Sentence from '../components/Sentence.svelte';
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
+  import { visible } from '../lib/format';
   import { ask } from '../lib/live.svelte';
   import { replaying } from './remoteReplay';
 
   const preview = new Detail<JobsPreview>();
   const warning = $derived(preview.error ?? preview.value?.note);
+  const key = $derived(preview.value?.sample[0]?.key?.key);
 
   function load(id: string | null): void {
     if (id === null) return;
@@ -38,7 +40,10 @@
   {run}
 >
   <div class="vstack">
-    <p>The add uses this job's name, key and options. Deduplication applies as usual.</p>
+    <p>
+      The add uses the name and options of job <code>{visible(replaying.id ?? '')}</code>{#if key}, with key
+        <code>{visible(key)}</code>{/if}. Deduplication applies as usual.
+    </p>
     <JsonEditor bind:value={replaying.text} label="Payload" testid="jobs.replay.data" />
     {#if warning}<p class="warn" data-testid="jobs.replay.warning"><Sentence text={warning} /></p>{/if}
   </div>

@@ -17,6 +17,7 @@
   import Moment from '../components/Moment.svelte';
   import OnlyThis from '../components/OnlyThis.svelte';
   import WordMark from '../components/WordMark.svelte';
+  import { connectTo } from '../connections/open.svelte';
   import ReplayDialog from '../jobs/ReplayDialog.svelte';
   import { supports } from '../lib/capabilities';
   import { brokerNow, minute } from '../lib/clock.svelte';
@@ -263,6 +264,10 @@
     {/if}
     {#if hasLog && !live.readOnly}
       <div class="row-buttons">
+        {#if overview?.redis.addsAt}
+          {@const address = overview.redis.addsAt}
+          <button class="btn primary" type="button" onclick={() => connectTo(address, 'adds')}>Show BullMQ adds</button>
+        {/if}
         <button class="btn" type="button" onclick={() => go('start')}>Get started</button>
         <button
           class="btn"

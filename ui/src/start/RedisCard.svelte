@@ -3,7 +3,7 @@
   import type { RedisPortView } from '../bindings/RedisPortView';
   import CopyButton from '../components/CopyButton.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { goAt } from '../lib/route.svelte';
+  import { connectTo } from '../connections/open.svelte';
   import { changeSetting } from '../settings/changeSetting';
 
   let { port }: { port: RedisPortView } = $props();
@@ -32,7 +32,7 @@
       <button
         class="link push"
         type="button"
-        onclick={() => goAt(port.addsAt ?? address, port.addsAt ? 'adds' : 'queues')}
+        onclick={() => connectTo(port.addsAt ?? address, port.addsAt ? 'adds' : 'queues')}
         >Show {port.addsAt ? 'adds' : 'queues'}</button
       >
     </p>

@@ -9,7 +9,8 @@ use onceover_redis_server::RedisPort;
 /// Opens or closes the port, and saves the choice for the next start.
 pub fn switch(broker: &BrokerHandle, settings: &Settings, port: &RedisPort, on: bool) -> ActionResult {
     let (number, message) = if on {
-        match port.open_any(broker) {
+        // A port from the command line stays in effect. The desktop app returns to the default port when that is free.
+        match port.open_any(broker, !settings.is_persistent()) {
             Ok(address) => (Some(address.port()), format!("Listening for Redis clients on {address}.")),
             Err(error) => return refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
         }

@@ -1,6 +1,7 @@
 //! The built-in connections to the local broker's Redis port. They behave like saved, writable ones while the port is open.
 
 use crate::api::view::{Environment, Overview, RedisPortView};
+use crate::remote::Connections;
 use crate::remote::saved::record::Record;
 use crate::text::words::code;
 use onceover_connect::ServerUrl;
@@ -27,11 +28,17 @@ pub fn find(port: &RedisPort, address: &str) -> Option<Record> {
     records(&port.status()).map(|(_, record)| record).find(|record| record.address() == address)
 }
 
+/// Closes the built-in connections in all windows. A port that is opened again counts as another server.
+pub fn disconnect(connections: &Connections) {
+    records(&connections.redis_port().status()).for_each(|(_, record)| connections.close(&record.address()));
+}
+
 pub fn view(port: &RedisPort) -> RedisPortView {
     let status = port.status();
     let with_adds = records(&status).find(|(database, _)| status.usage.databases.contains(database));
     RedisPortView {
         connections: records(&status).map(|(_, record)| record.view()).collect(),
+        clients: status.usage.clients as u64,
         adds_at: with_adds.map(|(_, record)| record.address()),
         warning: warning(&status),
     }
@@ -46,7 +53,9 @@ pub fn add_warning(port: &RedisPort, address: &str, overview: &mut Overview) {
 
 fn warning(status: &PortStatus) -> Option<String> {
     if let Some(error) = &status.error {
-        return Some(format!("The server is off: {error}"));
+        return Some(format!(
+            "Not running: {error} Turn the switch on to try again. If the port is in use, a free one is chosen."
+        ));
     }
     let commands: Vec<String> = status.usage.unsupported.iter().map(|name| code(name)).collect();
     (!commands.is_empty()).then(|| format!("Clients sent unsupported Redis commands: {}.", commands.join(", ")))

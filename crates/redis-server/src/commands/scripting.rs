@@ -29,6 +29,9 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
         _ => return Err(Error::SYNTAX),
     };
     let (db, count) = (state.client().db, usize::try_from(number::integer(count)?).map_err(|_| Error::NOT_INTEGER)?);
+    if !std::mem::replace(&mut state.client().is_inspector, true) {
+        state.update_usage(|usage| usage.clients -= 1);
+    }
     Ok(state.adds.page(db, queue, direction, number::integer(start)?, count))
 }
 

@@ -65,6 +65,8 @@ pub struct Overview {
 pub struct RedisPortView {
     /// The built-in connections, starting with the one to database 0. Empty while the port is off.
     pub connections: Vec<super::SavedConnection>,
+    /// The connected programs, without the UI's own connections.
+    pub clients: u64,
     /// The address of a connection that has received an add.
     pub adds_at: Option<String>,
     /// Why the port could not be opened, or which unsupported commands clients have sent.
