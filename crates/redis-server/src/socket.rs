@@ -73,6 +73,7 @@ async fn exchange<H: Host>(shared: &Shared<H>, id: ClientId, stream: &mut TcpStr
     stream.set_nodelay(true)?;
     let (mut reader, writer) = stream.split();
     let (mut buffer, mut timer, mut has_ended) = (vec![0; READ_BYTES], Timer::default(), false);
+    let mut has_backlog = false;
     loop {
         let progress = shared.process(id);
         let (can_send, wants_input) = {
@@ -89,7 +90,8 @@ async fn exchange<H: Host>(shared: &Shared<H>, id: ClientId, stream: &mut TcpStr
             }
         };
         shared.wake();
-        if progress == Progress::Yielded {
+        // Yielding lets a commit start, so that the client handles the first replies while the rest of its backlog runs.
+        if std::mem::take(&mut has_backlog) || progress == Progress::Yielded {
             tokio::task::yield_now().await;
             continue;
         }
@@ -97,7 +99,10 @@ async fn exchange<H: Host>(shared: &Shared<H>, id: ClientId, stream: &mut TcpStr
         tokio::select! {
             count = reader.read(&mut buffer), if wants_input && !has_ended => match count? {
                 0 => has_ended = true,
-                count => shared.server.borrow_mut().receive(id, &buffer[..count]),
+                count => {
+                    shared.server.borrow_mut().receive(id, &buffer[..count]);
+                    has_backlog = count == READ_BYTES;
+                }
             },
             ready = writer.writable(), if can_send => ready?,
             () = woken.notified() => {}
