@@ -95,13 +95,14 @@ def print_growth(rounds):
             change_queue(short_port, "drain", SHORT_QUEUE)
             costs.append((add_cost(short, short_port), add_cost(long, long_port)))
     print("| Stored jobs | Server CPU time per add | Range |\n|---:|---:|---:|")
-    for jobs, values in zip((SHORT_QUEUE, LONG_QUEUE), zip(*costs)):
+    for jobs, values in zip((SHORT_QUEUE, LONG_QUEUE), zip(*costs, strict=True), strict=True):
         print(f"| {jobs:,} | {statistics.median(values):.0f}µs | {min(values):.0f}–{max(values):.0f}µs |")
 
 
 def print_ratios(ours, theirs):
     """Divides each of Onceover's rounds by the round of Redis that followed it."""
-    columns = [[mine / other for mine, other in zip(*pair)] for pair in zip(zip(*ours), zip(*theirs))]
+    rounds = [[mine / other for mine, other in zip(*pair, strict=True)] for pair in zip(ours, theirs, strict=True)]
+    columns = zip(*rounds, strict=True)
     cells = [f"{statistics.median(ratios):.2f} ({min(ratios):.2f}–{max(ratios):.2f})" for ratios in columns]
     print("| BullMQ on Onceover ÷ on Redis (range) | " + " | ".join(cells) + " |")
 
