@@ -83,10 +83,10 @@ def test_payloads_that_differ_only_in_their_order_are_equal(server):
 
 
 def test_the_add_log_is_bounded_and_does_not_guess(server):
-    add = ["EVAL", "return 'elsewhere'", 1, "bull:mail:id", msgpack.packb(["bull:mail:", "", "job"])]
+    add = ["EVAL", "return 'another-id'", 1, "bull:mail:id", msgpack.packb(["bull:mail:", "", "job"])]
     with server.client() as client:
-        same(client(*add[:-1], b"\x93\xdd\xff\xff\xff\xff", "{}", ""), b"elsewhere")
-        same(client(*add, "x" * 300_000, ""), b"elsewhere")
+        same(client(*add[:-1], b"\x93\xdd\xff\xff\xff\xff", "{}", ""), b"another-id")
+        same(client(*add, "x" * 300_000, ""), b"another-id")
         same([(record["decision"], record["data"]) for record in records(client, "AFTER", 0, 9)[2]], [(b"unknown", 300_000)])
         client.pipeline([[*add, "x" * 250_000, ""]] * 300)
         dropped, newest, page = records(client, "AFTER", 0, 100)

@@ -364,11 +364,10 @@ impl Inspector {
             self.connections.check_files(address)?;
         }
         match action {
-            BrokerAction::ChangeSetting { change: change @ SettingChange::RedisPort { on: false } } => {
-                built_in::disconnect(&self.connections);
-                settings::change(broker, &self.settings, self.connections.redis_port(), change).await
-            }
             BrokerAction::ChangeSetting { change } => {
+                if matches!(change, SettingChange::RedisPort { on: false }) {
+                    built_in::disconnect(&self.connections);
+                }
                 settings::change(broker, &self.settings, self.connections.redis_port(), change).await
             }
             BrokerAction::SetKeyWindow(window) => keys::actions::set_ttl(broker, window).await,

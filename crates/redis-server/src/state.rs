@@ -40,12 +40,12 @@ pub(crate) struct State {
     pub(crate) waiters: HashMap<(u8, Bytes), BTreeMap<u64, ClientId>>,
     pub(crate) tickets: u64,
     /// Clients with output that is not sealed yet.
-    /// The highest estimated memory of the data before any command. The current value may be higher.
-    pub(crate) peak_memory: usize,
     pub(crate) unsealed: Vec<ClientId>,
     /// Clients whose sockets have something to do.
     pub(crate) woken: Vec<ClientId>,
     pub(crate) all_clients_bytes: usize,
+    /// The highest estimated memory of the data before any command. The current value may be higher.
+    pub(crate) peak_memory: usize,
     pub(crate) usage: Usage,
     pub(crate) report: Box<dyn Fn(&Usage)>,
 }

@@ -2,7 +2,7 @@
 
 use crate::actions::{ActionError, queue_name};
 use crate::text::decision::add_result_sentence;
-use crate::text::words::{code, exact_duration, visible};
+use crate::text::words::{code, exact_duration, visible_sentence};
 use onceover_backend::{
     AddJob, AddResult, AddTarget, Backend, Decision, Error, ErrorKind, Guarded, Job, Loss, NewJob, Plan, ReplayJob,
 };
@@ -108,7 +108,7 @@ pub async fn add(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, Act
 
 /// Returns one sentence for each thing that an add would delete.
 pub fn loss_warnings(losses: &[Loss]) -> impl Iterator<Item = String> {
-    losses.iter().map(|loss| loss.to_string().split('`').map(visible).collect::<Vec<_>>().join("`"))
+    losses.iter().map(|loss| visible_sentence(&loss.to_string()))
 }
 
 /// Plans to send a job's add again, with `payload` (JSON) instead of its own if given. Changes nothing.

@@ -4,7 +4,7 @@ use crate::adds::export::{csv_cell, format_timestamp};
 use crate::api::request::{ActivityRequest, ExportFormat};
 use crate::api::view::{ActivityPage, ActivityRow, ApiError, ApiErrorCode, ExportChunk, Reply};
 use crate::jobs::bulk::bad_request;
-use crate::text::words::visible;
+use crate::text::words::visible_sentence;
 use onceover_activity::{ActivityLog, Entry, Outcome, Server, Source};
 use onceover_connect::ServerUrl;
 use onceover_engine::time::Timestamp;
@@ -92,7 +92,6 @@ fn select(
 }
 
 fn row(viewer: &Viewer<'_>, entry: Entry) -> ActivityRow {
-    let sentence = |text: &str| text.split('`').map(visible).collect::<Vec<_>>().join("`");
     ActivityRow {
         id: entry.seq.to_string(),
         at: entry.at,
@@ -100,11 +99,11 @@ fn row(viewer: &Viewer<'_>, entry: Entry) -> ActivityRow {
         is_local: entry.server.database == viewer.local.database,
         server: entry.server.address,
         action: entry.action,
-        summary: sentence(&entry.summary),
+        summary: visible_sentence(&entry.summary),
         queue: entry.queue,
         target: entry.target,
         outcome: entry.outcome,
-        detail: entry.detail.as_deref().map(sentence),
+        detail: entry.detail.as_deref().map(visible_sentence),
     }
 }
 

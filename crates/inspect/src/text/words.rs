@@ -57,6 +57,11 @@ fn keep_ends(text: &str, chars: usize) -> Option<String> {
     (end > start).then(|| format!("{}…{}", &text[..start], &text[end..]))
 }
 
+/// Like [`visible`] for a finished sentence, whose backticks mark code.
+pub fn visible_sentence(text: &str) -> String {
+    text.split('`').map(visible).collect::<Vec<_>>().join("`")
+}
+
 /// Replaces control and invisible characters in user-supplied text with symbols. Backticks delimit code, so they are
 /// replaced with a similar character.
 pub fn visible(text: &str) -> String {

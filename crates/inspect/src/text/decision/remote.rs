@@ -3,14 +3,14 @@
 use crate::text::decision::phrases;
 use crate::text::key::{holder, millis};
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
-use crate::text::words::{Tense, code, duration, plural, visible};
+use crate::text::words::{Tense, code, duration, plural, visible, visible_sentence};
 use onceover_backend::{Add, AddResult, Decision, JobState, Key, explain_rejection};
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::time::Millis;
 
 /// Describes the decision for an add, followed by any warnings. The first word names the decision.
 pub fn remote_sentence(add: &Add) -> String {
-    let mut text = add.explanation.as_deref().map_or_else(|| decision(add), sanitized);
+    let mut text = add.explanation.as_deref().map_or_else(|| decision(add), visible_sentence);
     // For an invalid add, the broker's explanation is only the error that the client received.
     if add.decision.as_str().starts_with("rejected") && !text.starts_with("Rejected") {
         text = format!("Rejected: {}", explain_rejection(&text));
@@ -41,11 +41,6 @@ pub fn add_result_sentence(result: &AddResult) -> String {
         Decision::Extended => format!("Deduplicated: {job} holds this key. The TTL was reset."),
         _ => format!("Deduplicated: {job} holds this key."),
     }
-}
-
-/// Replaces control characters in a server's explanation, and keeps the backticks that mark code.
-fn sanitized(explanation: &str) -> String {
-    explanation.split('`').map(visible).collect::<Vec<_>>().join("`")
 }
 
 fn decision(add: &Add) -> String {
