@@ -48,6 +48,22 @@ def test_from_the_first_add_to_its_replay(server, app, database):
     same(server.rpc({"type": "overview"})["redis"]["warning"], None)
 
 
+def test_a_replay_that_deletes_a_job_needs_its_button(server, app):
+    with Program(SimpleNamespace(url=server.redis_url)) as program:
+        options = {"deduplication": {"id": "user:42", "replace": True}, "delay": 3_600_000}
+        program.ask("send", "bullmq6", "bull", "mail", name="welcome", data={}, options=options)
+    app.page.get_by_role("button", name="Show adds").click()
+    app.click("adds.row")
+    app.click("adds.remoteReplay")
+    expect(app.at("jobs.replay.warning")).to_contain_text("deletes job 1")
+    app.at("jobs.replay.dialog.cancel").press("Control+Enter")
+    app.settle()
+    with server.client() as client:
+        same(client("GET", "bull:mail:de:user:42"), b"1")
+    app.click("jobs.replay.dialog.confirm")
+    expect(app.at("adds.row").first).to_contain_text("Replaced")
+
+
 def test_the_switch_keeps_the_data_and_the_card_names_unsupported_commands(server, app):
     with server.client() as client:
         client("SET", "session", "ada")

@@ -71,11 +71,11 @@
     open = false;
   }
 
-  /** `Ctrl+Enter` sends the **Add job** dialog, so it must not cancel this one. */
+  /** `Ctrl+Enter` sends the **Add job** dialog, so it must not cancel this one. It never confirms a dangerous action. */
   function keydown(event: KeyboardEvent): void {
     if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
     event.preventDefault();
-    void go();
+    if (!danger) void go();
   }
 </script>
 
