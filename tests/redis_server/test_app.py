@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 from attach.servers import Program
 from kit.assertions import contains, same, until
 from kit.scenes import SIZES, THEMES, Stage
-from redis_server.client import Client, RedisBroker
+from redis_server.client import Client, RedisBroker, error_text
 
 KEY = {"deduplication": {"id": "user:42"}}
 
@@ -92,3 +92,16 @@ def test_the_built_in_connection_sends_the_brokers_token():
         same(opened["mayChange"], True)
         contains(opened["title"], "Onceover")
         assert "s3cret" not in str(server.rpc({"type": "overview"}))
+
+
+def test_a_new_token_disconnects_redis_clients(server):
+    server.rpc({"type": "openPlace", "address": server.redis_url})
+    with server.client() as client:
+        client("SET", "session", "ada")
+        same(server.rpc({"type": "changeSetting", "change": {"setting": "tokens", "tokens": ["s3cret"]}})["ok"], True)
+        same(client.socket.recv(1), b"")
+    with server.client() as client:
+        contains(error_text(client("GET", "session")), "NOAUTH")
+        client("AUTH", "s3cret")
+        same(client("GET", "session"), b"ada")
+    same(server.rpc({"type": "openPlace", "address": server.redis_url})["mayChange"], True)

@@ -365,7 +365,7 @@ impl Inspector {
         }
         match action {
             BrokerAction::ChangeSetting { change } => {
-                if matches!(change, SettingChange::RedisPort { on: false }) {
+                if matches!(change, SettingChange::RedisPort { on: false } | SettingChange::Tokens { .. }) {
                     built_in::disconnect(&self.connections);
                 }
                 settings::change(broker, &self.settings, self.connections.redis_port(), change).await

@@ -195,7 +195,7 @@ fn address(broker: &BrokerHandle) -> Option<SocketAddr> {
 pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, change: SettingChange) -> Outcome {
     let result = match change {
         SettingChange::Address { host, port } => set_address(broker, settings, &host, port)?,
-        SettingChange::Tokens { tokens } => set_tokens(broker, settings, tokens),
+        SettingChange::Tokens { tokens } => set_tokens(broker, settings, redis, tokens),
         SettingChange::Data { data } => open_data(broker, settings, data).await?,
         SettingChange::Empty { data_id } => match broker.lock_data(data_id.as_deref()).await {
             Ok(_exclusive) => clear_workspace(broker).await?,
@@ -265,9 +265,15 @@ pub(super) fn capitalize(text: &str) -> String {
     chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).collect())
 }
 
-fn set_tokens(broker: &BrokerHandle, settings: &Settings, tokens: Vec<String>) -> ActionResult {
+fn set_tokens(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, tokens: Vec<String>) -> ActionResult {
     if let Err(error) = broker.set_auth_tokens(&tokens) {
         return refused(RefusalCode::NotPossible, capitalize(&error.to_string()));
+    }
+    // A Redis client is checked only when it logs in.
+    if let Some(address) = redis.status().address.filter(|_| !tokens.is_empty()) {
+        redis.close();
+        // Get started shows the error.
+        let _ = redis.open(broker, address.port());
     }
     let message = match tokens.len() as u64 {
         0 => "Clients no longer need a token.".to_owned(),
