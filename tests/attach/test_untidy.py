@@ -52,6 +52,22 @@ def test_no_write_to_a_damaged_queue(bench):
     same(rows("why", bench.redis.url, "--queue", bench.queue, "order")[0]["certain"], False)
 
 
+def test_why_warns_about_a_reserved_job_id(bench):
+    bench.do("attempt", options={"jobId": "completed"})
+    contains(rows("why", bench.redis.url, "--queue", bench.queue, "completed")[0]["explanation"], "Do not use this ID again")
+
+
+@pytest.mark.parametrize("version", ["bullmq6"])
+def test_duplicate_before_a_deletion_is_no_proof(bench):
+    """the next add creates a job, so `why` must not state the opposite as a fact"""
+    owner = bench.send(**KEY)
+    bench.send(**KEY)
+    lose_owner(bench.redis, bench.queue)
+    [why] = rows("why", bench.redis.url, "--queue", bench.queue, "order")
+    same((why["certain"], why["title"]), (False, "Stuck key (not certain)"))
+    assert bench.send(**KEY) != owner
+
+
 def test_queue_inside_another(shared_bullmq):
     """the counter of the queue `mail:de` is not a key of the queue `mail`"""
     for queue in ("mail", "mail:de"):
@@ -67,6 +83,9 @@ def test_replica(redis, bullmq):
         code, _, said = onceoverd("keys", replica.url, "--check")
         same((code, "(replica)" in said, "out of date" in said), (0, True, False))
         same(rows("queues", replica.url)[0]["workers"], None)
+        [held] = rows("why", replica.url, "--queue", "orders", "order")
+        same({fix.get("command") for fix in held["fixes"]}, {None})
+        contains(held["explanation"], "connect to its primary")
         replica("REPLICAOF", "127.0.0.1", reserve_port())
         same([onceoverd("keys", replica.url, *flags)[0] for flags in ([], ["--check"])], [0, 1])
         [why] = rows("why", replica.url, "--queue", "orders", "other")

@@ -20,8 +20,14 @@ use onceover_connect::ServerUrl;
 pub async fn ask(backend: &dyn Backend, address: &ServerUrl, queue: &str, text: &str) -> Result<Answer, Error> {
     let mut facts = read_checked(backend, queue, text).await?;
     facts.recent = recent_adds(backend, &facts.queue.to_string(), text).await;
-    let mut answer = facts.answer(Some(&address.arguments()));
+    // On a replica, a command with this address would fail.
+    let (capabilities, arguments) = (backend.capabilities(), address.arguments());
+    let read_only = capabilities.reason(Capability::Release);
+    let mut answer = facts.answer(read_only.is_none().then_some(&arguments));
     let diagnosis = &mut answer.why.diagnosis;
+    if let Some(reason) = read_only.filter(|_| !diagnosis.fixes.is_empty()) {
+        diagnosis.explanation += &format!(" {reason}");
+    }
     if !diagnosis.blocked {
         let explanation = std::mem::take(&mut diagnosis.explanation);
         diagnosis.explanation = queue_name::with_other_prefixes(backend, queue, explanation).await;
