@@ -13,6 +13,7 @@
   import ListMenu from '../components/ListMenu.svelte';
   import Moment from '../components/Moment.svelte';
   import MoreMenu from '../components/MoreMenu.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import { copyText } from '../lib/actions';
   import { supports } from '../lib/capabilities';
   import { timeUntil } from '../lib/clock.svelte';
@@ -158,7 +159,7 @@
       <button class="btn" type="button" onclick={() => pager.reset()}>Retry</button>
     </Banner>
   {/if}
-  {#if view?.note}<Banner kind="warn" testid="schedules.note"><span>{view.note}</span></Banner>{/if}
+  {#if view?.note}<Banner kind="warn" testid="schedules.note"><span><Sentence text={view.note} /></span></Banner>{/if}
   <div class="under">
     <DataTable
       bind:this={table}
