@@ -53,11 +53,12 @@ async fn execute(request: Request) -> Result<u8, Error> {
     let Some(change) = recorder::describe(&request.operation) else { return dispatch(request, None).await };
     let recorder = Recorder::new(Source::Cli, &request.address, change).await;
     let result = tokio::select! {
-        result = dispatch(request, Some(&recorder)) => result,
+        biased;
         () = recorder.watch_interrupts() => {
             note(&format!("Interrupted after changing {}. More may have been changed.", recorder.abandon()));
             return Ok(INTERRUPTED);
         }
+        result = dispatch(request, Some(&recorder)) => result,
     };
     recorder.finish(match &result {
         Ok(CHANGED) => Completion::Skipped,

@@ -7,18 +7,27 @@ use onceover_broker::common::config::data_file;
 use onceover_connect::ServerUrl;
 use onceover_inspect::actions::queues::clean_change;
 use onceover_terminal as terminal;
+use std::io;
 use std::sync::{Arc, OnceLock};
-use tokio::signal::ctrl_c;
-use tokio::sync::Notify;
+#[cfg(unix)]
+use tokio::signal::unix::{Signal as CtrlC, SignalKind, signal};
+#[cfg(windows)]
+use tokio::signal::windows::{CtrlC, ctrl_c};
+use tokio::sync::mpsc;
 
 const CHANGED: &str = "A key, job or rule was missing, had changed, or did not allow the change.";
+
+#[cfg(unix)]
+fn ctrl_c() -> io::Result<CtrlC> {
+    signal(SignalKind::interrupt())
+}
 
 /// Grants write access, and records whatever is done with it.
 pub struct Recorder {
     recording: Arc<Recording>,
     counter: Arc<ChangeCounter>,
-    /// Signals that a change is about to be sent.
-    sending: Arc<Notify>,
+    /// Receives the Ctrl-C handler, which must be installed before the first change is sent.
+    interrupt_watcher: Arc<OnceLock<mpsc::Sender<io::Result<CtrlC>>>>,
     /// Why the command refused its change without sending it.
     refusal: OnceLock<String>,
 }
@@ -49,26 +58,30 @@ impl Recorder {
         let log =
             ActivityLog::open(&Location::from_env(&env), fallback.as_deref(), source).with_warnings(terminal::warn);
         let recording = Arc::new(log.record(server, change));
-        let (started, sending) = (Arc::clone(&recording), Arc::new(Notify::new()));
-        let sent = Arc::clone(&sending);
+        let interrupt_watcher = Arc::new(OnceLock::<mpsc::Sender<_>>::new());
+        let (started, watcher) = (Arc::clone(&recording), Arc::clone(&interrupt_watcher));
         let counter = ChangeCounter::new(move |tally| {
             started.resolve_queue(|_| tally.queue.as_ref().map(QueueName::short));
             started.start();
-            sent.notify_one();
+            if let Some(Ok(watcher)) = watcher.get().map(mpsc::Sender::try_reserve) {
+                watcher.send(ctrl_c());
+            }
         });
-        Recorder { recording, counter: Arc::new(counter), sending, refusal: OnceLock::new() }
+        Recorder { recording, counter: Arc::new(counter), interrupt_watcher, refusal: OnceLock::new() }
     }
 
     /// Makes Ctrl-C stop the change after its current batch, so that the command can report what it has done. Returns at a second
     /// Ctrl-C. Until the first change is sent, Ctrl-C ends the process as usual.
     pub async fn watch_interrupts(&self) {
-        self.sending.notified().await;
-        if ctrl_c().await.is_ok() {
+        let (watcher, mut handlers) = mpsc::channel(1);
+        self.interrupt_watcher.get_or_init(|| watcher);
+        if let Some(Ok(mut interrupts)) = handlers.recv().await {
+            drop(handlers);
+            interrupts.recv().await;
             self.counter.interrupt();
             terminal::note("Stopping after the current batch. Press Ctrl-C again to exit now.");
-            if ctrl_c().await.is_ok() {
-                return;
-            }
+            interrupts.recv().await;
+            return;
         }
         std::future::pending().await
     }
