@@ -56,7 +56,7 @@ simulate: ## Run randomized model tests, then simulate crashes and power failure
 	cargo run --quiet --release --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
 BENCH := cargo run --quiet --release --package onceover-bench --bin onceover-bench --
-BENCH_EPHEMERAL := scripts/setup redis && ONCEOVERD=$(TARGET)/release/onceoverd python3 tests/budget/ephemeral.py
+BENCH_EPHEMERAL := scripts/setup test && ONCEOVERD=$(TARGET)/release/onceoverd python3 tests/budget/ephemeral.py
 SDKS := tests/sdk/npm/node_modules
 BUNQUEUE := TCP_PORT={port} HTTP_PORT={http} BUNQUEUE_DATA_PATH={data}/bunqueue.db RATE_LIMIT_MAX_REQUESTS=1000000000 \
 	$(SDKS)/.bin/bun $(SDKS)/bunqueue/dist/cli/index.js start
@@ -120,12 +120,12 @@ screenshots: setup-test test-programs ## Save screenshots of every screen to tar
 build: setup ui/dist/index.html ## Build optimized onceover and onceoverd executables in target/release
 	cargo build --release --package onceover --package onceover-headless --bins
 
-package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows, and npm tarballs
+package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows, and the npm tarball
 	@scripts/package
 	@scripts/setup npm
 	@scripts/package-npm
 
-package-npm: setup-headless ui/dist/index.html ## Build only the npm tarballs, in target/release/bundle/npm
+package-npm: setup-headless ui/dist/index.html ## Build only the npm tarball, in target/release/bundle/npm
 	cargo build --release --package onceover-headless --bin onceoverd
 	@scripts/setup npm
 	@scripts/package-npm

@@ -105,7 +105,7 @@ EXTENDED = [
           files("fleet", "crossing values secure restart")),
     Stage("readme", "Example programs in the manual run as written", files("docs", "readme")),
     Stage("docs", "Shell commands in the manual run as written", files("docs", "commands")),
-    Stage("npm", "The npm package installs offline; its API, the examples and the testing guide work", files("install", "npm")),
+    Stage("npm", "The npm package installs offline; its API, the examples and the testing guide work", files("install", "npm npm_bullmq")),
     Stage("codegen", "Code copied from the UI reproduces the original add", ["codegen"]),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
     Stage("frameworks", "NestJS and Bull Board run on --redis-port", ["frameworks"]),

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures an in-memory broker and prints a Markdown table. Exits with 1 if a goal is missed.
 
-Measures `$ONCEOVERD`, and needs only Linux, `redis-server` and the standard library. See docs/performance.md, "In-memory brokers".
+Measures `$ONCEOVERD`, and needs Linux, `redis-server`, and the BullMQ of tests/attach. See docs/performance.md, "In-memory brokers".
 """
 import contextlib
 import http.client
@@ -120,16 +120,27 @@ def memory_of_many():
         return zip(*[broker.memory_mb() for broker in brokers], strict=True)
 
 
+def bullmq():
+    """Returns the times of a first add on Onceover and on Redis, of a start, and of a reset."""
+    script = Path(__file__).with_name("ephemeral_bullmq.cjs")
+    return json.loads(subprocess.check_output(["node", script, ONCEOVERD, REDIS_SERVER, str(STARTS), str(RESETS), str(JOBS)]))
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         onceover, redis = zip(*[(start_onceover(), start_redis(folder)) for _ in range(STARTS)], strict=True)
     with Broker() as broker:
         resets = [reset(broker) for _ in range(RESETS)]
     proportional, resident = memory_of_many()
+    times = bullmq()
+    on_redis, start = statistics.median(times["redis"]), statistics.median(times["start"])
     rows = [
         ("Startup", onceover, statistics.median, 20, "ms"),
         ("Startup of `redis-server`", redis, statistics.median, None, "ms"),
         (f"Reset of {JOBS:,} jobs", resets, statistics.median, 10, "ms"),
+        ("Startup and first BullMQ add", times["onceover"], statistics.median, round(1.5 * on_redis, 1), "ms"),
+        ("The same with `redis-server`", times["redis"], statistics.median, None, "ms"),
+        (f"Reset of {JOBS:,} BullMQ jobs", times["reset"], statistics.median, round(start, 1), "ms"),
         (f"{DAYS} days of a per-minute schedule", [skip_month() for _ in range(SKIPS)], statistics.median, 1000, "ms"),
         (f"Memory of each of {BROKERS} brokers (PSS)", proportional, max, 20, " MB"),
         ("Resident set of each (RSS)", resident, max, None, " MB"),

@@ -83,6 +83,22 @@ test('idle names the queue that is busy', async () => {
   await assert.rejects(broker.idle({ timeout: '1ms' }), /q has 1 ready job/);
 });
 
+test('runFor runs each retry and each scheduled job, and jobs lists them', async () => {
+  await broker.add('q', 'fails', { n: 1 }, { attempts: 3, backoff: { type: 'fixed', delay: 10 * HOUR } });
+  await post('/crons', { name: 'tick', queue: 'q', repeatEvery: 7 * HOUR });
+  let isDone = false;
+  const worker = (async () => {
+    while (!isDone) {
+      const { job } = await post('/queues/q/jobs/pull', { timeout: 20 });
+      if (job) await post(`/commands/${job.name === 'fails' ? 'FAIL' : 'ACK'}`, { id: job.id, ...(job.name === 'fails' ? { error: 'down' } : { result: 'ok' }) });
+    }
+  })();
+  await broker.runFor('30h').finally(() => (isDone = true));
+  await worker;
+  const jobs = (await broker.jobs('q')).map(({ state, attempts, result, error }) => [state, attempts, result, error]);
+  assert.deepEqual(jobs, [['failed', 3, null, 'down'], ...Array(4).fill(['completed', 1, 'ok', null])]);
+});
+
 test('faults apply the given number of times, and a dropped add is not repeated', async () => {
   await broker.fault('q', 'duplicate-add', 2);
   for (let n = 0; n < 3; n++) await broker.add('q', 'job');
@@ -117,6 +133,9 @@ test('bad input is rejected with its name, and adds no job', async () => {
     [() => broker.keys({ queue: 'q' }), /queue must be a non-empty string/],
     [() => broker.add('q', 'job', {}, { backoff: { type: 'fixed', dealy: 5 } }), /Unknown option 'dealy' in backoff/],
     [() => broker.add('q', 'job', {}, { backoff: { type: 'linear', delay: 5 } }), /backoff.type must be/],
+    [() => broker.runFor('1h', { timeoutMs: 1 }), /Unknown option 'timeoutMs'/],
+    [async () => broker.workerEnv(), /shiftDate: true/],
+    [() => startBroker({ shiftDate: 'yes' }), /shiftDate must be true or false/],
     [() => startBroker({ prot: 1 }), /Unknown option 'prot'/],
     [() => startBroker({ port: 70_000 }), /port must be an integer from 0 to 65535/],
   ];

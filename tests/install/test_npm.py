@@ -1,99 +1,28 @@
-"""Installs the npm tarballs in an empty folder outside the checkout, and runs the package, docs/testing.md and the examples there.
+"""Installs the npm tarball in an empty folder outside the checkout, and runs the package, docs/testing.md and the examples there.
 
 The commands come from the guide and from the examples' README. They run offline, with an empty npm cache and without Rust on the PATH.
 The official clients, Bun and pytest are those that `make setup-test` installed.
 """
-import contextlib
 import json
-import os
 import re
 import shutil
-import signal
-import subprocess
-import sys
-import threading
 from pathlib import Path
 
 import pytest
 from processes import family, stat
 
+from install.project import BUN_TIMEOUT, EXAMPLES, FRAMEWORK_MODULES, GUIDE, INSTALL, SDK_MODULES, TARBALLS, blocks, command, commands, write_script
 from kit.assertions import PATIENCE_S, contains, same, until
-from kit.broker import ROOT, program
+from kit.broker import ROOT
 from kit.wire import Wire
 
-GUIDE, EXAMPLES = Path(ROOT, "docs/testing.md"), Path(ROOT, "examples")
-SDK_MODULES = Path(ROOT, "tests/sdk/npm/node_modules")
-TARBALLS = "target/release/bundle/npm"
-# Bun allows a test 5s, which a busy machine can exceed.
-BUN_TIMEOUT = f" --timeout {PATIENCE_S * 1000:.0f}"
-# How the guide's commands begin.
-INSTALL, NPX = "npm install", "npx onceover --ephemeral"
+NPX = "npx onceover --ephemeral"
 # The guide's programs by language: the file name, how the command begins, and its expected output.
 GUIDE_PROGRAMS = {
-    "mjs": ("throttle.test.mjs", "node --test", "pass 1"),
+    "mjs": ("retry.test.mjs", "node --test", "pass 1"),
     "ts": ("worker.test.ts", "bun test", " 1 pass"),
     "python": ("test_reminder.py", "ONCEOVERD=", " 1 passed"),
 }
-
-
-def blocks(page, language):
-    return re.findall(rf"^```{language}\n(.*?)^```", page.read_text(), re.MULTILINE | re.DOTALL)
-
-
-def commands(page):
-    return [line.split(" #")[0].strip() for block in blocks(page, "sh") for line in block.splitlines()]
-
-
-def command(page, start):
-    [found] = [line for line in commands(page) if line.startswith(start)]
-    return found
-
-
-class Project:
-    """A user's project. The user's home folder has a clone with only the tarballs and the examples."""
-
-    def __init__(self, home):
-        self.folder, self.clone, tools = home / "project", home / "onceover", home / "bin"
-        self.folder.mkdir()
-        tools.mkdir()
-        for name in ("node", "npm", "npx", "sh"):
-            (tools / name).symlink_to(shutil.which(name))
-        (tools / "bun").symlink_to(SDK_MODULES / ".bin/bun")
-        write_script(tools / "pytest", f'exec "{sys.executable}" -m pytest "$@"')
-        self.env = {
-            "HOME": str(home), "PATH": str(tools), "NO_COLOR": "1", "ONCEOVER_IDLE_TIMEOUT": f"{PATIENCE_S:.0f}s",
-            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "npm_config_offline": "true", "npm_config_update_notifier": "false",
-        }
-
-    def call(self, line, code=0, cwd=None, stdin=""):
-        """Runs a shell command, checks its exit code, and returns its output."""
-        done = subprocess.run(line, shell=True, cwd=cwd or self.folder, env=self.env, input=stdin, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=5 * PATIENCE_S, check=False)
-        assert done.returncode == code, f"`{line}` exited with {done.returncode}: {done.stdout[-4000:]}"
-        return done.stdout
-
-    @contextlib.contextmanager
-    def start(self, line):
-        """Starts a command that keeps running. Ends its process group afterward."""
-        with subprocess.Popen(f"exec {line}", shell=True, cwd=self.folder, env=self.env, text=True, start_new_session=True,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
-            watchdog = threading.Timer(2 * PATIENCE_S, kill_group, [process])
-            watchdog.start()
-            try:
-                yield process
-            finally:
-                watchdog.cancel()
-                kill_group(process)
-
-
-def write_script(path, line):
-    path.write_text(f"#!/bin/sh\n{line}\n")
-    path.chmod(0o755)
-
-
-def kill_group(process):
-    with contextlib.suppress(ProcessLookupError):
-        os.killpg(process.pid, signal.SIGKILL)
 
 
 def is_running(pid):
@@ -113,37 +42,10 @@ def kill_and_expect_no_survivors(process):
     until("all processes exit", lambda: not any(map(is_running, started)))
 
 
-@pytest.fixture(scope="module")
-def installed(tmp_path_factory):
-    """The folder of a project in which the tarballs were installed."""
-    project = Project(tmp_path_factory.mktemp("npm"))
-    subprocess.run([Path(ROOT, "scripts/package-npm"), "debug", project.clone / TARBALLS], env={**os.environ, "ONCEOVERD": program()},
-                   stdout=subprocess.DEVNULL, check=True)
-    project.call(command(GUIDE, INSTALL))
-    yield project.folder
-    shutil.rmtree(project.folder.parent)
-
-
-@pytest.fixture
-def project(installed, tmp_path):
-    """A project with hard links to the installed files."""
-    project = Project(tmp_path)
-    shutil.copytree(installed, project.folder, symlinks=True, copy_function=os.link, dirs_exist_ok=True)
-    # Bun looks for the official client in every parent folder.
-    shared = project.folder.parent / "node_modules"
-    shared.mkdir()
-    (shared / "bunqueue").symlink_to(SDK_MODULES / "bunqueue")
-    return project
-
-
-def test_manifests(project):
-    """the two packages have the broker's version and no install script, and only the platform package has the executable"""
-    installed = {path.parent.name: json.loads(path.read_text()) for path in project.folder.glob("node_modules/*/package.json")}
-    main = installed.pop("onceover")
-    [(name, native)] = installed.items()
-    same(main["optionalDependencies"], {name: native["version"]})
-    same(name, f"onceover-{native['os'][0]}-{native['cpu'][0]}")
-    same([field for field in ("scripts", "dependencies") if field in main or field in native], [])
+def test_manifest(project):
+    """the package has the broker's version, no install script and no dependency"""
+    [main] = [json.loads(path.read_text()) for path in project.folder.glob("node_modules/*/package.json")]
+    same([field for field in ("scripts", "dependencies", "optionalDependencies", "peerDependencies") if field in main], [])
     for path in (main["types"], main["exports"]["."]["import"].replace(".mjs", ".d.mts"), "README.md", "LICENSE"):
         assert (project.folder / "node_modules/onceover" / path).is_file(), path
     contains(project.call("node_modules/.bin/onceoverd --version"), f"onceoverd {main['version']}")
@@ -198,11 +100,9 @@ def test_killed(project):
 
 
 def test_missing_platform(project):
-    """without the platform package, the error names it"""
-    alone = project.clone.parent / "alone"
-    shutil.copytree(project.folder / "node_modules/onceover", alone / "node_modules/onceover")
-    script = (project.folder / "node_modules/.bin/onceover").resolve().relative_to(project.folder.resolve())
-    contains(project.call(str(script), code=1, cwd=alone), "the package onceover-linux-", "is not installed")
+    """on another platform, the error says how to build the package"""
+    shutil.rmtree(project.folder / "node_modules/onceover/bin")
+    contains(project.call("node_modules/.bin/onceover", code=1), "was not built for linux-", "make package-npm")
 
 
 def test_examples(project):
@@ -215,9 +115,12 @@ def test_examples(project):
     (folder / ".venv").mkdir()
     (folder / ".venv/bin").symlink_to(project.env["PATH"])
     same(json.loads((folder / "package.json").read_text())["dependencies"],
-         {"bunqueue": json.loads((SDK_MODULES / "bunqueue/package.json").read_text())["version"]})
+         {path.name: json.loads((path / "package.json").read_text())["version"]
+          for path in (FRAMEWORK_MODULES / "bullmq", SDK_MODULES / "bunqueue", FRAMEWORK_MODULES / "ioredis")})
     assert set((folder / "double-charge/requirements.txt").read_text().split()) <= set(Path(ROOT, "tests/requirements.txt").read_text().split())
 
+    contains(project.call(command(EXAMPLES / "README.md", "node --test"), cwd=folder), "pass 4")
+    contains(project.call(command(EXAMPLES / "README.md", "BUG=1"), cwd=folder, code=1), "pass 2", "fail 2")
     contains(project.call(command(EXAMPLES / "README.md", "bun test") + BUN_TIMEOUT, cwd=folder), " 7 pass", "across 2 files")
     contains(project.call(command(EXAMPLES / "README.md", "ONCEOVERD="), cwd=folder), " 4 passed")
 
@@ -239,6 +142,6 @@ def test_package_readme(project):
 
 
 def test_every_guide_command_is_run():
-    """the tests above run every command in the guide, except the `make` commands, which tests/docs checks"""
+    """the tests above run every command in the guide, except the `make` commands, which tests/docs checks, and the installation of BullMQ"""
     run = {command(GUIDE, start) for start in (INSTALL, NPX, *(start for _, start, _ in GUIDE_PROGRAMS.values()))}
-    same([line for line in commands(GUIDE) if line not in run and not line.startswith("make ")], [])
+    same([line for line in commands(GUIDE) if line not in run and not line.startswith("make ")], ["npm install bullmq ioredis"])

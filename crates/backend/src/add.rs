@@ -43,6 +43,8 @@ pub struct Add {
     pub rounded_field: Option<String>,
     /// Whether the server reports that it discarded a payload that differs from the existing job's.
     pub is_payload_discarded: bool,
+    /// The fault that a test injected into this add.
+    pub fault: Option<String>,
 }
 
 impl Add {
@@ -70,6 +72,7 @@ impl Add {
             missing_rule_field: None,
             rounded_field: None,
             is_payload_discarded: false,
+            fault: None,
         }
     }
 }

@@ -11,14 +11,9 @@ use crate::outbox::Outbox;
 use onceover_engine::model::fault::Fault;
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep_until};
 
-/// Bounds of the interval at which a wait for idleness checks the queues. Polling keeps this feature out of the core's turns.
-const POLL_MIN: Duration = Duration::from_millis(1);
-const POLL_MAX: Duration = Duration::from_millis(50);
-const ACTIVE_IDS_MAX: usize = 10;
+pub const ACTIVE_IDS_MAX: usize = 10;
 
 /// The broker's clock after a reset or a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +40,36 @@ pub struct BusyQueue {
     pub active: u64,
     /// The IDs of the first ten active jobs.
     pub active_ids: Vec<String>,
+    pub obstacle: Option<Obstacle>,
+}
+
+/// Why waiting longer is unlikely to make a queue idle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// No job is active, and the rate limit holds back the ready ones.
+    RateLimit,
+    /// The rate limit has ended, but a BullMQ worker waits for that with a timer of its own.
+    WorkerRateLimit,
+    /// Delayed jobs are due, but not by the clock of their BullMQ or Bull worker.
+    WorkerClock,
+    NoWorker,
+    /// An active job has no lock, so it waits for the stall check of a BullMQ or Bull worker.
+    LostWorker,
+}
+
+/// The work that is left for workers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Workload {
+    pub busy: Vec<BusyQueue>,
+    /// The time until a job in any queue may become ready. At least 1ms.
+    pub next_due: Option<Millis>,
+}
+
+impl Workload {
+    pub fn note_due(&mut self, wait: Millis) {
+        let wait = wait.max(Millis(1));
+        self.next_due = Some(self.next_due.map_or(wait, |earlier| earlier.min(wait)));
+    }
 }
 
 impl BrokerHandle {
@@ -68,9 +93,9 @@ impl BrokerHandle {
         let _exclusive = self.0.switching.lock().await;
         let announce = self.data_replacer();
         self.control(|core, now, outbox| {
-            announce();
             let state = ClockState { now: now.minus(core.clock_offset.get()), offset: Millis(0) };
-            Ok(core.reset(now, random_seed(), outbox)?.map(|()| state))
+            // Announced last, so that the emptied Redis keyspace never sees the old clock.
+            Ok(core.reset(now, random_seed(), outbox)?.map(|()| announce()).map(|()| state))
         })
         .await
     }
@@ -99,28 +124,13 @@ impl BrokerHandle {
         .await
     }
 
-    /// Waits until no job is ready or active in `queue`, or in any queue. Returns the queues that are still busy after `timeout`,
-    /// which is real time.
+    /// Returns the unfinished work in one queue or in all queues.
     ///
     /// # Errors
     /// The broker is not ephemeral, or has stopped.
-    pub async fn wait_until_idle(
-        &self,
-        queue: Option<Arc<str>>,
-        timeout: Duration,
-    ) -> Result<Vec<BusyQueue>, TestingError> {
+    pub async fn workload(&self, queue: Option<Arc<str>>) -> Result<Workload, TestingError> {
         self.expect_ephemeral()?;
-        let started = Instant::now();
-        loop {
-            let queue = queue.clone();
-            let busy = self.view(move |core| busy_queues(core, queue.as_deref())).await?;
-            let waited = started.elapsed();
-            if busy.is_empty() || waited >= timeout {
-                return Ok(busy);
-            }
-            // Adds at most 5% to the wait.
-            sleep_until(started + timeout.min(waited + (waited / 20).clamp(POLL_MIN, POLL_MAX))).await;
-        }
+        Ok(self.view(move |core| workload(core, queue.as_deref())).await?)
     }
 
     fn expect_ephemeral(&self) -> Result<(), TestingError> {
@@ -146,15 +156,22 @@ impl BrokerHandle {
     }
 }
 
-fn busy_queues(core: &CoreView<'_>, only: Option<&str>) -> Vec<BusyQueue> {
-    let queues = core.engine.queues().into_iter().filter(|queue| only.is_none_or(|only| *queue.name == *only));
-    queues
-        .map(|queue| BusyQueue {
-            ready: queue.counts.waiting + queue.counts.prioritized,
-            active: queue.counts.active,
-            active_ids: core.engine.active_ids(&queue.name).take(ACTIVE_IDS_MAX).map(ToString::to_string).collect(),
-            queue: queue.name,
-        })
-        .filter(|queue| queue.ready + queue.active > 0)
-        .collect()
+fn workload(core: &CoreView<'_>, only: Option<&str>) -> Workload {
+    let mut found = Workload::default();
+    core.engine.next_job_due().into_iter().for_each(|at| found.note_due(at.since(core.now)));
+    for queue in core.engine.queues() {
+        let (ready, active) = (queue.counts.waiting + queue.counts.prioritized, queue.counts.active);
+        let limit = core.engine.rate_limit_wait(core.now, &queue.name).filter(|_| ready > 0);
+        limit.into_iter().for_each(|wait| found.note_due(wait));
+        if ready + active > 0 && only.is_none_or(|only| *queue.name == *only) {
+            found.busy.push(BusyQueue {
+                ready,
+                active,
+                active_ids: core.engine.active_ids(&queue.name).take(ACTIVE_IDS_MAX).map(ToString::to_string).collect(),
+                obstacle: (limit.is_some() && active == 0).then_some(Obstacle::RateLimit),
+                queue: queue.name,
+            });
+        }
+    }
+    found
 }

@@ -184,6 +184,7 @@ impl Record<'_> {
             existing_data,
             client: Some(self.text("clientName").map_or(address.clone(), |name| format!("{name} ({address})"))),
             explanation,
+            fault: self.text("fault"),
             ..Add::new(queue.queue(), at, id, decision)
         })
     }

@@ -125,6 +125,7 @@ impl Describer {
                 missing_rule_field: None,
                 rounded_field: None,
                 is_payload_discarded: false,
+                fault: None,
             });
         }
         crate::lookup::attach_job_ids(conn, &mut self.waiting, keyspace, &mut adds).await?;

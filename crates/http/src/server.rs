@@ -58,7 +58,8 @@ impl HttpServer {
         let listen = rules.listen;
         let tokens = if broker.is_ephemeral() { tokens::generate() } else { tokens::load(&broker.data_file()) };
         let guard = Arc::new(Guard::new(tokens?, listen.remote_access)?);
-        let rest = Arc::new(Rest::new(Arc::clone(&guard), broker.clone(), rules));
+        let rest = Rest::new(Arc::clone(&guard), broker.clone(), rules);
+        let rest = Arc::new(rest.with_connections(inspector.connections().clone()));
         // Fixed, so that the holder of a read-only link cannot turn read-only mode off.
         let read_only_settings = Settings::transient(true);
         let activity = inspector.activity().clone().with_source(Source::Web);

@@ -111,6 +111,11 @@ impl Inspector {
         &self.activity
     }
 
+    #[must_use]
+    pub fn connections(&self) -> &Connections {
+        &self.connections
+    }
+
     /// Returns the connections that the read-only link may use.
     #[must_use]
     pub fn read_only_connections(&self) -> Connections {
@@ -392,7 +397,9 @@ impl Inspector {
             BrokerAction::ClearLog => adds::actions::clear_log(broker).await,
             BrokerAction::UsePort { port } => admin::listen::use_port(broker, port).await,
             BrokerAction::RetryPort => admin::listen::retry_port(broker).await,
-            BrokerAction::SkipAhead { ms } => admin::ephemeral::skip_ahead(broker, ms).await,
+            BrokerAction::SkipAhead { ms } => {
+                admin::ephemeral::skip_ahead(broker, self.connections.redis_port(), ms).await
+            }
         }
     }
 

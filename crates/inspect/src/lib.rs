@@ -34,6 +34,7 @@ pub use crate::admin::settings::{SaveSettings, SavedSettings, Settings};
 pub use crate::alerts::local_keys::stuck_keys;
 pub use crate::inspector::Inspector;
 pub use crate::query::local_key::are_stuck;
+pub use crate::remote::port_lists::PortLists;
 pub use crate::remote::{Connections, Keychain, KeychainFuture};
 pub use crate::text::{duration, rule};
 

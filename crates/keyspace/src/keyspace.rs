@@ -2,7 +2,7 @@
 
 use crate::change::{Change, Journal, KeyId, KeyRow, Kind};
 use crate::context::{Context, Wait};
-use crate::types::{Map, Value};
+use crate::types::{Map, StreamId, Value};
 use crate::{Bytes, Command, Reply};
 use hashbrown::HashMap;
 use std::collections::BTreeSet;
@@ -70,6 +70,9 @@ pub struct Keyspace {
     pub(crate) memory: usize,
     pub(crate) random: u64,
     pub(crate) has_writes: bool,
+    /// The highest stream ID that the clock has given, and its value when the keyspace was last cleared.
+    pub(crate) newest_stream_id: StreamId,
+    pub(crate) stream_id_floor: StreamId,
     touched: Vec<(u8, Bytes)>,
 }
 
@@ -83,6 +86,19 @@ impl Keyspace {
             self.delete(db, &name);
         }
         self.has_writes = had_writes;
+    }
+
+    /// Removes all keys without recording that, for storage that was emptied too, and returns them. Observed keys stay observed.
+    /// Later stream IDs are higher even if the clock is set back, so a client that follows a stream misses nothing.
+    pub fn clear(&mut self) -> Keyspace {
+        let mut old = std::mem::take(self);
+        (self.now, self.next_key, self.journal.first_new_key) = (old.now, old.next_key, old.next_key);
+        (self.newest_stream_id, self.stream_id_floor) = (old.newest_stream_id, old.newest_stream_id);
+        for (database, old) in self.databases.iter_mut().zip(&mut old.databases) {
+            database.observed = std::mem::take(&mut old.observed);
+            database.observed.values_mut().for_each(|key| (key.version, key.is_listed) = (key.version + 1, false));
+        }
+        old
     }
 
     /// Executes a command. `args` starts with its name. If a blocking command finds nothing, it returns the reply for a timeout,

@@ -244,3 +244,17 @@ fn patterns_match_whole_names() {
     }
     assert!(!matches(&format!("{}b", "a*".repeat(100)), &"a".repeat(1_000)));
 }
+
+#[test]
+fn clearing_keeps_observers_and_the_order_of_stream_ids() {
+    let (mut keyspace, name) = (Keyspace::default(), Bytes::from(*b"events"));
+    keyspace.set_time(5_000);
+    run(&mut keyspace, "xadd events * a 1");
+    let version = keyspace.observe(0, &name);
+    keyspace.clear();
+    assert_eq!((keyspace.memory(), keyspace.take_changes().len()), (0, 0));
+    assert!(keyspace.version(0, &name) > Some(version));
+    keyspace.set_time(1_000);
+    assert_eq!(texts(&run(&mut keyspace, "xadd events * a 2")), ["5000-1"]);
+    assert_eq!(keyspace.take_touched(), [(0, name)]);
+}

@@ -6,6 +6,11 @@ use onceover_keyspace::{Bytes, Command, Reply, Wait};
 
 impl State {
     pub(crate) fn block(&mut self, wait: Wait) {
+        let client = self.client();
+        client.last_wait = wait.keys.first().cloned();
+        if std::mem::take(&mut client.must_not_wait) && wait.keys.iter().any(|key| key.ends_with(b":marker")) {
+            return self.send(self.current, &Reply::NilArray);
+        }
         self.tickets += 1;
         let (db, ticket) = (self.client().db, self.tickets);
         for name in &wait.keys {

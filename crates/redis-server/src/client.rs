@@ -33,6 +33,12 @@ pub(crate) struct Client {
     /// The version of each key when it was watched.
     pub(crate) watched: HashMap<(u8, Bytes), u64>,
     pub(crate) blocked: Option<Blocked>,
+    /// The key that the client last waited for, which shows whether it is a worker or listens to a queue's events.
+    pub(crate) last_wait: Option<Bytes>,
+    /// A wait for idleness includes this client's replies and its next wait. Set by each request.
+    pub(crate) is_expected: bool,
+    /// The clock was moved after the client's last wait, so a worker's next one ends at once.
+    pub(crate) must_not_wait: bool,
     /// Channels, then patterns.
     pub(crate) subscriptions: [BTreeSet<Bytes>; 2],
     /// The estimated memory of the subscriptions and watched keys.

@@ -23,6 +23,12 @@ pub trait Host: Send + 'static {
     /// Returns the time at which keys expire, in milliseconds since 1970. Timeouts of blocking commands use real time instead.
     fn now(&self) -> i64;
 
+    /// Returns how far [`Host::now`] is ahead of real time, or `None` unless the broker is ephemeral. The data of an ephemeral
+    /// broker is replaced only by a reset.
+    fn skipped(&self) -> Option<i64> {
+        None
+    }
+
     /// Returns whether a client with this password, or with none, may send commands.
     fn lets_in(&self, password: Option<&str>) -> bool;
 

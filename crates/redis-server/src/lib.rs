@@ -16,6 +16,7 @@ pub mod resp;
 mod server;
 mod socket;
 mod state;
+mod testing;
 
 pub use crate::client::ClientId;
 pub use crate::host::{DataVersion, Host, Usage};
@@ -23,6 +24,7 @@ pub use crate::limits::Limits;
 pub use crate::listener::{Listener, StartError};
 pub use crate::port::{PortStatus, RedisPort};
 pub use crate::server::{Progress, Server};
+pub use crate::testing::{RedisWorkload, has_name};
 
 #[cfg(test)]
 mod listener_tests;

@@ -11,6 +11,7 @@ use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use tokio::net::TcpListener;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{Notify, oneshot};
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::{Instant, sleep};
@@ -34,10 +35,13 @@ pub enum StartError {
     System(#[from] io::Error),
 }
 
+type Request = Box<dyn FnOnce(&mut Server) + Send>;
+
 /// A running server. Dropping it commits what has run, and blocks until its connections are closed.
 pub struct Listener {
     address: SocketAddr,
-    running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
+    /// The thread stops when the sender is dropped.
+    running: Option<(UnboundedSender<Request>, JoinHandle<()>)>,
 }
 
 impl Listener {
@@ -48,12 +52,12 @@ impl Listener {
     pub fn start(port: u16, host: impl Host, limits: Limits) -> Result<Listener, StartError> {
         let sockets = bind(port)?;
         let address = sockets[0].local_addr()?;
-        let ((ready, started), (stop, stopped)) = (mpsc::channel(), oneshot::channel());
+        let ((ready, started), (sender, requests)) = (mpsc::channel(), unbounded_channel());
         let run = move || {
             let serve = async {
                 let shared = open(host, limits, sockets).await?;
                 let _ = ready.send(Ok(()));
-                commit_until_stopped(&shared, stopped).await;
+                commit_until_stopped(&shared, requests).await;
                 close(&shared).await;
                 Ok(())
             };
@@ -64,7 +68,7 @@ impl Listener {
             let _ = ready.send(result);
         };
         let thread = thread::Builder::new().name("onceover-redis".to_owned()).stack_size(STACK_BYTES).spawn(run)?;
-        let listener = Listener { address, running: Some((stop, thread)) };
+        let listener = Listener { address, running: Some((sender, thread)) };
         started.recv().map_err(io::Error::other)?.map(|()| listener)
     }
 
@@ -72,12 +76,25 @@ impl Listener {
     pub fn address(&self) -> SocketAddr {
         self.address
     }
+
+    /// Runs a request on the server's thread, after the server has followed any earlier reset or clock step.
+    pub(crate) fn call<T: Send + 'static>(
+        &self,
+        request: impl FnOnce(&mut Server) -> T + Send + 'static,
+    ) -> oneshot::Receiver<T> {
+        let (sender, result) = oneshot::channel();
+        if let Some((requests, _)) = &self.running {
+            // The receiver reports a server that has stopped, and the caller may stop waiting.
+            let _ = requests.send(Box::new(move |server| _ = sender.send(request(server))));
+        }
+        result
+    }
 }
 
 impl Drop for Listener {
     fn drop(&mut self) {
-        if let Some((stop, thread)) = self.running.take() {
-            drop(stop);
+        if let Some((sender, thread)) = self.running.take() {
+            drop(sender);
             // A panic has already been reported.
             let _ = thread.join();
         }
@@ -147,32 +164,52 @@ async fn load<H: Host>(shared: &Shared<H>) -> Result<Keyspace, String> {
     Keyspace::load(rows).map_err(|error| error.to_string())
 }
 
-async fn commit_until_stopped<H: Host>(shared: &Shared<H>, mut stopped: oneshot::Receiver<()>) {
+async fn commit_until_stopped<H: Host>(shared: &Shared<H>, mut requests: UnboundedReceiver<Request>) {
     let (mut versions, mut is_loaded) = (shared.host.data_version(), true);
     loop {
-        tokio::select! {
+        let request = tokio::select! {
             biased;
-            _ = &mut stopped => return,
-            Ok(()) = versions.changed() => {}
-            () = shared.changed.notified() => {}
-            () = async { sleep(LOAD_RETRY).await }, if !is_loaded => {}
-        }
-        if let Err(error) = commit(shared).await {
-            shared.server.borrow_mut().abort(&error);
-            shared.has_panicked.set(false);
+            request = requests.recv() => if request.is_some() { request } else { return },
+            Ok(()) = versions.changed() => None,
+            () = shared.changed.notified() => None,
+            () = async { sleep(LOAD_RETRY).await }, if !is_loaded => None,
+        };
+        let committed = commit(shared).await;
+        if shared.is_replaced() && shared.host.skipped().is_some() && !shared.has_panicked.get() {
+            shared.loaded_version.set(*shared.stored_version.borrow());
+            let data = shared.server.borrow_mut().reset();
+            tokio::task::spawn_blocking(move || drop(data));
+            is_loaded = true;
             shared.wake();
-            if !shared.is_replaced() {
-                tracing::error!(error = &*error.0, "closing the Redis connections and reloading their data");
-                sleep(AFTER_FAILURE).await;
-            }
-        } else if is_loaded {
-            continue;
+        } else if committed.is_err() || !is_loaded {
+            is_loaded = reload(shared, committed.err()).await;
         }
-        let data = load(shared).await.inspect_err(|error| tracing::error!(error, "cannot load the Redis data"));
-        is_loaded = data.is_ok();
-        shared.server.borrow_mut().resume(data.map_err(storage_error));
-        shared.wake();
+        if let Some(request) = request {
+            let mut server = shared.server.borrow_mut();
+            shared.read_clock(&mut server);
+            request(&mut server);
+            drop(server);
+            shared.wake();
+        }
     }
+}
+
+/// Closes the connections if a commit has failed, and loads the stored data. Returns whether that succeeded.
+async fn reload<H: Host>(shared: &Shared<H>, failure: Option<Error>) -> bool {
+    if let Some(error) = failure {
+        shared.server.borrow_mut().abort(&error);
+        shared.has_panicked.set(false);
+        shared.wake();
+        if !shared.is_replaced() {
+            tracing::error!(error = &*error.0, "closing the Redis connections and reloading their data");
+            sleep(AFTER_FAILURE).await;
+        }
+    }
+    let data = load(shared).await.inspect_err(|error| tracing::error!(error, "cannot load the Redis data"));
+    let is_loaded = data.is_ok();
+    shared.server.borrow_mut().resume(data.map_err(storage_error));
+    shared.wake();
+    is_loaded
 }
 
 /// Commits the pending changes. After an error, the data in memory differs from the stored data.

@@ -1,6 +1,6 @@
 //! A broker's Redis port, which can be turned on and off while the broker runs.
 
-use crate::{DataVersion, Host, Limits, Listener, StartError, Usage};
+use crate::{DataVersion, Host, Limits, Listener, Server, StartError, Usage};
 use onceover_broker::BrokerHandle;
 use onceover_keyspace::Change;
 use std::net::SocketAddr;
@@ -42,7 +42,7 @@ impl RedisPort {
         if let Some((listener, _)) = &inner.open {
             return Ok(listener.address());
         }
-        let host = BrokerHost { broker: broker.clone(), usage: Arc::default() };
+        let host = BrokerHost { broker: broker.clone(), is_ephemeral: broker.is_ephemeral(), usage: Arc::default() };
         let started = Listener::start(port, host.clone(), Limits::default());
         inner.error = started.as_ref().err().map(StartError::to_string);
         let listener = started?;
@@ -83,6 +83,17 @@ impl RedisPort {
         self.status().address.map(|address| format!("redis://{address}"))
     }
 
+    /// Runs a request on the server's thread. Returns `None` while the port is closed.
+    pub async fn call<T: Send + 'static>(&self, request: impl FnOnce(&mut Server) -> T + Send + 'static) -> Option<T> {
+        let result = locked(&self.0).open.as_ref()?.0.call(request);
+        result.await.ok()
+    }
+
+    /// Waits until the server has followed a reset or clock step of its broker.
+    pub async fn follow_broker(&self) {
+        self.call(|_| ()).await;
+    }
+
     /// Returns a password that the open port accepts, if it needs one.
     #[must_use]
     pub fn password(&self) -> Option<String> {
@@ -99,12 +110,17 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[derive(Clone)]
 struct BrokerHost {
     broker: BrokerHandle,
+    is_ephemeral: bool,
     usage: Arc<Mutex<Usage>>,
 }
 
 impl Host for BrokerHost {
     fn now(&self) -> i64 {
         self.broker.now().0
+    }
+
+    fn skipped(&self) -> Option<i64> {
+        self.is_ephemeral.then(|| self.broker.clock_offset())?.map(|offset| offset.0)
     }
 
     fn lets_in(&self, password: Option<&str>) -> bool {

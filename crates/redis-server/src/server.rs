@@ -8,6 +8,8 @@ use crate::host::Usage;
 use crate::limits::{COMMANDS_PER_TURN, IDLE_BUFFER_BYTES, Limits, PENDING_BYTES_MAX, UNAUTHENTICATED_REQUEST_BYTES};
 use crate::resp::ParseError;
 use crate::state::State;
+use crate::testing::RedisWorkload;
+use onceover_broker::testing::PendingFault;
 use onceover_keyspace::{Change, Error, Keyspace, Reply};
 use onceover_lua::Scripts;
 use std::cell::RefCell;
@@ -230,6 +232,58 @@ impl Server {
         }
         state.own_messages.clear();
         state.unload();
+    }
+
+    /// Discards the data of an ephemeral broker, and returns it. Clients stay connected and keep waiting. Those of Onceover are
+    /// closed, so that they read everything again.
+    pub fn reset(&mut self) -> Keyspace {
+        self.mode = Mode::Serving;
+        let data = {
+            let state = &mut *self.executor.state();
+            state.woken.append(&mut self.paused);
+            let inspectors = state.clients.iter().filter(|(_, client)| client.is_inspector);
+            inspectors.map(|(id, _)| *id).collect::<Vec<_>>().into_iter().for_each(|id| state.close(id));
+            state.wake_workers(b"");
+            state.unload()
+        };
+        self.committed();
+        data
+    }
+
+    /// Sets the time of an ephemeral broker, whose clock is `skipped` milliseconds ahead of real time.
+    pub fn set_clock(&mut self, now: i64, skipped: i64) {
+        let mut state = self.executor.state();
+        state.skip_to(skipped);
+        state.now = now;
+        state.keyspace.set_time(now);
+        drop(state);
+        self.release_if_committed();
+    }
+
+    /// Returns the unfinished work in one queue or in all queues.
+    pub fn workload(&mut self, queue: Option<&str>) -> RedisWorkload {
+        let workload = self.executor.state().workload(queue);
+        self.release_if_committed();
+        workload
+    }
+
+    /// Makes [`RedisWorkload::is_settling`] ignore each client until its next request.
+    pub fn stop_expecting_clients(&mut self) {
+        self.executor.state().clients.values_mut().for_each(|client| client.is_expected = false);
+    }
+
+    /// Replaces the remaining count of a fault. Lowers the counts in `all` by the faults that were injected here.
+    pub fn set_fault(&mut self, new: PendingFault, all: &mut Vec<PendingFault>) {
+        let mut state = self.executor.state();
+        let faults = &mut state.testing.get_or_insert_default().faults;
+        faults.insert((new.queue, new.fault), new.count);
+        // A fault that the broker's own queue has used up is over.
+        faults.retain(|(queue, fault), _| all.iter().any(|other| (&other.queue, other.fault) == (queue, *fault)));
+        all.retain_mut(|pending| {
+            pending.count =
+                pending.count.min(*faults.get(&(pending.queue.clone(), pending.fault)).unwrap_or(&u32::MAX));
+            pending.count > 0
+        });
     }
 
     /// Passes a client's released output to `send`, which returns how many bytes it took.

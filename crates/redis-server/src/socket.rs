@@ -43,6 +43,18 @@ impl<H: Host> Shared<H> {
         }
     }
 
+    /// Returns the time, and lets the server follow a clock step before any key expires.
+    pub(crate) fn read_clock(&self, server: &mut Server) -> i64 {
+        loop {
+            let (skipped, now) = (self.host.skipped(), self.host.now());
+            let Some(skipped) = skipped else { return now };
+            if self.host.skipped() == Some(skipped) {
+                server.set_clock(now, skipped);
+                return now;
+            }
+        }
+    }
+
     fn process(&self, id: ClientId) -> Progress {
         let mut server = self.server.borrow_mut();
         if self.has_panicked.get() {
@@ -51,7 +63,11 @@ impl<H: Host> Shared<H> {
         if self.is_replaced() {
             server.suspend();
         }
-        catch_unwind(AssertUnwindSafe(|| server.process(id, self.host.now()))).unwrap_or_else(|_| {
+        let process = || {
+            let now = self.read_clock(&mut server);
+            server.process(id, now)
+        };
+        catch_unwind(AssertUnwindSafe(process)).unwrap_or_else(|_| {
             self.has_panicked.set(true);
             Progress::Paused
         })

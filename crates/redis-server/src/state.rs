@@ -5,6 +5,7 @@ use crate::commands::{self, Handler, Target};
 use crate::host::Usage;
 use crate::limits::Limits;
 use crate::recorder::{AddLog, Record};
+use crate::testing::Testing;
 use hashbrown::HashMap;
 use onceover_keyspace::{Access, Bytes, Command, Error, Keyspace, Reply, Wait};
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +49,8 @@ pub(crate) struct State {
     pub(crate) peak_memory: usize,
     pub(crate) usage: Usage,
     pub(crate) report: Box<dyn Fn(&Usage)>,
+    /// `None` unless the broker is ephemeral.
+    pub(crate) testing: Option<Testing>,
 }
 
 #[derive(Default)]
@@ -83,6 +86,7 @@ impl State {
             all_clients_bytes: 0,
             usage: Usage::default(),
             report: Box::new(|_| {}),
+            testing: None,
         }
     }
 
@@ -102,10 +106,12 @@ impl State {
         }
     }
 
-    /// Forgets the data and its adds.
-    pub(crate) fn unload(&mut self) {
-        (self.keyspace, self.adds, self.run_id) = (Keyspace::default(), AddLog::default(), new_run_id());
+    /// Forgets the data and its adds. Returns the data, because freeing it takes time.
+    pub(crate) fn unload(&mut self) -> Keyspace {
+        (self.adds, self.run_id) = (AddLog::default(), new_run_id());
+        self.testing.iter_mut().for_each(|testing| *testing = Testing::default());
         self.update_usage(|usage| usage.databases.clear());
+        self.keyspace.clear()
     }
 
     pub(crate) fn update_usage(&mut self, change: impl FnOnce(&mut Usage)) {
@@ -225,6 +231,9 @@ impl State {
                 return Err(OUT_OF_MEMORY);
             }
             self.script.has_written = true;
+        }
+        if let Some(testing) = &mut self.testing {
+            testing.observe(self.clients[&self.current].db, self.current, command.name, args);
         }
         Ok(self.execute(command, args).0)
     }

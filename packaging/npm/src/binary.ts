@@ -1,19 +1,18 @@
 // Finds the `onceoverd` executable.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 
-const PLATFORM_PACKAGE = `onceover-${process.platform}-${process.arch}`;
+const PLATFORM = `${process.platform}-${process.arch}`;
 const FILE = process.platform === 'win32' ? 'onceoverd.exe' : 'onceoverd';
 
-/** Returns the path of the executable in the platform package. */
+/** Returns the path of the executable in this package. */
 export function packagedBinary(): string {
-  try {
-    return require.resolve(`${PLATFORM_PACKAGE}/bin/${FILE}`);
-  } catch (cause) {
-    throw new Error(
-      `Cannot find onceoverd, because the package ${PLATFORM_PACKAGE} is not installed. ` +
-        'Run `make package-npm` in the Onceover repository on this platform, and install both tarballs.',
-      { cause },
-    );
-  }
+  const path = join(__dirname, '../../../../bin', PLATFORM, FILE);
+  if (existsSync(path)) return path;
+  throw new Error(
+    `Cannot find onceoverd, because this package was not built for ${PLATFORM}. ` +
+      'Run `make package-npm` in the Onceover repository on this platform, and install that tarball.',
+  );
 }
 
 /** Explains why the operating system could not run the executable. */

@@ -1,7 +1,8 @@
 // `startBroker()`, and the methods of the broker that it returns.
+import { ClientClock } from './clock.js';
 import { send, type Response } from './http.js';
 import { BrokerProcess } from './process.js';
-import type { Broker, BrokerOptions, Decision, DecisionCode, HeldKey, LoggedAdd } from './types.js';
+import type { Broker, BrokerOptions, Decision, DecisionCode, HeldKey, IdleOptions, Job, LoggedAdd } from './types.js';
 import { checkAddOptions, checkBrokerOptions, checkIdleOptions, checkInteger, checkQueueInPath, checkString, toMilliseconds } from './validate.js';
 
 /** Just under the 5s that Bun and Jest allow a test, so that the broker's error is shown instead of theirs. */
@@ -21,25 +22,37 @@ interface AddResponse {
 export async function startBroker(options: BrokerOptions = {}): Promise<Broker> {
   checkBrokerOptions(options);
   const child = new BrokerProcess(options);
-  const { host, port, httpUrl, uiUrl } = await child.ready(options.startTimeoutMs);
+  const { host, port, httpUrl, uiUrl, redisUrl } = await child.ready(options.startTimeoutMs);
   const token = options.env?.AUTH_TOKENS?.split(',').map((part) => part.trim()).find(Boolean);
   const api = new Api(child, httpUrl, token);
+  const clock = options.shiftDate ? ClientClock.start() : undefined;
+  const redis = new URL(redisUrl);
+  if (token) redis.password = encodeURIComponent(token);
   return {
     connection: { host, port, ...(token && { token }) },
+    redis: { host: redis.hostname, port: Number(redis.port), ...(token && { password: token }) },
+    redisUrl: redis.href,
     httpUrl,
     uiUrl,
     pid: child.pid,
     async reset() {
+      if (clock) clock.offsetMs = 0;
       await api.call('/testing/reset', {});
     },
-    async advance(duration) {
-      const { now } = await api.call<{ now: number }>('/testing/clock', { advanceMs: toMilliseconds('duration', duration) });
-      return new Date(now);
+    advance: async (duration) => advance(api, clock, toMilliseconds('duration', duration)),
+    async runFor(duration, options = {}) {
+      const wait = toWait(options);
+      let remainingMs = toMilliseconds('duration', duration);
+      for (;;) {
+        const { nextDueMs } = await api.call<{ nextDueMs: number | null }>('/testing/next-due', wait);
+        if (remainingMs === 0) return advance(api, clock, 0);
+        const stepMs = Math.min(nextDueMs ?? remainingMs, remainingMs);
+        await advance(api, clock, stepMs);
+        remainingMs -= stepMs;
+      }
     },
     async idle(options = {}) {
-      checkIdleOptions(options);
-      const { queue, timeout = process.env.ONCEOVER_IDLE_TIMEOUT || IDLE_TIMEOUT } = options;
-      await api.call('/testing/idle', { queue, timeoutMs: toMilliseconds('timeout', timeout) });
+      await api.call('/testing/idle', toWait(options));
     },
     async fault(queue, fault, count = 1) {
       checkString('queue', queue);
@@ -52,10 +65,46 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Broker> 
       checkAddOptions(options);
       return toDecision(await api.send<AddResponse>(`/queues/${encodeURIComponent(queue)}/jobs`, { ...options, name, data }));
     },
-    adds: (queue) => listAdds(api, queue),
-    keys: (queue) => listKeys(api, queue),
-    stop: () => child.stop(),
+    async adds(queue) {
+      const adds = [...(await listAdds(api, queue)), ...(await listRows<LoggedAdd>(api, '/testing/redis/adds', queue))];
+      return adds.sort((a, b) => a.at - b.at).map((add) => ({ ...add, outcome: outcomeOf(add.decision) }));
+    },
+    async keys(queue) {
+      return [...(await listKeys(api, queue)), ...(await listRows<HeldKey>(api, '/testing/redis/keys', queue))];
+    },
+    jobs: (queue) => listRows<Job>(api, '/testing/jobs', queue),
+    workerEnv() {
+      child.assertRunning();
+      if (!clock) throw new Error('workerEnv() needs a broker that was started with { shiftDate: true }.');
+      return clock.workerEnv();
+    },
+    stop() {
+      clock?.stop();
+      return child.stop();
+    },
   };
+}
+
+async function advance(api: Api, clock: ClientClock | undefined, advanceMs: number): Promise<Date> {
+  api.assertRunning();
+  clock?.assertInEffect();
+  // Date moves first, because the broker wakes the workers before it responds.
+  if (clock) clock.offsetMs += advanceMs;
+  try {
+    const { now, offsetMs } = await api.call<{ now: number; offsetMs: number }>('/testing/clock', { advanceMs });
+    // The broker is further ahead if time was also skipped in the web UI.
+    if (clock && clock.offsetMs < offsetMs) clock.offsetMs = offsetMs;
+    return new Date(now);
+  } catch (error) {
+    if (clock) clock.offsetMs = Math.max(0, clock.offsetMs - advanceMs);
+    throw error;
+  }
+}
+
+function toWait(options: IdleOptions): { queue?: string; timeoutMs: number } {
+  checkIdleOptions(options);
+  const { queue, timeout = process.env.ONCEOVER_IDLE_TIMEOUT || IDLE_TIMEOUT } = options;
+  return { queue, timeoutMs: toMilliseconds('timeout', timeout) };
 }
 
 /** The HTTP API of one broker. */
@@ -65,6 +114,10 @@ class Api {
     private readonly url: string,
     private readonly token: string | undefined,
   ) {}
+
+  assertRunning(): void {
+    this.child.assertRunning();
+  }
 
   /** Returns the response, even if it reports an error. */
   async send<T>(path: string, body?: object): Promise<Response & T> {
@@ -87,6 +140,7 @@ class Api {
 }
 
 function outcomeOf(code: DecisionCode): Decision['outcome'] {
+  if (code === 'unknown') return code;
   if (code.startsWith('rejected')) return 'rejected';
   return /^(created|replaced|moved)/.test(code) ? 'created' : 'deduplicated';
 }
@@ -107,18 +161,30 @@ function pageQuery(queue: string | undefined, after: string | number | undefined
   return query.toString();
 }
 
+async function listRows<T>(api: Api, path: string, queue: string | undefined): Promise<T[]> {
+  if (queue !== undefined) checkString('queue', queue);
+  return (await api.call<{ rows: T[] }>(path, { queue })).rows;
+}
+
+/** Returns whether the name is one that only BullMQ allows. */
+function isRedisOnly(queue: string | undefined): boolean {
+  return typeof queue === 'string' && /[^\w.:-]/.test(queue);
+}
+
 async function listAdds(api: Api, queue: string | undefined): Promise<LoggedAdd[]> {
   const adds: LoggedAdd[] = [];
+  if (isRedisOnly(queue)) return adds;
   for (;;) {
     const query = pageQuery(queue, adds.at(-1)?.seq ?? 0);
-    const page = await api.call<{ adds: Omit<LoggedAdd, 'outcome'>[]; hasMore: boolean }>(`/adds?${query}`);
-    adds.push(...page.adds.map((add) => ({ ...add, outcome: outcomeOf(add.decision) })));
+    const page = await api.call<{ adds: LoggedAdd[]; hasMore: boolean }>(`/adds?${query}`);
+    adds.push(...page.adds);
     if (!page.hasMore) return adds;
   }
 }
 
 async function listKeys(api: Api, queue: string | undefined): Promise<HeldKey[]> {
   const keys: HeldKey[] = [];
+  if (isRedisOnly(queue)) return keys;
   let after: string | number | undefined;
   do {
     const page = await api.call<{ keys: HeldKey[]; next: string | number | null }>(`/deduplication-keys?${pageQuery(queue, after)}`);

@@ -15,6 +15,7 @@ export interface Ready {
   port: number;
   httpUrl: string;
   uiUrl: string;
+  redisUrl: string;
 }
 
 export class BrokerProcess {
@@ -27,7 +28,7 @@ export class BrokerProcess {
 
   constructor({ port, uiPort, args = [], env, binary = process.env.ONCEOVERD || packagedBinary() }: BrokerOptions) {
     // The operating system closes the stdin pipe however this process ends, so the broker cannot outlive it.
-    const flags = ['--ephemeral', '--json', '--exit-on-stdin-close'];
+    const flags = ['--ephemeral', '--json', '--exit-on-stdin-close', '--redis-port', '0'];
     if (port !== undefined) flags.push('--port', String(port));
     if (uiPort !== undefined) flags.push('--ui-port', String(uiPort));
     const inherited = Object.fromEntries(INHERITED.filter((name) => process.env[name]).map((name) => [name, process.env[name]]));

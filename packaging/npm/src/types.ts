@@ -12,10 +12,20 @@ export interface BrokerOptions {
   args?: readonly string[];
   /** Environment variables for the broker, which does not inherit settings such as `HOST` or `AUTH_TOKENS`. */
   env?: Readonly<Record<string, string>>;
-  /** The path of `onceoverd`. The default is `$ONCEOVERD`, or else the executable in the platform package. */
+  /** The path of `onceoverd`. The default is `$ONCEOVERD`, or else the executable in this package. */
   binary?: string;
   /** How long to wait for the broker to start, in milliseconds. The default is 30,000. */
   startTimeoutMs?: number;
+  /** Makes `Date` in this process follow the broker's clock, as BullMQ and Bull need in order to skip time. Timers stay real. */
+  shiftDate?: boolean;
+}
+
+/** The `connection` option for BullMQ, or the `redis` option for Bull. */
+export interface RedisConnection {
+  host: string;
+  port: number;
+  /** Present only if the broker was started with `AUTH_TOKENS`. */
+  password?: string;
 }
 
 /** The `connection` option for a bunqueue `Queue` or `Worker`. */
@@ -29,6 +39,9 @@ export interface Connection {
 /** A running in-memory broker. */
 export interface Broker {
   readonly connection: Connection;
+  readonly redis: RedisConnection;
+  /** The same as `redis`, such as `redis://127.0.0.1:41234`. */
+  readonly redisUrl: string;
   /** The base URL of the HTTP API, without a trailing slash. */
   readonly httpUrl: string;
   /** A link to the web UI. */
@@ -38,16 +51,22 @@ export interface Broker {
   reset(): Promise<void>;
   /** Moves the broker's clock forward and returns the new time. Does not wait for workers, so call `idle()` next. */
   advance(duration: Duration): Promise<Date>;
+  /** Moves the clock forward like `advance()`, but stops whenever a job is due and waits for the workers. The options apply to each wait. */
+  runFor(duration: Duration, options?: IdleOptions): Promise<Date>;
   /** Waits until no job is ready or active. After the timeout, rejects with an error that names the busy queues. */
   idle(options?: IdleOptions): Promise<void>;
   /** Injects a fault into the next `count` adds or acknowledgments in a queue. The default is 1, and 0 cancels the fault. */
   fault(queue: string, fault: Fault, count?: number): Promise<void>;
-  /** Adds a job and returns the decision. An add that `extend` or `replace` rejects is a decision too; an invalid add throws. */
+  /** Adds a job to a bunqueue queue and returns the decision. An add that `extend` or `replace` rejects is a decision too; an invalid add throws. */
   add(queue: string, name: string, data?: unknown, options?: AddOptions): Promise<Decision>;
   /** Returns the logged adds of one queue or all queues, oldest first. */
   adds(queue?: string): Promise<LoggedAdd[]>;
   /** Returns the held deduplication keys of one queue or all queues, oldest first. */
   keys(queue?: string): Promise<HeldKey[]>;
+  /** Returns the jobs of one queue or all queues, oldest first. */
+  jobs(queue?: string): Promise<Job[]>;
+  /** Returns the environment variables that make `Date` in a worker's own process follow this broker. Needs `shiftDate`. */
+  workerEnv(): Record<string, string>;
   /** Stops the broker and waits for its process to exit. Can be called more than once. */
   stop(): Promise<void>;
 }
@@ -120,12 +139,13 @@ export type DecisionCode =
   | 'rejected.dependents'
   | 'rejected.invalid'
   | 'rejected.limit'
-  | 'rejected.storage';
+  | 'rejected.storage'
+  | 'unknown';
 
 /** What the broker did with an add. */
 export interface Decision {
-  /** `created` includes an add that replaced a job. */
-  outcome: 'created' | 'deduplicated' | 'rejected';
+  /** `created` includes an add that replaced a job. `unknown` is for a BullMQ script whose writes Onceover does not recognize. */
+  outcome: 'created' | 'deduplicated' | 'rejected' | 'unknown';
   decision: DecisionCode;
   /** The explanation that the web UI shows. */
   why: string;
@@ -170,4 +190,24 @@ export interface HeldKey {
   /** The number of adds that this key has deduplicated. */
   hits: number;
   stuck: boolean;
+}
+
+/** A job that the broker still has. Times are in milliseconds since the epoch. */
+export interface Job {
+  queue: string;
+  id: string;
+  name: string;
+  /** `waiting`, `prioritized`, `delayed`, `waiting-children`, `active`, `completed` or `failed`. */
+  state: string;
+  data: unknown;
+  /** What the handler returned, or null. */
+  result: unknown;
+  /** The message of the last failed attempt, or null if there is none or the job has completed. */
+  error: string | null;
+  /** The number of finished attempts. */
+  attempts: number;
+  deduplicationId: string | null;
+  addedAt: number;
+  /** When a delayed job becomes ready. */
+  runsAt: number | null;
 }

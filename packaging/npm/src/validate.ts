@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { expectedDuration, parseDuration } from '../../../ui/src/lib/durations.js';
 import type { AddOptions, BrokerOptions, Deduplication, Duration, IdleOptions } from './types.js';
 
-const BROKER_OPTIONS: (keyof BrokerOptions)[] = ['port', 'uiPort', 'args', 'env', 'binary', 'startTimeoutMs'];
+const BROKER_OPTIONS: (keyof BrokerOptions)[] = ['port', 'uiPort', 'args', 'env', 'binary', 'startTimeoutMs', 'shiftDate'];
 const IDLE_OPTIONS: (keyof IdleOptions)[] = ['queue', 'timeout'];
 const DEDUPLICATION_OPTIONS: (keyof Deduplication)[] = ['id', 'key', 'hash', 'ttl', 'extend', 'replace', 'keepLastIfActive'];
 const ADD_OPTIONS: (keyof AddOptions)[] = [
@@ -60,13 +60,14 @@ export function checkQueueInPath(queue: string): void {
 
 export function checkBrokerOptions(options: BrokerOptions): void {
   checkOptions('options', options, BROKER_OPTIONS);
-  const { port = 0, uiPort = 0, args = [], env = {}, binary, startTimeoutMs = 1 } = options;
+  const { port = 0, uiPort = 0, args = [], env = {}, binary, startTimeoutMs = 1, shiftDate = false } = options;
   checkInteger('port', port, 0, 65_535);
   checkInteger('uiPort', uiPort, 0, 65_535);
   check(Array.isArray(args) && args.every((arg) => typeof arg === 'string'), 'args', 'an array of strings', args);
   checkObject('env', env);
   if (binary !== undefined) checkString('binary', binary);
   checkInteger('startTimeoutMs', startTimeoutMs, 1, MAX_TIMEOUT_MS);
+  check(typeof shiftDate === 'boolean', 'shiftDate', 'true or false', shiftDate);
 }
 
 export function checkIdleOptions(options: IdleOptions): void {

@@ -122,6 +122,22 @@ impl ClockStep {
 const NEVER: Timestamp = Timestamp(i64::MAX);
 
 impl Engine {
+    /// Returns the next time at which a job may become ready, apart from the rate limits of queues.
+    #[must_use]
+    pub fn next_job_due(&self) -> Option<Timestamp> {
+        let readies_job = |timer: &Timer| {
+            matches!(timer, Timer::Promote(_) | Timer::Schedule(_) | Timer::DeadRetry(_) | Timer::GroupEnd(_))
+        };
+        self.timers.iter().find(|(_, timer)| readies_job(timer)).map(|(at, _)| *at)
+    }
+
+    /// Returns how long a queue's rate limit prevents deliveries, or `None` if it allows one now.
+    #[must_use]
+    pub fn rate_limit_wait(&self, now: Timestamp, queue: &str) -> Option<Millis> {
+        let is_used_up = self.queues.find(queue)?.meter.bucket()?.tokens(now) == 0;
+        self.limits(now, queue, None).wait.filter(|_| is_used_up)
+    }
+
     /// Returns the earliest time at which a sweep can affect a job, or `None` unless it is active without a connected worker.
     fn first_check_at(&self, key: Generation) -> Option<Timestamp> {
         let job = self.jobs.get(key)?;

@@ -50,6 +50,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
 use onceover_broker::{BrokerDown, BrokerHandle};
+use onceover_inspect::Connections;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
@@ -60,6 +61,8 @@ pub struct Rest {
     pub guard: Arc<Guard>,
     pub broker: BrokerHandle,
     pub rules: HttpConfig,
+    /// Holds the broker's Redis port.
+    pub connections: Connections,
     hub: Arc<Hub>,
     /// One permit per byte of the large bodies that are being read or executed.
     bodies: Semaphore,
@@ -72,7 +75,12 @@ impl Rest {
     pub fn new(guard: Arc<Guard>, broker: BrokerHandle, rules: HttpConfig) -> Rest {
         let hub = Arc::new(Hub::new(broker.clone()));
         let (bodies, sockets) = (Semaphore::new(body::ALL_BYTES_MAX), Arc::new(Semaphore::new(websocket::SOCKETS_MAX)));
-        Rest { guard, broker, rules, hub, bodies, sockets }
+        Rest { guard, broker, rules, connections: Connections::default(), hub, bodies, sockets }
+    }
+
+    #[must_use]
+    pub fn with_connections(self, connections: Connections) -> Rest {
+        Rest { connections, ..self }
     }
 
     /// Returns the request's token. `Bearer ` is optional, as in bunqueue.

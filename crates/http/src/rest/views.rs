@@ -90,6 +90,10 @@ pub const VIEWS: &[View] = &[
     post_view(testing::RESET, "Deletes all data and returns the clock to real time. Clients stay connected", || post(testing::reset)),
     post_view(testing::CLOCK, "Moves the clock forward by `advanceMs`", || post(testing::clock)),
     post_view(testing::IDLE, "Waits until no job is ready or active", || post(testing::idle)),
+    post_view(testing::NEXT_DUE, "Waits until no job can run without time passing, and returns the time until one can", || post(testing::next_due)),
+    post_view(testing::JOBS, "All jobs, including those of BullMQ and Bull", || post(testing::jobs)),
+    post_view(testing::REDIS_ADDS, "The logged adds of BullMQ and Bull", || post(testing::redis_adds)),
+    post_view(testing::REDIS_KEYS, "The held keys of BullMQ and Bull", || post(testing::redis_keys)),
     post_view(testing::FAULTS, "Injects a fault into a queue's next adds or acknowledgments", || post(testing::faults)),
     get_view("/openapi.json", &[], "The OpenAPI document for these routes", || get(openapi::document)),
 ];

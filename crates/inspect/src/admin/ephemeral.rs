@@ -5,10 +5,12 @@ use crate::query::core_access::{Outcome, broker_error, done, read_core, refused}
 use crate::text::words::exact_duration;
 use onceover_broker::{BrokerHandle, TestingError};
 use onceover_engine::time::Millis;
+use onceover_redis_server::RedisPort;
 
-pub async fn skip_ahead(broker: &BrokerHandle, ms: u64) -> Outcome {
+pub async fn skip_ahead(broker: &BrokerHandle, redis: &RedisPort, ms: u64) -> Outcome {
     let by = Millis(i64::try_from(ms).unwrap_or(i64::MAX));
     let result = broker.advance_clock(by).await;
+    redis.follow_broker().await;
     report(broker, result.map(|_| format!("Skipped ahead {}.", exact_duration(by)))).await
 }
 

@@ -25,6 +25,7 @@ mod names;
 mod new_job;
 mod omissions;
 mod poller;
+pub mod port_lists;
 mod queues;
 mod release;
 mod replay;

@@ -149,13 +149,18 @@ fn add(context: &mut Context, args: Args) -> Outcome {
     if options.must_exist && context.entry(args[1]).is_none() {
         return Ok(Reply::Nil);
     }
-    let now = context.now();
-    context.edit(args[1], |stream: &mut Stream, log| {
-        let id = id.resolve(stream.last_id, now)?;
+    let (now, floor) = (context.now(), context.keyspace.stream_id_floor);
+    let is_automatic = matches!(id, NewId::Automatic);
+    let id = context.edit(args[1], |stream: &mut Stream, log| {
+        let id = id.resolve(if is_automatic { stream.last_id.max(floor) } else { stream.last_id }, now)?;
         stream.add(id, fields, log);
         options.trim(stream, log);
-        Ok(Reply::bulk(id.to_string()))
-    })
+        Ok(id)
+    })?;
+    if id.time() <= floor.time().max(now.try_into().unwrap_or(0)) {
+        context.keyspace.newest_stream_id = context.keyspace.newest_stream_id.max(id);
+    }
+    Ok(Reply::bulk(id.to_string()))
 }
 
 fn trim(context: &mut Context, args: Args) -> Outcome {

@@ -90,7 +90,7 @@ impl State {
         let handler = if let Target::Server(ServerCommand { handler, .. }) = target { Some(handler) } else { None };
         let is_subscription = matches!(handler, Some(Handler::Subscription(_)));
         let (client, name) = (self.client(), target.name());
-        client.last_command = name;
+        (client.last_command, client.is_expected) = (name, true);
         if client.is_resp2_subscriber() && !is_subscription && !matches!(name, "ping" | "quit" | "reset") {
             let allowed = "(P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET";
             return Err(Error::new(format!("ERR Can't execute '{name}': only {allowed} are allowed in this context")));

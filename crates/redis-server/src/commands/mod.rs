@@ -8,7 +8,7 @@ mod scripting;
 mod transaction;
 
 pub(crate) use dispatch::Executor;
-pub(crate) use pubsub::unsubscribe_all;
+pub(crate) use pubsub::{publish, unsubscribe_all};
 
 use self::Handler::{Anywhere, Connection, Exec, Immediate, Script, Subscription};
 use self::pubsub::{CHANNELS, PATTERNS};

@@ -63,7 +63,7 @@ fn remove(state: &mut State, id: ClientId, kind: usize, name: &[u8]) {
     }
 }
 
-pub(super) fn publish(state: &mut State, args: Args) -> Outcome {
+pub(crate) fn publish(state: &mut State, args: Args) -> Outcome {
     let direct = state.subscribers[CHANNELS].get(args[1]).map(|ids| (None, ids.clone()));
     let patterns = state.subscribers[PATTERNS].iter().filter(|(pattern, _)| glob_matches(pattern, args[1]));
     let audiences: Vec<_> =

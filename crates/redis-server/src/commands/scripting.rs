@@ -1,8 +1,9 @@
 //! `EVAL`, `EVALSHA` and `SCRIPT`, and the log of the adds that scripts make.
 
 use super::{Args, Executor, Outcome, is, subcommand_error};
-use crate::recorder::{Direction, PendingAdd, scheduled_add};
+use crate::recorder::{Direction, PendingAdd, Record, scheduled_add};
 use crate::state::{ScriptRun, State};
+use onceover_engine::model::fault::Fault;
 use onceover_keyspace::{Error, Reply, number};
 use onceover_lua::{NO_SCRIPT, ScriptId};
 
@@ -48,6 +49,33 @@ impl Executor {
     }
 
     fn run_script(&self, id: &ScriptId, (keys, args): (Args, Args), is_read_only: bool) -> Reply {
+        let db = self.state().client().db;
+        if !is_read_only && self.state().redeliver(db, keys, args) {
+            return Reply::Integer(0);
+        }
+        let (reply, record) = self.run_and_decide(id, (keys, args), is_read_only);
+        let Some(mut record) = record else { return reply };
+        let [duplicated, dropped] = [Fault::DuplicateAdd, Fault::DropResponse].map(|fault| {
+            let is_injected = record.fault_target().is_some_and(|queue| self.state().take_fault(queue, fault));
+            is_injected.then_some(fault.as_str().as_bytes())
+        });
+        record.set("fault", dropped);
+        self.state().record(record);
+        if duplicated.is_some()
+            && let (_, Some(mut record)) = self.run_and_decide(id, (keys, args), is_read_only)
+        {
+            record.set("fault", duplicated);
+            self.state().record(record);
+        }
+        if dropped.is_some() {
+            let state = &mut *self.state();
+            state.close(state.current);
+        }
+        reply
+    }
+
+    /// Also returns the record if the script is an add.
+    fn run_and_decide(&self, id: &ScriptId, (keys, args): (Args, Args), is_read_only: bool) -> (Reply, Option<Record>) {
         self.state().script = ScriptRun { is_read_only, has_written: false };
         // A `SELECT` in the script does not affect the client.
         let db = self.state().client().db;
@@ -59,8 +87,7 @@ impl Executor {
             Some(add) => add.finish(&mut state.keyspace, &reply),
             None => scheduled_add(&mut state.keyspace, db, keys, args, &reply),
         };
-        record.into_iter().for_each(|record| state.record(record));
-        reply
+        (reply, record)
     }
 
     pub(super) fn script(&mut self, args: Args) -> Outcome {

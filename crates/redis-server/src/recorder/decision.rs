@@ -145,6 +145,7 @@ impl<'a> PendingAdd<'a> {
             _ => "unknown",
         };
         let mut record = Record::new(request.prefix, decision);
+        record.allows_faults = error.is_none() && matches!(reply, Reply::Bulk(_));
         record.set("name", request.name);
         record.set("key", request.key);
         record.set("data", Some(request.data));

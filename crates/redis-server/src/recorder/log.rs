@@ -19,13 +19,20 @@ pub(crate) struct Record {
     decision: &'static str,
     fields: Vec<(&'static str, Reply)>,
     bytes: usize,
+    /// A library's client sent the add and it was not rejected, so faults apply to it.
+    pub(super) allows_faults: bool,
 }
 
 impl Record {
     /// `prefix` ends with a colon.
     pub(super) fn new(prefix: &[u8], decision: &'static str) -> Record {
         let queue = Bytes::from(&prefix[..prefix.len() - 1]);
-        Record { bytes: queue.len(), queue, decision, fields: Vec::with_capacity(9) }
+        Record { bytes: queue.len(), queue, decision, fields: Vec::with_capacity(9), allows_faults: false }
+    }
+
+    /// Returns the queue if a fault may be injected into this add.
+    pub(crate) fn fault_target(&self) -> Option<&[u8]> {
+        self.allows_faults.then_some(&self.queue)
     }
 
     pub(crate) fn set(&mut self, name: &'static str, value: Option<impl AsRef<[u8]> + Into<Bytes>>) {

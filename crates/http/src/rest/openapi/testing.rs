@@ -2,7 +2,10 @@
 
 use super::fields;
 use super::responses::{as_json, done, error, success};
-use crate::rest::testing::{CLOCK, FAULT_COUNT_MAX, FAULTS, IDLE, IDLE_TIMEOUT_DEFAULT_MS, IDLE_TIMEOUT_MAX_MS, RESET};
+use crate::rest::testing::{
+    CLOCK, FAULT_COUNT_MAX, FAULTS, IDLE, IDLE_TIMEOUT_DEFAULT_MS, IDLE_TIMEOUT_MAX_MS, JOBS, NEXT_DUE, REDIS_ADDS,
+    REDIS_KEYS, RESET,
+};
 use onceover_broker::common::limits::CLOCK_STEP_MAX;
 use onceover_engine::model::fault::Fault;
 use onceover_wire::schema::Kind;
@@ -19,13 +22,21 @@ pub fn describe(path: &str, operation: &mut Value) {
             let advance = json!({ "type": "integer", "minimum": 0, "maximum": CLOCK_STEP_MAX });
             (json!({ "advanceMs": advance }), &["advanceMs"], clock)
         }
-        IDLE => {
+        IDLE | NEXT_DUE => {
             operation["responses"]["408"] = not_idle();
             let timeout = up_to(IDLE_TIMEOUT_MAX_MS, IDLE_TIMEOUT_DEFAULT_MS);
+            let response = match path {
+                IDLE => done(json!({ "idle": { "const": true } }), &["idle"]),
+                _ => done(json!({ "nextDueMs": { "type": ["integer", "null"] } }), &["nextDueMs"]),
+            };
+            (json!({ "timeoutMs": timeout, "queue": queue }), &[], response)
+        }
+        JOBS | REDIS_ADDS | REDIS_KEYS => {
+            operation["responses"]["500"] = error("The list could not be read completely");
             (
-                json!({ "timeoutMs": timeout, "queue": queue }),
+                json!({ "queue": queue }),
                 &[],
-                done(json!({ "idle": { "const": true } }), &["idle"]),
+                done(json!({ "rows": list_of(&json!({ "queue": { "type": "string" } })) }), &["rows"]),
             )
         }
         FAULTS => {

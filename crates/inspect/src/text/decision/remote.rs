@@ -27,6 +27,9 @@ pub fn remote_sentence(add: &Add) -> String {
     if let Some(field) = &add.rounded_field {
         text += &format!(" {} was rounded. {ROUNDING_ADVICE}", field_or_payload(field));
     }
+    if let Some(fault) = &add.fault {
+        text += &format!(" Injected fault: {}.", code(fault));
+    }
     text
 }
 

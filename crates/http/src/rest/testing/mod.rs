@@ -2,95 +2,78 @@
 //!
 //! Input is checked strictly, because a misspelled field would otherwise make a test pass without testing anything.
 
+mod idle;
+mod lists;
+
+pub use idle::{idle, next_due};
+pub use lists::{jobs, redis_adds, redis_keys};
+
+use crate::rest::Rest;
 use crate::rest::body::read;
-use crate::rest::call::{Call, JsonResponse};
+use crate::rest::call::Call;
 use crate::rest::deduplication::{Rejection, reject, success};
-use crate::rest::{Rest, respond};
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use onceover_broker::TestingError;
 use onceover_broker::common::limits::CLOCK_STEP_MAX;
-use onceover_broker::testing::{BusyQueue, ClockState, PendingFault};
+use onceover_broker::testing::{ClockState, PendingFault};
 use onceover_engine::model::fault::Fault;
 use onceover_engine::time::Millis;
-use onceover_inspect::text::{exact_duration, plural};
 use onceover_wire::decode;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
-use std::time::Duration;
 
 pub const RESET: &str = "/testing/reset";
 pub const CLOCK: &str = "/testing/clock";
 pub const IDLE: &str = "/testing/idle";
+pub const NEXT_DUE: &str = "/testing/next-due";
+pub const JOBS: &str = "/testing/jobs";
+pub const REDIS_ADDS: &str = "/testing/redis/adds";
+pub const REDIS_KEYS: &str = "/testing/redis/keys";
 pub const FAULTS: &str = "/testing/faults";
 
 pub const IDLE_TIMEOUT_DEFAULT_MS: u32 = 5_000;
 pub const IDLE_TIMEOUT_MAX_MS: u32 = 600_000;
 pub const FAULT_COUNT_MAX: u32 = 10_000;
-/// The busy queues that a timeout lists, and those that its message names.
-const QUEUES_LISTED_MAX: usize = 100;
-const QUEUES_NAMED_MAX: usize = 3;
+const REDIS_QUEUE_BYTES_MAX: usize = 1_024;
 
 type Result<T> = std::result::Result<T, Rejection>;
 
 pub async fn reset(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
     Fields::read(&rest, request, &[]).await?;
-    clock_response(rest.broker.reset_in_memory().await?)
+    clock_response(&rest, rest.broker.reset_in_memory().await?).await
 }
 
 pub async fn clock(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
     let fields = Fields::read(&rest, request, &["advanceMs"]).await?;
     let by = fields.integer("advanceMs", CLOCK_STEP_MAX.0)?.ok_or_else(|| missing("advanceMs"))?;
-    clock_response(rest.broker.advance_clock(Millis(by)).await?)
-}
-
-pub async fn idle(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
-    let fields = Fields::read(&rest, request, &["timeoutMs", "queue"]).await?;
-    let timeout = fields.integer("timeoutMs", IDLE_TIMEOUT_MAX_MS)?.unwrap_or(IDLE_TIMEOUT_DEFAULT_MS);
-    let busy = rest.broker.wait_until_idle(fields.queue()?, Duration::from_millis(timeout.into())).await?;
-    if busy.is_empty() {
-        return success(json!({ "idle": true }));
-    }
-    let row = |BusyQueue { queue, ready, active, active_ids }: &BusyQueue| json!({ "queue": **queue, "ready": ready, "active": active, "activeJobIds": active_ids });
-    let message = format!("Not idle after {}: {}.", exact_duration(Millis(timeout.into())), describe(&busy));
-    let queues = busy.iter().take(QUEUES_LISTED_MAX).map(row).collect();
-    Ok(respond(
-        StatusCode::REQUEST_TIMEOUT,
-        &JsonResponse::error(&message).with("idle", &json!(false)).with("queues", &queues),
-    ))
+    clock_response(&rest, rest.broker.advance_clock(Millis(by)).await?).await
 }
 
 pub async fn faults(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
     let fields = Fields::read(&rest, request, &["queue", "fault", "count"]).await?;
-    let queue = fields.queue()?.ok_or_else(|| missing("queue"))?;
+    let queue = fields.queue(&rest)?.ok_or_else(|| missing("queue"))?;
     let name = fields.0.get("fault").ok_or_else(|| missing("fault"))?;
     let fault = Fault::ALL.into_iter().find(|fault| name == fault.as_str());
     let fault =
         fault.ok_or_else(|| invalid(&format!("fault must be one of: {}", Fault::ALL.map(Fault::as_str).join(", "))))?;
     let count = fields.integer("count", FAULT_COUNT_MAX)?.unwrap_or(1);
-    let pending = rest.broker.set_fault(PendingFault { queue, fault, count }).await?;
+    let new = PendingFault { queue, fault, count };
+    let pending = rest.broker.set_fault(new.clone()).await?;
+    let mut remaining = pending.clone();
+    let in_redis = rest.connections.redis_port().call(move |server| {
+        server.set_fault(new, &mut remaining);
+        remaining
+    });
+    let pending = in_redis.await.unwrap_or(pending);
     let row = |PendingFault { queue, fault, count }: &PendingFault| json!({ "queue": **queue, "fault": fault, "count": count });
     success(json!({ "faults": pending.iter().map(row).collect::<Value>() }))
 }
 
-fn clock_response(ClockState { now, offset }: ClockState) -> Result<Response> {
+async fn clock_response(rest: &Rest, ClockState { now, offset }: ClockState) -> Result<Response> {
+    rest.connections.redis_port().follow_broker().await;
     success(json!({ "now": now, "offsetMs": offset }))
-}
-
-/// Describes busy queues, such as "emails has 2 ready jobs and 1 active job".
-fn describe(busy: &[BusyQueue]) -> String {
-    let describe_queue = |queue: &BusyQueue| {
-        let counts = [(queue.ready, "ready job"), (queue.active, "active job")];
-        let counts: Vec<_> =
-            counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, noun)| plural(count, noun)).collect();
-        format!("{} has {}", queue.queue, counts.join(" and "))
-    };
-    let mut parts: Vec<String> = busy.iter().take(QUEUES_NAMED_MAX).map(describe_queue).collect();
-    if busy.len() > parts.len() {
-        parts.push(format!("and {}", plural((busy.len() - parts.len()) as u64, "more queue")));
-    }
-    parts.join("; ")
 }
 
 /// The fields of a request body.
@@ -122,10 +105,13 @@ impl Fields {
         number.map(Some).ok_or_else(|| invalid(&format!("{name} must be an integer from 0 to {max}")))
     }
 
-    /// Returns `queue` if it is present. The protocol's decoder checks the name, as it does for every command.
-    fn queue(&self) -> Result<Option<Arc<str>>> {
+    /// Returns `queue` if it is present. The protocol's decoder checks the name, unless it may be that of a BullMQ queue.
+    fn queue(&self, rest: &Rest) -> Result<Option<Arc<str>>> {
         let Some(value) = self.0.get("queue") else { return Ok(None) };
         let name = value.as_str().ok_or_else(|| invalid("queue must be a string"))?;
+        if rest.connections.redis_port().url().is_some() && (1..=REDIS_QUEUE_BYTES_MAX).contains(&name.len()) {
+            return Ok(Some(name.into()));
+        }
         match decode(&Call::new("Count").text("queue", name).frame()).result {
             Ok(_) => Ok(Some(name.into())),
             Err(error) => Err(invalid(&error.text)),

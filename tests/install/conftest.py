@@ -1,0 +1,36 @@
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from install.project import ATTACH_MODULES, FRAMEWORK_MODULES, GUIDE, INSTALL, SDK_MODULES, TARBALLS, Project, command
+from kit.broker import ROOT, program
+
+
+@pytest.fixture(scope="session")
+def installed(tmp_path_factory):
+    """The folder of a project in which the tarball was installed."""
+    project = Project(tmp_path_factory.mktemp("npm"))
+    subprocess.run([Path(ROOT, "scripts/package-npm"), "debug", project.clone / TARBALLS], env={**os.environ, "ONCEOVERD": program()},
+                   stdout=subprocess.DEVNULL, check=True)
+    project.call(command(GUIDE, INSTALL))
+    yield project.folder
+    shutil.rmtree(project.folder.parent)
+
+
+@pytest.fixture
+def project(installed, tmp_path):
+    """A project with hard links to the installed files."""
+    project = Project(tmp_path)
+    shutil.copytree(installed, project.folder, symlinks=True, copy_function=os.link, dirs_exist_ok=True)
+    # Node and Bun look for packages in every parent folder.
+    shared = project.folder.parent / "node_modules"
+    shared.mkdir()
+    (shared / "bunqueue").symlink_to(SDK_MODULES / "bunqueue")
+    for name in ("bullmq5", "bull4"):
+        (shared / name).symlink_to(ATTACH_MODULES / name)
+    for package in FRAMEWORK_MODULES.iterdir():
+        (shared / package.name).symlink_to(package)
+    return project
