@@ -21,6 +21,13 @@ test('MSW', async (t) => {
   await retry(broker);
 });
 
+// nock 15 needs this function of Node 22.
+Promise.withResolvers ??= () => {
+  const result = {};
+  result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }));
+  return result;
+};
+
 // nock 14 replaces `node:http`, and nock 15 inspects every socket.
 for (const name of ['nock', 'nock15']) {
   test(name, async (t) => {
