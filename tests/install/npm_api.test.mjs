@@ -1,5 +1,6 @@
 // Tests `startBroker()` from the installed package. test_npm.py runs this file under Node and under Bun.
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
 import { after, beforeEach, test } from 'node:test';
@@ -161,4 +162,17 @@ test('a second broker has its own data and token, and stop ends its process', as
   await Promise.all([second.stop(), second.stop()]);
   assert.throws(() => process.kill(second.pid, 0), { code: 'ESRCH' });
   await assert.rejects(second.adds(), /has been stopped/);
+});
+
+test('stop restores Date and the environment', async () => {
+  const RealDate = Date;
+  const [first, second] = [await startBroker({ shiftDate: true }), await startBroker({ shiftDate: true })];
+  await assert.rejects(first.advance('1h'), /A newer broker has taken over Date/);
+  await first.stop();
+  Object.assign(process.env, second.workerEnv());
+  const childTime = () => Number(execFileSync('node', ['-p', 'String(Date.now())'], { env: process.env }));
+  const skipped = await second.advance('1d');
+  assert.ok(childTime() >= skipped - HOUR);
+  await second.stop();
+  assert.ok(Date === RealDate && childTime() < skipped - HOUR);
 });

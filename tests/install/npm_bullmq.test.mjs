@@ -58,6 +58,7 @@ test('a key expires and a delayed job runs when their time is skipped', async ()
   for (const n of [1, 2]) await add(queue, { n }, { delay: 2 * HOUR, ...keyed('user:42', HOUR) });
   const [key] = await broker.keys('my mail');
   assert.deepEqual([key.queue, key.key, key.jobId, key.state, key.stuck], ['my mail', 'user:42', '1', 'delayed', false]);
+  const whyBefore = (await broker.adds())[1].why;
   await broker.advance('90m');
   await broker.idle();
   assert.deepEqual([await broker.keys(), await states()], [[], ['delayed']]);
@@ -69,6 +70,7 @@ test('a key expires and a delayed job runs when their time is skipped', async ()
   const adds = await broker.adds('my mail');
   assert.deepEqual(adds.map(({ outcome, data, jobId }) => [outcome, data.n, jobId]), [['created', 1, '1'], ['deduplicated', 2, '1'], ['created', 3, '3']]);
   assert.match(adds[1].why, /^Deduplicated.*discarded/);
+  assert.equal(adds[1].why, whyBefore);
   assert.deepEqual([await broker.jobs('mail'), await broker.adds('mail')], [[], []]);
 });
 
@@ -165,7 +167,7 @@ test('runFor skips the wait for a rate limit', async () => {
   assert.deepEqual(hours, [0, 1, 2]);
 });
 
-test("idle names a worker's own clock and timers", async () => {
+test("idle names a worker's own clock, library and timers", async () => {
   const explains = async (pattern) => {
     for (;;) if (pattern.test(await broker.idle({ timeout: '10ms' }).catch((error) => error.message))) return;
   };
@@ -178,6 +180,8 @@ test("idle names a worker's own clock and timers", async () => {
   await broker.advance(0);
   await broker.idle();
   assert.deepEqual(await states(), ['completed']);
+  await broker.add('q', 'job');
+  await explains(/cannot take bunqueue jobs/);
   if (isBull) return;
   await add(queue, {});
   await explains(/The rate limit of q holds its jobs back/);

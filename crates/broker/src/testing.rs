@@ -53,6 +53,8 @@ pub enum Obstacle {
     /// Delayed jobs are due, but not by the clock of their BullMQ or Bull worker.
     WorkerClock,
     NoWorker,
+    /// The jobs are the broker's own, but the worker for this queue name uses BullMQ or Bull.
+    OtherLibrary,
     /// An active job has no lock, so it waits for the stall check of a BullMQ or Bull worker.
     LostWorker,
 }

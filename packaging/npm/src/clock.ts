@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { shiftGlobalDate } from './date.js';
 
+const PRELOAD = `--require ${JSON.stringify(join(__dirname, 'preload.js'))}`;
+
 /** The clock of the broker that was started last. */
 let current: ClientClock | undefined;
 
@@ -52,13 +54,17 @@ export class ClientClock {
       writeFileSync(this.#file, new Float64Array([this.#offsetMs]));
       process.once('exit', this.#removeFile);
     }
-    const preload = `--require ${JSON.stringify(join(__dirname, 'preload.js'))}`;
     const options = process.env.NODE_OPTIONS ?? '';
-    return { ONCEOVER_CLOCK_FILE: this.#file, NODE_OPTIONS: options.includes(preload) ? options : `${options} ${preload}`.trim() };
+    return { ONCEOVER_CLOCK_FILE: this.#file, NODE_OPTIONS: options.includes(PRELOAD) ? options : `${options} ${PRELOAD}`.trim() };
   }
 
   stop(): void {
     this.offsetMs = 0;
+    // Later child processes would fail without the file.
+    if (this.#file && process.env.ONCEOVER_CLOCK_FILE === this.#file) {
+      delete process.env.ONCEOVER_CLOCK_FILE;
+      process.env.NODE_OPTIONS = (process.env.NODE_OPTIONS ?? '').replace(PRELOAD, '').trim();
+    }
     this.#removeFile();
     process.off('exit', this.#removeFile);
     if (Date === this.#shifted) globalThis.Date = this.#original;

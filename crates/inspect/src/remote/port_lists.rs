@@ -106,7 +106,8 @@ fn add_row(add: &Add) -> Value {
         "deduplicationId": add.key,
         "customId": options["jobId"],
         "decision": add.decision.as_str(),
-        "why": remote_sentence(add),
+        // Without the key's current state, the text does not depend on when it is read.
+        "why": remote_sentence(&Add { held_key: None, ..add.clone() }),
         "jobId": add.job,
     });
     let optional = [

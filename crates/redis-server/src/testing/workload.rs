@@ -15,13 +15,24 @@ pub struct RedisWorkload {
     pub jobs: Workload,
     /// A reply is unsent, or a worker or `QueueEvents` has not returned to waiting, so its listeners may not have run.
     pub is_settling: bool,
+    /// The key prefix of each worker's queue.
+    workers: Vec<Bytes>,
+}
+
+impl RedisWorkload {
+    #[must_use]
+    pub fn has_worker(&self, queue: &str) -> bool {
+        self.workers.iter().any(|prefix| has_name(prefix, queue))
+    }
 }
 
 impl State {
     /// Also wakes the workers of due jobs, because their clock may have moved after the broker's.
     pub(crate) fn workload(&mut self, only: Option<&str>) -> RedisWorkload {
         let queues = self.testing.as_ref().map(|testing| testing.queues.clone()).unwrap_or_default();
-        let mut found = RedisWorkload::default();
+        let awaited = self.clients.values().filter_map(|client| client.last_wait.as_deref());
+        let workers = awaited.filter_map(|key| key.strip_suffix(b"marker").or(key.strip_suffix(b"wait")));
+        let mut found = RedisWorkload { workers: workers.map(Bytes::from).collect(), ..RedisWorkload::default() };
         for ((db, prefix), was_limited) in queues {
             let followers = |names: &[&str]| -> Vec<&Client> {
                 let is_followed = |key: &Bytes| {

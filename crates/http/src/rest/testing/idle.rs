@@ -70,6 +70,9 @@ async fn read_workload(rest: &Rest, queue: Option<&Arc<str>>) -> Result<(Workloa
     if workload.busy.is_empty() && redis.jobs.busy.is_empty() {
         workload = rest.broker.workload(queue.cloned()).await?;
     }
+    for queue in workload.busy.iter_mut().filter(|queue| queue.active == 0 && redis.has_worker(&queue.queue)) {
+        queue.obstacle.get_or_insert(Obstacle::OtherLibrary);
+    }
     workload.busy.extend(redis.jobs.busy);
     redis.jobs.next_due.into_iter().for_each(|wait| workload.note_due(wait));
     Ok((workload, redis.is_settling))
@@ -112,6 +115,10 @@ fn advise(BusyQueue { queue, obstacle, .. }: &BusyQueue) -> Option<String> {
              In pytest, use the shift_time fixture."
         ),
         Obstacle::NoWorker => format!(" No worker is waiting for jobs of {queue}."),
+        Obstacle::OtherLibrary => format!(
+            " The worker of {queue} uses BullMQ or Bull, and cannot take bunqueue jobs such as those of broker.add(). \
+             Add them with that library's Queue."
+        ),
         Obstacle::LostWorker => format!(
             " An active job of {queue} has lost its lock. Another worker finds it with a real timer, \
              so create that worker with stalledInterval: 50."
