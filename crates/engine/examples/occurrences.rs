@@ -1,5 +1,5 @@
-//! Prints the moments of cron patterns, for comparison with other programs: each line of the input is a pattern, a time zone, a
-//! beginning and an end in seconds, divided by tabs; each line of the output the moments after the beginning, up to the end.
+//! Prints the occurrences of cron patterns, for comparison with other programs. Each input line has a pattern, a time zone, and a start
+//! and an end in seconds, separated by tabs. Each output line lists the occurrences after the start, up to and including the end.
 
 use onceover_engine::time::Timestamp;
 use onceover_engine::time::calendar::{Pattern, Zones};

@@ -1,4 +1,4 @@
-//! What clients can make the engine keep or answer, at the bound and one past it.
+//! Tests the limits on what clients can make the engine store or return, at each limit and just past it.
 
 use crate::api::command::{DeadLetterCommand, DlqFilter, JobCommand, *};
 use crate::api::effects::{Effects, Output};
@@ -34,7 +34,7 @@ fn refusal(engine: &mut Engine, command: Command) -> String {
     }
 }
 
-/// An active job of one attempt.
+/// Adds and pulls a job that allows one attempt.
 fn taken(engine: &mut Engine) -> JobId {
     let add = Add::new(JobSpec { max_attempts: 1, ..new_job("q") });
     ask(engine, Command::Push { add, replay_of: None });

@@ -1,4 +1,4 @@
-//! `Engine`: the entry to all queues. `dispatch.rs` hands each command on; each family of rules has a file of its own.
+//! The entry points of `Engine`. `dispatch.rs` routes each command to the file for its family of rules.
 
 use crate::api::command::Command;
 use crate::api::effects::{Effects, Output};
@@ -33,7 +33,7 @@ use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
 impl Engine {
-    /// An empty engine. `seed` feeds ids, tokens and jitter.
+    /// Creates an empty engine. `seed` seeds the generation of IDs, tokens and jitter.
     pub fn new(config: EngineConfig, seed: u64) -> Engine {
         let keyed = SeededHasher::new(config.hash_seed);
         Engine {
@@ -71,10 +71,10 @@ impl Engine {
         }
     }
 
-    /// An engine from all of its rows at once; see `Restoring`.
+    /// Restores an engine from all of its rows at once. To restore incrementally, use `Restoring`.
     ///
     /// # Errors
-    /// A row that cannot be true, named.
+    /// Returns an error that identifies the invalid row.
     pub fn restore(
         config: EngineConfig,
         seed: u64,
@@ -87,7 +87,7 @@ impl Engine {
         restoring.finish(effects)
     }
 
-    /// Does everything that is due, and one chunk of the work that concerns many jobs. Whether there was such a chunk.
+    /// Runs everything that is due, and one chunk of any pending bulk work. Returns whether a chunk ran.
     pub fn tick(&mut self, now: Timestamp, effects: &mut Effects) -> bool {
         if !self.sweeps {
             self.sweeps = true;
@@ -101,14 +101,14 @@ impl Engine {
         went_on
     }
 
-    /// Carries out one command. Call `tick` with the same `now` first: the command must not see what should have ended.
+    /// Executes one command. Call `tick` with the same `now` first, so that the command does not see expired state.
     pub fn handle(&mut self, now: Timestamp, origin: Origin, command: Command, effects: &mut Effects) {
         self.answer(now, origin, command, effects);
         self.run_due(now, effects);
     }
 
-    /// As `handle`, but leaves alone what is due. While another program holds the file's write lock, commands that
-    /// [change no rows](Command::leaves_rows) are answered this way.
+    /// Works like `handle`, but does not run due work. Used for commands that [change no rows](Command::leaves_rows) while another
+    /// program holds the database's write lock.
     pub fn answer(&mut self, now: Timestamp, origin: Origin, command: Command, effects: &mut Effects) {
         let told = Engine::to_notify_of(&command, effects);
         let reply = self.dispatch(now, origin, command, effects);
@@ -120,32 +120,32 @@ impl Engine {
                 }
                 effects.outputs.push(Output::Reply { to: origin, reply });
             }
-            // A pull or a wait that is parked, or a command over a whole queue, which is answered after its last chunk.
+            // The reply comes later: the request is a parked pull or wait, or a chunked command that responds after its last chunk.
             Ok(None) => self.chunked.notify_later(origin, told),
             Err(why) => effects.outputs.push(Output::Reply { to: origin, reply: Reply::Rejected(why) }),
         }
     }
 
-    /// A connection will send and read nothing more: its parked requests are dropped, its workers are no longer listed.
+    /// Drops the parked requests and unregisters the workers of a connection that will no longer send or receive.
     pub fn hang_up(&mut self, now: Timestamp, conn: ConnId, effects: &mut Effects) {
         self.drop_parked_of(conn);
         self.workers.disconnect(now, conn, effects);
     }
 
-    /// A connection has ended: besides `hang_up`, jobs that were delivered to it begin to go back to their queues.
+    /// Handles a closed connection: calls `hang_up`, then starts returning the jobs delivered to it to their queues.
     pub fn disconnect(&mut self, now: Timestamp, conn: ConnId, effects: &mut Effects) {
         self.hang_up(now, conn, effects);
         self.begin_release(now, conn, effects);
         self.run_due(now, effects);
     }
 
-    /// The earliest moment at which `tick` has something to do; after the first `tick` there always is one.
+    /// Returns the earliest time at which `tick` has work to do. Always `Some` after the first `tick`.
     pub fn next_deadline(&self) -> Option<Timestamp> {
         let key = self.keys.next_end().map(|(end, _)| end);
         self.timers.next().into_iter().chain(key).chain(self.chunked.next()).min()
     }
 
-    /// The next number for a generation or an entry; never given out twice, not even after a crash.
+    /// Allocates the next generation or entry ID. No number is assigned twice, even after a crash.
     pub(crate) fn next_number(&mut self) -> u64 {
         let number = self.next;
         self.next += 1;
@@ -156,18 +156,18 @@ impl Engine {
         number
     }
 
-    /// Numbers below this one have been given out.
+    /// Marks all numbers below `number` as already assigned.
     pub(crate) fn next_at_least(&mut self, number: u64) {
         self.next = self.next.max(number);
         self.reserved = self.reserved.max(self.next);
     }
 
-    /// Ends every step: does what is due, and hands jobs that became ready to the pulls that wait for them. A job may
-    /// be due to expire in the very step that added it.
+    /// Runs due work and delivers newly ready jobs to parked pulls. Called at the end of every step, because a job can expire in the
+    /// same step that added it.
     pub(crate) fn run_due(&mut self, now: Timestamp, effects: &mut Effects) {
         self.report_to_parents(now, effects);
         loop {
-            // Keys first among equals: an ended key is gone before anything else sees it.
+            // Keys win ties with timers, so that an expired key is released before anything else can see it.
             if let Some((end, entry)) = self.keys.next_end().filter(|(end, _)| end.is_due(now))
                 && self.timers.next().is_none_or(|next| end <= next)
             {
@@ -213,7 +213,7 @@ impl Engine {
         effects.outputs.push(Output::Event(Event { queue, job: job.cloned(), at, kind }));
     }
 
-    /// A random factor, for backoff.
+    /// Scales `base` by a random factor between `low` and `high`, for backoff.
     pub(crate) fn jitter(&mut self, base: f64, low: f64, high: f64) -> Millis {
         Millis((base * self.ids.between(low, high)) as i64)
     }

@@ -1,7 +1,7 @@
-//! The queues, and nothing else: a pure state machine.
+//! The queue engine, implemented as a pure state machine.
 //!
-//! It has no clock, no threads, no files, no sockets and no async. Time and commands go in; answers, events and changed rows
-//! come out. The same inputs and seed give the same outputs, always.
+//! The engine has no clock, threads, files, sockets or async code. Its inputs are time and commands, and its outputs are replies,
+//! events and changed rows. The same inputs and seed always produce the same outputs.
 
 pub mod api;
 mod collections;

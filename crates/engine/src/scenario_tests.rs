@@ -1,8 +1,8 @@
-//! Scenarios in virtual time: a line of steps, a line of answers. One helper touches the engine, the tests are data.
+//! Data-driven scenarios in virtual time. Each is a line of steps and a line of expected replies, run by a single helper.
 //!
 //! Steps, separated by `;`: `push q key=k ttl=100 extend replace keep id=x delay=5 data=v after=1 attempts=2 timeout=9 rmc`,
-//! `pull q [locked]`, `ack N`, `fail N`, `at MS`, `sweep`, `drop` (the connection ends), `cancel N`, `discard N`, `drain q`,
-//! `retry N`, `owner q k`, `state N`, `release q k`, `restart`. `N` is the number of a job in order of its first mention.
+//! `pull q [locked]`, `ack N`, `fail N`, `at MS`, `sweep`, `drop` (closes the connection), `cancel N`, `discard N`, `drain q`,
+//! `retry N`, `owner q k`, `state N`, `release q k`, `restart`. `N` numbers the jobs in order of first appearance.
 
 use crate::api::command::{ChunkedCommand, JobCommand, KeyCommand, Query, *};
 use crate::api::effects::{Effects, Output};

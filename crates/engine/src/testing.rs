@@ -1,4 +1,4 @@
-//! Helpers of this crate's tests.
+//! Test helpers for this crate.
 
 use crate::api::command::Command;
 use crate::api::effects::{Effects, Output};
@@ -10,14 +10,14 @@ use crate::state::{Engine, EngineConfig};
 use crate::time::Timestamp;
 use std::sync::Arc;
 
-/// The time at which a stage begins.
+/// The initial time of a `Stage`.
 pub(crate) const START: Timestamp = Timestamp(1_700_000_000_000);
 
-/// An engine and its clock, which only moves when a test moves it.
+/// An engine with a manually controlled clock.
 pub(crate) struct Stage {
     pub(crate) engine: Engine,
     pub(crate) now: Timestamp,
-    /// The number of the last request. Each connection makes 500.
+    /// The number of the last request. Every 500 requests use a new connection.
     pub(crate) asked: u64,
     /// Whether the invariants are checked after each step.
     pub(crate) checked: bool,
@@ -28,8 +28,8 @@ impl Stage {
         Stage { engine: Engine::new(EngineConfig::default(), 1), now: START, asked: 0, checked: true }
     }
 
-    /// Does what is due, then `command`. Returns all answers this brings, also those to requests parked earlier, each
-    /// with the number of its request.
+    /// Runs due work, then `command`. Returns all resulting replies with their request numbers, including replies to requests that were
+    /// parked earlier.
     pub(crate) fn step(&mut self, command: Option<Command>) -> Vec<(u64, Reply)> {
         let mut effects = Effects::default();
         self.engine.tick(self.now, &mut effects);
@@ -52,8 +52,7 @@ impl Stage {
         self.step(Some(command)).pop().expect("an answer").1
     }
 
-    /// Moves the clock from one deadline of the engine to the next until a parked request is answered. Returns the time
-    /// and the answer.
+    /// Advances the clock from deadline to deadline until a parked request is answered. Returns the time and the reply.
     pub(crate) fn answer_to(&mut self, request: u64) -> (Timestamp, Reply) {
         loop {
             self.now = self.engine.next_deadline().expect("a deadline");
@@ -65,12 +64,11 @@ impl Stage {
     }
 }
 
-/// A job with defaults.
 pub(crate) fn new_job(queue: &str) -> JobSpec {
     JobSpec::new(queue, "job")
 }
 
-/// The rows of an engine that has never been committed: everything it holds, as a store would give it back.
+/// Returns the entire state of an engine that has never been committed, as the rows that a store would read back.
 pub(crate) fn project(engine: &Engine) -> Snapshot {
     let mut rows = Snapshot::default();
     let none: Result<(), ()> = engine.for_each_change(&mut |change| {

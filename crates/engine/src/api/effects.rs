@@ -1,4 +1,4 @@
-//! What a step of the engine brings about besides its own state: answers, events, and the log of adds.
+//! The outputs of an engine step: responses, events and add log records.
 
 use crate::api::event::Event;
 use crate::api::notice::DashboardEvent;
@@ -12,81 +12,77 @@ use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Something to send after the commit. Order matters: an event comes before the reply of the command that caused it.
+/// A message to send after the commit. Order matters: an event precedes the reply to the command that caused it.
 #[derive(Clone, Debug)]
 pub enum Output {
-    /// To whoever asked.
+    /// Sent to the client that made the request.
     Reply { to: Origin, reply: Reply },
-    /// To every subscriber of its queue.
+    /// Sent to every subscriber of the event's queue.
     Event(Event),
     /// This queue's deduplication rule was changed or removed.
     RuleChanged(Arc<str>),
 }
 
-/// Collected over a turn; released only after its commit.
+/// The outputs collected during a turn. They are released only after the turn commits.
 #[derive(Debug, Default)]
 pub struct Effects {
-    /// In order.
     pub outputs: Vec<Output>,
-    /// Every add that was decided, in order.
+    /// Every add that received a decision, in order.
     pub adds: Vec<AddRecord>,
-    /// Every job that completed or failed for good, with its queue.
+    /// Every job that completed or failed permanently, with its queue.
     pub ended: Vec<(Arc<str>, JobEnd)>,
-    /// Whether a command of the turn asked to survive power loss.
+    /// Whether a command in this turn requested that its changes survive a power loss.
     pub durable: bool,
-    /// What a dashboard is notified of besides events, in order.
+    /// Dashboard notifications other than job events, in order.
     pub notices: Vec<DashboardEvent>,
-    /// Queues that were obliterated: what is kept about them elsewhere goes, too.
+    /// Queues that were obliterated. Data kept about them outside the engine must be deleted too.
     pub obliterated: Vec<Arc<str>>,
-    /// Queues that are not listed any more because nothing is left in them, with what happened in them since they were.
+    /// Queues that were dropped from the list because they are empty, each with its totals since it was listed.
     pub forgotten: Vec<(Arc<str>, Totals)>,
-    /// Whether anybody reads the notices; none are made otherwise.
+    /// Whether a dashboard is subscribed. If not, no notices are created.
     pub watched: bool,
-    /// Jobs that were changed by commands over many of them: whoever drives the engine ends its turn when they are many.
+    /// Number of jobs changed by bulk commands. The caller ends its turn when this number gets large.
     pub handled: usize,
 }
 
-/// One decided add: all that the app's sentence is made of.
+/// An add and its decision, with everything that the UI needs to explain it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AddRecord {
     pub at: Timestamp,
-    /// By whom. Means nothing once that was answered.
+    /// The sender. Meaningless after the response has been sent.
     #[serde(skip)]
     pub origin: Origin,
-    /// What was asked.
     pub add: Add,
-    /// Position and size of the batch it came in.
+    /// The add's position in its batch, and the size of the batch.
     pub bulk: Option<(u32, u32)>,
-    /// The add it repeats, by the app's number.
+    /// For a replay, the number of the original add.
     pub replay_of: Option<u64>,
-    /// What was decided.
     pub decision: Decision,
     pub key_before: Option<KeySeen>,
     pub key_after: Option<KeySeen>,
 }
 
-/// A decision with the facts of the moment.
+/// The decision for an add, with the facts at the time it was made.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Decision {
     pub code: DecisionCode,
-    /// The job that stands for the add afterwards: new, returned or active; none when refused.
+    /// The job that represents the add: the new job, the existing one or the active one. `None` if the add was rejected.
     pub job: Option<JobId>,
     pub job_key: Option<Generation>,
-    /// The other job involved: the owner that was met, replaced, moved from; or the twin.
+    /// The other job involved: the existing owner, the owner that was replaced or lost the key, or the twin.
     pub owner: Option<OwnerSeen>,
-    /// The queue the returned job lives in, when it is another one.
+    /// The existing job's queue, if it differs from the add's queue.
     pub elsewhere: Option<Arc<str>>,
-    /// How the key had become free.
+    /// How the key was released before this add.
     pub freed: Option<Box<FreedSeen>>,
-    /// The exact text the client received when refused.
+    /// For a rejected add, the exact error message that the client received.
     pub refusal: Option<String>,
-    /// What was dropped without an error.
     pub facts: Facts,
 }
 
 impl Decision {
-    /// Whether what the add requests is done a second time, perhaps against the sender's will: beside another job of its key,
-    /// or after one of its id that completed.
+    /// Returns whether the add's work may unintentionally run a second time: alongside another job with the same key, or after a
+    /// completed job with the same ID.
     #[must_use]
     pub fn may_run_twice(&self) -> bool {
         let has_run = self.owner.as_ref().is_some_and(|owner| owner.state == Some(JobState::Completed));
@@ -94,18 +90,18 @@ impl Decision {
     }
 }
 
-/// What was dropped without an error, and other remarks.
+/// The parts of an add that were silently discarded, and related details.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Facts {
-    /// The payload was not the returned job's and is lost.
+    /// The payload differs from the existing job's and was discarded.
     pub data_differs: bool,
-    /// The payload differs from the returned job's, but only in fields that the queue's rule ignores. Nothing is lost.
+    /// The payload differs from the existing job's, but only in fields that the queue's rule ignores. Nothing is lost.
     #[serde(default)]
     pub ignored_fields_differ: bool,
-    /// Options of the add that its returned job does not have, so that they are lost.
+    /// The add had options that the existing job lacks. They were discarded.
     pub options_dropped: bool,
-    /// A job-id hit never registers the add's key.
+    /// The add matched an existing job ID, so its key was not registered.
     pub key_not_taken: bool,
-    /// A key hit leaves the add's job id unknown.
+    /// The add matched an existing key, so its job ID was not registered.
     pub job_id_not_used: bool,
 }

@@ -1,4 +1,4 @@
-//! What subscribers are notified of (docs/protocol.md, "Events"). In the past tense: it has happened and is committed.
+//! Events for subscribers (docs/protocol.md, "Events"). An event reports a change that has already been committed.
 
 use crate::model::ids::JobId;
 use crate::model::job::Blob;
@@ -7,75 +7,68 @@ use crate::model::job_state::JobState;
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// One happening in one queue.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Event {
     pub queue: Arc<str>,
-    /// The job; none for happenings of the queue, sent as an empty text.
+    /// `None` for queue events. It is then sent as an empty string.
     pub job: Option<JobId>,
     pub at: Timestamp,
     pub kind: EventKind,
 }
 
-/// What happened.
 #[derive(Clone, Debug, PartialEq)]
 pub enum EventKind {
-    /// A job was admitted.
+    /// A job was created.
     Pushed,
-    /// An add was deduplicated onto this job.
+    /// An add was deduplicated against this job.
     Duplicated {
-        /// The key that did it; none for a job id.
+        /// The matching key. `None` if the job ID matched.
         key: Option<Arc<str>>,
         /// `default`, `extend`, `jobId` or `keepLast`.
         strategy: &'static str,
     },
-    /// A job was delivered.
+    /// A job was delivered to a worker.
     Pulled,
-    /// Its worker told its progress.
+    /// The worker reported progress.
     Progress {
         /// 0 to 100.
         progress: f64,
-        /// The text with it.
         message: Option<String>,
     },
     Completed {
-        /// The result, if there is one.
         result: Option<Payload>,
     },
     /// An attempt failed.
     Failed {
-        /// The message.
         error: Option<String>,
-        /// The job's payload; not sent for a lost lock.
+        /// The job's payload. Omitted for a lost lock.
         data: Option<Blob>,
-        /// Whether it was the last attempt; not told for a lost lock.
+        /// Whether this was the last attempt. Omitted for a lost lock.
         terminal: Option<bool>,
     },
-    /// It will be tried again.
+    /// The job will be retried.
     Retried,
-    /// It stalled or lost its lock. No figures for a lost lock that goes back to the queue.
+    /// The job stalled or lost its lock.
     Stalled {
-        /// How often by now, and whether it is a dead letter now.
+        /// The stall count, and whether the job is now a dead letter. `None` if the job lost its lock and returns to the queue.
         detail: Option<(u32, bool)>,
     },
-    /// Its worker put it back for later.
+    /// The worker postponed the job.
     Delayed {
-        /// From now.
+        /// Relative to the time of the event.
         delay: Millis,
     },
-    /// It is ready again.
+    /// The job is ready to run again.
     Waiting {
-        /// Its state before.
+        /// The previous state.
         prev: JobState,
     },
-    /// Its worker parked it.
+    /// The worker moved the job to `waiting-children`.
     WaitingChildren,
     Removed {
-        /// Its state before.
+        /// The previous state.
         prev: JobState,
     },
-    /// The queue was paused.
     Paused,
-    /// The queue was resumed.
     Resumed,
 }

@@ -1,4 +1,4 @@
-//! What goes into the engine and what comes out: commands, answers, refusals, events.
+//! The engine's inputs and outputs: commands, replies, rejections and events.
 
 pub mod command;
 pub mod effects;

@@ -1,34 +1,29 @@
-//! What an operator's dashboard is notified of besides the events of jobs: names and fields as in bunqueue (docs/http.md,
-//! "Event streams").
+//! Dashboard notifications other than job events. Names and fields match bunqueue's (docs/http.md, "Event streams").
 //!
-//! Nobody but such a dashboard reads them, so none is made unless somebody watches ([`Effects::watched`]). What follows from a
-//! command alone is reported in `rules/notify.rs`; other rules call `Effects::notify`.
+//! Only dashboards read these notices, so they are created only while one is subscribed ([`Effects::watched`]). Notices that follow
+//! from a command alone are created in `rules/notify.rs`. Other rules call `Effects::notify`.
 
 use crate::api::effects::Effects;
 use crate::model::ids::JobId;
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// One happening.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DashboardEvent {
     pub at: Timestamp,
-    /// Such as `queue:drained`.
+    /// For example, `queue:drained`.
     pub name: &'static str,
-    /// Names and values, in order.
     pub fields: Vec<(&'static str, Field)>,
 }
 
-/// A value of a notice.
+/// The value of a field in a notice.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Field {
     Text(Arc<str>),
     Number(f64),
-    /// Yes or no.
     Flag(bool),
-    /// Several texts.
     Texts(Vec<Arc<str>>),
-    /// Settings, by name; only what was given.
+    /// Settings by name. Includes only those that the command set.
     Settings(Vec<(&'static str, Option<Field>)>),
 }
 
@@ -69,7 +64,7 @@ impl From<bool> for Field {
 }
 
 impl Effects {
-    /// Notifies whoever watches; nobody may.
+    /// Records a notice if a dashboard is subscribed.
     pub(crate) fn notify<const N: usize>(
         &mut self,
         at: Timestamp,

@@ -1,4 +1,4 @@
-//! What a dashboard is notified of, and that it costs nothing when nobody watches.
+//! Tests for dashboard notices, including that none are created without a subscriber.
 
 use super::*;
 use crate::api::command::{ChunkedCommand, Command, JobCommand, Query, QueueCommand};
@@ -90,7 +90,7 @@ fn nothing_is_told_when_nobody_watches() {
     assert_eq!(told(false, &commands()), vec![]);
 }
 
-/// What is told from `from` on when nothing is done but time passes, with the moment in seconds since the start.
+/// Advances the clock without commands for `until` seconds. Returns each notice with its time in seconds since the start.
 fn told_by_time(engine: &mut Engine, until: i64) -> Vec<(i64, &'static str)> {
     let mut told = Vec::new();
     for at in (0..=until).step_by(5) {
@@ -101,12 +101,12 @@ fn told_by_time(engine: &mut Engine, until: i64) -> Vec<(i64, &'static str)> {
     told
 }
 
-/// A heartbeat of the worker below, with so many jobs.
+/// Builds a heartbeat for worker `w` with `active` running jobs.
 fn beat(active: u64) -> Command {
     Command::WorkerHeartbeat { id: "w".to_owned(), active_jobs: Some(active), processed: None, failed: None }
 }
 
-/// An engine that somebody watches, with a registered worker.
+/// Creates an engine with a dashboard subscriber and a registered worker.
 fn with_a_worker_of_two_slots() -> (Engine, Effects) {
     let mut engine = Engine::new(EngineConfig::default(), 1);
     let mut effects = Effects { watched: true, ..Effects::default() };

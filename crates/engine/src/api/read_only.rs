@@ -1,4 +1,4 @@
-//! Commands that change nothing: what may be requested while nothing can be changed.
+//! Identifies read-only commands, which can be served while writes are impossible.
 
 use crate::api::command::{
     Command, DeadLetterCommand, FlowCommand, GroupAction, GroupCommand, LimitCommand, RuleCommand, ScheduleCommand,
@@ -6,7 +6,7 @@ use crate::api::command::{
 };
 
 impl Command {
-    /// Whether it changes nothing that is stored: it asks, it waits, or it is a sign of life.
+    /// Returns whether the command leaves stored data unchanged, as queries, waits and heartbeats do.
     pub fn leaves_rows(&self) -> bool {
         match self {
             Command::Query(_)

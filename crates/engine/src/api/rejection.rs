@@ -1,5 +1,5 @@
-//! Every refusal a client must expect. `Display` is the exact text that clients test
-//! (docs/protocol.md, "Requests and responses").
+//! Every rejection that a client can receive. `Display` produces the exact messages that clients match on (docs/protocol.md, "Requests
+//! and responses").
 
 use crate::model::ids::JobId;
 use crate::model::limits::ANSWER_BYTES_MAX;
@@ -11,91 +11,84 @@ use crate::time::calendar::BadPattern;
 use std::fmt;
 use std::sync::Arc;
 
-/// An expected refusal; never an error of ours.
+/// An expected rejection of a request, never an internal error.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Rejection {
-    /// `extend` met an owner that it cannot keep; the window was restarted all the same.
+    /// `extend` found an owner that it cannot keep. The TTL was still reset.
     DuplicateExtended,
-    /// `replace` met an owner that live jobs depend on.
+    /// `replace` found an owner that unfinished jobs depend on.
     CannotReplace(JobId),
-    /// A dependency is not known.
     DependencyNotFound(JobId),
-    /// A job of a batch depends on itself.
+    /// A job in a batch depends on itself.
     DependsOnItself(JobId),
-    /// Something about a tree of jobs.
     Flow(Box<FlowRefusal>),
-    /// A removed job with this id still has dependants that wait for more.
+    /// A removed job with this ID still has dependents that are waiting for other jobs.
     UnresolvedConsumers(JobId),
-    /// The group has as many queued jobs as the add allows.
+    /// The group has reached the maximum number of queued jobs that the add specifies.
     GroupFull(std::sync::Arc<str>, u64),
-    /// The pattern of a repeating job cannot be meant.
+    /// The cron pattern of a repeating job is invalid.
     RepeatPattern(BadPattern),
-    /// A repeating job would have no run before its end.
+    /// A repeating job would have no run before its end date.
     RepeatEnded,
-    /// A refusal inside a batch's check, with its position.
+    /// Validation of a batch failed at this index.
     InBatch(usize, Box<Rejection>),
-    /// No such job.
     JobNotFound,
-    /// Not active, finished, or not known.
+    /// The job is not active, has finished or does not exist.
     NotInProcessing(JobId),
-    /// The job is locked and no token came.
+    /// The job is locked, and the request has no token.
     TokenRequired(JobId),
-    /// The job is locked and another token came.
+    /// The job is locked, and the request has the wrong token.
     TokenInvalid(JobId),
-    /// JobHeartbeat found nothing to renew.
+    /// `JobHeartbeat` found no lock to renew.
     HeartbeatRefused,
-    /// ExtendLock found nothing to renew.
+    /// `ExtendLock` found no lock to renew.
     LockNotFound,
-    /// The job is not active but in the named state.
+    /// The job is in the given state instead of active.
     NotActiveBut(&'static str),
-    /// MoveToWaitingChildren of a job that is not active.
+    /// `MoveToWaitingChildren` on a job that is not active.
     NotActive,
-    /// Update found nothing to change.
+    /// `Update` found no job that it can change.
     CannotUpdate,
-    /// ChangePriority found nothing to change.
+    /// `ChangePriority` found no job that it can change.
     NotInQueue,
-    /// ChangePriority to a priority that no add of such a job may have.
+    /// `ChangePriority` with a priority outside the range that an add of this job would accept.
     PriorityOutOfBounds {
-        /// The request.
         priority: i64,
         /// Whether the job has a group.
         grouped: bool,
     },
-    /// ChangeDelay found nothing to change.
+    /// `ChangeDelay` found no job that it can change.
     CannotChangeDelay,
-    /// MoveToWait from a state that has no way there.
+    /// `MoveToWait` is not allowed from this state.
     CannotMoveToWait(&'static str),
-    /// A failed job cannot come back: its key has another live owner, or its id another live job.
+    /// A failed job cannot be retried because another unfinished job has its key or its ID.
     NotInDlq,
-    /// Promote of a job that is not delayed.
+    /// `Promote` on a job that is not delayed.
     NotDelayed,
-    /// Cancel of a job that is active, finished or unknown.
+    /// `Cancel` on a job that is active, has finished or does not exist.
     CannotCancel,
-    /// No such worker.
     WorkerNotFound,
-    /// RegisterWorker beyond the bound.
+    /// `RegisterWorker` would exceed this limit.
     TooManyWorkers(usize),
-    /// A worker's names are longer than this together.
+    /// The combined size of a worker's names exceeds this number of bytes.
     WorkerTooLarge(usize),
-    /// A list of jobs that is too long for one answer.
+    /// The list of jobs is too large for one response.
     AnswerTooLong,
-    /// No such webhook.
     WebhookNotFound,
-    /// The webhook would call where none may.
+    /// The webhook URL points to an address that is not allowed.
     WebhookReach(Reach),
-    /// There are as many webhooks as there may be.
+    /// The limit on webhooks has been reached.
     TooManyWebhooks(usize),
-    /// A connection parked more requests than it may.
+    /// A connection exceeded its limit of parked requests.
     TooManyParked(usize),
-    /// Workers of one queue request more kinds of limits per group than are kept apart.
+    /// The workers of one queue use too many distinct group options.
     TooManyGroupLimits(usize),
-    /// The pattern of a schedule cannot be meant.
+    /// The cron pattern of a schedule is invalid.
     SchedulePattern(BadPattern),
-    /// About a schedule.
     Schedule(ScheduleRefusal),
-    /// The app acted on something that changed meanwhile; the text says what it is now.
+    /// The target of a UI action changed after the user saw it. The message describes its current state.
     Changed(String),
-    /// Something the broker does not do, with the field that requested it.
+    /// The request uses this field, which the broker does not support.
     NotSupported(&'static str),
 }
 
@@ -166,67 +159,67 @@ impl fmt::Display for Rejection {
 
 impl std::error::Error for Rejection {}
 
-/// Why something about a tree is refused. `Display` is the text that clients know.
+/// Why a flow operation was rejected. `Display` produces the messages that clients expect.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FlowRefusal {
-    /// PUSHF with an id that is taken.
+    /// `PUSHF` contains an ID that is already in use.
     Exists(JobId),
-    /// PUSHF with an id twice.
+    /// `PUSHF` contains the same ID twice.
     DuplicateId(JobId),
     /// A dependency is not in the flow.
     DependencyNotFound(JobId),
     DependsOnItself(JobId),
-    /// A job names a dependency twice.
+    /// A job lists a dependency twice.
     DuplicateDependency(JobId),
-    /// A job names a child twice.
+    /// A job lists a child twice.
     DuplicateChild(JobId),
     /// A parent does not depend on its child.
     ChildNotDependency(JobId),
     /// A child is not in the flow.
     ChildNotFound(JobId),
-    /// A child names another parent or none.
+    /// A child refers to a different parent, or to none.
     ChildDoesNotPointBack {
         child: JobId,
-        /// Who lists it.
+        /// The job that lists the child.
         parent: JobId,
     },
     FlowParentNotFound(JobId),
     /// A parent does not list the child.
     ParentDoesNotOwn {
-        /// Whom the child names.
+        /// The parent that the child refers to.
         parent: JobId,
         child: JobId,
     },
-    /// Jobs wait for one another in a circle.
+    /// The dependencies form a cycle.
     Cycle,
-    /// Joining a parent that is not there.
+    /// The parent to link to does not exist.
     ParentNotFound(JobId),
-    /// Joining a parent that runs or has ended.
+    /// The parent to link to is active or has finished.
     NotLinkable(JobId),
-    /// Joining a parent that has as many children as it may.
+    /// The parent to link to already has the maximum number of children.
     TooManyChildren(JobId, usize),
-    /// Joining a parent that lives in another queue than the data says.
+    /// The parent to link to is not in the queue that the payload specifies.
     ParentElsewhere {
         parent: JobId,
-        /// Where it lives.
+        /// The parent's actual queue.
         queue: Arc<str>,
-        /// Where it was said to be.
+        /// The queue that the payload specifies.
         named: Arc<str>,
     },
-    /// An add that names itself as parent.
+    /// An add specifies itself as its parent.
     OwnParent,
-    /// The same of UpdateParent.
+    /// `UpdateParent` specifies a job as its own parent.
     OwnFlowParent,
-    /// UpdateParent of a child that is not there.
+    /// `UpdateParent` on a child that does not exist.
     UnknownChild(JobId),
-    /// UpdateParent of a child that has another parent.
+    /// `UpdateParent` on a child that already has a different parent.
     HasParent {
         child: JobId,
         parent: JobId,
     },
-    /// RemoveChildDependency of an unknown job.
+    /// `RemoveChildDependency` on a job that does not exist.
     UnknownJob(JobId),
-    /// RemoveChildDependency of a job without a parent.
+    /// `RemoveChildDependency` on a job without a parent.
     NoParent(JobId),
 }
 
@@ -275,14 +268,12 @@ impl From<FlowRefusal> for Rejection {
     }
 }
 
-/// Refusals about schedules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ScheduleRefusal {
-    /// No schedule has that name.
     NotFound,
-    /// The calendar has no moment for it.
+    /// The cron pattern has no future occurrences.
     Never,
-    /// There are as many as there may be.
+    /// The limit on schedules has been reached.
     TooMany(usize),
 }
 

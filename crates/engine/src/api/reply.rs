@@ -1,4 +1,4 @@
-//! What the engine answers: one variant per shape of an answer, not per command.
+//! The engine's replies. There is one variant per response shape, not per command.
 
 use crate::api::command::ImportOutcome;
 use crate::api::rejection::Rejection;
@@ -14,30 +14,30 @@ use crate::model::webhook::Webhook;
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// A job as it stood when the reply was made. Blobs may be `OnDisk`: whoever sends the reply fills them first.
+/// A snapshot of a job at the time of the reply. Blobs may be `OnDisk`, in which case the sender of the reply loads them first.
 #[derive(Clone, Debug)]
 pub struct JobRecord {
     pub job: Job,
-    /// Its state as clients see it.
+    /// The state that clients see.
     pub state: JobState,
 }
 
-/// A job handed to a worker.
+/// A job that was delivered to a worker.
 #[derive(Clone, Debug)]
 pub struct Delivered {
     pub record: JobRecord,
-    /// The lock's token text; none when delivered without an owner.
+    /// The lock token. `None` if the pull had no `owner`.
     pub token: Option<String>,
 }
 
-/// What an add was answered with.
+/// The response to an add.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Added {
-    /// The job that now stands for the add.
+    /// The job that represents the add, whether new or existing.
     pub id: JobId,
-    /// Which rule returned another job: `jobId`, `default`, `extend` or `keepLast`.
+    /// For a duplicate, the strategy that matched: `jobId`, `default`, `extend` or `keepLast`.
     pub duplicate: Option<&'static str>,
-    /// The job that was removed in its favour.
+    /// The job that this add replaced.
     pub replaced: Option<JobId>,
 }
 
@@ -46,60 +46,55 @@ pub struct Added {
 pub struct WorkerRecord {
     pub worker_id: String,
     pub name: String,
-    /// The queues it serves.
     pub queues: Vec<Arc<str>>,
-    /// Jobs at once.
+    /// Maximum number of concurrent jobs.
     pub concurrency: u32,
-    /// Its machine.
     pub hostname: String,
-    /// Its process.
     pub pid: u64,
-    /// When it first registered.
+    /// Time of the first registration.
     pub registered_at: Timestamp,
-    /// Last register or heartbeat.
+    /// Time of the last registration or heartbeat.
     pub last_seen: Timestamp,
-    /// By its own account.
+    /// As reported by the worker.
     pub active_jobs: u64,
-    /// By its own account.
+    /// As reported by the worker.
     pub processed: u64,
-    /// By its own account.
+    /// As reported by the worker.
     pub failed: u64,
-    /// Since when it has run as many jobs as it can, or when that was last told of.
+    /// When the worker reached its concurrency limit, or when it was last reported as overloaded.
     pub full_since: Option<Timestamp>,
-    /// The connection it belongs to; 0 = none.
+    /// The worker's connection, or 0 if it has none.
     pub conn: u64,
 }
 
 impl WorkerRecord {
-    /// Not heard of for longer than an active worker may be silent.
+    /// Returns whether the worker was last seen more than `WORKER_STALE_AFTER` ago.
     pub fn is_stale(&self, now: Timestamp) -> bool {
         now.since(self.last_seen) > WORKER_STALE_AFTER
     }
 }
 
-/// Jobs per state (GetJobCounts). While paused, ready jobs count as `paused`.
+/// The number of jobs in each state (`GetJobCounts`). In a paused queue, ready jobs count as `paused`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct JobCounts {
-    /// Ready, priority at most 0.
+    /// Ready, with a priority of 0 or less.
     pub waiting: u64,
-    /// Ready, priority above 0.
+    /// Ready, with a priority above 0.
     pub prioritized: u64,
-    /// Not due yet.
     pub delayed: u64,
-    /// Delivered.
     pub active: u64,
-    /// Done and kept.
+    /// Completed and retained.
     pub completed: u64,
     /// Dead letters.
     pub failed: u64,
-    /// Waiting for dependencies or parked.
+    /// Waiting for dependencies, or parked by a worker.
     pub waiting_children: u64,
     /// Ready while the queue is paused.
     pub paused: u64,
 }
 
 impl JobCounts {
-    /// The sum, state by state.
+    /// Adds the counts state by state.
     #[must_use]
     pub fn plus(self, other: JobCounts) -> JobCounts {
         JobCounts {
@@ -115,32 +110,30 @@ impl JobCounts {
     }
 }
 
-/// A live key as ListDeduplicationKeys shows it.
+/// A held key, as listed by `ListDeduplicationKeys`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyRecord {
     pub queue: Arc<str>,
     pub key: Arc<str>,
-    /// Its owner.
+    /// The key's owner.
     pub job_id: JobId,
-    /// The owner's state; none = gone.
+    /// The owner's state. `None` if the owner no longer exists.
     pub state: Option<JobState>,
-    /// The window's length.
     pub ttl: Option<Millis>,
-    /// The window's end.
     pub expires_at: Option<Timestamp>,
-    /// When the owner took it.
+    /// When the owner acquired the key.
     pub registered_at: Timestamp,
-    /// Adds it deduplicated.
+    /// Number of adds that the key deduplicated.
     pub hits: u64,
-    /// Adds that reset its TTL, including rejected ones.
+    /// Number of adds that reset the TTL, including rejected ones.
     pub extended: u64,
-    /// When `extend` last reset its TTL.
+    /// When `extend` last reset the TTL.
     pub renewed_at: Option<Timestamp>,
     /// When the owner finished. For a removed owner, the earliest time at which a renewal found it finished.
     pub finished_at: Option<Timestamp>,
     pub blocked_by: Option<Box<BlockerRecord>>,
     pub has_deferred_add: bool,
-    /// The last decision about it.
+    /// The decision for the last add with this key.
     pub last: Option<DecisionCode>,
 }
 
@@ -159,38 +152,36 @@ pub struct BlockerRecord {
 /// Totals since this process started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
-    /// Admitted jobs; repeats do not count.
+    /// Jobs created. Duplicates are not counted.
     pub pushed: u64,
-    /// Adds that made no job because another one stands for them.
+    /// Adds that were deduplicated.
     pub collapsed: u64,
-    /// Deliveries.
+    /// Deliveries to workers.
     pub pulled: u64,
-    /// Completions.
     pub completed: u64,
-    /// Final failures.
+    /// Permanent failures.
     pub failed: u64,
-    /// Completions whose work is in `worked_ms`: all but those that came late. Of the broker only.
+    /// Completions included in `worked_ms`, which is all except late ones. Counted only broker-wide, not per queue.
     pub worked: u64,
-    /// From their delivery to their completion, in milliseconds.
+    /// Total time from delivery to completion.
     pub worked_ms: u64,
 }
 
-/// Dead letters of a queue in numbers (GetDlqStats).
+/// Statistics for a queue's dead letters (`GetDlqStats`).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct DlqStats {
-    /// All.
     pub total: u64,
-    /// By reason text.
+    /// Counts by failure reason.
     pub by_reason: Vec<(&'static str, u64)>,
-    /// Those that will be tried once more by themselves.
+    /// Dead letters that will be retried automatically.
     pub pending_retry: u64,
-    /// Entered first.
+    /// When the oldest dead letter entered the DLQ.
     pub oldest: Option<Timestamp>,
-    /// Entered last.
+    /// When the newest dead letter entered the DLQ.
     pub newest: Option<Timestamp>,
 }
 
-/// An answer. The comment of each variant is its shape on the wire.
+/// The response to a command. Each variant's comment shows its wire format.
 #[derive(Clone, Debug)]
 pub enum Reply {
     /// `{ok: true}`
@@ -201,36 +192,34 @@ pub enum Reply {
     Added(Added),
     /// PUSHB: `{ok, ids}`
     AddedBulk(Vec<Added>),
-    /// PULL: `{ok, job, token}` when `locked`, else `{ok, job}`; nil when empty.
+    /// PULL: `{ok, job, token}` if `locked`, otherwise `{ok, job}`. `job` is nil if no job is available.
     Pulled {
-        /// The job, if there was one.
         job: Option<Box<Delivered>>,
-        /// Whether an owner was named.
+        /// Whether the pull had an `owner`.
         locked: bool,
     },
-    /// PULLB: `{ok, jobs, tokens}` when `locked`, else `{ok, jobs}`.
+    /// PULLB: `{ok, jobs, tokens}` if `locked`, otherwise `{ok, jobs}`.
     PulledBulk {
         jobs: Vec<Delivered>,
-        /// Whether an owner was named.
+        /// Whether the pull had an `owner`.
         locked: bool,
     },
-    /// A late answer of a delivery that timed out: `{ok, data: {applied: false, reason: "already-finalized"}}`
+    /// A late result for a delivery that timed out: `{ok, data: {applied: false, reason: "already-finalized"}}`
     AlreadyFinalized,
-    /// ACKB with such entries: `{ok, data: {ignoredIndices, ignoredIds}}`
+    /// ACKB with late results: `{ok, data: {ignoredIndices, ignoredIds}}`
     AckBulkIgnored {
-        /// Position and id of each.
+        /// The index and job ID of each ignored entry.
         ignored: Vec<(usize, JobId)>,
     },
     /// JobHeartbeat, Heartbeat: `{ok, data: {ok: true}}`
     DataOk,
     /// JobHeartbeatB: `{ok, data: {ok: true, count}}`
     Renewed {
-        /// How many.
         count: u64,
     },
     /// Counts: `{ok, count}`
     Count(u64),
-    /// To an import, which no client requests.
+    /// The result of an import. Never sent to clients.
     Imported {
         /// One for each item, in order.
         outcomes: Vec<ImportOutcome>,
@@ -243,16 +232,15 @@ pub enum Reply {
     WorkerRemoved,
     /// ListWorkers: `{ok, data: {workers, stats}}`
     Workers {
-        /// In order of their ids.
+        /// Sorted by ID.
         workers: Vec<WorkerRecord>,
-        /// Jobs completed by all workers since the start, those included that are gone.
+        /// Jobs completed by all workers since startup, including workers that have left.
         processed: u64,
-        /// Jobs failed by them.
+        /// Jobs failed by the same workers.
         failed: u64,
-        /// The moment from which it is seen who is silent.
+        /// The reference time for deciding which workers are stale.
         now: Timestamp,
     },
-    /// To a command of webhooks.
     Webhook(WebhookReply),
     /// GetJob: `{ok, job}` with `state`, `returnvalue`, `failedReason`.
     Job(Box<JobRecord>),
@@ -260,17 +248,15 @@ pub enum Reply {
     JobByCustomId(Box<JobRecord>),
     /// GetJobs: `{ok, jobs}`, each as in GetJob.
     Jobs(Vec<JobRecord>),
-    /// GetState: `{ok, id, state}`; none = `unknown`.
+    /// GetState: `{ok, id, state}`. `None` is sent as `unknown`.
     State {
-        /// As requested.
         id: JobId,
         state: Option<JobState>,
     },
-    /// GetResult: `{ok, id, result}`; absent when there is none.
+    /// GetResult: `{ok, id, result}`. `result` is omitted if the job has none.
     Result {
-        /// As requested.
         id: JobId,
-        /// The generation, to find a result on disk.
+        /// The generation, for loading the result from disk.
         key: Option<Generation>,
         result: Blob,
     },
@@ -278,39 +264,36 @@ pub enum Reply {
     Progress {
         /// 0 to 100.
         progress: f64,
-        /// nil when none.
+        /// `None` is sent as nil.
         message: Option<String>,
     },
     /// GetJobCounts: `{ok, counts}`
     Counts(JobCounts),
     /// GetCountsPerPriority: `{ok, queue, counts}`
     PriorityCounts {
-        /// As requested.
         queue: Arc<str>,
-        /// Priority and count, ascending.
+        /// Pairs of priority and count, in ascending order.
         counts: Vec<(i32, u64)>,
     },
     /// WaitJob: `{ok, completed, result}`
     Waited {
-        /// The generation, to find a result on disk.
+        /// The generation, for loading the result from disk.
         key: Option<Generation>,
-        /// Whether the job completed.
         completed: bool,
         /// The result of a completed job.
         result: Blob,
-        /// The last error of a job that failed for good: the wait ends, `completed` is false.
+        /// The last error, if the job failed permanently. The wait then ends with `completed` set to false.
         failed: Option<String>,
     },
     /// AddLog: `{ok, data: {added: true}}`
     LogAdded,
     /// GetLogs: `{ok, data: {logs, count}}`
     Logs {
-        /// The requested lines.
         lines: Vec<LogLine>,
-        /// All that are kept.
+        /// The total number of retained lines.
         total: u64,
     },
-    /// GetDeduplicationJobId: `{ok, data: {jobId}}`, nil when free.
+    /// GetDeduplicationJobId: `{ok, data: {jobId}}`. `jobId` is nil if the key is free.
     KeyOwner(Option<JobId>),
     /// RemoveDeduplicationKey: `{ok, data: {count}}`
     KeysRemoved(u64),
@@ -318,16 +301,14 @@ pub enum Reply {
     Removed(bool),
     /// ListDeduplicationKeys: `{ok, data: {keys, total, now, next}}`
     Keys {
-        /// The page.
         keys: Vec<KeyRecord>,
-        /// All that match.
+        /// The total number of matching keys.
         total: u64,
-        /// The moment the remaining times count from.
+        /// The reference time for remaining TTLs.
         now: Timestamp,
         /// The cursor for the next page, if there is one.
         next: Option<EntryId>,
     },
-    /// About trees of jobs.
     Flow(FlowReply),
     /// MoveToWaitingChildren: `{ok, data: {moved: true}}`
     Moved,
@@ -341,16 +322,12 @@ pub enum Reply {
     Dlq(Vec<JobRecord>),
     /// GetDlqStats: `{ok, data: {stats}}`
     DlqStats {
-        /// As requested.
         queue: Arc<str>,
-        /// The figures.
         stats: DlqStats,
     },
-    /// GetQueueLimits
     Limits(LimitsReply),
-    /// A group command
     Group(GroupReply),
-    /// GetDlqConfig: `{ok, config}`; `max_entries` is set.
+    /// GetDlqConfig: `{ok, config}`. `max_entries` is always set.
     DlqConfig(DlqConfig),
     /// GetStallConfig: `{ok, config}`
     StallConfig(StallConfig),
@@ -358,43 +335,38 @@ pub enum Reply {
     Rule(RuleReply),
     /// Cron, CronGet, CronList.
     Schedule(ScheduleReply),
-    /// Totals of the broker.
+    /// Broker-wide totals.
     Totals {
-        /// Since the start.
+        /// Cumulative since startup.
         totals: Totals,
-        /// As they stand.
+        /// Current counts.
         counts: JobCounts,
     },
 }
 
-/// A child's result as its parent reads it.
+/// A child's result, as its parent reads it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ChildValue {
-    /// The child's queue.
     pub queue: Arc<str>,
-    /// The child.
     pub id: JobId,
-    /// Its generation, to find the result on disk.
+    /// The child's generation, for loading the result from disk.
     pub key: Generation,
-    /// The result.
     pub value: Blob,
 }
 
-/// A child's failure as its parent reads it.
+/// A child's failure, as its parent reads it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ChildFailure {
-    /// The child's queue.
     pub queue: Arc<str>,
-    /// The child.
     pub id: JobId,
-    /// Its last error.
+    /// The child's last error.
     pub error: String,
 }
 
-/// An answer about trees. The comment of each variant is its shape on the wire.
+/// The response to a flow command. Each variant's comment shows its wire format.
 #[derive(Clone, Debug)]
 pub enum FlowReply {
-    /// PUSHF: `{ok, data: {jobs}}`, in the order asked.
+    /// PUSHF: `{ok, data: {jobs}}`, in request order.
     Pushed(Vec<JobRecord>),
     /// GetChildrenValues: `{ok, data: {values}}`
     Values(Vec<ChildValue>),
@@ -404,16 +376,16 @@ pub enum FlowReply {
     Detached(bool),
 }
 
-/// What a group command is answered with.
+/// The response to a group command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupReply {
     /// `{ok, data: {count}}`
     Count(u64),
     /// `{ok, data: {limit: {max, duration} or nil}}`
     Rate(Option<Rate>),
-    /// `{ok, data: {ttl}}`; none = -2
+    /// `{ok, data: {ttl}}`. `None` is sent as -2.
     Ttl(Option<Millis>),
-    /// `{ok, data: {concurrency}}`, nil when none is set
+    /// `{ok, data: {concurrency}}`. `None` is sent as nil.
     Concurrency(Option<u64>),
     /// `{ok, data: {removed: 0 or 1}}`
     Removed(bool),
@@ -428,35 +400,32 @@ pub enum GroupReply {
 /// GetQueueLimits: `{ok, data: {limits: {rateLimit, rateLimitTtl, concurrencyLimit, maxed}}}`
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitsReply {
-    /// The rate that counts now.
+    /// The rate limit that is currently in effect.
     pub rate: Option<Rate>,
-    /// Until a temporary rate ends, else until a token is there; none without a rate.
+    /// Time until a temporary rate limit expires, or otherwise until a token is available. `None` without a rate limit.
     pub wait: Option<Millis>,
-    /// Active jobs at once.
+    /// Maximum number of active jobs.
     pub concurrency: Option<u64>,
-    /// Whether that many are active.
+    /// Whether the concurrency limit has been reached.
     pub maxed: bool,
 }
 
-/// Answers about deduplication rules.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RuleReply {
-    /// That of a queue: `{ok, data: {rule}}`, nil when it has none.
+    /// One queue's rule: `{ok, data: {rule}}`. `None` is sent as nil.
     One(Option<Arc<DeduplicationRule>>),
-    /// ListDeduplicationRules: `{ok, data: {rules}}`, by queue.
+    /// ListDeduplicationRules: `{ok, data: {rules}}`, sorted by queue.
     All(Vec<Arc<DeduplicationRule>>),
 }
 
-/// Answers about schedules.
 #[derive(Clone, Debug)]
 pub enum ScheduleReply {
     /// Cron, CronGet: `{ok, cron}`
     One(Schedule),
-    /// CronList: `{ok, crons}`, by name.
+    /// CronList: `{ok, crons}`, sorted by name.
     All(Vec<Schedule>),
 }
 
-/// What the answers are.
 #[derive(Clone, Debug, PartialEq)]
 pub enum WebhookReply {
     /// AddWebhook: `{ok, data: {webhookId, url, events, queue, createdAt}}`

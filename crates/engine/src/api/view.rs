@@ -1,4 +1,4 @@
-//! What the app reads of the engine directly: queues, groups, pages of jobs.
+//! Views that the UI reads directly from the engine: queues, groups and pages of jobs.
 
 use crate::api::reply::{BlockerRecord, JobCounts};
 use crate::model::ids::{EntryId, Generation, QueueId};
@@ -23,83 +23,77 @@ pub struct KeyFilter {
 #[derive(Debug, Default)]
 pub struct BlockerCache(pub(crate) FxHashMap<Generation, Option<BlockerRecord>>);
 
-/// A group in numbers.
+/// A summary of a group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupView {
-    /// Its id.
+    /// The group ID.
     pub name: Arc<str>,
-    /// Ready and delayed jobs.
+    /// Number of ready and delayed jobs.
     pub queued: u64,
-    /// Active jobs.
     pub active: u64,
-    /// What is set for it.
     pub settings: GroupSettings,
 }
 
-/// A queue in numbers.
+/// A summary of a queue.
 #[derive(Clone, Debug)]
 pub struct QueueView {
-    /// Its number; keys carry it.
+    /// The internal ID, by which key entries refer to the queue.
     pub id: QueueId,
     pub name: Arc<str>,
-    /// Nothing is taken from it.
     pub paused: bool,
-    /// Jobs per state, as GetJobCounts gives them.
+    /// Jobs per state, as `GetJobCounts` reports them.
     pub counts: JobCounts,
-    /// Keys held in it.
+    /// Number of held keys.
     pub keys: usize,
-    /// Pulls that wait for a job.
+    /// Number of pulls that are waiting for a job.
     pub parked: usize,
     /// When a pull last returned without a job and without waiting.
     pub polled_at: Option<Timestamp>,
-    /// Its stall configuration.
     pub stall: StallConfig,
-    /// What becomes of its dead letters; `max_entries` is set.
+    /// `max_entries` is always set.
     pub dlq: DlqConfig,
     pub limits: Limits,
-    /// How many groups have something to tell.
+    /// Number of groups that the queue keeps state for.
     pub groups: usize,
     /// When the oldest ready job was added.
     pub oldest_ready_at: Option<Timestamp>,
 }
 
-/// Which jobs a page shows. Order: active, waiting and prioritized (next to run first), delayed (soonest first),
-/// waiting-children, failed and completed (newest first); within a state queue by queue.
+/// Selects a page of jobs. The order is active, waiting and prioritized (next to run first), delayed (soonest first), waiting-children,
+/// failed and completed (newest first). Within a state, jobs are grouped by queue.
 #[derive(Clone, Debug, Default)]
 pub struct JobsQuery {
-    /// One queue; none = all.
+    /// `None` selects all queues.
     pub queue: Option<Arc<str>>,
-    /// One state; none = all.
+    /// `None` selects all states.
     pub state: Option<JobState>,
-    /// Where the page before ended, as that page said; none = from the start.
+    /// The `next` cursor of the previous page. `None` selects the first page.
     pub after: Option<String>,
-    /// At most this many.
     pub limit: usize,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct JobsPage {
-    /// Generations, to be looked up with `Engine::job_by_key`.
+    /// Look these up with `Engine::job_by_key`.
     pub jobs: Vec<Generation>,
-    /// Ask again with this for what follows; none = this was the last page.
+    /// The cursor for the next page. `None` on the last page.
     pub next: Option<String>,
-    /// Jobs checked. When the bound was reached before the page was full, `next` is set and the page may be short.
+    /// Number of jobs scanned. If the scan limit is reached before the page is full, `next` is set and the page may be short.
     pub scanned: usize,
 }
 
-/// What becomes of a job that a page checks.
+/// A filter's verdict on a job during a page scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Look {
-    /// It is in the page.
+    /// Include the job in the page.
     Take,
-    /// It is not.
+    /// Skip the job.
     Pass,
-    /// It was not checked: the page ends before it.
+    /// End the page before this job, without checking it.
     Stop,
 }
 
 impl Look {
-    /// In the page, if it is meant.
     pub fn take_if(meant: bool) -> Look {
         if meant { Look::Take } else { Look::Pass }
     }

@@ -1,4 +1,4 @@
-//! What workers send: taking jobs, finishing them, keeping them, registering.
+//! Commands that workers send to pull jobs, finish them, renew locks and register.
 
 use crate::model::ids::JobId;
 use crate::model::job_spec::Payload;
@@ -6,90 +6,83 @@ use crate::model::settings::GroupWants;
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// PULL and PULLB.
+/// `PULL` or `PULLB`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Pull {
-    /// The queue to take from.
     pub queue: Arc<str>,
-    /// At most this many; 1 for PULL, 1 to 1000 for PULLB.
+    /// Maximum number of jobs: 1 for `PULL`, and 1 to 1,000 for `PULLB`.
     pub count: u32,
-    /// Whether the answer has PULLB's shape.
+    /// Whether to respond in the `PULLB` format.
     pub bulk: bool,
-    /// How long to park when nothing is there, 0 to 60,000 ms.
+    /// How long to park if no job is available, from 0 to 60,000ms.
     pub timeout: Millis,
-    /// Takes a lock in this name; none = no lock.
+    /// The name to lock the jobs under. `None` delivers them without a lock.
     pub owner: Option<Arc<str>>,
-    /// The lock's time to live.
     pub lock_ttl: Millis,
-    /// Without an owner: stays active when its connection ends.
+    /// For a pull without an `owner`, whether the job stays active after the connection closes.
     pub detach: bool,
-    /// What it says about groups; none = any job, and no limits.
+    /// `None` accepts any job and sets no group limits.
     pub group: Option<Arc<GroupWants>>,
 }
 
-/// ACK, and one entry of ACKB.
+/// `ACK`, or one entry of `ACKB`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Ack {
     pub id: JobId,
-    /// The delivery's token, when it was locked.
+    /// The lock token, if the job was delivered with a lock.
     pub token: Option<String>,
-    /// The result; none = completed without one.
+    /// `None` completes the job without a result.
     pub result: Option<Payload>,
-    /// Forget the job, whatever its own option says.
+    /// Whether to remove the job regardless of its own `removeOnComplete` option.
     pub remove: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fail {
     pub id: JobId,
-    /// The delivery's token, when it was locked.
+    /// The lock token, if the job was delivered with a lock.
     pub token: Option<String>,
-    /// The message, as text.
     pub error: Option<String>,
-    /// No further attempt.
+    /// Whether to skip the remaining attempts.
     pub unrecoverable: bool,
-    /// Stack lines: trimmed, non-empty, at most 100.
+    /// At most 100 stack trace lines, trimmed and non-empty.
     pub stack: Vec<String>,
-    /// Forget the job if this failure is final.
+    /// Whether to remove the job if this failure is permanent.
     pub remove: bool,
 }
 
-/// A job named together with the token that proves the right to it.
+/// A job ID with the token that authorizes changes to the job.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Claim {
     pub id: JobId,
-    /// The delivery's token, when it was locked.
+    /// The lock token, if the job was delivered with a lock.
     pub token: Option<String>,
 }
 
-/// JobHeartbeat, ExtendLock and their bulk forms.
+/// `JobHeartbeat` or `ExtendLock`, or one entry of their bulk forms.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Renewal {
-    /// Whose lock.
     pub claim: Claim,
-    /// For this renewal; none = the lock's own time to live.
+    /// Applies only to this renewal. `None` uses the lock's own TTL.
     pub duration: Option<Millis>,
 }
 
-/// RegisterWorker.
+/// The arguments of `RegisterWorker`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WorkerInfo {
-    /// The worker's own id, when it has one.
+    /// The ID that the worker chose, if any.
     pub worker_id: Option<String>,
     pub name: String,
-    /// The queues it serves.
     pub queues: Vec<Arc<str>>,
-    /// Jobs at once.
+    /// Maximum number of concurrent jobs.
     pub concurrency: u32,
-    /// Its machine.
     pub hostname: String,
-    /// Its process.
     pub pid: u64,
-    /// When it says it started.
+    /// As reported by the worker.
     pub started_at: Option<Timestamp>,
 }
 
-/// At most so many bytes of a text, cut between two characters and marked as cut.
+/// Truncates `text` at a character boundary and appends an ellipsis if it exceeds `bytes_max`. The result fits in `bytes_max`.
 pub(crate) fn cut(mut text: String, bytes_max: usize) -> String {
     if text.len() > bytes_max {
         let mark = "…";

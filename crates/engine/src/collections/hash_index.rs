@@ -1,16 +1,16 @@
-//! Where values stand, by the hash of their names, in parts that grow one by one.
+//! A hash index from names to slot numbers, split into shards that grow independently.
 //!
-//! A table doubles by hashing all its names once more: with a hundred thousand texts everybody would wait for 30 ms. Here a
-//! five-hundredth of them is hashed at a time.
+//! A hash table rehashes all of its entries when it doubles, which would block all clients for 30ms with 100,000 strings. This index
+//! rehashes only about 1/500 of them at a time.
 
 use hashbrown::HashTable;
 
-/// Parts, a power of two. With a million values one part grows in half a millisecond.
+/// The number of shards, a power of two. With a million values, one shard grows in 0.5ms.
 const PARTS: usize = 512;
-/// Room of a part from the start: small tables double often. 100 bytes each.
+/// The initial capacity of a shard, about 100 bytes. It avoids the frequent doubling of small tables.
 const ROOM: usize = 14;
 
-/// Slots by hash.
+/// Maps hashes to slot numbers.
 #[derive(Debug)]
 pub(crate) struct Index {
     parts: Vec<HashTable<u32>>,
@@ -28,31 +28,31 @@ impl Index {
         self.len
     }
 
-    /// The slot with that hash for which `is_it` holds.
+    /// Returns the slot with this hash that satisfies `is_it`.
     pub(crate) fn find(&self, hash: u64, mut is_it: impl FnMut(u32) -> bool) -> Option<u32> {
         self.parts[part_of(hash)].find(hash, |slot| is_it(*slot)).copied()
     }
 
-    /// Takes in a slot that is not there yet. `hash_of` gives the hash of any that is.
+    /// Inserts a slot, which must not be in the index yet. `hash_of` returns the hash of any slot that is.
     pub(crate) fn insert(&mut self, hash: u64, slot: u32, hash_of: impl Fn(u32) -> u64) {
         self.parts[part_of(hash)].insert_unique(hash, slot, |slot| hash_of(*slot));
         self.len += 1;
     }
 
-    /// Takes out the slot with that hash for which `is_it` holds.
+    /// Removes and returns the slot with this hash that satisfies `is_it`.
     pub(crate) fn remove(&mut self, hash: u64, mut is_it: impl FnMut(u32) -> bool) -> Option<u32> {
         let found = self.parts[part_of(hash)].find_entry(hash, |slot| is_it(*slot)).ok()?;
         self.len -= 1;
         Some(found.remove().0)
     }
 
-    /// Makes room for so many more, as evenly as hashes fall.
+    /// Reserves capacity for `more` additional slots, assuming that their hashes are evenly distributed.
     pub(crate) fn reserve(&mut self, more: usize, hash_of: impl Fn(u32) -> u64) {
         self.parts.iter_mut().for_each(|part| part.reserve(more / PARTS, |slot| hash_of(*slot)));
     }
 }
 
-/// A table uses the lowest bits and the highest ones.
+/// Selects the shard by the middle bits, because each table uses the lowest and highest bits itself.
 fn part_of(hash: u64) -> usize {
     (hash >> 32) as usize % PARTS
 }

@@ -1,4 +1,4 @@
-//! Data structures that know no jobs.
+//! General-purpose data structures that do not depend on the job model.
 
 pub(crate) mod hash_index;
 pub(crate) mod ranked_set;

@@ -1,20 +1,18 @@
-//! A sorted set that also knows places: the n-th element, and how many are smaller than one.
+//! A sorted set with rank queries: it finds the n-th element, and the number of elements smaller than a value.
 //!
-//! The set of the standard library cannot say either without counting, and both are what makes page 4,000 of a list as cheap
-//! as its first one. Elements stand in chunks, each sorted; a full chunk takes exactly its elements' bytes, so a long list that
-//! grows at its end carries nothing else. A place is found by adding up the lengths of the chunks before it: two thousand
-//! additions for a million elements, which is a microsecond.
+//! `BTreeSet` needs a linear scan for both. They make page 4,000 of a list as cheap as page 1. Elements are stored in sorted chunks. A
+//! full chunk has no spare capacity, so a long list that grows at its end has no memory overhead. Finding an index sums the lengths of
+//! the preceding chunks: 2,000 additions for a million elements, or about a microsecond.
 
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// Elements of a chunk. Greater makes an insertion in the middle dearer, smaller makes finding a place dearer.
+/// Elements per chunk. Larger chunks slow down insertions in the middle, and smaller chunks slow down lookups by index.
 const CHUNK: usize = 512;
 
-/// A sorted set.
 #[derive(Debug)]
 pub(crate) struct RankedSet<T> {
-    /// None is empty; all of one are smaller than all of the next.
+    /// No chunk is empty, and every element of a chunk is smaller than every element of the next.
     chunks: Vec<VecDeque<T>>,
     len: usize,
 }
@@ -42,7 +40,7 @@ impl<T: Copy + Ord> RankedSet<T> {
         self.chunks.last()?.back()
     }
 
-    /// Whether it was not there yet.
+    /// Returns whether the value was newly inserted.
     pub(crate) fn insert(&mut self, value: T) -> bool {
         let at = self.chunk_for(&value);
         let is_last = at + 1 == self.chunks.len();
@@ -60,7 +58,7 @@ impl<T: Copy + Ord> RankedSet<T> {
             return true;
         }
         if place == CHUNK && is_last {
-            // The usual case of a list that grows at its end: what is full stays full.
+            // The common case of appending: start a new chunk, so that the full one stays full.
             self.chunks.push(VecDeque::from([value]));
             return true;
         }
@@ -73,7 +71,7 @@ impl<T: Copy + Ord> RankedSet<T> {
         true
     }
 
-    /// Whether it was there.
+    /// Returns whether the value was present.
     pub(crate) fn remove(&mut self, value: &T) -> bool {
         let at = self.chunk_for(value);
         let Some(chunk) = self.chunks.get_mut(at) else { return false };
@@ -88,13 +86,12 @@ impl<T: Copy + Ord> RankedSet<T> {
         true
     }
 
-    /// The smallest, taken out.
     pub(crate) fn pop_first(&mut self) -> Option<T> {
         let first = *self.first()?;
         self.remove(&first).then_some(first)
     }
 
-    /// How many are smaller than `value`, whether it is there or not.
+    /// Returns the number of elements smaller than `value`, which need not be in the set.
     pub(crate) fn rank(&self, value: &T) -> usize {
         let at = self.chunk_for(value);
         let Some(chunk) = self.chunks.get(at) else { return 0 };
@@ -106,14 +103,14 @@ impl<T: Copy + Ord> RankedSet<T> {
         self.slice(0..self.len)
     }
 
-    /// The elements at these places; what lies behind the end is left out.
+    /// Returns the elements in this index range, clamped to the length of the set.
     pub(crate) fn slice(&self, places: Range<usize>) -> Slice<'_, T> {
         let end = places.end.min(self.len);
         let start = places.start.min(end);
         Slice { chunks: &self.chunks, front: self.place(start), back: self.place(end), left: end - start }
     }
 
-    /// Chunk and index in it of a place.
+    /// Converts an index in the set to a chunk index and an offset in that chunk.
     fn place(&self, mut place: usize) -> (usize, usize) {
         for (at, chunk) in self.chunks.iter().enumerate() {
             if place < chunk.len() {
@@ -124,10 +121,10 @@ impl<T: Copy + Ord> RankedSet<T> {
         (self.chunks.len(), 0)
     }
 
-    /// The only chunk that can hold `value`; the last one for what is greater than all.
+    /// Returns the only chunk that can contain `value`, or the last chunk if `value` is greater than every element.
     fn chunk_for(&self, value: &T) -> usize {
         let last = self.chunks.len().saturating_sub(1);
-        // Most of what happens to a queue happens at one of its ends.
+        // Most operations on a queue happen at one of its ends.
         if self.chunks.first().and_then(VecDeque::back).is_some_and(|greatest| greatest >= value) {
             return 0;
         }
@@ -143,7 +140,7 @@ impl<T: Copy + Ord> RankedSet<T> {
         self.len += 1;
     }
 
-    /// Puts a small chunk together with a neighbour that is small too, so that what random removals leave stays dense.
+    /// Merges a small chunk with a small neighbor, so that the set stays dense after random removals.
     fn join(&mut self, at: usize) {
         let lengths = |one: usize, other: usize| {
             self.chunks.get(one).zip(self.chunks.get(other)).map_or(usize::MAX, |(one, other)| one.len() + other.len())
@@ -156,14 +153,14 @@ impl<T: Copy + Ord> RankedSet<T> {
         }
     }
 
-    /// The element at a place that is there.
+    /// Returns the element at this index, which must be in bounds.
     fn at(&self, place: usize) -> T {
         let (at, place) = self.place(place);
         self.chunks[at][place]
     }
 }
 
-/// As `binary_search`, but that the ends are checked first: most of what happens to a list happens there.
+/// Works like `binary_search`, but checks both ends first, because most operations happen there.
 fn search<T: Ord>(chunk: &VecDeque<T>, value: &T) -> Result<usize, usize> {
     if chunk.back().is_some_and(|greatest| greatest < value) {
         return Err(chunk.len());
@@ -174,11 +171,11 @@ fn search<T: Ord>(chunk: &VecDeque<T>, value: &T) -> Result<usize, usize> {
     chunk.binary_search(value)
 }
 
-/// Neighbouring elements, from either end.
+/// A double-ended iterator over consecutive elements.
 pub(crate) struct Slice<'a, T> {
     chunks: &'a [VecDeque<T>],
     front: (usize, usize),
-    /// One past the last.
+    /// One past the last element.
     back: (usize, usize),
     left: usize,
 }
@@ -219,7 +216,7 @@ impl<'a, T: Copy + Ord> IntoIterator for &'a RankedSet<T> {
     }
 }
 
-/// The elements at `places` of several lists taken together in order. No element stands in two of them.
+/// Returns the elements at the indexes `places` in the sorted union of `lists`. The lists must be disjoint.
 pub(crate) fn merged<T: Copy + Ord>(lists: &[&RankedSet<T>], places: Range<usize>) -> Vec<T> {
     let total: usize = lists.iter().map(|list| list.len()).sum();
     let end = places.end.min(total);
@@ -243,8 +240,8 @@ pub(crate) fn merged<T: Copy + Ord>(lists: &[&RankedSet<T>], places: Range<usize
     found
 }
 
-/// How many elements of each list are among the first `count` of all. Each step halves what is in doubt of one list; of a single
-/// one, and of a long one beside short ones, that is little from the start.
+/// Returns how many elements of each list are among the first `count` of their union. Each step halves the search range of one list.
+/// For a single list, or one long list among short ones, that range is small from the start.
 fn split<T: Copy + Ord>(lists: &[&RankedSet<T>], count: usize) -> Vec<usize> {
     let total: usize = lists.iter().map(|list| list.len()).sum();
     let mut low: Vec<usize> = lists.iter().map(|list| count.saturating_sub(total - list.len())).collect();

@@ -1,10 +1,10 @@
-//! The ranked set against the one of the standard library.
+//! Tests `RankedSet` against `BTreeSet`.
 
 use super::{CHUNK, merged};
 use crate::collections::ranked_set::RankedSet;
 use std::collections::BTreeSet;
 
-/// A small generator of numbers, the same every time.
+/// A small deterministic random number generator.
 struct Numbers(u64);
 
 impl Numbers {
@@ -32,7 +32,7 @@ fn it_is_the_set_of_the_standard_library() {
         let (mut ranked, mut model) = (RankedSet::default(), BTreeSet::new());
         for step in 0..30_000 {
             let value = numbers.below(span);
-            // Grows for the first half, shrinks in the second.
+            // The set grows during the first half and shrinks during the second.
             if numbers.below(10) < if step < 15_000 { 7 } else { 2 } {
                 assert_eq!(ranked.insert(value), model.insert(value), "insert {value}");
             } else {
@@ -91,7 +91,7 @@ fn pages_of_several_lists_are_pages_of_their_union() {
         let mut union = BTreeSet::new();
         for _ in 0..4_000 {
             let value = numbers.below(1_000_000);
-            // One list gets most of them, the last one none.
+            // The first list gets most of the values, and the last list gets none.
             let at = if numbers.below(3) > 0 { 0 } else { numbers.below(lists as u64) as usize };
             if at + 1 < lists.max(2) && union.insert(value) {
                 ranked[at].insert(value);

@@ -1,15 +1,15 @@
-//! Hashing of what clients choose: ids, deduplication keys, names of queues.
+//! Seeded hashing for strings that clients choose: job IDs, deduplication keys and queue names.
 //!
-//! Guarantee: nobody can find texts that collide without knowing the seed. With a hash that everybody can compute,
-//! 40,000 such texts make every look-up walk through all of them, and the broker stands still. Numbers that the engine
-//! gives out itself (generations, entries, connections) need none of this and are hashed faster.
+//! Colliding strings cannot be found without the seed. With a predictable hash, 40,000 colliding strings would make every lookup scan
+//! all of them and freeze the broker. Numbers that the engine assigns itself (generations, entries, connections) need no such
+//! protection and use a faster hash.
 //!
-//! The seed is given to the engine, so that a run can be repeated exactly. No order in an output may depend on it.
+//! The seed is passed to the engine, so that a run can be reproduced exactly. The order of outputs must never depend on it.
 
 use std::hash::{BuildHasher, DefaultHasher, Hasher};
 
-/// Makes hashers from one secret seed: the standard library's (SipHash 1-3), fed with the seed first. It is made for
-/// this purpose and needs no further crate. Hashing a text takes some 20 ns, a whole add several thousand.
+/// Builds standard library hashers (SipHash 1-3) that have been fed a secret seed. SipHash is designed for this purpose and needs no
+/// extra crate. Hashing a string takes about 20ns, compared with several microseconds for a whole add.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SeededHasher {
     seeded: DefaultHasher,
@@ -45,7 +45,7 @@ mod hashing_tests {
 
     #[test]
     fn texts_that_collide_without_a_seed_do_not() {
-        // Texts made to get the same hash from `rustc_hash`; `tests/hostile/attacks.py` sends such texts to a broker.
+        // These strings are crafted to collide in `rustc_hash`. `tests/hostile/attacks.py` sends such strings to a broker.
         let texts = (0..1_000).map(|number| format!("XLYo4nhV9VMfGlHzmmmmmmmmmmmmmmmmc/${{#VXk{number:08}"));
         let (mut keyed, mut plain) = (std::collections::BTreeSet::new(), std::collections::BTreeSet::new());
         for text in texts {

@@ -1,24 +1,23 @@
-//! Memory for many values of one type, each found by its slot number.
+//! Storage for many values of one type, addressed by slot number.
 //!
-//! Values stand in chunks and are never moved. A chunk gives its memory back when its last value is removed, so a queue
-//! that drains frees memory. The crate `slab` has one `Vec` instead, which moves all values to grow and never shrinks.
+//! Values are stored in chunks and never move. A chunk frees its memory when its last value is removed, so a draining queue frees
+//! memory. The `slab` crate uses a single `Vec` instead, which moves all values when it grows and never shrinks.
 
 /// Slots in a chunk.
 const CHUNK: usize = 1024;
 
-/// Values by their slot number.
 #[derive(Debug)]
 pub(crate) struct Slab<T> {
     chunks: Vec<Chunk<T>>,
-    /// Chunks with an empty slot.
+    /// The indexes of chunks that have a free slot.
     roomy: Vec<u32>,
 }
 
 #[derive(Debug)]
 struct Chunk<T> {
-    /// Has no memory while the chunk is empty.
+    /// Unallocated while the chunk is empty.
     slots: Vec<Option<T>>,
-    /// Slots that were used and are empty.
+    /// Previously used slots that are now free.
     free: Vec<u16>,
 }
 
@@ -77,7 +76,7 @@ impl<T> Slab<T> {
         self.chunks.get_mut(at)?.slots.get_mut(slot)?.as_mut()
     }
 
-    /// In no order that may reach an output.
+    /// Iterates in an unspecified order, which must not affect any output.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         self.chunks.iter().flat_map(|chunk| &chunk.slots).flatten()
     }
@@ -96,7 +95,7 @@ impl<T> Chunk<T> {
     }
 }
 
-/// The chunk of a slot, and the index in it.
+/// Returns a slot's chunk index and its offset in that chunk.
 fn place(slot: u32) -> (usize, usize) {
     (slot as usize / CHUNK, slot as usize % CHUNK)
 }

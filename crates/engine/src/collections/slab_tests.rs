@@ -1,4 +1,4 @@
-//! Slots are used again, and empty chunks are given back.
+//! Tests that slots are reused and empty chunks are freed.
 
 use super::*;
 

@@ -5,14 +5,14 @@ use crate::model::job_spec::Add;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Remarks that few adds have.
+/// Annotations that few adds have.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AddNotes {
     /// Integers that the payload stores as doubles, in payload order. Hashes and rules use their digits.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub long_integers: Vec<LongInteger>,
-    /// Set if any of them changed its value.
+    /// Set if storing any of these integers changed its value.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rounded: Option<Rounded>,
     /// Set if the queue's rule gave the add no key.

@@ -1,15 +1,15 @@
-//! Timestamps that were taken from a clock that was ahead, and how they are put right.
+//! Corrects timestamps that were recorded while the clock was ahead.
 
 use crate::model::job::{Job, RareState};
 use crate::model::key::{KeyEntry, TtlWindow};
 use crate::time::{Millis, Timestamp};
 
-/// Which moments were taken from a clock that was ahead, and how much too late they are.
+/// Which timestamps were recorded while the clock was ahead, and by how much they are off.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Ahead {
-    /// All since this one, by so much.
+    /// Every timestamp at or after this time is off by the given duration.
     Since(Timestamp, Millis),
-    /// Those after the moment that it is now, by what they lie ahead.
+    /// Every timestamp after this time, which is the current time, is off by its distance from it.
     Of(Timestamp),
 }
 
@@ -22,19 +22,19 @@ impl Ahead {
         }
     }
 
-    /// Something that happened.
+    /// Corrects the timestamp of a past event.
     fn happened(self, at: &mut Timestamp) {
         *at = at.minus(self.by(*at));
     }
 
-    /// Something that was decided at `decided` for `due`.
+    /// Corrects a deadline that was computed at `decided`.
     fn due(self, due: &mut Timestamp, decided: Timestamp) {
         *due = due.minus(self.by(decided));
     }
 }
 
 impl Job {
-    /// The last thing that happened to it, as far as it tells. When it runs next was decided then, if not earlier.
+    /// Returns the latest event time recorded in the job. Its `run_at` was computed at or before that time.
     pub(crate) fn last_touched(&self) -> Timestamp {
         let rare = self.rare();
         let step = self.extra.timeline.last().map(|step| step.at);
@@ -44,7 +44,7 @@ impl Job {
         all.into_iter().flatten().fold(self.created_at, Timestamp::max)
     }
 
-    /// By how much the last thing that happened to it was dated too late; its moments are put right.
+    /// Corrects the job's timestamps. Returns the amount by which its latest event was off.
     pub(crate) fn set_right(&mut self, ahead: Ahead) -> Millis {
         let touched = self.last_touched();
         let by = ahead.by(touched);
@@ -81,9 +81,9 @@ impl RareState {
 }
 
 impl KeyEntry {
-    /// Whether something of it was dated too late; that is put right.
+    /// Corrects the entry's timestamps. Returns whether any of them was off.
     pub(crate) fn set_right(&mut self, ahead: Ahead) -> bool {
-        // An extension begins a window anew.
+        // An extension restarts the TTL, so the window may have started after the key was registered.
         let window = self.ttl().zip(self.expires_at()).map(|(ttl, end)| (ttl, end, end.minus(ttl)));
         let begun = window.map_or(self.registered_at, |(_, _, begun)| begun);
         if ahead.by(begun.max(self.registered_at)) == Millis(0) {

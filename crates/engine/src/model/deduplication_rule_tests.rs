@@ -1,4 +1,4 @@
-//! Which rules can be meant.
+//! Tests for rule validation.
 
 use super::{DeduplicationRule, RULE_PART_CHARS_MAX, RULE_PARTS_MAX};
 use crate::time::Millis;

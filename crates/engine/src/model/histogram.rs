@@ -1,16 +1,16 @@
-//! Durations counted in classes, so that those of many minutes and queues can be added up and still have percentiles.
+//! A bucketed histogram of durations. Histograms from many minutes and queues can be merged and still yield percentiles.
 
 use crate::time::Millis;
 
-/// Each doubling has 2³ classes: the middle of one is within 6.25 % of all that it counts, and up to 15 ms each has its own.
+/// Each doubling has 2³ buckets, so a bucket's midpoint is within 6.25% of its values. Up to 15ms, each value has its own bucket.
 const PRECISION: u32 = 3;
-/// What is longer counts as so long: 49 days.
+/// About 49 days. Longer durations are clamped to this value.
 const LONGEST_MS: i64 = u32::MAX as i64;
 const CLASSES: usize = class_of(LONGEST_MS as u64) + 1;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Histogram {
-    /// By class, up to the last that has any.
+    /// Counts by bucket, up to the last non-empty bucket.
     counts: Vec<u64>,
 }
 
@@ -29,12 +29,12 @@ impl Histogram {
         self.counts.iter_mut().zip(&other.counts).for_each(|(count, more)| *count += more);
     }
 
-    /// How many were recorded.
+    /// Returns the number of recorded durations.
     pub fn count(&self) -> u64 {
         self.counts.iter().sum()
     }
 
-    /// The duration that so many percent of them did not pass; none when there are none.
+    /// Returns the duration that `percent` percent of the values do not exceed, or `None` if the histogram is empty.
     pub fn percentile(&self, percent: u64) -> Option<Millis> {
         let (rank, mut below) = ((self.count() * percent).div_ceil(100).max(1), 0);
         let class = self.counts.iter().position(|count| {
@@ -44,7 +44,7 @@ impl Histogram {
         class.map(middle_of)
     }
 
-    /// As the data file has it: for each class that has any, its number in a byte and its count in LEB128.
+    /// Encodes the histogram for the database. Each non-empty bucket is written as its index in one byte and its count in LEB128.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         for (class, mut count) in self.counts.iter().copied().enumerate().filter(|(_, count)| *count > 0) {
@@ -58,7 +58,7 @@ impl Histogram {
         bytes
     }
 
-    /// None when [`Histogram::to_bytes`] has not written them.
+    /// Decodes the output of [`Histogram::to_bytes`]. Returns `None` for invalid input.
     pub fn from_bytes(mut bytes: &[u8]) -> Option<Histogram> {
         let mut counts = Vec::new();
         while let Some((class, rest)) = bytes.split_first() {

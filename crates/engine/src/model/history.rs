@@ -1,16 +1,16 @@
-//! What is counted of a queue's past, and in which steps it is kept (docs/history.md, "Charts").
+//! The metrics in a queue's history, and the intervals at which they are stored (docs/history.md, "Charts").
 
 use crate::model::histogram::Histogram;
 use crate::model::key::{DecisionCode, Outcome};
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// Stands for all queues together; no queue has this name.
+/// The pseudo-queue for the total of all queues. No real queue has this name.
 pub const ALL_QUEUES: &str = "";
-/// Queues with a tally of their own in one step. Others count in that of all.
+/// Maximum number of queues with their own tally in one step. Other queues count only toward the total.
 pub const HISTORY_QUEUES_MAX: usize = 200;
 
-/// How far one looks back: so many steps of one length.
+/// A time range of history, as a number of steps of equal length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Period {
     pub step: Millis,
@@ -19,46 +19,46 @@ pub struct Period {
 
 impl Period {
     pub const HOUR: Period = Period { step: Millis(60_000), steps: 60 };
-    /// Midnight is at a quarter of an hour in every time zone.
+    /// Uses 15m steps because midnight falls on a quarter hour in every time zone.
     pub const DAY: Period = Period { step: Millis(15 * 60_000), steps: 96 };
     pub const WEEK: Period = Period { step: Millis(3_600_000), steps: 168 };
     pub const MONTH: Period = Period { step: Millis(6 * 3_600_000), steps: 120 };
     pub const ALL: [Period; 4] = [Period::HOUR, Period::DAY, Period::WEEK, Period::MONTH];
 
-    /// Steps that are kept: its own, and those of the period before it.
+    /// Returns the number of steps to retain, which covers this period and the previous one.
     pub fn kept(self) -> i64 {
         2 * self.steps
     }
 
-    /// When the step began that a moment lies in.
+    /// Returns the start of the step that contains `at`.
     pub fn step_of(self, at: Timestamp) -> Timestamp {
         Timestamp(at.0 - at.0.rem_euclid(self.step.0))
     }
 }
 
-/// What happened in some time.
+/// The metrics for one time interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     pub created: u64,
     pub absorbed: u64,
-    /// Adds whose job took the key from another one.
+    /// Adds whose job took the key from another job.
     pub replaced: u64,
     pub rejected: u64,
     pub completed: u64,
-    /// For good.
+    /// Permanent failures.
     pub failed: u64,
-    /// The longest that a job was seen to be ready and not taken.
+    /// The longest observed wait of a ready job that had not been pulled.
     pub oldest_wait: Millis,
-    /// Of the last attempts of the jobs that ended.
+    /// Wait times of the last attempts of finished jobs. `ran` has their run times.
     pub waited: Histogram,
     pub ran: Histogram,
 }
 
-/// How a job ended.
+/// How a job finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JobEnd {
     pub failed: bool,
-    /// From when it was due until its last attempt began, and from then to its end. None when it did not run.
+    /// The time from being due until the last attempt started, and that attempt's run time. `None` if the job never ran.
     pub waited_and_ran: Option<(Millis, Millis)>,
 }
 
@@ -94,7 +94,7 @@ impl Tally {
     }
 }
 
-/// What happened in a queue, and when.
+/// A queue's tally at one point in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counted {
     pub at: Timestamp,
@@ -102,28 +102,28 @@ pub struct Counted {
     pub tally: Tally,
 }
 
-/// A tally for each step that is kept of a period, oldest first; the last step is the running one.
+/// A time series with one tally for each retained step of a period, oldest first. The last step is the current one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Curve {
     pub period: Period,
-    /// When the first step began.
+    /// The start of the first step.
     pub from: Timestamp,
     pub tallies: Vec<Tally>,
 }
 
 impl Curve {
-    /// One in which nothing has happened.
+    /// Creates an empty series that ends with the step that contains `now`.
     pub fn new(period: Period, now: Timestamp) -> Curve {
         let from = Timestamp(period.step_of(now).0 - (period.kept() - 1) * period.step.0);
         Curve { period, from, tallies: vec![Tally::default(); period.kept() as usize] }
     }
 
-    /// When the step with this index began.
+    /// Returns the start of the step with this index.
     pub fn moment(&self, step: usize) -> Timestamp {
         self.from.plus(Millis(step as i64 * self.period.step.0))
     }
 
-    /// Changes the tally of a moment, if the curve has that moment.
+    /// Updates the tally of the step that contains `at`. Does nothing if `at` is outside the series.
     pub fn count(&mut self, at: Timestamp, change: impl FnOnce(&mut Tally)) {
         let step = usize::try_from(at.since(self.from).0.div_euclid(self.period.step.0)).ok();
         if let Some(tally) = step.and_then(|step| self.tallies.get_mut(step)) {

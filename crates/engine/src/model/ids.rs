@@ -8,22 +8,21 @@ use std::hash::{Hash, Hasher};
 use std::num::NonZeroU64;
 use std::ops::Deref;
 
-/// A job's public id. Unique in the whole broker among the jobs it knows.
+/// A job's public ID, unique among all jobs in the broker.
 ///
-/// A text that is a canonical lower-case UUID is kept as a number, so that a custom id equal to a generated id is the same
-/// id.
+/// A canonical lowercase UUID is stored as a number, so a custom ID with the same text as a generated ID is the same ID.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum JobId {
-    /// A canonical lower-case UUID, generated or given, whose upper half is not 0.
+    /// A canonical lowercase UUID, generated or custom, whose upper half is not 0.
     Uuid(Uuid),
-    /// Any other text, compared code point by code point.
+    /// Any other string, compared by code point.
     Text(ArcStr),
 }
 
-/// A million jobs and keys carry one each: the zero that `Uuid` leaves out tells the two apart.
+/// There may be a million jobs and keys, each with an ID. The niche in `Uuid`'s nonzero half holds the enum's tag.
 const _: () = assert!(size_of::<JobId>() == 16);
 
-/// The bits of a UUID, in halves: a whole one would align, and so enlarge, every job and key by 8 bytes.
+/// A UUID stored as two halves. The alignment of a `u128` would add 8 bytes to every job and key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Uuid {
     high: NonZeroU64,
@@ -31,7 +30,7 @@ pub struct Uuid {
 }
 
 impl Uuid {
-    /// None when the upper half is 0; only the nil UUID and made-up ones are so.
+    /// Returns `None` if the upper half is 0, which happens only for the nil UUID and artificial ones.
     pub(crate) fn new(bits: u128) -> Option<Uuid> {
         NonZeroU64::new((bits >> 64) as u64).map(|high| Uuid { high, low: bits as u64 })
     }
@@ -40,15 +39,15 @@ impl Uuid {
         u128::from(self.high.get()) << 64 | u128::from(self.low)
     }
 
-    /// Its text, in ASCII.
+    /// Returns the canonical form as ASCII bytes.
     #[must_use]
     pub fn text(self) -> [u8; 36] {
         uuid_text(self.bits())
     }
 }
 
-/// The text of a deduplication key, compared code point by code point. A million jobs and keys carry one: a short one takes no
-/// memory beside them, a longer one is shared.
+/// The text of a deduplication key, compared by code point. There may be a million of them, so short keys are stored inline and longer
+/// ones are shared.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct KeyText(EcoString);
 
@@ -79,7 +78,7 @@ impl fmt::Debug for KeyText {
 }
 
 impl JobId {
-    /// The id that `text` names. Never fails: any text is an id.
+    /// Parses an ID. Never fails, because any string is a valid ID.
     pub fn parse(text: &str) -> JobId {
         match parse_uuid(text).and_then(Uuid::new) {
             Some(uuid) => JobId::Uuid(uuid),
@@ -88,7 +87,7 @@ impl JobId {
     }
 }
 
-/// A UUID is hashed in one piece: hashers take time for each piece they are given.
+/// Hashes a UUID in a single write, because each write to a hasher has a fixed cost.
 impl Hash for JobId {
     fn hash<H: Hasher>(&self, to: &mut H) {
         match self {
@@ -126,63 +125,61 @@ impl<'de> Deserialize<'de> for JobId {
     }
 }
 
-/// A generation: one admitted job. Ascending, never reused, also the SQLite row id and the tie-break of equal places.
+/// A job's internal number. Generations ascend and are never reused. They are also the SQLite row ID and the sort tiebreaker.
 ///
-/// "Is it still the owner?" is always asked of generations, never of id texts.
+/// Ownership checks always compare generations, never job IDs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Generation(pub u64);
 
 impl Generation {
-    /// The entry of a key that the job takes as it is added: the number that is given out next.
+    /// Returns the entry ID of a key that the job acquires when it is added, which is the next number after its generation.
     #[must_use]
     pub fn first_entry(self) -> EntryId {
         EntryId(self.0 + 1)
     }
 }
 
-/// A queue inside this engine; never reused while the process runs. The name is its identity outside.
+/// A queue's internal ID, never reused while the process runs. Outside the engine, queues are identified by name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct QueueId(pub u32);
 
-/// A deduplication key's entry: ascending, the SQLite row id.
+/// The ID of a deduplication key's entry. IDs ascend and are also the SQLite row ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EntryId(pub u64);
 
-/// A client connection; given by the broker, never reused while the process runs.
+/// The ID of a client connection. Assigned by the broker, and never reused while the process runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
 
-/// A parked request: a pull or a wait that could not be answered at once.
+/// The ID of a parked request: a pull or a wait that could not be answered immediately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ParkId(pub u64);
 
-/// Who asked, and how to find the asker again.
+/// The sender of a command, used to route the reply.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Origin {
-    /// A frame of a client connection; `request` counts that connection's frames.
+    /// A frame from a client connection.
     Client {
-        /// The connection.
         conn: ConnId,
-        /// The frame's number on it.
+        /// The frame's sequence number on that connection.
         request: u64,
     },
-    /// An action of the app; `call` is the app's own number for it.
+    /// An action in the UI.
     Inspector {
-        /// The call to answer.
+        /// The number that the caller assigned to the call.
         call: u64,
     },
-    /// The broker itself: a follower of keepLastIfActive, the next run of a repeating job.
+    /// The broker itself, for example for a deferred `keepLastIfActive` add or the next run of a repeating job.
     #[default]
     Internal,
 }
 
-/// The secret of one delivery, a UUIDv7 on the wire.
+/// The secret token for one delivery. It is a UUIDv7 on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LockToken(pub u128);
 
 impl LockToken {
-    /// Whether `text` is this token.
     pub fn matches(self, text: &str) -> bool {
         parse_uuid(text) == Some(self.0)
     }
@@ -194,7 +191,7 @@ impl fmt::Display for LockToken {
     }
 }
 
-/// Where the two digits of each byte stand in the text of a UUID.
+/// The offset of each byte's two digits in a formatted UUID.
 const DIGIT_PLACES: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
 
 fn write_uuid(bits: u128, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -221,7 +218,7 @@ fn uuid_text(bits: u128) -> [u8; 36] {
     text
 }
 
-/// What each byte is worth as a lower-case hexadecimal digit; [`NO_DIGIT`] for those that are none.
+/// The value of each byte as a lowercase hexadecimal digit, or [`NO_DIGIT`] if it is not one.
 const DIGIT_VALUES: [u8; 256] = {
     let mut values = [NO_DIGIT; 256];
     let mut byte = 0;
@@ -234,7 +231,7 @@ const DIGIT_VALUES: [u8; 256] = {
 };
 const NO_DIGIT: u8 = 0x10;
 
-/// The number of a canonical lower-case UUID text, or nothing.
+/// Parses a UUID in canonical lowercase form. Returns `None` for any other string.
 fn parse_uuid(text: &str) -> Option<u128> {
     let text: &[u8; 36] = text.as_bytes().try_into().ok()?;
     if [8, 13, 18, 23].into_iter().any(|dash: usize| text[dash] != b'-') {

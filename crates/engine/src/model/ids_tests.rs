@@ -1,4 +1,4 @@
-//! Which texts are numbers.
+//! Tests which job IDs are stored as UUIDs.
 
 use super::JobId;
 

@@ -16,7 +16,7 @@ pub enum ImportKind {
 }
 
 impl ImportKind {
-    /// Returns the text that is stored in the data file.
+    /// Returns the name that is stored in the database.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

@@ -1,4 +1,4 @@
-//! A job as the engine holds it: what was requested, where it stands, who runs it.
+//! The in-memory representation of a job: its options, state and current delivery.
 
 use crate::model::ids::{ConnId, Generation, JobId, KeyText, LockToken, QueueId};
 use crate::model::job_spec::{Add, JobSpec, Payload};
@@ -10,14 +10,13 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use thin_vec::ThinVec;
 
-/// Bytes that are in memory, or only in the store's file, or not there at all.
+/// A payload or result, which may be in memory, only in the database, or absent.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Blob {
-    /// There is none.
     #[default]
     Absent,
     InMemory(Payload),
-    /// In the file only, under the job's generation; whoever sends it on reads it there.
+    /// Stored only in the database, under the job's generation. The sender of a reply loads it from there.
     OnDisk,
 }
 
@@ -27,83 +26,75 @@ impl From<Option<Payload>> for Blob {
     }
 }
 
-/// The stored part of a job's state. Waiting, prioritized and delayed are told apart when somebody asks.
+/// The persisted part of a job's state. Waiting, prioritized and delayed are derived on demand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StoredState {
     /// Ready or delayed.
     Queued,
-    /// Waits for dependencies, or was parked by its worker.
+    /// Waiting for dependencies, or parked by its worker.
     Blocked,
-    /// Delivered.
     Active,
-    /// Done.
     Completed,
     /// A dead letter.
     Failed,
 }
 
-/// One job, one generation. A million of them are held in memory: `tests/memory.rs` says how large one may be. What few jobs
-/// have belongs into [`RareState`], what jobs of a kind share into [`JobSpec`].
+/// One job generation. A million jobs may be in memory, so `tests/memory.rs` limits their size. Put fields that few jobs need in
+/// [`RareState`], and fields that similar jobs share in [`JobSpec`].
 #[derive(Clone, Debug)]
 pub struct Job {
     pub key: Generation,
-    /// Its public id.
     pub id: JobId,
-    /// Where it lives.
     pub queue: QueueId,
-    /// What was requested; shared by the jobs of its kind.
+    /// The requested options, shared among similar jobs.
     pub spec: Arc<JobSpec>,
-    /// The key it requested, whether or not it owns it.
+    /// The key that the job requested, whether or not it owns that key.
     pub dedup_key: Option<KeyText>,
-    /// Whether its id is one that was requested.
+    /// Whether the producer chose the ID.
     pub has_custom_id: bool,
-    /// The stored part of its state.
     pub state: StoredState,
-    /// Whether a queued job waits in the ready order (and not in the delayed one). Only meaningful while `Queued`.
+    /// Whether the job is in the ready list instead of the delayed list. Meaningful only while `Queued`.
     pub ready: bool,
-    /// The payload.
     pub data: Blob,
-    /// A fingerprint of the payload, to see that a repeat carried other data (`EngineConfig::fingerprint`).
+    /// A fingerprint of the payload, for detecting duplicates with a different payload (`EngineConfig::fingerprint`).
     pub fingerprint: u64,
-    /// Current priority.
+    /// The current priority, which may differ from the requested one.
     pub priority: i32,
-    /// Current lifo flag.
+    /// The current `lifo` flag, which may differ from the requested one.
     pub lifo: bool,
-    /// `timestamp` option or the moment of the add.
+    /// The `timestamp` option, or the time of the add.
     pub created_at: Timestamp,
-    /// Ready from this moment.
+    /// When the job becomes ready to run.
     pub run_at: Timestamp,
     /// Start of the current or last attempt.
     pub started_at: Option<Timestamp>,
-    /// Completion; none for dead letters, whose moment is in `Failure`.
+    /// `None` for dead letters, whose failure time is in `Failure`.
     pub completed_at: Option<Timestamp>,
-    /// Last sign of life of its worker, or when a client last gave it another time.
+    /// The worker's last heartbeat, or when a client last rescheduled the job.
     pub last_heartbeat: Timestamp,
-    /// Failed tries.
+    /// Number of failed attempts.
     pub attempts: u32,
-    /// How often it stalled or lost its lock.
+    /// Number of times that the job stalled or lost its lock.
     pub stall_count: u32,
     /// 0 to 100.
     pub progress: f64,
-    /// The result, once completed.
+    /// Set when the job completes.
     pub result: Blob,
-    /// Who runs it; exactly while `Active`.
+    /// Set if and only if the job is `Active`.
     pub delivery: Option<Box<Delivery>>,
-    /// The file may have a row of its own for what became of it (`delivered_lists.rs`).
+    /// Whether the database may have a separate state row for this job (`delivered_lists.rs`).
     pub has_state_row: bool,
-    /// What few jobs have.
     pub extra: Extra,
 }
 
-/// What grows with a job's life; empty for a job that only waits. Stored as it stands.
+/// Data that accumulates during a job's life. Empty for a job that has only waited. Persisted as is.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Extra {
-    /// Steps after the admission, oldest first; with it at most 20, later ones are dropped.
+    /// The entries after the job's creation, oldest first. The limit is 20 including the creation, and later entries are dropped.
     #[serde(skip_serializing_if = "ThinVec::is_empty")]
     pub timeline: ThinVec<TimelineEntry>,
-    /// The rest.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rare: Option<Box<RareState>>,
 }
@@ -112,82 +103,81 @@ pub struct Extra {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RareState {
-    /// The state it began in, where that is another one than its request says: its dependencies had completed already, or a
-    /// `timestamp` of long ago left nothing of its delay.
+    /// The initial state, if it differs from what the options imply. This happens if the dependencies had already completed, or if an
+    /// old `timestamp` meant that the delay had already elapsed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub admitted_as: Option<JobState>,
-    /// Text of the last Progress.
+    /// The message of the last `Progress` command.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub progress_message: Option<String>,
-    /// Last FAIL that carried one.
+    /// From the last `FAIL` that included a stack trace.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub stacktrace: Vec<String>,
-    /// Why and when it failed for good; exactly while `Failed`.
+    /// Why and when the job failed permanently. Set if and only if the job is `Failed`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<Failure>,
-    /// Every failed attempt, oldest first, at most 100.
+    /// The most recent 100 failed attempts, oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub failed_attempts: Vec<FailedAttempt>,
-    /// Retries by itself since it was last retried by hand, if there were any.
+    /// Automatic DLQ retries since the last manual retry, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub auto_retries: Option<AutoRetries>,
-    /// What a blocked job waited for when it began to wait, ascending, each once; empty for others. Which of them have ended
-    /// since is told apart (`dependencies.rs`).
+    /// The dependencies that were unresolved when the job became blocked, sorted and unique. Empty unless the job is blocked. Those
+    /// that have finished since then are tracked separately (`dependencies.rs`).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unresolved: Vec<JobId>,
-    /// Whether the worker parked it (MoveToWaitingChildren), so that dependencies alone do not free it.
+    /// Whether the worker parked the job with `MoveToWaitingChildren`. If so, resolved dependencies alone do not unblock it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub parked_by_worker: bool,
-    /// Its place among other jobs, once it is not the one it was added with any more. What clients read of it in the data is
-    /// written when that is sent.
+    /// The job's flow links, if they have changed since it was added. The copy that clients read in the payload is written when the
+    /// payload is sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub links: Option<Box<Links>>,
-    /// It ended while its parent was still to be named, and leaves once it is.
+    /// The job finished while its parent was still pending, and is removed as soon as the parent is set.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub remove_when_linked: bool,
-    /// keepLastIfActive: the add that follows when this job ends.
+    /// The deferred add (`keepLastIfActive`) to apply when this job finishes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stored_next: Option<Box<Add>>,
-    /// The run that followed the completion of a repeating job.
+    /// For a repeating job, the run that its completion created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_run: Option<Generation>,
-    /// Log lines, newest last, at most 100.
+    /// At most 100 lines, oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub logs: Vec<LogLine>,
-    /// The token of a delivery that ended by a lost lock or a stall: its late completion still counts.
+    /// The token of a delivery that ended with a lost lock or a stall. A late completion with this token is still accepted.
     #[serde(skip)]
     pub late_token: Option<LockToken>,
-    /// Tokens of deliveries that ran into the job's timeout: their late answers are ignored, not refused.
+    /// The tokens of deliveries that timed out. Late results with these tokens are ignored instead of rejected.
     #[serde(skip)]
     pub timed_out: Vec<LockToken>,
 }
 
-/// A step of a job's life.
+/// A state transition in a job's timeline.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TimelineEntry {
-    /// The state it reached.
     pub state: JobState,
     pub at: Timestamp,
-    /// The failure's message.
+    /// The error message, for a failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// Attempt number, for failures and retries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempt: Option<u32>,
-    /// In whose name it was taken. Not stored for a job that has nothing else to tell: that would cost each job a longer row.
+    /// The worker that pulled the job. Not persisted if the job has no other details to store, because it would enlarge every row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub worker: Option<Arc<str>>,
 }
 
 impl TimelineEntry {
-    /// A step of which there is no more to say.
+    /// Creates an entry without details.
     pub fn new(state: JobState, at: Timestamp) -> TimelineEntry {
         TimelineEntry { state, at, error: None, attempt: None, worker: None }
     }
 }
 
 impl PartialEq for TimelineEntry {
-    /// Without the worker, so that a step equals what the file gives back of it.
+    /// Ignores `worker`, so that an entry equals its copy from the database.
     fn eq(&self, other: &TimelineEntry) -> bool {
         let TimelineEntry { state, at, error, attempt, worker: _ } = self;
         (state, at, error, attempt) == (&other.state, &other.at, &other.error, &other.attempt)
@@ -195,11 +185,11 @@ impl PartialEq for TimelineEntry {
 }
 
 impl Extra {
-    /// Appends to the timeline while it has room.
+    /// Appends an entry, unless the timeline is full.
     pub(crate) fn note(&mut self, step: TimelineEntry) {
-        // The admission is the first entry and is not stored.
+        // The job's creation counts as the first entry but is not stored.
         if self.timeline.len() + 1 < TIMELINE_MAX {
-            // Most jobs are taken and completed, and that is all.
+            // Most jobs need only two entries: pulled and completed.
             if self.timeline.is_empty() {
                 self.timeline = ThinVec::with_capacity(2);
             }
@@ -211,47 +201,46 @@ impl Extra {
 /// Why a job is a dead letter.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
-    /// The kind.
     pub reason: FailureReason,
-    /// The last message.
+    /// The last error message.
     #[serde(default)]
     pub error: Option<String>,
-    /// When it entered the dead letters.
+    /// When the job entered the DLQ.
     pub entered_at: Timestamp,
-    /// When it is tried once more by itself, while its queue wants that; none = not any more.
+    /// When the job is retried automatically, provided that its queue still allows it. `None` if no retry is planned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_retry_at: Option<Timestamp>,
-    /// When it is forgotten; none = never.
+    /// When the dead letter is removed. `None` if it never expires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
 }
 
-/// Retries that a dead letter got by itself, kept through the runs that they start.
+/// A dead letter's automatic retries. The record is kept across the runs that they start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AutoRetries {
-    /// How many; at least 1.
+    /// At least 1.
     pub count: u32,
     pub last_at: Timestamp,
 }
 
-/// The reasons of docs/queues.md, "Dead letters".
+/// The failure reasons listed in docs/queues.md, "Dead letters".
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FailureReason {
-    /// FAIL on the last attempt, or unrecoverable; lock lost or stalled on the last attempt.
+    /// The last attempt failed, stalled or lost its lock, or a failure was unrecoverable.
     MaxAttemptsExceeded,
     /// The attempt ran longer than the job's `timeout`.
     Timeout,
-    /// `maxStalls` reached.
+    /// The job reached `maxStalls`.
     Stalled,
-    /// Discarded.
+    /// The job was discarded.
     Unknown,
-    /// Only for attempts that were retried.
+    /// Used only for attempts that were retried.
     ExplicitFail,
 }
 
 impl FailureReason {
-    /// The text on the wire.
+    /// Returns the name used in the protocol.
     pub fn as_str(self) -> &'static str {
         match self {
             FailureReason::MaxAttemptsExceeded => "max_attempts_exceeded",
@@ -263,70 +252,63 @@ impl FailureReason {
     }
 }
 
-/// One failed attempt, as dead letters list them.
+/// A failed attempt, as listed in a dead letter.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FailedAttempt {
-    /// 1 for the first.
+    /// Starts at 1.
     pub attempt: u32,
-    /// When it began.
     pub started_at: Option<Timestamp>,
     pub failed_at: Timestamp,
-    /// The kind.
     pub reason: FailureReason,
-    /// The message.
     #[serde(default)]
     pub error: Option<String>,
 }
 
-/// A line of a job's log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LogLine {
-    /// When it came in.
+    /// When the broker received the line.
     pub at: Timestamp,
-    /// `info` and so on, as given.
+    /// The level that the client sent, such as `info`.
     pub level: String,
-    /// The text.
     pub message: String,
 }
 
-/// Who runs a job. Ownership is per delivery, not per job.
+/// One delivery of a job to a worker. Ownership is tracked per delivery, not per job.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Delivery {
-    /// Which delivery of this process, ascending.
+    /// A sequence number that ascends within this process.
     pub number: u64,
-    /// The connection that took it; none once that connection has ended and the job stayed active.
+    /// The connection that pulled the job. `None` if that connection has closed and the job stayed active.
     pub conn: Option<ConnId>,
-    /// When that connection ended.
+    /// When that connection closed.
     pub conn_lost_at: Option<Timestamp>,
-    /// The lock; none when delivered without an owner, or after a heartbeat came too late.
+    /// `None` if the pull had no `owner`, or after a heartbeat arrived too late.
     pub lock: Option<JobLock>,
-    /// Delivered without an owner and meant to outlive its connection.
+    /// Whether the job was pulled without an `owner` and should outlive its connection.
     pub detached: bool,
-    /// Seen silent too long once already; the next look handles it.
+    /// Whether one stall check has already found the heartbeat overdue. The next check treats the job as stalled.
     pub stall_candidate: bool,
-    /// How far the clock went ahead during it without the time having passed.
+    /// How far the clock jumped forward during this delivery, beyond the time that really elapsed.
     pub skipped: Millis,
-    /// The list of the file in which it stands (`delivered_lists.rs`).
+    /// The delivered list in the database that contains this job (`delivered_lists.rs`).
     pub list: Option<Generation>,
 }
 
-/// A lock on a job.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobLock {
-    /// The secret.
     pub token: LockToken,
-    /// In whose name.
+    /// The `owner` of the pull that acquired the lock.
     pub owner: Arc<str>,
-    /// Time to live, kept for later heartbeats.
+    /// Kept for later heartbeats.
     pub ttl: Millis,
-    /// Runs out at this moment; acted upon by the next sweep only.
+    /// Expiration takes effect only at the next sweep.
     pub expires_at: Timestamp,
-    /// Renewals so far; a lock that was never renewed ends with its connection.
+    /// Number of renewals so far. A lock that was never renewed is released when its connection closes.
     pub renewals: u32,
 }
 
 impl Job {
-    /// Bytes of its payload and its result, as far as they are in memory.
+    /// Returns the in-memory size of the payload and the result.
     pub fn payload_bytes(&self) -> usize {
         let bytes = |blob: &Blob| match blob {
             Blob::InMemory(bytes) => bytes.len(),
@@ -335,7 +317,7 @@ impl Job {
         bytes(&self.data) + bytes(&self.result)
     }
 
-    /// The state as clients see it.
+    /// Returns the state that clients see.
     pub fn state_name(&self, now: Timestamp) -> JobState {
         match self.state {
             StoredState::Queued if !self.run_at.is_due(now) => JobState::Delayed,
@@ -348,7 +330,7 @@ impl Job {
         }
     }
 
-    /// Not completed and not failed.
+    /// Returns whether the job is unfinished.
     pub fn is_live(&self) -> bool {
         match self.state {
             StoredState::Queued | StoredState::Blocked | StoredState::Active => true,
@@ -356,22 +338,21 @@ impl Job {
         }
     }
 
-    /// Rare state, if it has any.
     pub fn rare(&self) -> Option<&RareState> {
         self.extra.rare.as_deref()
     }
 
-    /// Rare state to change; made when it is not there yet.
+    /// Returns the rare state, allocating it on first use.
     pub fn rare_mut(&mut self) -> &mut RareState {
         self.extra.rare.get_or_insert_default()
     }
 
-    /// Why it is a dead letter.
+    /// Returns why the job is a dead letter, if it is one.
     pub fn failure(&self) -> Option<&Failure> {
         self.rare().and_then(|rare| rare.failure.as_ref())
     }
 
-    /// The job without what no store keeps: its delivery, and the tokens of earlier ones.
+    /// Returns a copy without the fields that are never persisted: the current delivery and the tokens of earlier ones.
     #[must_use]
     pub fn as_stored(&self) -> Job {
         let mut job = Job { delivery: None, has_state_row: false, ..self.clone() };
@@ -382,33 +363,32 @@ impl Job {
         job
     }
 
-    /// The group whose lane it waits in.
     pub fn group(&self) -> Option<&Arc<str>> {
         self.spec.rare.as_ref()?.group.as_ref().map(|group| &group.id)
     }
 
-    /// Longest run of one attempt, greater than 0; none = no limit.
+    /// Returns the time limit for one attempt, which is greater than 0, or `None` if there is no limit.
     pub fn timeout(&self) -> Option<Millis> {
         self.spec.rare.as_ref()?.timeout.filter(|timeout| timeout.0 > 0)
     }
 
-    /// When the current attempt has run for as long as it may; none without an attempt or a limit.
+    /// Returns when the current attempt times out, or `None` if the job is not active or has no timeout.
     pub(crate) fn attempt_ends_at(&self) -> Option<Timestamp> {
         let skipped = self.delivery.as_ref()?.skipped;
         Some(self.started_at?.plus(self.timeout()?).plus(skipped))
     }
 
-    /// Whether it makes a successor when it completes.
+    /// Returns whether the job creates a successor when it completes.
     pub fn repeats(&self) -> bool {
         self.spec.rare.as_ref().is_some_and(|rare| rare.repeat.is_some())
     }
 
-    /// The schedule that made it.
+    /// Returns the name of the schedule that created the job.
     pub fn made_by(&self) -> Option<&Arc<str>> {
         self.spec.rare.as_ref()?.schedule.as_ref()
     }
 
-    /// The state that the request alone makes a new job have.
+    /// Returns the initial state that the job's options imply.
     pub(crate) fn state_asked_for(&self) -> JobState {
         if self.spec.rare.as_ref().is_some_and(|rare| !rare.depends_on.is_empty()) {
             JobState::WaitingChildren
@@ -421,18 +401,18 @@ impl Job {
         }
     }
 
-    /// The first step of its timeline. It is not stored where it follows from the request.
+    /// Returns the first timeline entry, which is derived from the job's options where possible instead of being stored.
     pub fn admission(&self) -> TimelineEntry {
         let state = self.rare().and_then(|rare| rare.admitted_as).unwrap_or_else(|| self.state_asked_for());
         TimelineEntry::new(state, self.created_at)
     }
 
-    /// The whole timeline: the admission, then what followed.
+    /// Returns the full timeline, starting with the job's creation.
     pub fn timeline(&self) -> Vec<TimelineEntry> {
         std::iter::once(self.admission()).chain(self.extra.timeline.iter().cloned()).collect()
     }
 
-    /// The last message of a failure in the timeline.
+    /// Returns the last non-empty error message in the timeline.
     pub fn failed_reason(&self) -> Option<&str> {
         let failures = self.extra.timeline.iter().filter(|entry| entry.state == JobState::Failed);
         failures.rev().find_map(|entry| entry.error.as_deref().filter(|error| !error.is_empty()))

@@ -1,6 +1,6 @@
-//! One add as it was requested: the job, its key and strategy, its rarer options (docs/protocol.md, "Adding jobs").
+//! An add as it was requested: the job's options, deduplication key and strategy (docs/protocol.md, "Adding jobs").
 //!
-//! Times are milliseconds. Payloads are opaque MessagePack bytes: the engine never looks inside.
+//! Times are in milliseconds. Payloads are opaque MessagePack bytes that the engine never parses.
 
 use crate::model::add_notes::AddNotes;
 use crate::model::ids::JobId;
@@ -10,21 +10,21 @@ use crate::time::{Millis, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Opaque MessagePack bytes of a payload or result; shared, never copied inside the engine.
+/// The opaque MessagePack bytes of a payload or result. The engine shares them and never copies them.
 pub type Payload = Arc<[u8]>;
 
-/// What jobs of one kind request alike. Immutable: all jobs of the kind and the log of adds share it, so what differs from one
-/// job to the next belongs into [`Add`], and what few request into [`RareOptions`].
+/// The immutable options that similar jobs and the add log share. Put values that differ from job to job in [`Add`], and options that
+/// few jobs use in [`RareOptions`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct JobSpec {
     /// 1 to 256 characters of `A-Za-z0-9_-.:`.
     pub queue: Arc<str>,
     /// 1 to 256 characters.
     pub name: Arc<str>,
-    /// What is to be done about its key; means nothing without one.
+    /// The deduplication options. Ignored if the add has no key.
     #[serde(default, skip_serializing_if = "DedupRequest::is_plain")]
     pub dedup: DedupRequest,
-    /// Higher first.
+    /// Higher values run first.
     #[serde(default, skip_serializing_if = "is_default")]
     pub priority: i32,
     /// At least 0.
@@ -32,34 +32,32 @@ pub struct JobSpec {
     pub delay: Millis,
     /// At least 1.
     pub max_attempts: u32,
-    /// How long to wait before the next attempt.
     #[serde(default, skip_serializing_if = "is_default")]
     pub backoff: Backoff,
-    /// Newest first within its priority, before all others of it.
+    /// Whether the job runs before the other jobs of the same priority, newest first.
     #[serde(default, skip_serializing_if = "is_default")]
     pub lifo: bool,
-    /// Forget record and result at completion.
+    /// Whether to delete the job and its result when it completes.
     #[serde(default, skip_serializing_if = "is_default")]
     pub remove_on_complete: bool,
-    /// Forget the job at its final failure.
+    /// Whether to delete the job when it fails permanently.
     #[serde(default, skip_serializing_if = "is_default")]
     pub remove_on_fail: bool,
-    /// Survive power loss, not only a killed process.
+    /// Whether the add must survive a power loss, not only a process crash.
     #[serde(default, skip_serializing_if = "is_default")]
     pub durable: bool,
-    /// Options that few jobs have.
+    /// Options that few jobs use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rare: Option<Box<RareOptions>>,
 }
 
-/// Every job's row holds its request, so what was not requested takes no room there. The defaults are part of the file's
-/// format.
+/// Omits default values from the spec, which is stored in every job's row. The defaults are therefore part of the database format.
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
 impl JobSpec {
-    /// A job that requests nothing but its queue and name: the defaults of docs/protocol.md, "Adding jobs".
+    /// Creates a spec with the default options from docs/protocol.md, "Adding jobs".
     #[must_use]
     pub fn new(queue: impl Into<Arc<str>>, name: impl Into<Arc<str>>) -> JobSpec {
         JobSpec {
@@ -78,8 +76,8 @@ impl JobSpec {
         }
     }
 
-    /// Whether it asks for something that a job made from `other` does not have: what a repeat of that job loses. Identity,
-    /// times of the client's own and links to other jobs do not count.
+    /// Returns whether this spec has options that `other` lacks, which deduplicating against that job would discard. Ignores
+    /// identifiers, client timestamps and flow links.
     #[must_use]
     pub fn asks_beyond(&self, other: &JobSpec) -> bool {
         let rare = |job: &JobSpec| {
@@ -102,19 +100,18 @@ impl JobSpec {
     }
 }
 
-/// One add: what is requested, its identity, and its payload. They are apart because jobs of a kind share the first and because
-/// a finished job's payload can leave the memory.
+/// One add: its options, identifiers and payload. They are separate because similar jobs share their options, and because a finished
+/// job's payload can be evicted from memory.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Add {
-    /// The request.
     pub spec: Arc<JobSpec>,
-    /// `jobId` of PUSH, `customId` of a PUSHB entry.
+    /// `jobId` in `PUSH`, or `customId` in a `PUSHB` entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub custom_id: Option<JobId>,
-    /// The deduplication key's text, never empty; scoped to the job's queue.
+    /// Never empty. Keys are scoped to the job's queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dedup_key: Option<Arc<str>>,
-    /// The payload; absent in the request = absent in the record. Stored as hexadecimal text where the add is stored as JSON.
+    /// The payload. If the request omits it, so does the job record. Encoded as hexadecimal when the add is stored as JSON.
     #[serde(with = "payload_as_hex", default, skip_serializing_if = "Option::is_none")]
     pub data: Option<Payload>,
     /// Rounded numbers and a skipped rule, for the add log.
@@ -123,7 +120,6 @@ pub struct Add {
 }
 
 impl Add {
-    /// An add without payload, key and job id.
     #[must_use]
     pub fn new(spec: impl Into<Arc<JobSpec>>) -> Add {
         Add { spec: spec.into(), custom_id: None, dedup_key: None, data: None, notes: None }
@@ -157,28 +153,28 @@ pub mod payload_as_hex {
     }
 }
 
-/// What an add asks of its key.
+/// The deduplication options of an add.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct DedupRequest {
-    /// Whether the text is a hash of the payload (Conveyor's `hash: true`).
+    /// Whether the key is a hash of the payload (Conveyor's `hash: true`).
     #[serde(default, skip_serializing_if = "is_default")]
     pub from_hash: bool,
-    /// The window, at least 0; none = as long as the owner lives.
+    /// At least 0. `None` holds the key until its owner finishes.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ttl: Option<Millis>,
-    /// Restart the window on a repeat. Has an effect only with a ttl greater than 0.
+    /// Whether a duplicate resets the TTL. Has an effect only if `ttl` is greater than 0.
     #[serde(default, skip_serializing_if = "is_default")]
     pub extend: bool,
-    /// The newest add wins.
+    /// Whether a duplicate replaces the key's owner.
     #[serde(default, skip_serializing_if = "is_default")]
     pub replace: bool,
-    /// BullMQ's keepLastIfActive.
+    /// BullMQ's `keepLastIfActive`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub keep_last: bool,
 }
 
 impl DedupRequest {
-    /// No window, no strategy.
+    /// Returns whether no TTL or strategy is set.
     fn is_plain(&self) -> bool {
         *self == DedupRequest::default()
     }
@@ -189,9 +185,9 @@ impl DedupRequest {
 pub struct Backoff {
     /// Base delay, at least 0.
     pub delay: Millis,
-    /// `b * U[0.8, 1.2)` instead of `b * 2^a * U[0.5, 1.5)`.
+    /// Whether the delay is `b * U[0.8, 1.2)` instead of `b * 2^a * U[0.5, 1.5)`, for base delay `b` and attempt count `a`.
     pub fixed: bool,
-    /// Whether it was given as an object; shown as `backoffConfig` then.
+    /// Whether the request gave the backoff as an object. If so, it is reported as `backoffConfig`.
     pub as_object: bool,
     /// The longest delay, jitter included.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -204,29 +200,28 @@ impl Default for Backoff {
     }
 }
 
-/// Options that few jobs have. Empty and `None` mean "not given".
+/// Options that few jobs use. An empty list or `None` means that the option is not set.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RareOptions {
-    /// Ids that must complete first.
+    /// The jobs that must complete first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub depends_on: Vec<JobId>,
-    /// Its parent; `pending` = it will be named later. Links nothing by itself.
+    /// `pending` means that the parent will be set later. This field alone does not link the jobs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parent_id: Option<JobId>,
-    /// The parent's queue, where its data names parent and queue: then it joins that parent at once.
+    /// Set if the payload specifies both the parent and its queue. The job is then linked to that parent immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parent_queue: Option<Arc<str>>,
-    /// Its children, of which a parent can read. It waits for those that it depends on.
+    /// The children whose results the job can read. It waits only for those that are also in `depends_on`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub children_ids: Vec<JobId>,
-    /// Free labels.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<String>,
-    /// Longest run of one attempt; 0 and none = no limit.
+    /// The time limit for one attempt. 0 and `None` mean no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Millis>,
-    /// The job is dropped when not taken by `createdAt + ttl`.
+    /// The job is dropped if it has not been pulled by `createdAt + ttl`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl: Option<Millis>,
     /// Overrides the queue's stall interval.
@@ -235,80 +230,79 @@ pub struct RareOptions {
     /// Becomes `createdAt`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timestamp: Option<Timestamp>,
-    /// Lines of a stack trace that are kept; 10 when not given.
+    /// Number of stack trace lines to keep. Defaults to 10.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stack_trace_limit: Option<u32>,
-    /// Stored only.
+    /// Stored, but has no effect.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_logs: Option<f64>,
-    /// Stored only.
+    /// Stored, but has no effect.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size_limit: Option<f64>,
-    /// Stored only.
+    /// Stored, but has no effect.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub debounce_id: Option<String>,
-    /// Stored only.
+    /// Stored, but has no effect.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub debounce_ttl: Option<f64>,
-    /// Its parent fails with it. Of these four, the first that is set counts in the order fail, continue, ignore, remove.
+    /// If this job fails, its parent fails too. The four failure options take precedence in the order fail, continue, ignore, remove.
     #[serde(skip_serializing_if = "is_default")]
     pub fail_parent_on_failure: bool,
-    /// Its parent forgets it when it fails.
+    /// If this job fails, it is removed from its parent's dependencies.
     #[serde(skip_serializing_if = "is_default")]
     pub remove_dependency_on_failure: bool,
-    /// Its parent runs at once when it fails.
+    /// If this job fails, its parent runs immediately.
     #[serde(skip_serializing_if = "is_default")]
     pub continue_parent_on_failure: bool,
-    /// Its parent waits for the others only when it fails, and can read why.
+    /// If this job fails, its parent waits only for the other children and can read the error.
     #[serde(skip_serializing_if = "is_default")]
     pub ignore_dependency_on_failure: bool,
-    /// The group whose lane it waits in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group: Option<Group>,
-    /// The schedule that made it.
+    /// The name of the schedule that created the job.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schedule: Option<Arc<str>>,
-    /// Dropped, not put back, when its delivery is lost: its schedule makes the next one.
+    /// Whether to drop the job instead of requeuing it when its delivery is lost. Its schedule creates the next job.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub drop_if_lost: bool,
-    /// Repeat after each completion.
+    /// Repeats the job after each completion.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repeat: Option<Repeat>,
 }
 
-/// A group of jobs within a queue; groups take turns.
+/// A group of jobs within a queue. Groups are served round-robin.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Group {
     /// 1 to 256 characters.
     pub id: Arc<str>,
-    /// An add is refused while this many jobs of the group are queued.
+    /// The add is rejected if the group already has this many queued jobs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_size: Option<u64>,
 }
 
-/// A job that makes its successor when it completes.
+/// The options of a repeating job, which creates its successor when it completes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Repeat {
     /// When the next run is due, counted from the completion.
     #[serde(flatten)]
     pub timing: Timing,
-    /// How often a successor is made; none = for ever.
+    /// Maximum number of successors. `None` repeats indefinitely.
     #[serde(default)]
     pub limit: Option<u64>,
-    /// Which occurrence this job is, from 0.
+    /// The zero-based index of this run.
     #[serde(default)]
     pub count: u64,
-    /// Whether the first run is at once; none = an interval's is, a pattern's is not.
+    /// Whether the first run is due immediately. Defaults to true for an interval and false for a cron pattern.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub immediately: Option<bool>,
-    /// No run is due before this moment.
+    /// No run is due before this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<Timestamp>,
-    /// No run is due after this moment.
+    /// No run is due after this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<Timestamp>,
-    /// Later runs are due by so much later, or sooner, than their timing says; of intervals only the first of them, which the
-    /// others follow.
+    /// Shifts the runs after the first one, and may be negative. With an interval, only the first successor is shifted, and the others
+    /// follow from it.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub offset: Millis,
     /// The name of the series. A queue has one series per name; see [`series_key`].
@@ -327,13 +321,13 @@ fn is_zero(time: &Millis) -> bool {
 }
 
 impl Repeat {
-    /// A repetition without an end.
+    /// Creates repeat options with no limit and no end date.
     pub fn new(timing: Timing) -> Repeat {
         let (limit, immediately, start, end, job_id) = (None, None, None, None, None);
         Repeat { timing, limit, count: 0, immediately, start, end, offset: Millis(0), job_id }
     }
 
-    /// When the first run is due of what is requested at `now`; none = its end comes before it.
+    /// Returns when the first run of a job added at `now` is due, or `None` if that is after the end date.
     pub(crate) fn first(&self, now: Timestamp, zones: &Zones) -> Option<Timestamp> {
         let at_once = self.immediately.unwrap_or(matches!(self.timing, Timing::Every(_)));
         if !at_once {
@@ -342,7 +336,7 @@ impl Repeat {
         self.in_time(self.start.unwrap_or(now).max(now))
     }
 
-    /// When the next run is due; none = this one was the last.
+    /// Returns when the next run is due, or `None` if this run was the last.
     pub(crate) fn next(&self, now: Timestamp, zones: &Zones) -> Option<Timestamp> {
         let soonest = self.start.unwrap_or(now);
         let due = match &self.timing {
@@ -353,7 +347,7 @@ impl Repeat {
             }
             Timing::Calendar(pattern) => {
                 let back = Millis(self.offset.0.saturating_neg());
-                // The first moment of a time that begins may be the calendar's too.
+                // Subtract 1ms so that an occurrence exactly at the start date is included.
                 pattern.next(now.max(soonest.plus(Millis(-1))).plus(back), zones)?.plus(self.offset)
             }
         };

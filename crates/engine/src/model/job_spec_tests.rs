@@ -1,4 +1,4 @@
-//! When the next run of a repeating job is due.
+//! Tests for the next run time of a repeating job.
 
 use super::*;
 use crate::time::calendar::Pattern;
@@ -25,7 +25,7 @@ fn the_first_successor_of_an_interval_is_shifted_and_the_others_follow_it() {
 
 #[test]
 fn moments_of_a_pattern_are_shifted_each_time_and_none_is_missed() {
-    // 1,700,000,000 is 22:13:20.
+    // Unix time 1,700,000,000 is 22:13:20 UTC.
     let hourly = |offset, count| Repeat {
         offset: Millis(offset),
         count,

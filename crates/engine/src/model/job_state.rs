@@ -1,56 +1,51 @@
-//! The states of a job as clients see them, and what commands say with them (docs/protocol.md, "Job states").
+//! The job states that clients see, and the state filters of commands (docs/protocol.md, "Job states").
 
 use serde::{Deserialize, Serialize};
 
-/// Which jobs Clean removes.
+/// Selects the jobs that `Clean` removes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CleanState {
-    /// Waiting, prioritized and delayed: no state was named.
+    /// Waiting, prioritized and delayed jobs. Used if the request specifies no state.
     AnyPending,
-    /// Waiting only.
     Waiting,
-    /// Prioritized only.
     Prioritized,
-    /// Delayed only.
     Delayed,
-    /// Completed jobs.
     Completed,
     /// Dead letters.
     Failed,
-    /// A state that Clean never removes, or no state at all: nothing happens.
+    /// An unknown state, or one that `Clean` never removes. Matches no jobs.
     Nothing,
 }
 
-/// A list filter of GetJobs.
+/// A state filter for `GetJobs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ListState {
     State(JobState),
-    /// What is ready while the queue is paused.
+    /// Ready jobs in a paused queue.
     Paused,
 }
 
-/// The states as clients see them; the first five are live.
+/// The states that clients see. A job in any of the first five is unfinished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JobState {
-    /// Ready, priority at most 0.
+    /// Ready, with a priority of 0 or less.
     Waiting,
-    /// Ready, priority above 0.
+    /// Ready, with a priority above 0.
     Prioritized,
     /// Not due yet.
     Delayed,
-    /// Waits for dependencies, or was put here by its worker (MoveToWaitingChildren).
+    /// Waiting for dependencies, or moved here by its worker with `MoveToWaitingChildren`.
     WaitingChildren,
-    /// Delivered.
+    /// Delivered to a worker.
     Active,
-    /// Done.
     Completed,
-    /// Failed for good: a dead letter.
+    /// Failed permanently. The job is a dead letter.
     Failed,
 }
 
 impl JobState {
-    /// The text on the wire.
+    /// Returns the name used in the protocol.
     pub fn as_str(self) -> &'static str {
         match self {
             JobState::Waiting => "waiting",
@@ -63,7 +58,6 @@ impl JobState {
         }
     }
 
-    /// The state that a text names.
     pub fn parse(text: &str) -> Option<JobState> {
         Some(match text {
             "waiting" => JobState::Waiting,
@@ -77,7 +71,7 @@ impl JobState {
         })
     }
 
-    /// Not completed and not failed.
+    /// Returns whether a job in this state is unfinished.
     pub fn is_live(self) -> bool {
         !matches!(self, JobState::Completed | JobState::Failed)
     }

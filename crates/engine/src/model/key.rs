@@ -1,5 +1,4 @@
-//! Deduplication keys as they are stored: who holds which and until when, what happened to it, and what each decision about an
-//! add is called.
+//! Stored deduplication keys, with their owners, TTLs and counters, and the decision codes for adds.
 
 use crate::model::ids::{EntryId, Generation, JobId, KeyText, QueueId};
 use crate::model::job::Job;
@@ -8,53 +7,51 @@ use crate::model::job_state::JobState;
 use crate::time::{Millis, Timestamp};
 use serde::{Deserialize, Serialize};
 
-/// Whether a window outlives its owner: the setting `dedupWindow`.
+/// The `dedupWindow` setting, which controls whether a key with a TTL outlives its owner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DedupWindow {
-    /// A key with a ttl keeps its window to the end, whatever becomes of its owner.
+    /// A key with a TTL is held until the TTL expires, regardless of its owner's state.
     #[default]
     Ttl,
-    /// The key always ends with its owner, as in bunqueue 2.9.5.
+    /// A key is always released when its owner finishes, as in bunqueue 2.9.5.
     UntilDone,
 }
 
-/// A live key: who owns it, until when, and what happened to it. One per (queue, text).
+/// A held deduplication key. There is one entry per queue and key text.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyEntry {
-    /// The row id.
+    /// The row ID.
     pub entry: EntryId,
-    /// Its scope.
     pub queue: QueueId,
-    /// Its text, compared code point by code point.
+    /// Compared by code point.
     pub key: KeyText,
-    /// Whether the text is a payload's hash.
+    /// Whether the key is a hash of the payload.
     pub from_hash: bool,
-    /// The generation that owns it. It may have ended while the window is open.
+    /// The owner may have finished if the TTL has not expired yet.
     pub owner: Generation,
-    /// The owner's public id; also names an owner that is gone.
+    /// The owner's public ID, which remains available after the owner is removed.
     pub owner_id: JobId,
-    /// How long it is held.
     pub window: TtlWindow,
-    /// When this owner took it.
+    /// When the current owner acquired the key.
     pub registered_at: Timestamp,
-    /// What happened to it since this owner took it.
+    /// Counted since the current owner acquired the key.
     pub stats: KeyCounters,
 }
 
 impl KeyEntry {
-    /// The window's length as last set.
+    /// Returns the most recently set TTL.
     #[must_use]
     pub fn ttl(&self) -> Option<Millis> {
         self.window.ttl()
     }
 
-    /// The window's end; none = as long as the owner lives.
+    /// Returns the expiration time, or `None` if the key is held until its owner finishes.
     #[must_use]
     pub fn expires_at(&self) -> Option<Timestamp> {
         self.window.end()
     }
 
-    /// What happened to it since this owner took it.
+    /// Returns the counters since the current owner acquired the key.
     #[must_use]
     pub fn stats(&self) -> KeyStats {
         match &self.stats.met {
@@ -64,15 +61,15 @@ impl KeyEntry {
         }
     }
 
-    /// The statistics to be stored; none where it says nothing but which add made the key.
+    /// Returns the counters to persist, or `None` if they record only the add that created the key.
     #[must_use]
     pub fn stats_to_store(&self) -> Option<KeyStats> {
         let is_known = self.stats.met.is_none() && self.stats.made_by != NOBODY;
         (!is_known).then(|| self.stats())
     }
 
-    /// The key as `job` has it when it takes it at `since` as its request asks: keepLastIfActive has no window. None when the
-    /// job requests no key.
+    /// Creates the entry for `job` acquiring its key at `since`. With `keepLastIfActive`, the key has no TTL. Returns `None` if the job
+    /// has no key.
     #[must_use]
     pub fn of(job: &Job, entry: EntryId, since: Timestamp) -> Option<KeyEntry> {
         Some(KeyEntry {
@@ -88,7 +85,8 @@ impl KeyEntry {
         })
     }
 
-    /// Whether the owner's row tells all of it: it took the key as it was added, and nothing has happened to the key since.
+    /// Returns whether the entry can be rebuilt from its owner's row: the owner acquired the key when it was added, and nothing has
+    /// changed since.
     #[must_use]
     pub fn is_as_taken(&self, owner: &Job) -> bool {
         let KeyEntry { entry, queue, key, from_hash, owner: by, owner_id: _, window, registered_at, stats: _ } = self;
@@ -116,173 +114,168 @@ impl KeyEntry {
         };
     }
 
-    /// The add that made it, in the plainest case.
+    /// Builds the record of the add that created the key, assuming a plain `Created` decision.
     fn made(&self, conn: u64) -> LastAdd {
         LastAdd { decision: DecisionCode::Created, at: self.registered_at, conn }
     }
 }
 
-/// No add has met the key.
+/// The value of `made_by` when no creating add is recorded.
 const NOBODY: u64 = u64::MAX;
 
-/// A key's counters. Most keys are met by no add but the one that makes them, and then no memory is taken for counters.
+/// A key's counters in compact form. Most keys see only the add that created them, and those need no allocation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyCounters {
     met: Option<Box<KeyStats>>,
-    /// Over which connection it was made, as in `LastAdd`, while `met` is none.
+    /// The connection that created the key, as in `LastAdd`. Used only while `met` is `None`.
     made_by: u64,
 }
 
 impl KeyCounters {
-    /// As counted.
     #[must_use]
     pub fn new(stats: KeyStats) -> KeyCounters {
         let met = (stats != KeyStats::default()).then(|| Box::new(stats));
         KeyCounters { met, made_by: NOBODY }
     }
 
-    /// Made by a plain add of an earlier process, and met by none since.
+    /// Returns the counters of a key that a plain add created in an earlier process, and that has seen no add since.
     #[must_use]
     pub fn made_earlier() -> KeyCounters {
         KeyCounters { met: None, made_by: NOBODY - 1 }
     }
 }
 
-/// How long a key is held: two optional times in 16 bytes, for there may be a million of them.
+/// A key's optional TTL and expiration time, packed into 16 bytes because there may be a million keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TtlWindow {
-    /// Negative = none.
+    /// Negative if there is no TTL.
     pub(crate) ttl: i64,
-    /// The greatest number = none.
+    /// `i64::MAX` if there is no expiration time.
     end: i64,
 }
 
 impl TtlWindow {
-    /// `ttl` is at least 0.
+    /// Creates a window. `ttl` must be at least 0.
     #[must_use]
     pub fn new(ttl: Option<Millis>, end: Option<Timestamp>) -> TtlWindow {
         TtlWindow { ttl: ttl.map_or(-1, |ttl| ttl.0), end: end.map_or(i64::MAX, |end| end.0.min(i64::MAX - 1)) }
     }
 
-    /// As a request asks when its job takes the key at `since`.
+    /// Returns the window that `request` specifies for a key acquired at `since`.
     fn asked(request: &DedupRequest, since: Timestamp) -> TtlWindow {
         let ttl = request.ttl.filter(|_| !request.keep_last);
         TtlWindow::new(ttl, ttl.map(|ttl| since.plus(ttl)))
     }
 
-    /// Its length as last set.
+    /// Returns the most recently set TTL.
     #[must_use]
     pub fn ttl(self) -> Option<Millis> {
         (self.ttl >= 0).then_some(Millis(self.ttl))
     }
 
-    /// Its end; none = as long as the owner lives.
+    /// Returns the expiration time, or `None` if the key is held until its owner finishes.
     #[must_use]
     pub fn end(self) -> Option<Timestamp> {
         (self.end < i64::MAX).then_some(Timestamp(self.end))
     }
 }
 
-/// Counters of a key since its owner took it; all are stored with it.
+/// A key's counters since its owner acquired it. All of them are persisted with the key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct KeyStats {
-    /// Adds that made no job.
+    /// Number of deduplicated adds.
     pub collapsed: u64,
-    /// Those of them whose payload was not the owner's: that data is lost.
+    /// Number of deduplicated adds whose payload differed from the owner's and was discarded.
     pub data_differs: u64,
-    /// How often the window was restarted.
+    /// Number of times that the TTL was reset.
     pub extended: u64,
-    /// How often the key changed its owner while it was held.
+    /// Number of times that the owner changed while the key was held.
     pub replaced: u64,
-    /// The last add that met this key.
     pub last: Option<LastAdd>,
 }
 
-/// The last add that met a key.
+/// The most recent add with a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastAdd {
-    /// What was decided.
     pub decision: DecisionCode,
     pub at: Timestamp,
-    /// Over which connection; 0 for the app and the broker itself. Numbers of an earlier process mean nothing.
+    /// The add's connection, or 0 for the UI and the broker itself. Numbers from an earlier process are meaningless.
     #[serde(default)]
     pub conn: u64,
 }
 
-/// What an add can end with (docs/ui.md, "Adds").
+/// The possible decisions for an add (docs/ui.md, "Adds").
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum DecisionCode {
-    /// A new job; nothing held its key.
+    /// Created a job. Its key was not held.
     #[serde(rename = "created")]
     Created,
-    /// A new job; its key became free a moment ago.
+    /// Created a job. Its key was released recently.
     #[serde(rename = "created.freed")]
     CreatedFreed,
-    /// A new job, while another live job carries the same key text without holding it.
+    /// Created a job, although another unfinished job has the same key without holding it.
     #[serde(rename = "created.twin")]
     CreatedTwin,
-    /// A new job, with the id of one that had ended.
+    /// Created a job that reuses the ID of a finished job.
     #[serde(rename = "created.again")]
     CreatedAgain,
-    /// A new job; its queue's rule, which only marks, takes it for a repeat.
+    /// Created a job that the queue's dry-run rule considers a duplicate.
     #[serde(rename = "created.marked")]
     CreatedMarked,
-    /// The key's owner was returned.
+    /// Returned the key's owner.
     #[serde(rename = "existing.key")]
     ExistingKey,
-    /// The job with that id was returned.
+    /// Returned the existing job with the same ID.
     #[serde(rename = "existing.job_id")]
     ExistingJobId,
-    /// The job with that id was returned, and it lives in another queue.
+    /// Returned the existing job with the same ID, which is in another queue.
     #[serde(rename = "existing.elsewhere")]
     ExistingElsewhere,
-    /// The owner of the payload's hash was returned.
+    /// Returned the owner of the payload's hash.
     #[serde(rename = "existing.hash")]
     ExistingHash,
-    /// The owner was kept and its window restarted.
+    /// Kept the owner and reset the TTL.
     #[serde(rename = "extended")]
     Extended,
-    /// The owner was returned; `extend` had no ttl to set.
+    /// Returned the owner. `extend` had no TTL to set.
     #[serde(rename = "extended.no_ttl")]
     ExtendedNoTtl,
-    /// The pending owner was removed, a new job took the key.
+    /// Removed the pending owner and gave the key to a new job.
     #[serde(rename = "replaced")]
     Replaced,
-    /// The active owner runs on, a new job took the key.
+    /// Transferred the key to a new job. The previous owner keeps running.
     #[serde(rename = "moved")]
     Moved,
-    /// keepLastIfActive: kept for later.
+    /// Deferred the add (`keepLastIfActive`).
     #[serde(rename = "next.held")]
     NextHeld,
-    /// keepLastIfActive: kept instead of what was kept before.
+    /// Deferred the add, replacing an earlier deferred add (`keepLastIfActive`).
     #[serde(rename = "next.updated")]
     NextUpdated,
-    /// `extend` met an owner it cannot keep.
+    /// `extend` found an owner that it cannot keep.
     #[serde(rename = "rejected.extend")]
     RejectedExtend,
-    /// `replace` met an owner that live jobs depend on.
+    /// `replace` found an owner that unfinished jobs depend on.
     #[serde(rename = "rejected.dependents")]
     RejectedDependents,
-    /// The request was not valid.
+    /// The request was invalid.
     #[serde(rename = "rejected.invalid")]
     RejectedInvalid,
     /// A limit was reached.
     #[serde(rename = "rejected.limit")]
     RejectedLimit,
-    /// The file could not be written.
+    /// The database write failed.
     #[serde(rename = "rejected.storage")]
     RejectedStorage,
 }
 
-/// What came of an add, in three words.
+/// The broad category of a decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// A new job.
     Created,
-    /// No new job: another one stands for it, or will.
+    /// No job was created. An existing or future job represents the add.
     Deduplicated,
-    /// An error.
     Rejected,
 }
 
@@ -310,7 +303,7 @@ impl DecisionCode {
         DecisionCode::RejectedStorage,
     ];
 
-    /// Its name in the log of adds, in filters and in the file.
+    /// Returns the name used in the add log, in filters and in the database.
     pub fn as_str(self) -> &'static str {
         match self {
             DecisionCode::Created => "created",
@@ -336,7 +329,6 @@ impl DecisionCode {
         }
     }
 
-    /// What came of it.
     pub fn outcome(self) -> Outcome {
         match self {
             DecisionCode::Created
@@ -363,21 +355,21 @@ impl DecisionCode {
     }
 }
 
-/// What an add asks of its key. `replace` wins over `extend`, `extend` needs a ttl greater than 0.
+/// The deduplication strategy of an add. `replace` takes precedence over `extend`, and `extend` requires a TTL greater than 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DedupPolicy {
     /// Return the owner.
     Default,
-    /// Return the owner and restart its window.
+    /// Return the owner and reset the TTL.
     Extend {
-        /// The new window.
+        /// The new TTL.
         ttl: Millis,
     },
-    /// The newest add wins.
+    /// Replace the owner with a new job.
     Replace,
-    /// While the owner is active the add is kept for later; `replace` acts on a pending owner.
+    /// Defer the add while the owner is active. `replace` applies to a pending owner.
     KeepLast {
-        /// Whether `replace` was set too.
+        /// Whether `replace` was also set.
         replace: bool,
     },
 }
@@ -396,41 +388,36 @@ impl DedupPolicy {
     }
 }
 
-/// Why a key became free. The next add with it is explained by that.
+/// Why a key was released. Used to explain the next add with that key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FreedBy {
-    /// Its owner completed.
     Completed,
-    /// Its owner failed for good.
+    /// The owner failed permanently.
     FailedForGood,
-    /// Its owner ran into its timeout for the last time.
+    /// The owner's last attempt timed out.
     TimedOut,
-    /// Its owner stalled out or lost its lock for the last time.
+    /// The owner stalled or lost its lock for the last time.
     Stalled,
-    /// Its owner was cancelled or removed by hand.
+    /// The owner was canceled or removed manually.
     Cancelled,
-    /// Its owner was discarded.
     Discarded,
-    /// Its owner was drained.
     Drained,
-    /// Its owner was cleaned.
     Cleaned,
-    /// The queue was obliterated.
     Obliterated,
-    /// The owner's own ttl ran out before it was taken.
+    /// The owner's own `ttl` expired before it was pulled.
     JobExpired,
     WindowEnded,
-    /// A client command released it.
+    /// A client command released the key.
     ReleasedByClient,
-    /// The app's button released it.
+    /// A user released the key in the UI.
     ReleasedByHand,
-    /// The rule that had given it was stopped or changed.
+    /// The rule that generated the key was removed or changed.
     RuleStopped,
-    /// An attempt of its owner failed, under a rule set that releases the key before a retry.
+    /// One of the owner's attempts failed, under a rule set that releases the key before a retry.
     AttemptFailed,
 }
 
-/// A key that became free, remembered for the sentence of the next add.
+/// A recently released key, remembered to explain the next add.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FreedKey {
     /// The last owner.
@@ -438,33 +425,30 @@ pub struct FreedKey {
     pub owner_id: JobId,
     pub by: FreedBy,
     pub at: Timestamp,
-    /// When its window would have ended.
+    /// When the TTL would have expired.
     pub would_end_at: Option<Timestamp>,
-    /// The entry as it stood, for Undo.
+    /// The entry before the release, for Undo.
     pub entry: KeyEntry,
 }
 
-/// An owner as it stood when a decision about it was made.
+/// A snapshot of a key's owner at the time of a decision.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OwnerSeen {
     pub key: Generation,
     pub id: JobId,
-    /// Its state; none = gone.
+    /// `None` if the job no longer existed.
     pub state: Option<JobState>,
-    /// Attempts it had made.
+    /// Number of attempts made so far.
     pub attempts: u32,
-    /// When it had ended, if it had and that is known.
+    /// When the job finished, if it had finished and the time is known.
     pub ended_at: Option<Timestamp>,
 }
 
-/// A key as it stood when an add met it: what the log of adds keeps of its entry.
+/// A snapshot of a key at the time of an add, as stored in the add log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct KeySeen {
-    /// The generation that owned it.
     pub owner: Generation,
-    /// The owner's public id.
     pub owner_id: JobId,
-    /// How long it was held.
     pub window: TtlWindow,
 }
 
@@ -474,14 +458,14 @@ impl From<&KeyEntry> for KeySeen {
     }
 }
 
-/// How a key had become free when an add came, as the log of adds keeps it.
+/// How a key was released before an add, as stored in the add log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FreedSeen {
-    /// The last owner's public id.
+    /// The last owner's public ID.
     pub owner_id: JobId,
     pub by: FreedBy,
     pub at: Timestamp,
-    /// When its window would have ended.
+    /// When the TTL would have expired.
     pub would_end_at: Option<Timestamp>,
 }
 

@@ -1,94 +1,91 @@
-//! Every bound of the engine, with its reason.
+//! The engine's limits and the reasons for them.
 
 use crate::time::Millis;
 
-/// Steps of a job's timeline, the admission included; later ones are dropped.
+/// Timeline entries per job, including its creation. Later entries are dropped.
 pub const TIMELINE_MAX: usize = 20;
-/// Log lines per job; the oldest go.
+/// Log lines per job. The oldest lines are dropped.
 pub const LOGS_MAX: usize = 100;
-/// Failed attempts remembered per job; the newest stay, so that a job with 1,000 attempts keeps a small row.
+/// Failed attempts recorded per job. Only the newest are kept, so that a job with 1,000 attempts still has a small row.
 pub const FAILED_ATTEMPTS_MAX: usize = 100;
-/// Stack lines accepted with one FAIL.
+/// Stack trace lines accepted in one `FAIL`.
 pub const STACK_LINES_MAX: usize = 100;
-/// Bytes of a text about a job that is kept: an error, a log line, a message beside the progress. What is longer is cut, not
-/// refused: a failure must not be refused for its text, nor a job fail for what it logs. A job has some hundred of them at
-/// most, and they are written with it whenever it changes.
+/// Bytes kept of an error, a log line or a progress message. Longer text is truncated instead of rejected, so that its length never
+/// fails a `FAIL` or a job. A job has at most a few hundred such texts, and they are rewritten whenever it changes.
 pub const TEXT_BYTES_MAX: usize = 16 * 1024;
-/// Bytes of a line of a stack, likewise.
+/// Bytes kept of a stack trace line. Longer lines are truncated.
 pub const STACK_LINE_BYTES_MAX: usize = 4 * 1024;
-/// Stack lines kept when the job does not say.
+/// Stack trace lines kept if the job sets no limit.
 pub const STACK_TRACE_LIMIT_DEFAULT: u32 = 10;
-/// Parked requests per connection, so that one client cannot fill the memory with waits.
+/// Parked requests per connection, so that one client cannot exhaust memory with waiting requests.
 pub const PARKED_PER_CONN_MAX: usize = 1_000;
-/// Kinds of group limits that the workers of one queue may request at a time; each has a list of its own to keep.
+/// Distinct group limits that a queue's workers may use at once. The engine maintains a separate list for each.
 pub const GROUP_LIMITS_MAX: usize = 16;
-/// A kind of group limits that no pull has requested in this time is forgotten.
+/// Group limits that no pull has used for this long are dropped.
 pub const GROUP_LIMITS_IDLE: Millis = Millis(60_000);
-/// Different wishes about groups that may be parked on one queue: all are checked when a job comes.
+/// Distinct group options among a queue's parked pulls. All of them are checked when a job arrives.
 pub const PARKED_WISHES_MAX: usize = 1_000;
-/// Freed keys remembered for the sentence of the next add.
+/// Released keys that are remembered to explain the next add.
 pub const FREED_KEYS_MAX: usize = 1_000;
-/// Keys released by hand that an undo finds; as many as one action on many releases.
+/// Manually released keys that Undo can restore. This is as many as one bulk action releases.
 pub const RELEASED_KEYS_MAX: usize = 10_000;
-/// Keys that rules which only mark would give; when there are more, all begin anew.
+/// Keys tracked for dry-run rules. When the limit is reached, all of them are cleared.
 pub const MARKS_MAX: usize = 100_000;
-/// Completed and removed ids that still satisfy a later `dependsOn`.
+/// IDs of completed and removed jobs that still satisfy a later `dependsOn`.
 pub const COMPLETED_IDS_MAX: usize = 50_000;
-/// Jobs or keys in one answer; a client pages through more with `offset` and `limit`, by 1,000 as the clients do. Everything
-/// waits while they are gathered, a few milliseconds. A longer list of jobs is refused, not cut: clients page until a page is
-/// short, so a cut one would read as the end.
+/// Jobs or keys in one response. Collecting them blocks the core for a few milliseconds. Clients page through more with `offset` and
+/// `limit`, usually 1,000 at a time. A longer job list is rejected instead of truncated, because clients treat a short page as the last
+/// one.
 pub const ANSWER_RECORDS_MAX: usize = 10_000;
-/// Bytes of payloads and results in one answer: the clients read no frame that is longer than 64 MiB.
+/// Bytes of payloads and results in one response. Clients do not accept frames larger than 64 MiB.
 pub const ANSWER_BYTES_MAX: usize = 60 * 1024 * 1024;
-/// Bytes of payloads handed out with one PULLB, after which it brings fewer jobs than it requested; one job always fits.
+/// Payload bytes in one `PULLB` response. Beyond this, it returns fewer jobs than requested, but always at least one.
 pub const DELIVERY_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Children of a parent that more can join: as many as one flow may have. Each of them costs the next one some time.
+/// Children that can be linked to one parent, equal to the size limit of a flow. Each child makes linking the next one slower.
 pub const CHILDREN_MAX: usize = 10_000;
-/// Jobs checked by one page of the app before it says how far it got: two milliseconds, for which everything waits.
+/// Jobs scanned for one UI page before it returns a cursor. The scan blocks the core for about 2ms.
 pub const PAGE_SCAN_MAX: usize = 10_000;
-/// Generations reserved in one write, so that a number is never given out twice, not even after a crash.
+/// Generations reserved in one write, so that no number is assigned twice, even after a crash.
 pub const RESERVE_STEP: u64 = 10_000;
-/// Locks that ran out and stalls are looked for this often; clients know it so.
+/// The interval between checks for expired locks and stalls. Clients expect this interval.
 pub const SWEEP_EVERY: Millis = Millis(5_000);
-/// Jobs that a chunk of a command over many jobs concerns, such as a command over a whole queue; the broker gives less when
-/// others wait.
+/// Jobs in one chunk of a bulk command, such as a command on a whole queue. The broker uses smaller chunks while others are waiting.
 pub const CHUNK_JOBS_MAX: usize = 1_000;
-/// Bytes of payloads in memory that count as one job more in such a chunk: to free their pages in the file takes as long.
+/// In-memory payload bytes that count as one extra job in a chunk. Freeing their database pages takes as long as changing a job.
 pub const CHUNK_BYTES_PER_JOB: usize = 20 * 1024;
-/// Jobs of an ACKB that are completed in one step whatever the size of a chunk; more of them may be completed in chunks.
+/// Jobs in an `ACKB` that always complete in one step, regardless of the chunk size. Larger batches may be chunked.
 pub const ACKS_AT_ONCE_MAX: usize = 100;
-/// Active jobs that are only checked, for a lock that ran out or for the token of an ACKB: as many take as long as one that is
-/// changed.
+/// Checks of active jobs, for an expired lock or an `ACKB` token, that take as long as changing one job.
 pub const CHECKED_PER_JOB: usize = 10;
-/// Jobs that one Clean removes: their ids are its answer.
+/// Jobs that one `Clean` removes. The limit exists because the response lists their IDs.
 pub const CLEANED_MAX: usize = 100_000;
 /// Longest wait before a retry, jitter included, unless the job sets `backoff.maxDelay`.
 pub const BACKOFF_MAX: Millis = Millis(3_600_000);
-/// By how much a fixed wait may be shorter or longer, so that not all jobs are retried at the same moment.
+/// Maximum jitter in either direction for a fixed backoff. Jitter keeps jobs from all being retried at the same time.
 pub const BACKOFF_SPREAD_MAX: Millis = Millis(60_000);
-/// A worker that was silent this long is listed as stale.
+/// A worker that has not been seen for this long is listed as stale.
 pub const WORKER_STALE_AFTER: Millis = Millis(30_000);
-/// A worker that has had no slot free for this long is told of.
+/// A worker that has had no free slot for this long is reported as overloaded.
 pub const WORKER_OVERLOADED_AFTER: Millis = Millis(30_000);
-/// A worker that was silent this long is no longer listed.
+/// A worker that has not been seen for this long is no longer listed.
 pub const WORKER_SILENT_MAX: Millis = Millis(90_000);
-/// Registered workers: as many as one answer lists.
+/// Registered workers. This is as many as one response can list.
 pub const WORKERS_MAX: usize = 10_000;
-/// Bytes of a worker's names: its own, its machine's, those of its queues.
+/// Combined bytes of a worker's ID, name, hostname and queue names.
 pub const WORKER_BYTES_MAX: usize = 16 * 1024;
-/// Timed-out deliveries per job whose late answers are still recognised.
+/// Timed-out deliveries per job whose late results are still recognized.
 pub const TIMED_OUT_TOKENS_MAX: usize = 20;
-/// Highest priority of a job without a group; the lowest is its opposite.
+/// Highest priority of a job without a group. The lowest is its negation.
 pub const PRIORITY_MAX: i64 = i32::MAX as i64;
-/// Most attempts of a job. It stands for "retry forever".
+/// Maximum attempts of a job. This value means "retry forever".
 pub const ATTEMPTS_MAX: i64 = i32::MAX as i64;
 /// Longest delay, timeout or TTL of a job: half the range of a JavaScript `Date`, so that adding it to a timestamp gives a valid date.
 pub const DURATION_MAX: Millis = Millis(4_320_000_000_000_000);
-/// Highest priority number of a job in a group; the lowest is 0.
+/// Highest priority value of a job in a group. The lowest is 0.
 pub const GROUP_PRIORITY_MAX: i64 = 2_097_151;
-/// Schedules at once: as many as one answer can list.
+/// Schedules in the broker. This is as many as one response can list.
 pub const SCHEDULES_MAX: usize = 10_000;
-/// Requests per queue that later jobs may share: as many kinds of jobs as a queue usually has.
+/// Specs cached per queue for later jobs to share. This covers the number of job types in a typical queue.
 pub const SHARED_SPECS_MAX: usize = 8;
 /// Schedule runs in one clock step. All clients wait for the step, and each run can create a job.
 pub const CLOCK_STEP_RUNS_MAX: u64 = 1_000_000;

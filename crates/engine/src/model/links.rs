@@ -1,48 +1,48 @@
-//! Who belongs to whom in a tree of jobs. Stored.
+//! The persisted parent, child and dependency links between the jobs of a flow.
 
 use crate::model::ids::JobId;
 use crate::model::job::Job;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// What a client writes as parent when it will name the real one later: a forward reference, which UpdateParent or the
-/// parent's `childrenIds` resolve.
+/// The placeholder that a client sends as the parent ID when it will set the real parent later. `UpdateParent` or the parent's
+/// `childrenIds` resolves this forward reference.
 pub const PARENT_PENDING: &str = "pending";
 
-/// A job's place among others.
+/// A job's links to other jobs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Links {
-    /// Its parent, or the forward reference to one.
+    /// The parent's ID, or a forward reference to it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parent: Option<JobId>,
-    /// The parent's queue; none = its data does not name it, and clients do not look for it there.
+    /// `None` if the payload does not specify the parent's queue. Clients then do not look for it there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parent_queue: Option<Arc<str>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub children: Vec<JobId>,
-    /// What it depends on, its children included.
+    /// All dependencies, including the children.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub depends_on: Vec<JobId>,
 }
 
-/// What a child's final failure means for its parent.
+/// How a child's permanent failure affects its parent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Policy {
-    /// Nothing: the parent waits until the child is retried and completes.
+    /// The parent waits until the child is retried and completes.
     KeepWaiting,
-    /// It fails too.
+    /// The parent fails too.
     Fail,
-    /// It runs at once, whatever its other children do, and can read the failure.
+    /// The parent runs immediately, regardless of its other children, and can read the failure.
     Continue,
-    /// It waits for the others only, and can read the failure.
+    /// The parent waits only for its other children, and can read the failure.
     Ignore,
-    /// It waits for the others only.
+    /// The parent waits only for its other children.
     Forget,
 }
 
 impl Job {
-    /// Its place among others as it was requested; a later change has its own record (`RareState::links`).
+    /// Returns the links that the add requested. Later changes are recorded in `RareState::links`.
     fn links_asked_for(&self) -> Links {
         let Some(rare) = self.spec.rare.as_deref() else { return Links::default() };
         Links {
@@ -53,7 +53,7 @@ impl Job {
         }
     }
 
-    /// Its links, if they are not those it was added with any more.
+    /// Returns the job's links if they have changed since it was added.
     pub fn changed_links(&self) -> Option<&Links> {
         self.rare()?.links.as_deref()
     }
@@ -77,7 +77,7 @@ impl Job {
         }
     }
 
-    /// Its parent as clients see it: possibly a forward reference, or a job that is gone.
+    /// Returns the parent ID that clients see. It may be a forward reference, or a job that no longer exists.
     pub fn parent_id(&self) -> Option<&JobId> {
         match self.changed_links() {
             Some(links) => links.parent.as_ref(),
@@ -85,12 +85,12 @@ impl Job {
         }
     }
 
-    /// Whether its parent is still to be named.
+    /// Returns whether the parent is still a forward reference.
     pub fn is_parent_pending(&self) -> bool {
         self.parent_id().is_some_and(is_pending)
     }
 
-    /// What its failure means for its parent.
+    /// Returns how this job's permanent failure affects its parent.
     pub fn policy(&self) -> Policy {
         match self.spec.rare.as_deref() {
             Some(rare) if rare.fail_parent_on_failure => Policy::Fail,
@@ -102,7 +102,7 @@ impl Job {
     }
 }
 
-/// Whether an id stands for a parent that is still to be named.
+/// Returns whether `id` is the placeholder for a parent that will be set later.
 pub fn is_pending(id: &JobId) -> bool {
     matches!(id, JobId::Text(text) if &**text == PARENT_PENDING)
 }

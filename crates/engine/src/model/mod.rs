@@ -1,4 +1,4 @@
-//! What is stored: plain data, without rules.
+//! The data model: plain data types without the rules that change them.
 
 pub mod add_notes;
 pub(crate) mod clock_error;

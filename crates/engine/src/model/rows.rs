@@ -1,6 +1,6 @@
-//! What a turn changed, as rows: the projection that the store writes and reads back.
+//! The changes of a turn, as the rows that the store writes and reads back.
 //!
-//! There is no event format: a changed row is written as it stands at the turn's end.
+//! There is no event log. Each changed row is written with its state at the end of the turn.
 
 use crate::model::ids::{EntryId, Generation};
 use crate::model::import_log::ImportLogChange;
@@ -13,172 +13,140 @@ use crate::model::webhook::Webhook;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
-/// One row to write or delete. `for_each_change` gives deletions of a kind before the insertions that may take their place.
+/// One row to write or delete. `for_each_change` yields the deletions of a kind before the insertions that may replace them.
 #[derive(Debug)]
 pub enum Change<'a> {
-    /// Write the job's row.
     PutJob {
-        /// The job as it stands.
         job: &'a Job,
-        /// Its queue's name.
         queue: &'a str,
-        /// The row does not exist yet: write `spec` too.
+        /// The row does not exist yet, so `spec` must be written too.
         fresh: bool,
-        /// Write `job.data` to the payload table (delete there when `Absent`; `OnDisk` never comes with this flag).
+        /// Write `job.data` to the payload table, or delete it there if it is `Absent`. Never set for `OnDisk`.
         data: bool,
-        /// Write `job.result` to the result table (delete there when `Absent`; `OnDisk` never comes with this flag).
+        /// Write `job.result` to the result table, or delete it there if it is `Absent`. Never set for `OnDisk`.
         result: bool,
-        /// Only with `fresh`: it took its key as it was added, and the row can tell of that one (`KeyEntry::is_as_taken`).
+        /// The job acquired its key when it was added, so its row can represent the key (`KeyEntry::is_as_taken`). Requires `fresh`.
         took_key: bool,
-        /// It was taken, and a list tells so: nothing else became of it.
+        /// The job was delivered and nothing else changed, so a delivered list records its state.
         covered_by_list: bool,
     },
-    /// The job's row has another date of creation.
+    /// Update the creation time in the job's row.
     DateJob {
-        /// The job.
         key: Generation,
         created_at: Timestamp,
     },
-    /// Write when these jobs were delivered; none of them stands in a list already.
+    /// Write a delivered list with the time at which these jobs were delivered. None of them is in a list yet.
     PutDelivered {
         at: Timestamp,
-        /// The first of them names the list.
+        /// The first job identifies the list.
         jobs: &'a [Generation],
     },
-    /// Delete the list that this job names.
+    /// Delete the delivered list that this job identifies.
     DeleteDelivered(Generation),
-    /// What the job's row may tell of a key does not hold any more.
+    /// Invalidate the key that the job's row may represent.
     DropDeliveredKey(Generation),
     /// Delete the job's row and payload.
     DeleteJob {
-        /// The job.
         key: Generation,
-        /// There is no result to delete: it has none, or a parent may still read it.
+        /// Skip deleting the result, because the job has none or a parent may still read it.
         keep_result: bool,
     },
-    /// Write a result whose job is gone.
+    /// Write the result of a job that has been removed.
     PutResult {
-        /// The job that gave it.
+        /// The job that produced the result.
         key: Generation,
         result: &'a Payload,
     },
-    /// Delete a result whose job is gone.
+    /// Delete the result of a job that has been removed.
     DeleteResult(Generation),
-    /// Write how a dependency ended for a job.
+    /// Write the outcome of one of a job's dependencies.
     PutEnd {
-        /// The job that depends on it.
+        /// The dependent job.
         job: Generation,
-        /// The dependency's id.
         dependency: &'a str,
-        /// How it ended.
         end: &'a End,
     },
-    /// Delete the end with that number.
+    /// Delete the dependency outcome with this number.
     DeleteEnd(u64),
-    /// Write the entry's row.
     PutKey {
-        /// The entry as it stands.
         entry: &'a KeyEntry,
-        /// Its queue's name.
         queue: &'a str,
         /// The owner's `PutJob` in this turn has `took_key`.
         covered_by_job: bool,
     },
-    /// Delete the entry's row, if it has one.
+    /// Delete the key's row, if it has one.
     DeleteKey(EntryId),
-    /// Write a queue's settings.
     PutQueue {
         name: &'a str,
-        /// As they stand.
         settings: &'a QueueSettings,
     },
-    /// Delete a queue's settings.
     DeleteQueue(&'a str),
-    /// Write what is set for a group.
     PutGroup {
-        /// Its queue's name.
         queue: &'a str,
-        /// Its id.
         group: &'a str,
-        /// As they stand.
         settings: GroupSettings,
     },
-    /// Delete a group's settings.
     DeleteGroup {
-        /// Its queue's name.
         queue: &'a str,
-        /// Its id.
         group: &'a str,
     },
-    /// Write a webhook.
     PutWebhook(&'a Webhook),
     DeleteWebhook(&'a str),
-    /// No generation or entry below this number may be given out after a restart.
+    /// No generation or entry ID below this number may be assigned after a restart.
     Reserve(u64),
-    /// A job that completed and was removed at once: its id still satisfies `dependsOn`. `n` is its row id.
+    /// Record a job that completed and was removed immediately, so that its ID still satisfies `dependsOn`.
     PutCompletedId {
-        /// The generation, the row id.
+        /// The job's generation, used as the row ID.
         n: Generation,
-        /// The job's id.
         id: &'a str,
     },
-    /// Write a schedule's row.
     PutSchedule {
-        /// As it stands.
         schedule: &'a Schedule,
-        /// New or changed by a client: write its rule and payload too.
+        /// The schedule is new or a client changed it, so its rule and payload must be written too.
         whole: bool,
     },
-    /// Delete a schedule's row.
     DeleteSchedule(ScheduleId),
-    /// The id is in use again, or too old to be kept.
+    /// Delete a completed ID that has been reused or is too old to keep.
     DeleteCompletedId(Generation),
     /// Add to or remove from the import log.
     ImportLog(&'a ImportLogChange),
 }
 
-/// A group's row as it was read.
+/// A group's row, as read from the database.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupRow {
-    /// Its queue's name.
     pub queue: Arc<str>,
-    /// Its id.
     pub group: Arc<str>,
-    /// What is set for it.
     pub settings: GroupSettings,
 }
 
-/// A job's row as it was read.
+/// A job's row, as read from the database.
 #[derive(Clone, Debug)]
 pub struct JobRow {
-    /// The job. Its `queue`, `ready` and `delivery` mean nothing yet; `has_state_row` says whether it has one. Payloads of finished jobs and all results are `OnDisk`
-    /// where a row exists.
+    /// `queue`, `ready` and `delivery` are not initialized yet. `has_state_row` says whether the job has a state row. Results, and the
+    /// payloads of finished jobs, are `OnDisk` if they have a row.
     pub job: Job,
-    /// Its queue's name.
     pub queue: Arc<str>,
 }
 
-/// A key's row as it was read.
+/// A key's row, as read from the database.
 #[derive(Clone, Debug)]
 pub struct KeyRow {
-    /// The entry. Its `queue` means nothing yet.
+    /// `entry.queue` is not initialized yet.
     pub entry: KeyEntry,
-    /// Its queue's name.
     pub queue: Arc<str>,
 }
 
-/// How a dependency ended, as it was read.
+/// A dependency outcome, as read from the database.
 #[derive(Clone, Debug)]
 pub struct EndRow {
-    /// The job that depends on it.
+    /// The dependent job.
     pub job: Generation,
-    /// The dependency's id.
     pub dependency: Arc<str>,
-    /// How it ended.
     pub end: End,
 }
 
-/// Everything the store read at start.
+/// Everything that the store reads at startup.
 #[derive(Clone, Debug, Default)]
 pub struct Snapshot {
     /// In ascending order of generation.
@@ -195,18 +163,18 @@ pub struct Snapshot {
     pub reserved: u64,
     /// In ascending order of number.
     pub ends: Vec<EndRow>,
-    /// Completed and removed jobs, ascending.
+    /// The IDs of completed and removed jobs, in ascending order of generation.
     pub completed_ids: Vec<(Generation, Arc<str>)>,
     /// In any order.
     pub schedules: Vec<Schedule>,
-    /// The first jobs of lists of taken jobs. What they tell stands with the jobs.
+    /// The first job of each delivered list. The contents of the lists have already been applied to the job rows.
     pub delivered_lists: Vec<Generation>,
-    /// The broker has run all the time: what came due meanwhile was not missed.
+    /// Whether the broker kept running, as in a reload. If so, schedule runs that became due in the meantime were not missed.
     pub ran_on: bool,
 }
 
 impl Snapshot {
-    /// Adds what was read after it.
+    /// Appends rows that were read later.
     pub fn append(&mut self, later: Snapshot) {
         let Snapshot {
             jobs,
@@ -235,10 +203,10 @@ impl Snapshot {
     }
 }
 
-/// A row that cannot be true.
+/// An invalid or inconsistent row.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RestoreError {
-    /// Which row and what is wrong with it.
+    /// Identifies the row and the problem.
     pub message: String,
 }
 
@@ -250,28 +218,27 @@ impl std::fmt::Display for RestoreError {
 
 impl std::error::Error for RestoreError {}
 
-/// How a dependency ended for a job that depends on it.
+/// The outcome of a dependency, from the dependent job's point of view.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Ending {
-    /// It completed, and there is nothing to be read of it.
+    /// The dependency completed and has no result to read.
     Met,
-    /// This generation completed, a child whose result is kept.
+    /// The child with this generation completed, and its result is kept.
     Value(Generation),
-    /// The child failed, and the parent ran at once; the error.
+    /// The child failed with this error, and the parent continued immediately.
     Continued(String),
-    /// The child failed, which is ignored; the error.
+    /// The child failed with this error, and the parent ignores the failure.
     Ignored(String),
-    /// It is not waited for any more.
+    /// The job no longer waits for this dependency.
     Dropped,
 }
 
-/// The end of one dependency of one job, a row of the store.
+/// The stored outcome of one dependency of one job.
 #[derive(Clone, Debug, PartialEq)]
 pub struct End {
-    /// Ascending, the row id.
+    /// The row ID, assigned in ascending order.
     pub number: u64,
-    /// The queue the dependency lived in.
+    /// The dependency's queue.
     pub queue: Arc<str>,
-    /// How it ended.
     pub ending: Ending,
 }

@@ -1,4 +1,4 @@
-//! Schedules as they are stored: rules that make adds at given times.
+//! Stored schedules, which add jobs at set times.
 
 use crate::model::ids::JobId;
 use crate::model::job_spec::{Add, JobSpec, Payload};
@@ -7,18 +7,18 @@ use crate::time::{Millis, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// When something happens again.
+/// When a schedule or a repeating job recurs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Timing {
-    /// After so much time, greater than 0.
+    /// At a fixed interval, which is greater than 0.
     Every(Millis),
-    /// When the calendar says so.
+    /// According to a cron pattern.
     Calendar(Pattern),
 }
 
 impl Timing {
-    /// The first run of something that begins at `now`. None = the calendar has no such moment.
+    /// Returns the first run for a start at `now`, or `None` if the pattern has no future occurrence.
     pub fn first(&self, now: Timestamp, zones: &Zones) -> Option<Timestamp> {
         match self {
             Timing::Every(every) => Some(now.plus(*every)),
@@ -26,7 +26,7 @@ impl Timing {
         }
     }
 
-    /// The first run after `now` of something that was due at `due`: what was missed meanwhile does not come up again.
+    /// Returns the first run after `now`, given a run that was due at `due`. Missed runs in between are skipped.
     pub fn after(&self, due: Timestamp, now: Timestamp, zones: &Zones) -> Option<Timestamp> {
         match self {
             Timing::Every(every) => {
@@ -38,93 +38,88 @@ impl Timing {
     }
 }
 
-/// A schedule inside this engine: ascending, never reused, the SQLite row id.
+/// A schedule's internal ID, which is also its SQLite row ID. IDs ascend and are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ScheduleId(pub u64);
 
-/// A schedule as it was requested.
+/// A schedule's definition, as the client requested it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Rule {
-    /// Unique in the broker, never empty.
+    /// Unique in the broker, and never empty.
     pub name: Arc<str>,
-    /// When it fires.
     pub timing: Timing,
-    /// `repeatEvery` beside a pattern, which decides: only shown.
+    /// A `repeatEvery` that was sent along with a pattern. The pattern takes precedence, so this value is only displayed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub also_every: Option<Millis>,
-    /// `timezone` as it was given.
+    /// The `timezone` option as the client sent it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timezone: Option<Arc<str>>,
-    /// Firings at most, greater than 0; none = no limit.
+    /// Maximum number of runs, greater than 0. `None` means no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
-    /// Runs that came due while no broker ran are left out; else one of them is made up for.
+    /// Whether to skip the runs that became due while the broker was stopped. Otherwise, one of them is run on restart.
     pub skip_missed_on_restart: bool,
-    /// A run is left out while no registered worker lists the queue.
+    /// Whether to skip a run if no registered worker serves the queue.
     pub skip_if_no_worker: bool,
-    /// What each firing adds.
+    /// The options of each job.
     pub spec: Arc<JobSpec>,
-    /// The deduplication key of each firing.
+    /// The deduplication key of each job.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dedup_key: Option<Arc<str>>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Schedule {
-    /// Its number; an update keeps it.
+    /// Preserved when the schedule is updated.
     pub id: ScheduleId,
-    /// The request.
     pub rule: Arc<Rule>,
     /// The payload of each job.
     pub data: Option<Payload>,
-    /// When it is due next; of an exhausted one, when it goes.
+    /// When the next run is due. For an exhausted schedule, when the schedule is removed.
     pub next_run: Timestamp,
-    /// Firings so far, those that were left out not counted.
+    /// Number of runs so far, excluding skipped ones.
     pub executions: u64,
-    /// The last time that it was due or run by hand.
+    /// The last scheduled or manual run.
     pub last: Option<LastRun>,
 }
 
 impl Schedule {
-    /// What a firing adds.
+    /// Builds the add for one run.
     pub(crate) fn add(&self) -> Add {
         let (dedup_key, data) = (self.rule.dedup_key.clone(), self.data.clone());
         Add { dedup_key, data, ..Add::new(self.rule.spec.clone()) }
     }
 
-    /// All firings that it may make are made.
+    /// Returns whether the schedule has reached its run limit.
     pub fn is_exhausted(&self) -> bool {
         self.rule.limit.is_some_and(|limit| self.executions >= limit)
     }
 }
 
-/// What came of a schedule's last run.
+/// The result of a schedule's last run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LastRun {
     pub at: Timestamp,
     pub outcome: RunOutcome,
-    /// The job that it made or that stood for it.
+    /// The job that the run created or was deduplicated against.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job: Option<JobId>,
 }
 
-/// What came of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RunOutcome {
-    /// A new job.
     Added,
-    /// Another job stands for it.
+    /// The add was deduplicated.
     Collapsed,
-    /// The add was refused.
     Refused,
-    /// Left out: no worker.
+    /// Skipped because the queue had no worker.
     NoWorker,
-    /// Left out: it came due while no broker ran.
+    /// Skipped because the run became due while the broker was stopped.
     Missed,
 }
 
-/// The key that keeps a schedule's jobs from overlapping, unless it has one of its own.
+/// Returns the key that prevents a schedule's jobs from overlapping. Used unless the schedule has its own key.
 pub fn overlap_key(name: &str) -> String {
     format!("cron:{name}")
 }

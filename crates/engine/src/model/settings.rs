@@ -1,4 +1,4 @@
-//! What is set for a queue and for its groups. Stored.
+//! The persisted settings of queues and groups.
 
 use crate::model::deduplication_rule::DeduplicationRule;
 use crate::model::job::{AutoRetries, Job};
@@ -6,51 +6,46 @@ use crate::time::{Millis, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// A queue's stall configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct StallConfig {
-    /// Take part in stall detection.
+    /// Whether stall detection is enabled.
     pub enabled: bool,
-    /// Silence after which a job counts as stalled.
+    /// How long a job can go without a heartbeat before it counts as stalled.
     pub stall_interval: Millis,
-    /// Stalls at which the job fails for good.
+    /// The number of stalls at which a job fails permanently.
     pub max_stalls: u32,
-    /// Time after the start in which nothing is checked.
+    /// How long after a job starts before stall checks begin.
     pub grace_period: Millis,
 }
 
-/// What is stored of a queue besides its jobs.
+/// The data stored for a queue, apart from its jobs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct QueueSettings {
-    /// Nothing is taken from it.
+    /// A paused queue delivers no jobs.
     pub paused: bool,
-    /// Its stall configuration.
     pub stall: StallConfig,
-    /// Its rate and concurrency.
     pub limits: Limits,
-    /// What becomes of its dead letters.
     pub dlq: DlqConfig,
-    /// What it takes for a repeat.
     #[serde(default)]
     pub rule: Option<Arc<DeduplicationRule>>,
-    /// Its place in the order of registration, ascending from 1. 0 = not registered, or stored by a version that kept
-    /// no order.
+    /// The queue's position in registration order, starting at 1. It is 0 if the queue is not registered, or was stored by a version
+    /// that did not record the order.
     pub place: u64,
 }
 
-/// What becomes of a queue's dead letters. Stored with the queue.
+/// A queue's dead-letter settings, stored with the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DlqConfig {
-    /// Dead letters are tried once more by themselves.
+    /// Whether dead letters are retried automatically.
     pub auto_retry: bool,
-    /// Time from the failure to the first retry; each further one waits twice as long as the one before.
+    /// The time from the failure to the first retry. The interval doubles with each further retry.
     pub auto_retry_interval: Millis,
-    /// Automatic retries of one job, at most.
+    /// Maximum number of automatic retries per job.
     pub max_auto_retries: u32,
-    /// Time after which a dead letter is forgotten; none = never.
+    /// How long a dead letter is kept. `None` means that it never expires.
     pub max_age: Option<Millis>,
-    /// Dead letters kept, at least 1; the oldest go. None = as many as the broker keeps of a queue (`EngineConfig`).
+    /// Maximum number of dead letters, at least 1. The oldest are removed first. `None` uses the broker's default (`EngineConfig`).
     pub max_entries: Option<u32>,
 }
 
@@ -67,7 +62,7 @@ impl Default for DlqConfig {
 }
 
 impl DlqConfig {
-    /// When a job that fails for good at `now` is tried once more by itself.
+    /// Returns when to automatically retry a job that fails permanently at `now`.
     pub(crate) fn next_retry_at(&self, retries: Option<AutoRetries>, now: Timestamp) -> Option<Timestamp> {
         let count = retries.map_or(0, |retries| retries.count);
         let doubled = 1_i64.checked_shl(count.min(62)).unwrap_or(i64::MAX);
@@ -75,12 +70,12 @@ impl DlqConfig {
         (self.auto_retry && count < self.max_auto_retries).then(|| now.plus(wait))
     }
 
-    /// When a job that fails for good at `now` is forgotten.
+    /// Returns when to remove a job that fails permanently at `now`.
     pub(crate) fn expires_at(&self, now: Timestamp) -> Option<Timestamp> {
         self.max_age.map(|age| now.plus(age))
     }
 
-    /// When a dead letter is tried once more: what was stamped counts, as long as its queue still wants retries.
+    /// Returns a dead letter's recorded retry time, provided that the queue's current settings still allow the retry.
     pub(crate) fn retry_due_at(&self, job: &Job) -> Option<Timestamp> {
         let retries = job.rare().and_then(|rare| rare.auto_retries).map_or(0, |retries| retries.count);
         let at = job.failure().and_then(|failure| failure.next_retry_at);
@@ -88,64 +83,60 @@ impl DlqConfig {
     }
 }
 
-/// What a queue's workers are held to. Stored.
+/// A queue's persisted rate and concurrency limits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
-    /// The rate that holds until it is cleared.
+    /// The rate limit that applies until it is cleared.
     pub rate: Option<Rate>,
-    /// A rate that replaces `rate` until this time; then `rate` counts again.
+    /// A rate limit that overrides `rate` until the given time.
     pub temporary: Option<(Rate, Timestamp)>,
-    /// Active jobs at once; 0 = nothing is delivered, `None` = no limit.
+    /// Maximum number of active jobs. 0 stops all deliveries, and `None` means no limit.
     pub concurrency: Option<u64>,
 }
 
-/// What is set for a group. Stored.
+/// A group's persisted settings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupSettings {
-    /// Nothing of it is taken.
+    /// A paused group delivers no jobs.
     pub paused: bool,
-    /// Nothing of it is taken before this moment (RateLimitGroup).
+    /// The group delivers no jobs before this time (`RateLimitGroup`).
     pub held_until: Option<Timestamp>,
-    /// Counts instead of a worker's own rate.
+    /// Overrides the worker's per-group rate limit.
     pub rate: Option<Rate>,
-    /// Counts instead of a worker's own number of jobs at once; at least 1.
+    /// Overrides the worker's per-group concurrency limit. At least 1.
     pub concurrency: Option<u64>,
 }
 
-/// The limits per group that a worker requests with its pull.
+/// The per-group limits that a worker sends with a pull.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GroupLimits {
-    /// Active jobs of a group at once.
+    /// Maximum number of active jobs per group.
     pub concurrency: Option<u64>,
-    /// Starts of a group in a window of time. The window begins with its first start.
+    /// Maximum number of job starts per group in a time window. The window begins with its first start.
     pub rate: Option<Rate>,
 }
 
 impl GroupLimits {
-    /// A worker that requests none.
     pub const NONE: GroupLimits = GroupLimits { concurrency: None, rate: None };
 }
 
-/// Which jobs a pull asks for.
+/// The groups that a pull accepts jobs from.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Affinity {
     #[default]
     Any,
-    /// Those without a group.
     Ungrouped,
-    /// Those of this group.
     Group(Arc<str>),
 }
 
-/// What a pull says about groups.
+/// The group options of a pull.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GroupWants {
     pub affinity: Affinity,
-    /// The worker's limits.
     pub limits: GroupLimits,
 }
 
-/// Settings of a queue nobody has configured.
+/// Returns the settings of a queue that has not been configured.
 pub fn default_settings() -> QueueSettings {
     let stall =
         StallConfig { enabled: true, stall_interval: Millis(30_000), max_stalls: 3, grace_period: Millis(5_000) };
@@ -153,11 +144,11 @@ pub fn default_settings() -> QueueSettings {
     QueueSettings { paused: false, stall, limits, dlq, rule: None, place: 0 }
 }
 
-/// So many jobs in so much time.
+/// A rate limit of `max` jobs per `duration`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Rate {
-    /// Jobs; 0 = none at all.
+    /// 0 allows no jobs.
     pub max: u64,
-    /// In this time, at least 1 ms.
+    /// At least 1ms.
     pub duration: Millis,
 }

@@ -1,13 +1,12 @@
-//! Webhooks as they are stored: who is called when something happens to jobs.
+//! Stored webhooks: the URLs that are called for job events.
 
 use crate::time::Timestamp;
 use std::fmt;
 use std::sync::Arc;
 
-/// Webhooks that may be set at the same time.
 pub const WEBHOOKS_MAX: usize = 100;
 
-/// What a webhook is called for.
+/// An event that can trigger a webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WebhookEvent {
     /// `job.pushed`
@@ -16,7 +15,7 @@ pub enum WebhookEvent {
     Started,
     /// `job.completed`
     Completed,
-    /// `job.failed`: every failed attempt.
+    /// `job.failed`, sent for every failed attempt.
     Failed,
     /// `job.progress`
     Progress,
@@ -25,7 +24,7 @@ pub enum WebhookEvent {
 }
 
 impl WebhookEvent {
-    /// All of them, in the order in which errors list them.
+    /// All events, in the order in which error messages list them.
     pub const ALL: [WebhookEvent; 6] = [
         WebhookEvent::Pushed,
         WebhookEvent::Started,
@@ -35,7 +34,7 @@ impl WebhookEvent {
         WebhookEvent::Alarm,
     ];
 
-    /// Its name on the wire.
+    /// Returns the name used in the protocol.
     pub fn as_str(self) -> &'static str {
         match self {
             WebhookEvent::Pushed => "job.pushed",
@@ -52,20 +51,20 @@ impl WebhookEvent {
     }
 }
 
-/// Where a URL or an address leads, as far as it matters for who may be called.
+/// The class of a URL's host or an IP address, which determines whether a webhook may call it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
-    /// To the world, or to a name that has to be looked up.
+    /// A public address, or a host name that has yet to be resolved.
     World,
     /// `localhost`, 127.0.0.1, ::1.
     Localhost,
-    /// The rest of 127/8, and such addresses inside of IPv6.
+    /// The rest of 127/8, and such addresses embedded in IPv6.
     Loopback,
-    /// 10/8, 172.16/12, 192.168/16, and what else is not routed.
+    /// 10/8, 172.16/12, 192.168/16, and other addresses that are not publicly routed.
     Private,
     /// fc00::/7.
     UniqueLocal,
-    /// 169.254/16, fe80::/10: on rented machines the keys of their owner are there.
+    /// 169.254/16 and fe80::/10. Cloud hosts serve their account credentials in this range.
     LinkLocal,
     /// 0/8, ::.
     Unspecified,
@@ -74,8 +73,8 @@ pub enum Reach {
 }
 
 impl Reach {
-    /// Whether it may be called. A broker on a developer's machine calls receivers beside it; one that is strict calls
-    /// only the world.
+    /// Returns whether a webhook may call this class of address. Local and private addresses are allowed for development, unless
+    /// `strict` is set.
     pub fn is_allowed(self, strict: bool) -> bool {
         match self {
             Reach::World => true,
@@ -100,7 +99,7 @@ impl fmt::Display for Reach {
     }
 }
 
-/// A text that is never printed.
+/// A string that is redacted in debug output.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(pub Arc<str>);
 
@@ -110,32 +109,28 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// A webhook as it stands.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Webhook {
-    /// A UUID of version 7, so that they sort by age.
+    /// A UUIDv7, so that IDs sort by creation time.
     pub id: Arc<str>,
-    /// Whom to call.
     pub url: Arc<str>,
     pub events: Vec<WebhookEvent>,
-    /// Of which queue; none = of all.
+    /// `None` selects all queues.
     pub queue: Option<Arc<str>>,
-    /// Calls are signed with it.
+    /// The key for signing requests.
     pub secret: Option<Secret>,
-    /// When it was added.
     pub created_at: Timestamp,
-    /// When a call ended last.
+    /// When the last call finished.
     pub last_triggered: Option<Timestamp>,
-    /// Calls that were taken.
+    /// Number of calls that the receiver accepted.
     pub successes: u64,
-    /// Calls that were given up.
+    /// Number of calls that failed permanently.
     pub failures: u64,
-    /// Whether it is called.
     pub enabled: bool,
 }
 
 impl Webhook {
-    /// Whether it is called for this event of this queue.
+    /// Returns whether the webhook should be called for this event in this queue.
     pub fn wants(&self, queue: &str, event: WebhookEvent) -> bool {
         self.enabled && self.events.contains(&event) && self.queue.as_deref().is_none_or(|own| own == queue)
     }

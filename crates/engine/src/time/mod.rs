@@ -1,12 +1,12 @@
-//! Wall-clock moments and durations, both in whole milliseconds.
+//! Wall-clock timestamps and durations, both in whole milliseconds.
 //!
-//! The engine never reads a clock: every moment in it was passed in. Windows outlive the process, so moments are wall-clock.
+//! The engine never reads a clock, so every timestamp is passed in. Timestamps use the wall clock because TTLs outlive the process.
 
 pub mod calendar;
 
 use serde::{Deserialize, Serialize};
 
-/// A moment: milliseconds since the Unix epoch.
+/// Milliseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Timestamp(pub i64);
@@ -22,22 +22,22 @@ impl Millis {
 }
 
 impl Timestamp {
-    /// This moment moved later by `by`; saturates instead of overflowing.
+    /// Adds a duration, saturating on overflow.
     pub fn plus(self, by: Millis) -> Timestamp {
         Timestamp(self.0.saturating_add(by.0))
     }
 
-    /// This moment moved earlier by `by`; saturates instead of overflowing.
+    /// Subtracts a duration, saturating on overflow.
     pub fn minus(self, by: Millis) -> Timestamp {
         Timestamp(self.0.saturating_sub(by.0))
     }
 
-    /// How long after `earlier` this moment is; negative when it is before it.
+    /// Returns the time since `earlier`, which is negative if `earlier` is in fact later.
     pub fn since(self, earlier: Timestamp) -> Millis {
         Millis(self.0.saturating_sub(earlier.0))
     }
 
-    /// The one rule for deadlines: due when `self <= now`.
+    /// Returns whether this deadline has been reached. All deadlines use the same rule: `self <= now`.
     pub fn is_due(self, now: Timestamp) -> bool {
         self <= now
     }

@@ -6,13 +6,13 @@ use crate::model::job_state::CleanState;
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// A command that may concern any number of jobs. It is done in chunks, with others' commands in between, and answered after
-/// the last one. Each variant names its wire command.
+/// A command that can affect any number of jobs. It runs in chunks, interleaved with other commands, and responds after the last chunk.
+/// Variants are named after their wire commands.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ChunkedCommand {
     PromoteJobs {
         queue: Arc<str>,
-        /// None = all.
+        /// `None` promotes all delayed jobs.
         count: Option<usize>,
     },
     Drain {
@@ -25,25 +25,21 @@ pub enum ChunkedCommand {
         queue: Arc<str>,
         /// Minimum age.
         grace: Millis,
-        /// What to remove.
         state: CleanState,
-        /// At most this many.
         limit: usize,
     },
     RetryCompleted {
         queue: Arc<str>,
         id: Option<JobId>,
-        /// At most this many.
         count: Option<usize>,
-        /// Completed at or before.
+        /// Selects jobs that completed at or before this time.
         until: Option<Timestamp>,
     },
     RetryDlq {
         queue: Arc<str>,
         id: Option<JobId>,
-        /// At most this many.
         count: Option<usize>,
-        /// Which; set = `id` and `count` are ignored.
+        /// If set, `id` and `count` are ignored.
         filter: Option<DlqFilter>,
     },
     PurgeDlq {

@@ -1,4 +1,4 @@
-//! Commands about dead letters.
+//! Dead-letter queue commands.
 
 use crate::api::notice::Field;
 use crate::model::ids::JobId;
@@ -6,65 +6,60 @@ use crate::model::settings::DlqConfig;
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// What is asked about a queue's dead letters, but for the changes of many ([`ChunkedCommand`]). Each variant names its wire
-/// command.
+/// A command for a queue's dead letters, with the name of its wire command. For bulk changes, see [`ChunkedCommand`].
 ///
 /// [`ChunkedCommand`]: crate::api::command::ChunkedCommand
 #[derive(Clone, Debug, PartialEq)]
 pub enum DeadLetterCommand {
-    /// Dlq.
+    /// `Dlq`
     List {
         queue: Arc<str>,
-        /// At most this many.
+        /// Maximum number of jobs to return.
         count: Option<usize>,
         filter: DlqFilter,
     },
-    /// GetDlqStats.
+    /// `GetDlqStats`
     Stats { queue: Arc<str> },
-    /// RemoveDlqJob.
+    /// `RemoveDlqJob`
     Remove { queue: Arc<str>, id: JobId },
-    /// GetDlqConfig.
+    /// `GetDlqConfig`
     Config { queue: Arc<str> },
-    /// SetDlqConfig.
+    /// `SetDlqConfig`
     Configure {
         queue: Arc<str>,
-        /// What changes.
+        /// The settings to change.
         patch: DlqPatch,
     },
 }
 
-/// Which dead letters Dlq and RetryDlq mean; all given parts must hold.
+/// Selects dead letters for `Dlq` and `RetryDlq`. A job must match every field that is set.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct DlqFilter {
-    /// The exact reason.
+    /// Must match the failure reason exactly.
     pub reason: Option<String>,
-    /// Entered at or before.
+    /// Selects jobs that entered the DLQ at or before this time.
     pub older_than: Option<Timestamp>,
-    /// Entered at or after.
+    /// Selects jobs that entered the DLQ at or after this time.
     pub newer_than: Option<Timestamp>,
-    /// Skip this many.
     pub offset: usize,
-    /// At most this many.
     pub limit: Option<usize>,
 }
 
-/// A change of what is set; only given parts change.
+/// A partial update of a [`DlqConfig`]. Fields that are `None` stay unchanged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DlqPatch {
-    /// See [`DlqConfig`].
     pub auto_retry: Option<bool>,
-    /// From 0.
+    /// At least 0.
     pub auto_retry_interval: Option<Millis>,
-    /// See [`DlqConfig`].
     pub max_auto_retries: Option<u32>,
-    /// From 0; `Some(None)` = never.
+    /// At least 0. `Some(None)` means that dead letters never expire.
     pub max_age: Option<Option<Millis>>,
-    /// From 1.
+    /// At least 1.
     pub max_entries: Option<u32>,
 }
 
 impl DlqPatch {
-    /// What is given, in the names of SetDlqConfig.
+    /// Returns the fields that are set, under their `SetDlqConfig` names.
     pub(crate) fn given(&self) -> Vec<(&'static str, Option<Field>)> {
         let mut given = Vec::new();
         given.extend(self.auto_retry.map(|value| ("autoRetry", Some(value.into()))));

@@ -1,4 +1,4 @@
-//! Commands about the groups of a queue.
+//! Commands for the groups of a queue.
 
 use crate::model::settings::Rate;
 use crate::time::Millis;
@@ -6,39 +6,39 @@ use std::sync::Arc;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum GroupCommand {
-    /// GetGroupsJobsCount.
+    /// `GetGroupsJobsCount`
     JobsOfAll { queue: Arc<str> },
-    /// One of a single group.
+    /// A command for a single group.
     Of { queue: Arc<str>, group: Arc<str>, about: GroupAction },
 }
 
-/// A question about one group or a change of it; each variant names its wire command.
+/// A query or change for one group, with the name of its wire command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupAction {
-    /// GetGroupJobsCount.
+    /// `GetGroupJobsCount`
     JobsCount,
-    /// GetGroupActiveCount.
+    /// `GetGroupActiveCount`
     ActiveCount,
-    /// SetGroupRateLimit.
+    /// `SetGroupRateLimit`
     SetRate(Rate),
-    /// GetGroupRateLimit.
+    /// `GetGroupRateLimit`
     Rate,
-    /// RemoveGroupRateLimit.
+    /// `RemoveGroupRateLimit`
     RemoveRate,
-    /// GetGroupRateLimitTtl: 0 until so many jobs were started in the window.
+    /// `GetGroupRateLimitTtl`. The TTL is 0 until the given number of jobs have started in the rate window.
     RateTtl(Option<u64>),
-    /// SetGroupConcurrency, at least 1.
+    /// `SetGroupConcurrency`. The limit is at least 1.
     SetConcurrency(u64),
-    /// GetGroupConcurrency.
+    /// `GetGroupConcurrency`
     Concurrency,
-    /// RemoveGroupConcurrency.
+    /// `RemoveGroupConcurrency`
     RemoveConcurrency,
-    /// PauseGroup.
+    /// `PauseGroup`
     Pause,
-    /// ResumeGroup.
+    /// `ResumeGroup`
     Resume,
-    /// IsGroupPaused.
+    /// `IsGroupPaused`
     IsPaused,
-    /// RateLimitGroup: nothing of it for so long, at least 1 ms.
+    /// `RateLimitGroup`: delivers none of the group's jobs for this duration, which is at least 1ms.
     Hold(Millis),
 }

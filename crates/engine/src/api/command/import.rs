@@ -10,7 +10,7 @@ use crate::model::rows::Ending;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
-/// One thing to import. The caller leaves out what the import log already has; the engine logs what it imports.
+/// One item to import. The caller omits items that are already in the import log, and the engine logs what it imports.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ImportItem {
     Job(Box<ImportedJob>),
@@ -29,7 +29,7 @@ pub enum ImportItem {
 #[derive(Clone, Debug, PartialEq)]
 pub struct SourceJob {
     pub id: JobId,
-    /// The name of its queue here.
+    /// The name of the job's queue in Onceover.
     pub queue: Arc<str>,
     pub has_custom_id: bool,
     pub log_entry: ImportLogEntry,
@@ -127,7 +127,7 @@ pub enum ImportOutcome {
     PossiblyCompleted,
     /// The job waits for a job that cannot be imported because its ID is in use.
     DependencyIdInUse(JobId),
-    /// The queue has as many dead letters as it keeps.
+    /// The queue has reached its limit of dead letters.
     DeadLettersFull,
     TooManySchedules,
     /// The engine rejected a schedule for this reason.

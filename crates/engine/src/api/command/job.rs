@@ -1,4 +1,4 @@
-//! Changes of a single job.
+//! Commands that change a single job.
 
 use crate::api::worker_command::Claim;
 use crate::model::ids::{Generation, JobId};
@@ -8,46 +8,41 @@ use crate::model::moving::MoveVersion;
 use crate::time::Millis;
 use std::sync::Arc;
 
-/// A change of one job. Each variant names its wire command; those of the app say so.
+/// A change to one job. Variants are named after their wire commands, unless documented otherwise.
 #[derive(Clone, Debug, PartialEq)]
 pub enum JobCommand {
     Progress {
         id: JobId,
-        /// Clamped to 0 to 100.
+        /// Clamped to the range 0 to 100.
         progress: f64,
-        /// None = keep; `Some(None)` = clear.
+        /// `None` keeps the current message, and `Some(None)` clears it.
         message: Option<Option<String>>,
     },
     Update {
         id: JobId,
-        /// Its new payload.
         data: Option<Payload>,
     },
     ChangePriority {
         id: JobId,
-        /// As in an add of such a job: with a group or without.
+        /// Has the same range as in an add, which depends on whether the job has a group.
         priority: i64,
-        /// None = as it was.
+        /// `None` keeps the current value.
         lifo: Option<bool>,
     },
     ChangeDelay {
-        /// The job and its token.
         claim: Claim,
-        /// From now.
+        /// Relative to the current time.
         delay: Millis,
     },
     MoveToDelayed {
-        /// The job and its token.
         claim: Claim,
-        /// From now.
+        /// Relative to the current time.
         delay: Millis,
     },
     MoveToWait {
-        /// The job and its token.
         claim: Claim,
     },
     MoveToWaitingChildren {
-        /// The job and its token.
         claim: Claim,
     },
     Promote {
@@ -57,33 +52,30 @@ pub enum JobCommand {
         id: JobId,
     },
     Discard {
-        /// The job and its token.
         claim: Claim,
     },
     AddLog {
         id: JobId,
-        /// The line.
         message: String,
-        /// `info` when not given.
+        /// Defaults to `info`.
         level: String,
     },
     ClearLogs {
         id: JobId,
-        /// How many of the newest stay.
+        /// Number of most recent lines to keep.
         keep: usize,
     },
-    /// The app's Remove: any job that is not active, with its key.
+    /// The UI's Remove action. Removes any job that is not active, along with its key.
     RemoveJob {
         id: JobId,
     },
-    /// The app's Edit: only of a job that waits, and only while its data is what was on screen.
+    /// The UI's Edit action. Applies only if the job is waiting to run and still has the payload that the user saw.
     EditData {
         id: JobId,
-        /// Its generation that was seen.
+        /// The expected generation.
         generation: Generation,
-        /// The fingerprint of the data that was seen.
+        /// The expected fingerprint of the current payload.
         seen: u64,
-        /// Its new payload.
         data: Option<Payload>,
     },
     /// Cancels a job that has moved to another server, unless it now has anything that the copy lacks.
@@ -91,7 +83,7 @@ pub enum JobCommand {
         id: JobId,
         copied: MoveVersion,
     },
-    /// The app's Retry: a failed or completed job.
+    /// The UI's Retry action, for a failed or completed job.
     RetryJob {
         id: JobId,
     },

@@ -1,10 +1,10 @@
-//! Changes of deduplication keys.
+//! Commands that change deduplication keys.
 
 use crate::model::ids::{Generation, JobId};
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// A change of deduplication keys. Each variant names its wire command; those of the app say so.
+/// A change to a deduplication key. Variants are named after their wire commands, except for the UI's actions.
 #[derive(Clone, Debug, PartialEq)]
 pub enum KeyCommand {
     RemoveDeduplicationKey {
@@ -14,18 +14,18 @@ pub enum KeyCommand {
     RemoveJobDeduplicationKey {
         id: JobId,
     },
-    /// The app's Release: only if owner and generation are what was on screen.
+    /// The UI's Release action. Applies only if the key still has the owner that the user saw.
     ReleaseKey {
         queue: Arc<str>,
         key: Arc<str>,
-        /// The owner that was seen.
+        /// The expected owner.
         owner: JobId,
-        /// The owner's generation that was seen.
+        /// The owner's expected generation.
         generation: Generation,
     },
-    /// The app's Extend: gives a key another window, only if owner and generation are what was on screen.
+    /// The UI's Extend action. Sets a new TTL, only if the key still has the owner that the user saw.
     SetKeyWindow(WindowChange),
-    /// The app's Undo of a release: only if the key is free and the owner still has a right to it.
+    /// The UI's Undo action for a release. Applies only if the key is free and the owner is still entitled to it.
     RestoreKey {
         queue: Arc<str>,
         key: Arc<str>,
@@ -34,17 +34,17 @@ pub enum KeyCommand {
     },
 }
 
-/// Another window for a key that is what was on screen.
+/// A new TTL for a key, conditional on the key's owner.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WindowChange {
     pub queue: Arc<str>,
     pub key: Arc<str>,
-    /// The owner that was seen.
+    /// The expected owner.
     pub owner: JobId,
-    /// The owner's generation that was seen.
+    /// The owner's expected generation.
     pub generation: Generation,
-    /// The window's length from now on.
+    /// The key's TTL from now on.
     pub ttl: Option<Millis>,
-    /// Its end; none = as long as the owner lives.
+    /// The new expiration time. `None` holds the key until its owner finishes.
     pub until: Option<Timestamp>,
 }

@@ -1,35 +1,35 @@
-//! Commands about how fast jobs are delivered, and how many at once.
+//! Commands for a queue's rate limit and concurrency limit.
 
 use crate::model::settings::Rate;
 use crate::time::Millis;
 use std::sync::Arc;
 
-/// A question or change; each variant names its wire command.
+/// Variants are named after their wire commands, unless documented otherwise.
 #[derive(Clone, Debug, PartialEq)]
 pub enum LimitCommand {
-    /// RateLimit.
+    /// `RateLimit`
     SetRate {
         queue: Arc<str>,
         rate: Rate,
-        /// Only for this long, at least 1 ms; none = until it is cleared.
+        /// How long the limit applies, at least 1ms. `None` applies it until it is cleared.
         ttl: Option<Millis>,
     },
-    /// RateLimitClear.
+    /// `RateLimitClear`
     ClearRate {
         queue: Arc<str>,
     },
     SetConcurrency {
         queue: Arc<str>,
-        /// 0 = nothing is taken any more.
+        /// 0 stops all deliveries.
         limit: u64,
     },
     ClearConcurrency {
         queue: Arc<str>,
     },
-    /// GetQueueLimits.
+    /// `GetQueueLimits`
     Get {
         queue: Arc<str>,
-        /// For the time: 0 until so many tokens are used up.
+        /// The reported wait time is 0 until this many tokens have been used.
         max_jobs: Option<u64>,
     },
 }

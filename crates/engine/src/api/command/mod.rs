@@ -1,6 +1,6 @@
-//! What the engine can be asked to do, already validated in form by whoever decoded it.
+//! The commands that the engine accepts. The decoder has already validated their format.
 //!
-//! Times are milliseconds.
+//! Times are in milliseconds.
 
 mod chunked;
 mod dead_letter;
@@ -41,116 +41,103 @@ use crate::model::limits::ACKS_AT_ONCE_MAX;
 use crate::time::Millis;
 use std::sync::Arc;
 
-/// A request to the engine. Each variant names the wire command it comes from, or what its family is about.
+/// A request to the engine: a single wire command, or a family of related commands.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Command {
-    /// PUSH. `replay_of` is the app's number of the add that is repeated.
+    /// `PUSH`
     Push {
-        /// The requested job.
         add: Add,
-        /// Set by the app's Replay.
+        /// Set by the UI's Replay action to the number of the original add.
         replay_of: Option<u64>,
     },
-    /// PUSHB.
+    /// `PUSHB`
     PushBulk {
-        /// In order; the first that is refused ends the batch.
+        /// Applied in order. The first rejection ends the batch.
         adds: Vec<Add>,
     },
-    /// PUSH or PUSHB to a queue with a rule, which has given keys to the adds that it is for.
+    /// `PUSH` or `PUSHB` to a queue with a rule. The adds that the rule applies to already have their keys.
     UnderRule {
-        /// As it was when the keys were made.
+        /// The rule as it was when the keys were computed.
         rule: Arc<DeduplicationRule>,
         adds: Box<Command>,
     },
-    /// PULL, PULLB.
+    /// `PULL` or `PULLB`
     Pull(Pull),
     Ack(Ack),
-    /// ACKB.
+    /// `ACKB`
     AckBulk {
-        /// In order.
+        /// Applied in order.
         acks: Vec<Ack>,
     },
     Fail(Fail),
     JobHeartbeat(Renewal),
-    /// JobHeartbeatB.
+    /// `JobHeartbeatB`
     JobHeartbeatBulk {
-        /// Bad ones are skipped.
+        /// Invalid renewals are skipped.
         renewals: Vec<Renewal>,
     },
     ExtendLock(Renewal),
     ExtendLocks {
-        /// Bad ones are skipped.
+        /// Invalid renewals are skipped.
         renewals: Vec<Renewal>,
     },
     RegisterWorker(WorkerInfo),
-    /// Heartbeat of a registered worker.
+    /// The heartbeat of a registered worker.
     WorkerHeartbeat {
-        /// The worker.
         id: String,
-        /// Jobs it runs now.
+        /// Number of jobs that the worker is running.
         active_jobs: Option<u64>,
-        /// Jobs it completed.
+        /// Number of jobs that the worker has completed.
         processed: Option<u64>,
-        /// Jobs it failed.
+        /// Number of jobs that the worker has failed.
         failed: Option<u64>,
     },
     UnregisterWorker {
-        /// The worker.
         id: String,
     },
     ListWorkers,
-    /// The limits of a queue.
     Limit(LimitCommand),
-    /// The groups of a queue.
     Group(GroupCommand),
     Webhook(WebhookCommand),
     WaitJob {
         id: JobId,
-        /// 0 to 600,000 ms.
+        /// 0 to 600,000ms.
         timeout: Millis,
     },
-    /// Trees of jobs.
     Flow(FlowCommand),
-    /// Dead letters and what is set about them.
     Dead(DeadLetterCommand),
-    /// Cron, CronGet, CronList, CronDelete, and the app's Run now.
+    /// `Cron`, `CronGet`, `CronList`, `CronDelete`, and the UI's Run now action.
     Schedule(ScheduleCommand),
-    /// Changes of a single job.
     Job(JobCommand),
-    /// Changes of deduplication keys.
     Key(KeyCommand),
-    /// What is set on a queue.
     Queue(QueueCommand),
-    /// The rules by which queues find repeats.
     Rule(RuleCommand),
-    /// Changes of many jobs.
     Chunked(ChunkedCommand),
     /// Part of a bunqueue database. Clients cannot send this command.
     Import(Vec<ImportItem>),
-    /// Questions.
     Query(Query),
 }
 
-/// What a command can name any number of.
+/// The variable-size part of a command.
 #[derive(Clone, Copy, Debug)]
 pub enum Batch<'a> {
     Adds(&'a [Add]),
-    /// Of a tree.
+    /// The jobs of a flow.
     Planned(&'a [Planned]),
     Acks(&'a [Ack]),
     Renewals(&'a [Renewal]),
-    /// So many jobs are requested.
+    /// The number of jobs requested.
     Pull(u32),
     None,
 }
 
 impl Command {
-    /// What it names, so that its size can be told before it is applied.
+    /// Returns the command's items, so that its size is known before it is applied.
     pub fn batch(&self) -> Batch<'_> {
         match self {
             Command::Push { add, .. } => Batch::Adds(std::slice::from_ref(add)),
             Command::PushBulk { adds } => Batch::Adds(adds),
-            // Not by recursion, which would keep this from being inlined for all others.
+            // Avoids recursion, which would prevent this function from being inlined for all other commands.
             Command::UnderRule { adds, .. } => match &**adds {
                 Command::Push { add, .. } => Batch::Adds(std::slice::from_ref(add)),
                 Command::PushBulk { adds } => Batch::Adds(adds),
@@ -185,7 +172,7 @@ impl Command {
         }
     }
 
-    /// The adds that it brings, in order.
+    /// Returns the command's adds, in order.
     pub fn adds(&self) -> impl Iterator<Item = &Add> {
         let (adds, planned): (&[Add], &[Planned]) = match self.batch() {
             Batch::Adds(adds) => (adds, &[]),
@@ -195,7 +182,7 @@ impl Command {
         adds.iter().chain(planned.iter().map(|job| &job.add))
     }
 
-    /// Those of a PUSH or PUSHB, to be changed on their way.
+    /// Returns the adds of a `PUSH` or `PUSHB`, so that they can be modified before they are applied.
     pub fn adds_mut(&mut self) -> &mut [Add] {
         match self {
             Command::Push { add, .. } => std::slice::from_mut(add),
@@ -205,12 +192,12 @@ impl Command {
         }
     }
 
-    /// Whether it requests new jobs.
+    /// Returns whether the command requests new jobs.
     pub fn is_add(&self) -> bool {
         matches!(self.batch(), Batch::Adds(_) | Batch::Planned(_))
     }
 
-    /// Whether it may be done in chunks, with others' commands in between; its answer comes after the last one.
+    /// Returns whether the command may run in chunks, interleaved with other commands. If so, it responds after the last chunk.
     pub fn is_chunked(&self) -> bool {
         matches!(self, Command::Chunked(_) | Command::Rule(RuleCommand::Set(_) | RuleCommand::Remove { .. }))
             || matches!(self.batch(), Batch::Acks(acks) if acks.len() > ACKS_AT_ONCE_MAX)

@@ -1,19 +1,18 @@
-//! Questions about jobs, queues and keys.
+//! Queries for jobs, queues and keys.
 
 use crate::api::view::KeyFilter;
 use crate::model::ids::JobId;
 use crate::model::job_state::ListState;
 use std::sync::Arc;
 
-/// A question, which changes nothing. Each variant names its wire command.
+/// A read-only request. Variants are named after their wire commands, unless documented otherwise.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Query {
     GetJob {
         id: JobId,
     },
-    /// GetJobByCustomId: the live job only.
+    /// Finds only an unfinished job.
     GetJobByCustomId {
-        /// The custom id.
         id: JobId,
     },
     GetState {
@@ -27,15 +26,13 @@ pub enum Query {
     },
     GetJobs {
         queue: Arc<str>,
-        /// Empty = all.
+        /// Empty selects all states, unless `unknown_state` is set.
         states: Vec<ListState>,
-        /// Whether a state was named that does not exist, which lists nothing.
+        /// Whether the request named a state that does not exist. Such a state matches no jobs.
         unknown_state: bool,
-        /// Skip this many.
         offset: usize,
-        /// At most this many.
         limit: usize,
-        /// Oldest first.
+        /// Whether to list the oldest jobs first.
         ascending: bool,
     },
     GetJobCounts {
@@ -49,9 +46,9 @@ pub enum Query {
     },
     GetLogs {
         id: JobId,
-        /// First line.
+        /// Index of the first line.
         start: usize,
-        /// Last line, inclusive; negative = none.
+        /// Index of the last line, inclusive. A negative index selects no lines.
         end: Option<i64>,
     },
     GetDeduplicationJobId {
@@ -60,9 +57,7 @@ pub enum Query {
     },
     ListDeduplicationKeys {
         filter: Box<KeyFilter>,
-        /// Skip this many.
         offset: usize,
-        /// At most this many.
         limit: usize,
     },
     IsPaused {
@@ -72,6 +67,6 @@ pub enum Query {
     GetStallConfig {
         queue: Arc<str>,
     },
-    /// Metrics, Stats: totals of the broker.
+    /// `Metrics` and `Stats`: broker-wide totals.
     Totals,
 }

@@ -1,10 +1,10 @@
-//! What is set on a whole queue.
+//! Commands that change a queue's settings.
 
 use crate::api::notice::Field;
 use crate::time::Millis;
 use std::sync::Arc;
 
-/// A change of a queue's settings. Each variant names its wire command.
+/// Variants are named after their wire commands.
 #[derive(Clone, Debug, PartialEq)]
 pub enum QueueCommand {
     Pause {
@@ -15,26 +15,22 @@ pub enum QueueCommand {
     },
     SetStallConfig {
         queue: Arc<str>,
-        /// What changes.
+        /// The settings to change.
         patch: StallPatch,
     },
 }
 
-/// A change of a queue's stall configuration; only given parts change.
+/// A partial update of a queue's `StallConfig`, which documents the fields. Fields that are `None` stay unchanged.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct StallPatch {
-    /// Take part in stall detection.
     pub enabled: Option<bool>,
-    /// Silence after which a job counts as stalled.
     pub stall_interval: Option<Millis>,
-    /// Stalls at which the job fails for good.
     pub max_stalls: Option<u32>,
-    /// Time after the start in which nothing is checked.
     pub grace_period: Option<Millis>,
 }
 
 impl StallPatch {
-    /// What is given, in the names of SetStallConfig.
+    /// Returns the fields that are set, under their `SetStallConfig` names.
     pub(crate) fn given(&self) -> Vec<(&'static str, Option<Field>)> {
         let mut given = Vec::new();
         given.extend(self.enabled.map(|value| ("enabled", Some(value.into()))));

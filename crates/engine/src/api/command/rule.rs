@@ -1,17 +1,16 @@
-//! Commands about the rules by which queues find repeats.
+//! Commands for deduplication rules.
 
 use crate::model::deduplication_rule::DeduplicationRule;
 use std::sync::Arc;
 
-/// A question or change; each variant names its wire command.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RuleCommand {
-    /// SetDeduplicationRule: in place of the queue's rule before.
+    /// `SetDeduplicationRule`: replaces the queue's previous rule.
     Set(Arc<DeduplicationRule>),
-    /// GetDeduplicationRule.
+    /// `GetDeduplicationRule`
     Get { queue: Arc<str> },
-    /// ListDeduplicationRules.
+    /// `ListDeduplicationRules`
     List,
-    /// RemoveDeduplicationRule: its keys become free, jobs stay.
+    /// `RemoveDeduplicationRule`: releases the rule's keys and keeps the jobs.
     Remove { queue: Arc<str> },
 }

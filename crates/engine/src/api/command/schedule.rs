@@ -1,44 +1,42 @@
-//! Commands about schedules.
+//! Schedule commands.
 
 use crate::model::job_spec::Payload;
 use crate::model::schedule::Rule;
 use std::sync::Arc;
 
-/// What can be asked about schedules.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ScheduleCommand {
-    /// Cron.
+    /// `Cron`
     Save(Box<SaveSchedule>),
-    /// CronGet.
+    /// `CronGet`
     Get {
-        /// The schedule.
+        /// The schedule's name.
         name: Arc<str>,
     },
-    /// CronList.
+    /// `CronList`
     List,
-    /// CronDelete.
+    /// `CronDelete`
     Delete {
-        /// The schedule.
+        /// The schedule's name.
         name: Arc<str>,
     },
     /// Deletes a schedule that has moved to another server, unless it has been edited since it was copied.
     RemoveMoved { rule: Arc<Rule>, data: Option<Payload> },
-    /// The app's Run now: one more firing, which neither counts nor moves the next one.
+    /// The UI's Run now action. The extra run is not counted and does not move the next run.
     RunNow {
-        /// The schedule.
+        /// The schedule's name.
         name: Arc<str>,
     },
 }
 
-/// Cron: creates a schedule or changes the one of that name.
+/// `Cron`: creates a schedule, or updates the schedule with the same name.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SaveSchedule {
-    /// The request.
     pub rule: Arc<Rule>,
     /// The payload of each job.
     pub data: Option<Payload>,
-    /// The first run is now; only of a new schedule.
+    /// Whether the first run is due immediately. Applies only to a new schedule.
     pub immediately: bool,
-    /// `preventOverlap: true` was requested in words: a change takes the job back that still waits.
+    /// Whether the request explicitly set `preventOverlap: true`. If so, an update removes the schedule's job if it is still queued.
     pub takes_back: bool,
 }

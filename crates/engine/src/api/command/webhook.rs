@@ -1,49 +1,48 @@
-//! Commands about webhooks.
+//! Webhook commands.
 
 use crate::model::webhook::{Reach, Secret, WebhookEvent};
 use std::sync::Arc;
 
-/// AddWebhook.
+/// The arguments of `AddWebhook`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NewWebhook {
-    /// A URL with `http` or `https`, at most 2,048 characters.
+    /// An `http` or `https` URL of at most 2,048 characters.
     pub url: Arc<str>,
-    /// Where it leads.
+    /// The kind of address that `url` points to.
     pub reach: Reach,
-    /// Empty = it is never called.
+    /// If empty, the webhook is never called.
     pub events: Vec<WebhookEvent>,
-    /// None = of all queues.
+    /// `None` selects all queues.
     pub queue: Option<Arc<str>>,
-    /// Calls are signed with it.
+    /// The key for signing requests.
     pub secret: Option<Secret>,
 }
 
-/// What can be asked about webhooks.
 #[derive(Clone, Debug, PartialEq)]
 pub enum WebhookCommand {
     Add(NewWebhook),
-    /// RemoveWebhook.
+    /// `RemoveWebhook`
     Remove {
         id: Arc<str>,
     },
-    /// ListWebhooks.
+    /// `ListWebhooks`
     List,
-    /// SetWebhookEnabled.
+    /// `SetWebhookEnabled`
     SetEnabled {
         id: Arc<str>,
-        /// Whether it is called.
+        /// A disabled webhook is not called.
         enabled: bool,
     },
-    /// The broker's own: what came of calls. Of a webhook that is gone nothing is noted.
+    /// Internal to the broker: records the results of webhook calls. Ignored if the webhook no longer exists.
     Called {
         id: Arc<str>,
-        /// For what; none = for several things.
+        /// `None` if the calls were for several events.
         event: Option<WebhookEvent>,
-        /// Calls that were taken.
+        /// Number of calls that the receiver accepted.
         successes: u64,
-        /// Calls that were given up.
+        /// Number of calls that failed permanently.
         failures: u64,
-        /// Why the last one was given up.
+        /// The error of the last call that failed permanently.
         error: Option<String>,
     },
 }

@@ -1,4 +1,4 @@
-//! Which texts are patterns, and which moments they name around changes of the clock.
+//! Tests for cron pattern parsing, and for occurrences around daylight saving time changes.
 
 use super::{Pattern, Zone, Zones};
 use crate::time::Timestamp;
@@ -8,7 +8,7 @@ fn moment(text: &str) -> Timestamp {
     Timestamp(DateTime::parse_from_rfc3339(text).unwrap().timestamp_millis())
 }
 
-/// The next moments after `from`, as the zone's clock shows them, each with its difference to UTC.
+/// Returns the next `count` occurrences after `from`, formatted in the zone's local time with their UTC offsets.
 fn next(text: &str, zone: &str, from: &str, count: usize) -> Vec<String> {
     let zones = Zones::default();
     let (pattern, rules) = (Pattern::parse(text, Some(zone)).unwrap(), zones.find(zone).unwrap());
@@ -74,7 +74,7 @@ fn texts_that_are_no_patterns() {
     assert!(zone("Etc/Unknown").is_err());
 }
 
-/// Two texts, the same moments.
+/// Both patterns in each pair must have the same occurrences.
 #[test]
 fn names_shortcuts_steps_and_spaces() {
     let cases = [
@@ -126,7 +126,7 @@ fn the_first_time_that_does_not_exist_comes_later_by_as_much_as_the_clock_went_a
         new_york("15,45 * * * *", 4),
         ["08 00:45 -05:00", "08 01:15 -05:00", "08 01:45 -05:00", "08 03:15 -04:00"]
     );
-    // Half an hour only.
+    // Lord Howe Island shifts its clocks by only half an hour.
     let lord_howe = |text, count| next(text, "Australia/Lord_Howe", "2026-10-03T14:30:00Z", count);
     assert_eq!(lord_howe("15 2 * * *", 2), ["04 02:45 +11:00", "05 02:15 +11:00"]);
     assert_eq!(lord_howe("15 * * * *", 3), ["04 01:15 +10:30", "04 02:45 +11:00", "04 03:15 +11:00"]);
@@ -151,7 +151,7 @@ fn a_time_that_exists_twice_comes_once_unless_an_interval_is_meant() {
     assert_eq!(lord_howe("45 * * * *", 3), ["05 01:45 +11:00", "05 01:45 +10:30", "05 02:45 +10:30"]);
 }
 
-/// Whoever looks between the change and the moment that a skipped time comes at sees the same as who looked before.
+/// A query between a clock change and the shifted run of a skipped time must return the same result as a query before the change.
 #[test]
 fn the_next_moment_does_not_depend_on_when_one_looks() {
     for (text, zone, change) in [
@@ -174,7 +174,7 @@ fn the_next_moment_does_not_depend_on_when_one_looks() {
     }
 }
 
-/// British Columbia keeps its summer time, which older rules do not know.
+/// British Columbia stays on daylight saving time, which older time zone databases do not reflect.
 #[test]
 fn nine_in_vancouver_is_nine() {
     assert_eq!(next("0 9 * * *", "America/Vancouver", "2026-12-21T00:00:00Z", 1), ["21 09:00 -07:00"]);
@@ -182,7 +182,7 @@ fn nine_in_vancouver_is_nine() {
 
 #[test]
 fn rules_are_given_and_the_first_that_know_a_zone_count() {
-    // The rules of a zone file with one offset: UTC+5, as `zic` writes them.
+    // The rules of a zone file with the single offset UTC+5, as `zic` writes them.
     let moved = Zone::new("here", jiff::tz::TimeZone::posix("<+05>-5").unwrap());
     let zones =
         Zones::new(moved, "of a test", vec![jiff::tz::TimeZoneDatabase::none(), Zones::default().named[0].clone()]);

@@ -1,8 +1,7 @@
-//! The fields of a cron text, each as the set of values it means.
+//! Parses each field of a cron expression into the set of values that it matches.
 //!
-//! Lists, ranges, steps and names are taken as bunqueue 2.9.5 was observed to take them: `5/10` means every tenth value
-//! from 5 to the field's end, but is refused for seconds. What other cron dialects know besides (`L`, `W`, `#`, `?`,
-//! years, `@reboot`) is refused.
+//! Lists, ranges, steps and names follow the observed behavior of bunqueue 2.9.5: `5/10` means every tenth value from 5 to the field's
+//! maximum, but is rejected for seconds. Extensions from other cron dialects (`L`, `W`, `#`, `?`, years, `@reboot`) are rejected.
 
 use super::{BadPattern, shortened};
 
@@ -34,7 +33,7 @@ const SHORTCUTS: [(&str, &str); 7] = [
     ("@hourly", "0 * * * *"),
 ];
 
-/// What a field may hold.
+/// The valid range and value names of a field.
 struct Kind {
     name: &'static str,
     min: u32,
@@ -55,16 +54,15 @@ const KINDS: [Kind; 5] = [
     kind("day of week", 0, 7, WEEKDAYS),
 ];
 
-/// The values of a field: bit 5 is set if 5 is one of them.
+/// The values that a field matches, as a bit set: bit 5 is set if the field matches 5.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Field {
     values: u64,
-    /// The field is `*` and nothing else. It matters for days of the month and weekdays: if neither field is a star, a
-    /// day that fits one of them is enough.
+    /// Whether the field is exactly `*`. If neither the day of the month nor the weekday is `*`, a date has to match only one of them.
     star: bool,
 }
 
-/// All six fields of a cron text.
+/// The six fields of a cron expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Fields {
     seconds: Field,
@@ -88,13 +86,13 @@ pub struct FieldValues {
     pub weekdays: Option<Vec<usize>>,
 }
 
-/// The text, or what a shortcut stands for.
+/// Expands a shortcut such as `@daily`. Returns any other text unchanged.
 fn meaning(text: &str) -> &str {
     let known = SHORTCUTS.iter().find(|(name, _)| name.eq_ignore_ascii_case(text.trim()));
     known.map_or(text, |(_, meaning)| meaning)
 }
 
-/// Reads a text of five or six fields, or a shortcut.
+/// Parses an expression with five or six fields, or a shortcut.
 pub(super) fn read(text: &str) -> Result<Fields, BadPattern> {
     let parts: Vec<&str> = meaning(text).split_whitespace().collect();
     let (seconds, rest) = match parts.len() {
@@ -114,14 +112,14 @@ pub(super) fn read(text: &str) -> Result<Fields, BadPattern> {
 }
 
 impl Fields {
-    /// Whether no day of any year fits, as for 30 February.
+    /// Returns whether no date in any year matches, as with February 30.
     pub(super) fn never(&self) -> bool {
         let first_day = self.days.values.trailing_zeros();
         let is_long_enough = |(at, days): (usize, &u32)| self.months.values >> (at + 1) & 1 == 1 && *days >= first_day;
         self.weekdays.star && !MONTH_DAYS.iter().enumerate().any(is_long_enough)
     }
 
-    /// Whether every hour or every minute is meant: an interval, not a time of day.
+    /// Returns whether the pattern matches every hour or every minute, which makes it an interval instead of a time of day.
     pub(super) fn interval(&self) -> bool {
         self.hours.values == all(&KINDS[1]) || self.minutes.values == all(&KINDS[0])
     }
@@ -145,7 +143,7 @@ impl Fields {
         }
     }
 
-    /// The cron text of these fields with stars and lists of numbers only.
+    /// Returns the equivalent cron expression that uses only `*` and lists of numbers.
     pub(super) fn normal(&self) -> String {
         let Fields { seconds, minutes, hours, days, months, weekdays } = self;
         [seconds, minutes, hours, days, months, weekdays].map(Field::normal).join(" ")
@@ -205,13 +203,13 @@ fn field(text: &str, kind: &Kind) -> Result<Field, BadPattern> {
         }
     }
     if kind.max == 7 {
-        // 7 is Sunday as well.
+        // 7 also means Sunday.
         field.values = (field.values | field.values >> 7 & 1) & 0x7f;
     }
     Ok(field)
 }
 
-/// Digits only: no sign, no blank. What does not fit becomes `u32::MAX`, which is too large for any field.
+/// Parses digits only, with no sign or whitespace. Returns `u32::MAX` on overflow, which is out of range for every field.
 fn number(text: &str) -> Option<u32> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     is_number.then(|| text.parse().unwrap_or(u32::MAX))

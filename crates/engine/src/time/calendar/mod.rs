@@ -1,12 +1,12 @@
-//! Calendar patterns: which moments a cron text names, in which time zone (docs/queues.md, "Schedules").
+//! Cron patterns and their occurrences in a time zone (docs/queues.md, "Schedules").
 //!
-//! The grammar is bunqueue's and is read in `calendar/fields.rs`. The search through the calendar is a library's; which
-//! moments a time of day means where the clock is changed is decided here, as bunqueue decides it:
+//! The grammar is bunqueue's and is parsed in `calendar/fields.rs`. A library searches the calendar. This module resolves local times
+//! around clock changes, in the same way as bunqueue:
 //!
-//! - Of the times that do not exist that day (the clock went ahead) the first comes later by as much as the clock went ahead,
-//!   unless another comes before that.
-//! - A time that exists twice (the clock went back) comes once, the first time; but both times where every hour or every
-//!   minute is meant, for these patterns mean an interval.
+//! - If the clock moves forward, the first skipped occurrence is delayed by the size of the change, unless another occurrence
+//!   comes before that.
+//! - If the clock moves back, a repeated local time occurs only the first time. Patterns that match every hour or every minute
+//!   are intervals, so they occur both times.
 
 mod fields;
 pub(crate) mod zones;
@@ -24,14 +24,14 @@ use std::sync::Arc;
 pub use fields::FieldValues;
 pub use zones::{Zone, Zones};
 
-/// Longest time by which a zone's clock is set ahead or back; the longest of today is two hours.
+/// The largest supported clock change in either direction. The largest in use today is two hours.
 const CLOCK_CHANGE_MAX: TimeDelta = TimeDelta::hours(3);
-/// Times of day checked for one answer: every second of such a change, twice.
+/// Maximum number of local times checked in one search: twice the number of seconds in the largest clock change.
 const STEPS_MAX: usize = 2 * 3 * 3_600;
-/// Longest text in bytes; all that is useful is far shorter.
+/// Maximum length of an expression in bytes. Useful expressions are far shorter.
 const TEXT_MAX: usize = 1_024;
 
-/// A cron text and the name of the zone it is meant in. Equal when both texts are.
+/// A cron expression and the name of its time zone. Two patterns are equal if both strings are equal.
 #[derive(Clone)]
 pub struct Pattern {
     text: Arc<str>,
@@ -39,17 +39,17 @@ pub struct Pattern {
     search: Arc<Search>,
 }
 
-/// What is prepared once for each pattern.
+/// Search data that is computed once per pattern.
 struct Search {
     cron: Cron,
     fields: fields::Fields,
-    /// Every hour or every minute is meant.
+    /// Whether the pattern matches every hour or every minute.
     interval: bool,
-    /// The occurrences in a matching minute, hour and day.
+    /// The number of occurrences in a matching minute, hour and day.
     frequencies: [u64; 3],
 }
 
-/// Why a text is no pattern; `Display` is what clients are told, without the words before it.
+/// Why a pattern is invalid. `Display` produces the message for clients, without its prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadPattern(String);
 
@@ -60,11 +60,11 @@ impl fmt::Display for BadPattern {
 }
 
 impl Pattern {
-    /// The pattern of a text. Without a zone the broker's own is meant; whether there is one of that name is for
-    /// [`Pattern::check`] to say.
+    /// Parses a cron expression. Without a `zone`, the broker's time zone applies. The zone name is validated separately, by
+    /// [`Pattern::check`].
     ///
     /// # Errors
-    /// The text is none, or no moment ever fits it.
+    /// Returns an error if the expression is invalid or can never match.
     pub fn parse(text: &str, zone: Option<&str>) -> Result<Pattern, BadPattern> {
         if text.len() > TEXT_MAX {
             return Err(BadPattern(format!("Cron expression must have at most {TEXT_MAX} characters")));
@@ -79,20 +79,20 @@ impl Pattern {
         Ok(Pattern { text: Arc::from(text), zone: zone.map(Arc::from), search })
     }
 
-    /// The text as it was given.
+    /// Returns the expression as the client sent it.
     pub fn text(&self) -> &Arc<str> {
         &self.text
     }
 
-    /// The zone's name as it was given.
+    /// Returns the time zone name as the client sent it.
     pub fn zone(&self) -> Option<&Arc<str>> {
         self.zone.as_ref()
     }
 
-    /// Whether its zone is known.
+    /// Checks that the pattern's time zone exists.
     ///
     /// # Errors
-    /// It is not.
+    /// Returns an error if the zone is unknown.
     pub fn check(&self, zones: &Zones) -> Result<(), BadPattern> {
         self.zone.as_ref().map_or(Ok(()), |name| zones.check(name))
     }
@@ -102,10 +102,10 @@ impl Pattern {
         self.search.fields.values()
     }
 
-    /// The first moment after `after`, in whole seconds; none when the calendar ends before it. It is the same from wherever one
-    /// looks, as long as no moment lies in between.
+    /// Returns the first occurrence after `after`, on a whole second, or `None` if the calendar ends first. The result is the same for
+    /// every `after` between two consecutive occurrences.
     pub fn next(&self, after: Timestamp, zones: &Zones) -> Option<Timestamp> {
-        // A name that was known when it was saved may be missing on another machine.
+        // A zone that existed when the pattern was saved may be missing on another machine.
         let named = self.zone.as_ref().and_then(|name| zones.find(name));
         let next = self.next_second(after.0.div_euclid(1_000), named.as_ref().unwrap_or(&zones.own.rules));
         next.map(|second| Timestamp(second.saturating_mul(1_000)))
@@ -124,7 +124,7 @@ impl Pattern {
             let at = jiff::Timestamp::from_second(at.timestamp()).ok()?;
             Some(zone.to_offset(at).seconds())
         };
-        // Times of day that the clock will pass a second time, or that it passed by, lie before the time of day that it is now.
+        // Start from the lowest nearby offset, because repeated and skipped local times can precede the current local time.
         let around = [Some(utc), utc.checked_sub_signed(CLOCK_CHANGE_MAX), utc.checked_add_signed(CLOCK_CHANGE_MAX)];
         let lowest = around.into_iter().flatten().filter_map(shift).min()?;
         let mut time = utc.naive_utc().checked_add_signed(TimeDelta::seconds(lowest.into()))?;
@@ -141,7 +141,7 @@ impl Pattern {
         best
     }
 
-    /// The moments after `after` that a time of day means, and whether every later time of day means later ones.
+    /// Returns the instants after `after` that a local time maps to, and whether all later local times map to later instants.
     fn moments(
         &self,
         zone: &TimeZone,
@@ -157,8 +157,8 @@ impl Pattern {
             AmbiguousOffset::Fold { before, after: second } => {
                 ([later(before), later(second).filter(|_| self.search.interval)], later(before).is_some())
             }
-            // The clock went ahead over it: it is read with the difference to UTC from before. Of these the first counts, so once
-            // the clock is past the change, only what is in the minute of that one is left to come.
+            // The clock skipped this time, so use the UTC offset from before the change. Only the first skipped occurrence counts, so
+            // after the change, only occurrences in the same minute as that one remain.
             AmbiguousOffset::Gap { before, .. } => {
                 let at = later(before).filter(|at| {
                     let change = change_before(zone, *at);
@@ -171,14 +171,14 @@ impl Pattern {
     }
 }
 
-/// When the clock was changed last, at this moment or before.
+/// Returns the time of the last clock change at or before `at`.
 fn change_before(zone: &TimeZone, at: i64) -> i64 {
     let until = jiff::Timestamp::from_second(at.saturating_add(1)).ok();
     let change = until.and_then(|until| zone.preceding(until).next());
     change.map_or(i64::MAX, |change| change.timestamp().as_second())
 }
 
-/// A client's text, as much of it as an error needs.
+/// Truncates client input for use in an error message.
 fn shortened(text: &str) -> String {
     text.chars().take(80).collect()
 }
@@ -195,7 +195,7 @@ impl fmt::Debug for Pattern {
     }
 }
 
-/// A pattern as it is stored.
+/// The serialized form of a pattern.
 #[derive(Serialize, Deserialize)]
 struct Stored {
     text: Arc<str>,

@@ -1,11 +1,10 @@
-//! Time zones and their rules. The rules are given to the engine: it reads no file and asks no clock for them.
+//! Time zones and their rules. The caller passes the rules in, because the engine reads no files and no clock.
 
 use super::{BadPattern, shortened};
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 use std::fmt;
 use std::sync::Arc;
 
-/// A time zone: its name and its rules.
 #[derive(Clone, PartialEq)]
 pub struct Zone {
     name: Arc<str>,
@@ -17,7 +16,6 @@ impl Zone {
         Zone { name: Arc::from(name), rules }
     }
 
-    /// Coordinated universal time.
     pub fn utc() -> Zone {
         Zone::new("UTC", TimeZone::UTC)
     }
@@ -36,11 +34,11 @@ impl fmt::Debug for Zone {
 /// The time zones that patterns can use.
 #[derive(Clone, Debug)]
 pub struct Zones {
-    /// The zone of patterns that name none.
+    /// The zone for patterns that do not specify one.
     pub own: Zone,
-    /// Where the rules of named zones come from, as a text for people.
+    /// A human-readable description of where the rules for named zones come from.
     pub rules: Arc<str>,
-    /// The databases in which names are looked up; the first that knows a name counts.
+    /// The databases for looking up zone names. The first one that contains a name is used.
     pub named: Vec<TimeZoneDatabase>,
 }
 
@@ -49,15 +47,15 @@ impl Zones {
         Zones { own, rules: Arc::from(rules), named }
     }
 
-    /// The rules of a name; upper and lower case are the same.
+    /// Looks up a zone by name, ignoring case.
     pub fn find(&self, name: &str) -> Option<TimeZone> {
         self.named.iter().find_map(|rules| rules.get(name).ok()).filter(|rules| !rules.is_unknown())
     }
 
-    /// Whether there is a zone of this name.
+    /// Checks that a zone with this name exists.
     ///
     /// # Errors
-    /// There is none.
+    /// Returns an error if the zone is unknown.
     pub fn check(&self, name: &str) -> Result<(), BadPattern> {
         match self.find(name) {
             Some(_) => Ok(()),
@@ -66,7 +64,7 @@ impl Zones {
     }
 }
 
-/// UTC, and the rules that are built into the program: the same on every machine.
+/// Uses UTC and the bundled time zone database, which are the same on every machine.
 impl Default for Zones {
     fn default() -> Zones {
         Zones::new(Zone::utc(), "built in", vec![TimeZoneDatabase::bundled()])
