@@ -1,6 +1,6 @@
-//! Bytes per waiting job and per live key, counted where memory is requested.
+//! Measures the bytes requested from the allocator per waiting job and per held key.
 //!
-//! What the allocator itself adds (about 16 bytes an allocation, of which a job has one or two) and the log of adds come on top;
+//! This excludes the add log and the allocator's overhead (about 16 bytes per allocation, with one or two allocations per job).
 //! `onceover-bench scale` measures the whole process.
 
 use onceover_engine::api::command::{ChunkedCommand, Command};
@@ -19,11 +19,11 @@ const MANY: usize = 100_000;
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 const PAYLOAD: [u8; 100] = [b'x'; 100];
 
-/// A waiting job, with its payload of 100 bytes.
+/// A waiting job with a 100-byte payload.
 const JOB_BYTES_MAX: usize = 400;
-/// What a key with a window adds to its owner, if its text is short.
+/// The additional cost of a short key with a TTL.
 const KEY_BYTES_MAX: usize = 150;
-/// What is kept of a job that is gone: places in indexes, for the next ones.
+/// What remains after a job is removed: index capacity that later jobs reuse.
 const REST_BYTES_MAX: usize = 40;
 
 fn fill(engine: &mut Engine, with_key: bool) {
@@ -32,7 +32,7 @@ fn fill(engine: &mut Engine, with_key: bool) {
         let add = |at: usize| Add {
             dedup_key: with_key.then(|| Arc::from(format!("user-{:06}", batch * 1_000 + at))),
             data: Some(Arc::from(PAYLOAD)),
-            // Every add of a client brings a request of its own.
+            // Each add from a client has its own spec.
             ..Add::new(JobSpec { dedup: dedup.clone(), ..JobSpec::new("queue", "job") })
         };
         run(engine, Command::PushBulk { adds: (0..1_000).map(add).collect() });
@@ -46,14 +46,14 @@ fn run(engine: &mut Engine, command: Command) {
     engine.committed();
 }
 
-/// Bytes a job takes while it waits, and what is left of it afterwards.
+/// Returns the bytes per waiting job, and the bytes per job that remain after draining the queue.
 fn bytes_per_job(with_key: bool) -> (usize, usize) {
     let before = HEAP.current_usage();
     let mut engine = Engine::new(EngineConfig::default(), 1);
     fill(&mut engine, with_key);
     let full = (HEAP.current_usage() - before) / MANY;
     run(&mut engine, Command::Chunked(ChunkedCommand::Drain { queue: Arc::from("queue") }));
-    // It goes on in parts, each due at once.
+    // Drain runs in chunks, each due immediately.
     while engine.next_deadline().is_some_and(|due| due.is_due(NOW)) {
         engine.tick(NOW, &mut Effects::default());
         engine.committed();
@@ -63,7 +63,7 @@ fn bytes_per_job(with_key: bool) -> (usize, usize) {
     (full, rest)
 }
 
-/// One test, because all of a program count together.
+/// This must be the only test in the binary, because the allocator counts the whole process.
 #[test]
 fn a_job_and_a_key_take_so_many_bytes() {
     let (job, rest) = bytes_per_job(false);

@@ -1,5 +1,4 @@
-//! The add path (docs/dedup.md, "How the broker handles an add"): a plan (`plan.rs`), then its carrying out, in one step that nothing interleaves
-//! with.
+//! The add path (docs/dedup.md, "How the broker handles an add"): plans an add (`plan.rs`) and applies the plan in one atomic step.
 
 use crate::api::effects::{AddRecord, Decision, Effects, Output};
 use crate::api::event::{Event, EventKind};
@@ -17,7 +16,7 @@ use crate::time::Timestamp;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Where an add comes from, for the log.
+/// The origin of an add, for the add log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Source {
     pub(crate) origin: Origin,
@@ -25,7 +24,7 @@ pub(crate) struct Source {
     pub(crate) replay_of: Option<u64>,
 }
 
-/// What goes before a new job is made.
+/// The jobs to remove before a new job is created.
 struct Before {
     replaced: Option<Generation>,
     retired: Option<Generation>,
@@ -47,8 +46,8 @@ impl Engine {
             .map(Reply::Added)
     }
 
-    /// PUSHB: everything is checked before anything is stored; then one by one, and the first refusal ends the batch while
-    /// what came before it stays.
+    /// Handles PUSHB. Validates all adds before storing any, then applies them in order. The first rejection ends the batch, but earlier
+    /// adds are kept.
     pub(crate) fn push_bulk(
         &mut self,
         now: Timestamp,
@@ -74,7 +73,7 @@ impl Engine {
         effects.handled += adds.len();
         let mut added = Vec::with_capacity(adds.len());
         for (at, add) in adds.into_iter().enumerate() {
-            // What came before it may have taken its parent away, or made that parent one that it would wait for.
+            // An earlier add in the batch may have removed the parent or made this add part of a dependency cycle.
             self.check_parent(&add)
                 .map_err(Rejection::from)
                 .inspect_err(|why| self.log_refused(now, source(at), &add, why, effects))?;
@@ -157,7 +156,7 @@ impl Engine {
         }
     }
 
-    /// The last step of docs/dedup.md, "How the broker handles an add": retire, insert, register or move the key.
+    /// Runs the last step of docs/dedup.md, "How the broker handles an add": removes old jobs, inserts the new one and assigns the key.
     fn create(
         &mut self,
         now: Timestamp,
@@ -191,7 +190,7 @@ impl Engine {
         Added { id, duplicate: None, replaced: replaced_id }
     }
 
-    /// A new job is counted and told.
+    /// Counts a new job, records it in the decision and emits its event.
     pub(crate) fn announce(
         &mut self,
         now: Timestamp,
@@ -209,7 +208,7 @@ impl Engine {
         id
     }
 
-    /// A pending owner goes, its custom id and its dependencies with it; the key stays for the successor.
+    /// Removes a pending owner with its custom ID and dependencies. The key stays for the job that replaces it.
     fn remove_replaced(&mut self, now: Timestamp, owner: Generation, effects: &mut Effects) -> JobId {
         let job = self.job(owner);
         let (id, queue, prev) = (job.id.clone(), job.queue, job.state_name(now));
@@ -218,7 +217,7 @@ impl Engine {
         id
     }
 
-    /// `planned` is the id of a job whose client made it but does not request it as custom id.
+    /// Inserts a new job. `planned` is an ID that the client supplied without making it a custom ID.
     pub(crate) fn insert_job(
         &mut self,
         now: Timestamp,
@@ -275,7 +274,7 @@ impl Engine {
         key
     }
 
-    /// A client whose clock is ahead holds no job back, and what repeats begins when its timing says.
+    /// Returns when a new job is due. A client clock that is ahead adds no delay, and a repeating job waits for its first occurrence.
     fn first_run_at(&self, now: Timestamp, created_at: Timestamp, add: &Add) -> Timestamp {
         let run_at = created_at.min(now).plus(add.spec.delay);
         let repeat = add.spec.rare.as_ref().and_then(|rare| rare.repeat.as_ref()).filter(|repeat| repeat.count == 0);
@@ -283,7 +282,7 @@ impl Engine {
         first.map_or(run_at, |first| first.max(run_at))
     }
 
-    /// A generated id that nobody has, not even as a custom id.
+    /// Generates an ID that is not in use, even as a custom ID.
     fn fresh_id(&mut self, now: Timestamp) -> JobId {
         loop {
             let id = self.ids.job_id(now);
@@ -293,19 +292,19 @@ impl Engine {
         }
     }
 
-    /// The add that an ended owner had stored follows now, as an ordinary add; a job id that is taken is left out, for its
-    /// data must not be lost.
+    /// Applies a finished owner's deferred add as an ordinary add. If its job ID is in use, drops the ID so that the payload is not
+    /// discarded.
     pub(crate) fn admit_stored(&mut self, now: Timestamp, mut add: Add, effects: &mut Effects) {
         let taken = !matches!(self.decide_id(add.custom_id.as_ref()), Ok(IdDecision::Free | IdDecision::Retire(_)));
         if taken {
             add.custom_id = None;
         }
         let source = Source { origin: Origin::Internal, bulk: None, replay_of: None };
-        // A refusal stands in the log of adds; there is nobody to answer.
+        // There is no client to respond to. A rejection is recorded in the add log.
         let _ = self.admit(now, source, add, effects);
     }
 
-    /// The add of a schedule's firing.
+    /// Adds the job for a schedule's run.
     pub(crate) fn admit_scheduled(
         &mut self,
         now: Timestamp,
@@ -315,8 +314,8 @@ impl Engine {
         self.admit(now, Source { origin: Origin::Internal, bulk: None, replay_of: None }, add, effects)
     }
 
-    /// The next run of a repeating job: it takes the key over, past its predecessor's window, but not from another live job:
-    /// its predecessor had lost the key to that one.
+    /// Adds the next run of a repeating job. The run takes over the key even if the previous run's TTL has not expired, unless another
+    /// unfinished job now owns the key.
     pub(crate) fn admit_repeat(&mut self, now: Timestamp, add: &Add, effects: &mut Effects) -> Generation {
         let mut decision = blank(DecisionCode::Created);
         let key_before = self.entry_of(add).map(KeySeen::from);
@@ -331,8 +330,8 @@ impl Engine {
         key
     }
 
-    /// The answer of an add that made no job, and the event about it, in the queue where the returned job lives. That job may
-    /// be gone; then its id may be another one's.
+    /// Builds the response to a deduplicated add and emits its event in the returned job's queue. That job may have been removed, and its
+    /// ID reused.
     fn deduplicated(
         &self,
         now: Timestamp,
@@ -357,7 +356,7 @@ impl Engine {
         Added { id, duplicate: Some(strategy), replaced: None }
     }
 
-    /// Counts what an add did to its key, for the app.
+    /// Updates the key's counters for the UI.
     fn count_add(&mut self, now: Timestamp, origin: Origin, entry: EntryId, decision: &Decision) {
         if matches!(decision.code, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere) {
             return;
@@ -367,7 +366,7 @@ impl Engine {
             Origin::Inspector { .. } | Origin::Internal => 0,
         };
         let Decision { code, facts, .. } = decision;
-        // What its job's id was before is no matter of the key.
+        // Reuse of a job ID is irrelevant to the key.
         let code = if *code == DecisionCode::CreatedAgain { &DecisionCode::Created } else { code };
         let absorbed = code.outcome() == Outcome::Deduplicated;
         let extended = matches!(code, DecisionCode::Extended | DecisionCode::RejectedExtend);
@@ -400,7 +399,7 @@ impl Engine {
         effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
     }
 
-    /// The add for the log, with the request that other jobs of its kind hold already.
+    /// Prepares an add for the add log by sharing its spec with existing jobs, if possible.
     fn as_kept(&self, queue: Option<QueueId>, mut add: Add) -> Add {
         let known = queue.and_then(|queue| self.queues.get(queue).known_spec(&add.spec));
         if let Some(known) = known.filter(|known| !Arc::ptr_eq(known, &add.spec)) {

@@ -1,4 +1,4 @@
-//! What an add leaves behind besides its job: the record for the app, the key's statistics, events, totals.
+//! Tests an add's side effects: its add log record, key counters, events and totals.
 
 use crate::api::command::{ChunkedCommand, JobCommand, KeyCommand, *};
 use crate::api::effects::{AddRecord, Effects, Facts, Output};
@@ -23,7 +23,7 @@ fn engine() -> Engine {
     engine
 }
 
-/// `key=k` and so on, as in the scenarios: `id`, `key`, `ttl`, `extend`, `replace`, `keep`, `hash`, `data`, `durable`, `group`.
+/// Parses scenario options such as `key=k`: `id`, `key`, `ttl`, `extend`, `replace`, `keep`, `hash`, `data`, `durable`, `group`.
 fn add(words: &str) -> Add {
     let mut spec = new_job("q");
     let (mut custom_id, mut dedup_key, mut data) = (None, None, None);

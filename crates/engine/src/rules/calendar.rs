@@ -1,4 +1,4 @@
-//! What the calendar has planned is planned anew when the clock, the machine's time zone or the rules of zones have changed.
+//! Recalculates cron run times after a change to the clock, the system time zone or the time zone rules.
 
 use crate::model::clock_error::Ahead;
 use crate::model::ids::Generation;
@@ -9,12 +9,12 @@ use crate::state::timers::Timer;
 use crate::time::calendar::Zones;
 use crate::time::{Millis, Timestamp};
 
-/// Zones differ by quarters of an hour. A clock that was ahead by less had drifted, and what it started a little early is not
-/// started again; by more it showed the time of another zone, and the right time of day is still to come.
+/// Time zones differ by multiples of 15m. A clock that was ahead by less had drifted, so a run that it started early is not repeated. A
+/// clock that was ahead by more was set to another zone, so the run's correct time is still to come.
 const DRIFT_MAX: Millis = Millis(900_000);
 
 impl Schedule {
-    /// When it is due next by the clock and the zones as they are now.
+    /// Returns the next run time according to the current clock and time zones.
     fn planned_anew(&self, now: Timestamp, zones: &Zones) -> Timestamp {
         let Timing::Calendar(pattern) = &self.rule.timing else { return self.next_run };
         if self.next_run.is_due(now) {
@@ -26,7 +26,7 @@ impl Schedule {
     }
 }
 
-/// A run that waits for a moment of the calendar and that nobody has given another time.
+/// Returns whether a job is a repeating run that is waiting for its cron time and has not been rescheduled.
 fn waits_for_calendar(job: &Job) -> bool {
     let repeat = job.spec.rare.as_ref().and_then(|rare| rare.repeat.as_ref());
     let is_untouched = job.extra.timeline.is_empty() && job.last_heartbeat == job.created_at;
@@ -34,7 +34,7 @@ fn waits_for_calendar(job: &Job) -> bool {
 }
 
 impl Engine {
-    /// From now on these zones count. Call it between two steps.
+    /// Replaces the time zones and recalculates run times. Call it between steps.
     pub fn set_zones(&mut self, now: Timestamp, zones: Zones) {
         self.config.zones = zones;
         self.plan_calendar(now);
@@ -58,7 +58,7 @@ impl Engine {
         }
     }
 
-    /// Intervals go on as if the clock had been right.
+    /// Corrects the schedules so that intervals continue as if the clock had been right.
     pub(crate) fn set_schedules_right(&mut self, ahead: Ahead) {
         let all: Vec<ScheduleId> = self.schedules.iter().map(|schedule| schedule.id).collect();
         for id in all {

@@ -1,10 +1,10 @@
-//! What concerns many jobs: commands over a whole queue, a long ACKB, the end of a connection with many jobs, locks that ran
-//! out. Done in chunks, with others' commands in between.
+//! Work on many jobs: queue-wide commands, a large ACKB, releasing a closed connection's jobs, and the lock sweep. It runs in chunks,
+//! interleaved with other commands.
 //!
-//! Whatever is in the queue at the moment of its answer counts: `Obliterate` and `Drain` go on until nothing is left, so they
-//! have happened at the moment of their answer, and what was added in between has gone with the rest. Meanwhile the queue hands
-//! nothing out. The others take what they mean at their start, and look at each job again when its turn comes. A stop in the
-//! middle leaves what was not reached yet; nobody had been answered. A chunk is committed like any other step.
+//! `Obliterate` and `Drain` continue until nothing is left, so they take effect at the time of their response and also remove jobs that
+//! were added in between. The queue delivers no jobs meanwhile. Other commands select their jobs at the start and recheck each job when
+//! they reach it. Each chunk is committed like any other step. If the broker stops midway, the remaining jobs are unchanged and no response
+//! has been sent.
 
 use crate::api::command::ChunkedCommand;
 use crate::api::effects::{Effects, Output};
@@ -23,7 +23,6 @@ use crate::time::Timestamp;
 use std::sync::Arc;
 
 impl Engine {
-    /// What is to be done for a command that concerns many jobs.
     pub(crate) fn chunked_work(&self, now: Timestamp, command: ChunkedCommand) -> ChunkedWork {
         let each = |jobs, what| ChunkedWork::Each { jobs, what, count: 0 };
         match command {
@@ -44,7 +43,7 @@ impl Engine {
         }
     }
 
-    /// Does the first chunk. The answer, if that was all.
+    /// Runs the first chunk. Returns the response if that finishes the work.
     pub(crate) fn begin(
         &mut self,
         now: Timestamp,
@@ -55,12 +54,12 @@ impl Engine {
         self.begin_run(now, ChunkedRun { work, asked: Some(origin), told: None }, effects)
     }
 
-    /// The jobs that a closed connection had go back.
+    /// Starts returning a closed connection's jobs to their queues.
     pub(crate) fn begin_release(&mut self, now: Timestamp, conn: ConnId, effects: &mut Effects) {
         self.begin_run(now, ChunkedRun { work: ChunkedWork::Release(conn), asked: None, told: None }, effects);
     }
 
-    /// All active jobs are checked, unless that is still being done.
+    /// Starts checking all active jobs, unless a sweep is still running.
     pub(crate) fn begin_sweep(&mut self, now: Timestamp, effects: &mut Effects) {
         if self.chunked.line.iter().any(|run| matches!(run.work, ChunkedWork::Sweep(_))) {
             return;
@@ -88,18 +87,18 @@ impl Engine {
         Some(run.work.answer())
     }
 
-    /// Whether something is still to be done in chunks.
+    /// Returns whether any chunked work is unfinished.
     pub fn has_chunked(&self) -> bool {
         !self.chunked.line.is_empty()
     }
 
-    /// From now on a chunk of it concerns `most` jobs at most, 1 or more; with none, `tick` does no chunk.
+    /// Sets the maximum number of jobs per chunk, at least 1. `None` stops `tick` from running chunks.
     pub fn pace_chunked(&mut self, most: Option<usize>) {
         self.chunked.held = most.is_none();
         self.chunked.most = most.unwrap_or(self.chunked.most).max(1);
     }
 
-    /// Does one chunk of what is still to be done. Whether there was anything.
+    /// Runs one pending chunk. Returns false if there is none or the work is paused.
     pub(crate) fn go_on(&mut self, now: Timestamp, effects: &mut Effects) -> bool {
         if self.chunked.held {
             return false;
@@ -122,7 +121,7 @@ impl Engine {
         true
     }
 
-    /// Before a stop: all jobs of ended connections go back, whatever it takes.
+    /// Returns all jobs of closed connections to their queues, however long it takes. Call it before shutdown.
     pub fn finish_releases(&mut self, now: Timestamp, effects: &mut Effects) {
         let runs = std::mem::take(&mut self.chunked.line);
         for run in runs {
@@ -133,7 +132,7 @@ impl Engine {
         }
     }
 
-    /// A queue that is being emptied hands nothing out.
+    /// Suspends or resumes delivery from a queue that is being emptied.
     fn hold(&mut self, work: &ChunkedWork, begins: bool) {
         let ChunkedWork::Empty { queue, .. } = work else { return };
         let Some(id) = self.queues.find(queue).map(|queue| queue.id) else { return };
@@ -142,7 +141,7 @@ impl Engine {
             true => queue.emptied_by += 1,
             false => queue.emptied_by -= 1,
         }
-        // Pulls that waited for a token of the queue need not be checked when it is there, or have to again.
+        // The refill timer for parked pulls must be canceled or set again.
         self.woken.push(id);
     }
 
@@ -161,7 +160,7 @@ impl Engine {
                     effects.obliterated.extend(all.then(|| Arc::clone(queue)));
                     return true;
                 };
-                // As many again as were added since the last chunk, so that it comes to its end.
+                // Remove at least twice as many jobs as were added since the last chunk, so that the command terminates.
                 let added = found.totals.pushed.saturating_sub(seen.unwrap_or(found.totals.pushed));
                 *seen = Some(found.totals.pushed);
                 let least = usize::try_from(added).map_or(usize::MAX, |added| 2 * added);
@@ -215,8 +214,8 @@ impl Engine {
         }
     }
 
-    /// As many of these as one chunk takes, `most` unless `least` is more, and whether that was all of them. Those that are
-    /// gone count, too.
+    /// Selects the jobs for one chunk: up to `most`, or `least` if that is greater. Also returns whether that was all of them. Jobs that no
+    /// longer exist count too.
     fn first_of(&self, keys: impl Iterator<Item = Generation>, most: usize, least: usize) -> (Vec<Generation>, bool) {
         let (mut part, mut bytes) = (Vec::new(), 0);
         for key in keys {
@@ -246,7 +245,7 @@ impl Engine {
         }
     }
 
-    /// Removes what is ready or delayed; keys go with their owners. How many, and whether those were the last.
+    /// Removes one chunk of ready and delayed jobs with their keys. Returns the number removed and whether they were the last.
     fn drain_some(&mut self, now: Timestamp, name: &str, least: usize) -> (usize, bool) {
         let Some(queue) = self.queues.find(name) else { return (0, true) };
         let pending = queue.ready.iter().chain(queue.delayed.iter().map(|(_, key)| *key));
@@ -257,8 +256,8 @@ impl Engine {
         (pending.len(), is_all)
     }
 
-    /// Removes jobs and keys, active jobs included; with the last of them goes what was set. Schedules that add to the queue
-    /// stay, as in 2.9.5: they are the broker's, and their next firing makes the queue anew.
+    /// Removes one chunk of jobs and keys, including active jobs. The last chunk also removes the queue's settings. Schedules are kept, as
+    /// in bunqueue 2.9.5: they belong to the broker, and their next run recreates the queue.
     fn obliterate_some(&mut self, now: Timestamp, name: &Arc<str>, least: usize) -> (usize, bool) {
         let Some(queue) = self.queues.find(name) else { return (0, true) };
         let id = queue.id;
@@ -268,7 +267,7 @@ impl Engine {
         }
         let mut removed = jobs.len();
         if is_all {
-            // Windows of jobs that were gone already.
+            // Keys with a TTL whose owners were removed earlier.
             let most = self.chunked.most.max(least).saturating_sub(removed);
             let rest: Vec<EntryId> = self.queues.get(id).keys.iter().copied().take(most).collect();
             for entry in &rest {
@@ -286,8 +285,8 @@ impl Engine {
         (removed, is_all)
     }
 
-    /// The next jobs that Clean means, oldest first. Completed ones that are still needed stay and are not checked again;
-    /// `after` is none once all were checked. And whether those are all.
+    /// Returns the next jobs for Clean, oldest first, and whether they are the last. Completed jobs that are still needed are skipped and
+    /// not checked again. `after` becomes `None` once all have been checked.
     fn to_clean(
         &self,
         name: &str,
@@ -321,7 +320,7 @@ impl Engine {
         }
     }
 
-    /// A blocked job may need the result of one of them.
+    /// Selects completed jobs, skipping those whose result a blocked job needs.
     fn completed_to_clean(
         &self,
         queue: &Queue,

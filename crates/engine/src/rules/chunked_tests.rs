@@ -1,4 +1,4 @@
-//! Commands over a whole queue while others come in between.
+//! Tests queue-wide commands that are interleaved with other commands.
 
 use crate::api::command::{ChunkedCommand, LimitCommand, Query, QueueCommand, *};
 use crate::api::effects::{Effects, Output};
@@ -16,10 +16,10 @@ use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 const NOW: Timestamp = Timestamp(1_000_000);
-/// Of a chunk.
+/// Jobs per chunk.
 const PART_JOBS: usize = 200;
 const MANY: usize = 5 * PART_JOBS / 2;
-/// Of a payload that is as much as a chunk takes.
+/// The size of a payload that fills a whole chunk.
 const PART_BYTES: usize = PART_JOBS * CHUNK_BYTES_PER_JOB;
 
 struct Stage {
@@ -29,7 +29,7 @@ struct Stage {
 }
 
 impl Stage {
-    /// With so many jobs, each with a key of its own.
+    /// Creates a stage with `number` jobs, each with its own key.
     fn with_jobs(number: usize) -> Stage {
         let mut stage = Stage { engine: Engine::new(EngineConfig::default(), 7), now: NOW, requests: 0 };
         stage.engine.pace_chunked(Some(PART_JOBS));
@@ -52,7 +52,7 @@ impl Stage {
         replies(effects)
     }
 
-    /// The answer, if it comes at once.
+    /// Sends a command and returns the response if it is immediate.
     fn ask(&mut self, command: Command) -> Option<Reply> {
         let mut effects = Effects::default();
         self.requests += 1;
@@ -62,7 +62,7 @@ impl Stage {
         replies(effects).pop()
     }
 
-    /// The answer of what goes on, and after how many parts.
+    /// Runs chunks until there is a response, and returns it with the number of chunks.
     fn go_on(&mut self) -> (Reply, usize) {
         for parts in 1.. {
             assert!(self.engine.next_deadline() <= Some(self.now), "the next part is due at once");
@@ -108,7 +108,7 @@ fn replies(effects: Effects) -> Vec<Reply> {
     effects.outputs.into_iter().filter_map(reply).collect()
 }
 
-/// To be compared.
+/// Formats a value for comparison.
 fn said(what: &impl std::fmt::Debug) -> String {
     format!("{what:?}")
 }
@@ -153,7 +153,7 @@ fn obliterate_leaves_nothing_whatever_is_added_meanwhile() {
     let active = stage.pull(10);
     assert_eq!(said(&stage.ask(Command::Queue(QueueCommand::Pause { queue: queue() }))), said(&Some(Reply::Ok)));
     assert!(stage.ask(Command::Chunked(ChunkedCommand::Obliterate { queue: queue() })).is_none());
-    // More than a chunk takes: it still comes to its end.
+    // The command terminates even if more jobs are added than fit in a chunk.
     (0..3 * PART_JOBS).for_each(|at| stage.push(&format!("late {at}"), Millis(0)));
     assert_eq!(said(&stage.go_on().0), said(&Reply::Ok));
     assert_eq!(stage.counts(), crate::api::reply::JobCounts::default());
@@ -289,7 +289,7 @@ fn large_jobs_that_are_added_meanwhile_do_not_keep_it_from_its_end() {
     panic!("it does not end");
 }
 
-/// Jobs that were delivered under a lock of 30 s, and what completes each.
+/// Pulls jobs with a 30s lock and returns an acknowledgment for each.
 fn taken(stage: &mut Stage, number: usize) -> Vec<Ack> {
     let mut acks = Vec::new();
     while acks.len() < number {
@@ -368,7 +368,7 @@ fn while_a_queue_is_emptied_nobody_in_it_waits_for_a_token() {
     assert_eq!(stage.pull(1).len(), 1);
     let waits = Command::Pull(Pull { timeout: Millis(60_000), ..pull_of("q") });
     assert!(stage.ask(waits).is_none(), "the token is used");
-    // Each of these steps looks whether a moment is set exactly when somebody waits for it.
+    // Each step checks that the refill timer is set if and only if a pull is waiting for a token.
     assert!(stage.ask(Command::Chunked(ChunkedCommand::Drain { queue: "q".into() })).is_none());
     assert_eq!(said(&stage.go_on().0), said(&Reply::Count(MANY as u64 - 1)));
     stage.push("later", Millis(0));

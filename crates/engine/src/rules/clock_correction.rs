@@ -1,8 +1,7 @@
-//! A clock that was ahead and was put right: by another system on the same disk, say, that sets it to local time.
+//! Handles a clock that was ahead and has been set back, for example after another OS on the same machine set it to local time.
 //!
-//! What it dated meanwhile is dated as if it had been right, so that nothing waits longer than was requested. When that was
-//! seen, the difference is known. What a file brings is judged by itself: nothing can have happened after the moment that it is
-//! now.
+//! Timestamps from that period are adjusted as if the clock had been right, so that nothing waits longer than requested. If the broker saw
+//! the correction, the offset is known. For rows loaded from the database it is inferred: no past event can have a future timestamp.
 
 use crate::model::clock_error::Ahead;
 use crate::model::ids::{EntryId, Generation, QueueId};
@@ -12,8 +11,8 @@ use crate::state::timers::Timer;
 use crate::time::{Millis, Timestamp};
 
 impl Engine {
-    /// The clock was put right: it had been ahead by `by` (not negative) since it showed `since`, and shows `now`. Call it before
-    /// the first `tick` with the new time.
+    /// Corrects timestamps for a clock that was ahead by `by` (not negative) from when it showed `since`, and that now shows `now`. Call it
+    /// before the first `tick` with the new time.
     pub fn set_right(&mut self, now: Timestamp, since: Timestamp, by: Millis) {
         debug_assert!(by.0 >= 0, "a clock that went ahead is skipped with");
         let ahead = Ahead::Since(since, by);
@@ -51,7 +50,7 @@ impl Engine {
         }
     }
 
-    /// Its lock and what it may last were moved by `Engine::skip`, which leaves its start where it was.
+    /// Corrects an active job. `Engine::skip` has already shifted its lock and timeout, but not its start time.
     fn set_active_right(&mut self, key: Generation, ahead: Ahead) {
         let job = self.jobs.get_mut(key).expect("a generation in a set names a job");
         self.queues.get_mut(job.queue).remove(job);
@@ -71,7 +70,7 @@ impl Engine {
         self.dirty.job(key);
     }
 
-    /// What is done every few seconds or after one is done from now on.
+    /// Reschedules the sweep, the writing of key counters and the next chunk relative to `now`.
     fn set_sweeps_right(&mut self, now: Timestamp) {
         let sweep = self.timers.iter().find(|(_, timer)| *timer == Timer::Sweep).copied();
         if let Some((at, timer)) = sweep {

@@ -1,7 +1,7 @@
-//! A clock that went ahead without the time having passed: it was set, or the machine slept.
+//! Handles a clock that jumped forward because it was set or the machine slept.
 //!
-//! Windows, delays and other moments of the wall clock are what the clock says they are. What lasts while somebody works or
-//! waits lasts as long as before: locks, signs of life, the time limits of attempts and of parked requests.
+//! TTLs, delays and other wall-clock times follow the clock. Deadlines that measure working or waiting time keep their remaining duration:
+//! locks, heartbeats, and the timeouts of attempts and parked requests.
 
 use crate::model::ids::Generation;
 use crate::state::Engine;
@@ -9,7 +9,7 @@ use crate::state::timers::Timer;
 use crate::time::Millis;
 
 impl Engine {
-    /// The clock went ahead by `by` at once, or back where that is negative. Call it before the first `tick` with the new time.
+    /// Compensates for a clock jump of `by`, which is negative for a backward jump. Call it before the first `tick` with the new time.
     pub fn skip(&mut self, by: Millis) {
         let active: Vec<Generation> = self.queues.iter().flat_map(|queue| queue.active.iter().copied()).collect();
         for key in active {

@@ -1,4 +1,4 @@
-//! What a clock that went ahead ends, and what it leaves alone.
+//! Tests what a forward clock jump expires and what it leaves unchanged.
 
 use crate::api::command::Command;
 use crate::api::effects::{Effects, Output};
@@ -41,7 +41,7 @@ impl Bench {
         replies(effects)
     }
 
-    /// The clock goes ahead by a day, and the broker sees it.
+    /// Moves the clock forward by a day and tells the engine about the jump.
     fn day_ahead(&mut self) -> Vec<Reply> {
         self.engine.skip(DAY);
         self.at(DAY.0)

@@ -1,25 +1,25 @@
-//! Custom ids: one id, one job in the whole broker (docs/dedup.md, "Job IDs").
+//! Custom IDs, which are unique across the whole broker (docs/dedup.md, "Job IDs").
 
 use crate::api::rejection::Rejection;
 use crate::model::ids::{Generation, JobId};
 use crate::state::Engine;
 
-/// What an add's custom id means. Decided before any key is looked up.
+/// The outcome of looking up an add's custom ID. Decided before any key is looked up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum IdDecision {
-    /// No id was given, or nobody has it.
+    /// No ID was given, or it is unused.
     Free,
-    /// A live job has it, in whichever queue: that job is the answer.
+    /// An unfinished job in any queue has the ID. The add returns that job.
     Live(Generation),
-    /// A finished job has it: it is retired when, and only when, the new job is admitted.
+    /// A finished job has the ID. It is removed if and only if the new job is created.
     Retire(Generation),
 }
 
 impl Engine {
-    /// The rule of docs/dedup.md, "Job IDs". Only the state of the prior generation counts, not its queue.
+    /// Applies the rule in docs/dedup.md, "Job IDs". Only the previous job's state matters, not its queue.
     ///
     /// # Errors
-    /// The id completed and was removed, and a live job still waits for it and for something else.
+    /// The job with this ID completed and was removed, and a job that depends on it is still waiting for another dependency.
     pub(crate) fn decide_id(&self, id: Option<&JobId>) -> Result<IdDecision, Rejection> {
         let Some(id) = id else { return Ok(IdDecision::Free) };
         match self.jobs.by_id(id) {

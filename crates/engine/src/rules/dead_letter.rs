@@ -1,8 +1,7 @@
-//! Dead letters: what is set about them, retries by themselves, expiry, and what clients ask
-//! (docs/queues.md, "Dead letters").
+//! Dead letters: settings, automatic retries, expiration and client commands (docs/queues.md, "Dead letters").
 //!
-//! When a job fails for good, two moments of the wall clock are stamped on it: when it is tried once more by itself, and when
-//! it is forgotten. Both are timers, so they are kept to the millisecond and not looked for now and then.
+//! A job that fails permanently gets two wall-clock timestamps: its next automatic retry and its expiration. Both are timers, so they are
+//! accurate to the millisecond and need no polling.
 
 use crate::api::command::{DeadLetterCommand, DlqFilter, DlqPatch};
 use crate::api::effects::Effects;
@@ -39,7 +38,7 @@ impl Engine {
         })
     }
 
-    /// The dead letters that a filter means, oldest first.
+    /// Returns the dead letters that match a filter, oldest first.
     pub(crate) fn dead(&self, name: &str, filter: &DlqFilter) -> VecDeque<Generation> {
         let Some(queue) = self.queues.find(name) else { return VecDeque::new() };
         let meant = |(at, key): &&(Timestamp, Generation)| {
@@ -52,7 +51,7 @@ impl Engine {
         found.map(|(_, key)| *key).collect()
     }
 
-    /// What RetryDlq means, oldest first.
+    /// Returns the jobs that RetryDlq selects, oldest first.
     pub(crate) fn to_retry(
         &self,
         name: &str,
@@ -97,18 +96,18 @@ impl Engine {
         Reply::DlqStats { queue: name, stats }
     }
 
-    /// As it is shown: with the number of entries that are kept.
+    /// Returns the effective configuration, with the broker's default filled in for `max_entries`.
     pub(crate) fn dlq_config(&self, config: DlqConfig) -> DlqConfig {
         let of_broker = u32::try_from(self.config.failed_max).unwrap_or(u32::MAX);
         DlqConfig { max_entries: Some(config.max_entries.unwrap_or(of_broker)), ..config }
     }
 
-    /// SetDlqConfig. Moments that were stamped stay, but a retry only comes while the queue wants any. What changes nothing
-    /// makes no queue.
+    /// Handles SetDlqConfig. Existing timestamps are kept, but a retry runs only while the queue has automatic retries enabled. A patch
+    /// that changes nothing does not create the queue.
     fn set_dlq_config(&mut self, now: Timestamp, name: &Arc<str>, patch: DlqPatch) -> Reply {
         let old = self.queues.find(name).map_or(default_settings().dlq, |queue| queue.settings.dlq);
         let mut new = patch.apply(old);
-        // Saying what holds anyway is no setting.
+        // A limit equal to the broker's default is not stored.
         let of_broker = self.dlq_config(DlqConfig { max_entries: None, ..new }).max_entries;
         new.max_entries = new.max_entries.filter(|most| Some(*most) != of_broker);
         if new == old {
@@ -126,7 +125,7 @@ impl Engine {
         Reply::Ok
     }
 
-    /// Dead letters above what is kept go, the oldest first; a window outlives its owner.
+    /// Removes the oldest dead letters above the queue's limit. Keys with a TTL stay held.
     pub(crate) fn evict_dead(&mut self, queue: QueueId, now: Timestamp) {
         let most = self.queues.get(queue).settings.dlq.max_entries.map_or(self.config.failed_max, |most| most as usize);
         while self.queues.get(queue).failed.len() > most {
@@ -135,8 +134,8 @@ impl Engine {
         }
     }
 
-    /// A dead letter is tried once more. Where another live job owns its key the retry
-    /// is used up all the same, and the next one waits twice as long: an interval of 0 would otherwise never end.
+    /// Retries a dead letter automatically. If another unfinished job owns its key, the retry still counts and the next delay doubles.
+    /// Otherwise an interval of 0 would loop forever.
     pub(crate) fn dead_retry_due(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
         let job = self.job(key);
         let queue = job.queue;
@@ -160,7 +159,7 @@ impl Engine {
         self.enter(key, now);
     }
 
-    /// A dead letter has been kept long enough. A window outlives its owner.
+    /// Removes an expired dead letter. A key with a TTL stays held.
     pub(crate) fn dead_letter_ended(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
         let queue = self.job(key).queue;
         effects.notify(now, "dlq:expired", [("queue", (&self.queues.get(queue).name).into()), ("count", 1_u64.into())]);

@@ -1,50 +1,49 @@
-//! The table of strategies: what an add with a key does (docs/dedup.md, "Strategies").
+//! The decision table for an add with a key (docs/dedup.md, "Strategies").
 
 use crate::model::key::DedupPolicy;
 use crate::time::Timestamp;
 
-/// Where the owner of a valid key stands.
+/// The state of a held key's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OwnerStanding {
-    /// Waiting, prioritized, delayed (also for a retry), waiting-children.
+    /// Waiting, prioritized, delayed (including backoff) or waiting for children.
     Pending,
-    /// Delivered.
     Active,
-    /// Completed, failed or gone, while the window is still open.
+    /// Completed, failed or removed, while the key's TTL has not expired.
     Ended,
 }
 
-/// What an add with a key means.
+/// The decision for an add with a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DedupDecision {
-    /// No valid entry: a new job registers the key.
+    /// The key is free. A new job takes it.
     Admit,
-    /// A duplicate: the owner's id goes back.
+    /// Deduplicate: return the owner's ID.
     ReturnOwner,
-    /// A duplicate: the owner's id goes back and its window ends at `until`.
+    /// Deduplicate: return the owner's ID and extend the key's TTL.
     ExtendOwner {
-        /// The window's new end.
+        /// The new expiration time.
         until: Timestamp,
     },
-    /// Refused, and the window ends at `until` all the same.
+    /// Reject the add, but still extend the key's TTL.
     RefuseButExtend {
-        /// The window's new end.
+        /// The new expiration time.
         until: Timestamp,
     },
-    /// The pending owner is removed, the new job takes the key.
+    /// Remove the pending owner and give the key to the new job.
     ReplaceOwner,
-    /// The active owner runs on without the key, the new job takes it.
+    /// Transfer the key to the new job. The active owner keeps running.
     SucceedActive,
-    /// The owner has ended; the new job takes the key from it.
+    /// Transfer the key from the finished owner to the new job.
     SucceedEnded,
-    /// The add is kept with the active owner and the window lifted.
+    /// Defer the add until the active owner finishes, and remove the key's TTL.
     KeepForLater,
-    /// Refused: live jobs depend on the owner, or the newcomer depends on it.
+    /// Reject the add, because the new job or an unfinished job depends on the owner.
     RefuseDependants,
 }
 
-/// The table of docs/dedup.md, "Strategies". `owner` is none when no valid entry exists; `tied` says that a live job depends on the owner
-/// or that the newcomer does.
+/// Applies the table in docs/dedup.md, "Strategies". `owner` is `None` if the key is free. `tied` is true if the new job or an unfinished
+/// job depends on the owner.
 pub fn decide(owner: Option<OwnerStanding>, policy: DedupPolicy, tied: bool, now: Timestamp) -> DedupDecision {
     let Some(owner) = owner else { return DedupDecision::Admit };
     match (policy, owner) {

@@ -1,4 +1,4 @@
-//! Every combination of `decide` against the table of docs/dedup.md, "Strategies", written out by hand below.
+//! Tests every input of `decide` against a literal copy of the table in docs/dedup.md, "Strategies".
 
 use crate::model::job_spec::DedupRequest;
 use crate::model::job_state::JobState;
@@ -9,8 +9,8 @@ use crate::time::{Millis, Timestamp};
 
 const NOW: Timestamp = Timestamp(1_000_000);
 
-/// docs/dedup.md, "Strategies", row by row. Columns: default, extend, replace, keepLastIfActive, keepLastIfActive with replace.
-/// A live job depends on the owner (or the newcomer does) in the rows marked `tied`.
+/// The rows of docs/dedup.md, "Strategies". Columns: default, extend, replace, keepLastIfActive, keepLastIfActive with replace. In the rows
+/// marked `tied`, the new job or an unfinished job depends on the owner.
 const TABLE: &[(&str, [&str; 5])] = &[
     ("free", ["add", "add", "add", "add", "add"]),
     ("free tied", ["add", "add", "add", "add", "add"]),
@@ -26,7 +26,7 @@ fn request(ttl: Option<i64>, extend: bool, replace: bool, keep_last: bool) -> De
     DedupRequest { from_hash: false, ttl: ttl.map(Millis), extend, replace, keep_last }
 }
 
-/// Replace wins over extend; extend requires a ttl greater than 0; keepLastIfActive beats replace for an active owner.
+/// Selects the column. Replace overrides extend, extend requires a TTL above 0, and keepLastIfActive overrides replace for an active owner.
 fn column(ttl: Option<i64>, extend: bool, replace: bool, keep_last: bool) -> usize {
     match (keep_last, replace, extend, ttl) {
         (true, true, _, _) => 4,

@@ -1,4 +1,4 @@
-//! Adds under a rule in virtual time: what repeats get, what frees keys, and that marks change nothing.
+//! Tests rules in virtual time: responses to duplicates, what releases keys, and that a dry run changes nothing.
 
 use super::*;
 use crate::api::reply::Added;
@@ -124,7 +124,7 @@ fn keys_hold_on_while_a_rule_finds_the_same_repeats() {
     assert_ne!(stage.add_under(&old, "1").id, first);
 }
 
-/// The same traffic for a queue, `steps` from a seed: its answers and events, and what the log of adds says.
+/// Runs seeded random traffic on a queue. Returns the responses and events, and the decisions in the add log.
 fn traffic(seed: u64, set: Option<&DeduplicationRule>) -> (Vec<String>, Vec<DecisionCode>) {
     let (mut engine, mut now, mut state) = (Engine::new(EngineConfig::default(), 1), START, seed);
     let mut below = |end: u64| {

@@ -1,5 +1,4 @@
-//! Handing jobs out and taking them back: pulls, deliveries, release when a connection ends
-//! (docs/protocol.md, "Connections").
+//! Job delivery: pulls, and the release of jobs when a connection closes (docs/protocol.md, "Connections").
 
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
@@ -16,7 +15,7 @@ use crate::state::timers::Timer;
 use crate::time::{Millis, Timestamp};
 
 impl Engine {
-    /// PULL and PULLB: what is there, or parked until something is.
+    /// Handles PULL and PULLB. Delivers the available jobs, or parks the request until there are some.
     pub(crate) fn pull(
         &mut self,
         now: Timestamp,
@@ -57,7 +56,7 @@ impl Engine {
         }
     }
 
-    /// Delivers at most `pull.count` ready jobs, fewer when their payloads are long.
+    /// Delivers at most `pull.count` ready jobs, or fewer if their payloads are large.
     pub(crate) fn deliver(&mut self, now: Timestamp, origin: Origin, pull: &Pull, effects: &mut Effects) -> Reply {
         let (mut jobs, mut bytes) = (Vec::new(), 0);
         while jobs.len() < pull.count as usize && bytes < DELIVERY_BYTES_MAX {
@@ -103,7 +102,7 @@ impl Engine {
         job.state = StoredState::Active;
         job.started_at = Some(now);
         job.last_heartbeat = now;
-        // Who runs it is told by the token.
+        // Copy the job before attaching its delivery. The token is returned separately.
         let record = JobRecord { job: job.clone(), state: JobState::Active };
         job.delivery = Some(Box::new(Delivery {
             number,
@@ -116,7 +115,7 @@ impl Engine {
             list: None,
         }));
         if let Some(rare) = job.extra.rare.as_deref_mut() {
-            // Only this delivery's result counts from now on.
+            // From now on, only this delivery's result is accepted.
             rare.late_token = None;
         }
         let attempt_ends_at = job.attempt_ends_at();
@@ -141,7 +140,7 @@ impl Engine {
         Delivered { record, token }
     }
 
-    /// Ends the delivery of a job that leaves the active state, with its timer. Called by `leave`.
+    /// Ends the delivery of a job that is leaving the active state, and cancels its timeout. Called by `leave`.
     pub(crate) fn end_delivery(&mut self, key: Generation) {
         let job = self.job_mut(key);
         let attempt_ends_at = job.attempt_ends_at();
@@ -162,14 +161,13 @@ impl Engine {
         }
     }
 
-    /// Whether its end puts jobs back.
+    /// Returns whether the connection has active jobs to release when it closes.
     pub fn has_delivered(&self, conn: ConnId) -> bool {
         self.delivered.contains_key(&conn)
     }
 
-    /// Some of the jobs that a closed connection had go back, but for those whose lock was renewed (the lock decides) and
-    /// detached ones (stall detection decides); a job whose schedule makes another is dropped instead. Keys stay with their
-    /// owners. Whether these were the last.
+    /// Requeues one chunk of a closed connection's jobs, which keep their keys. Jobs with a renewed lock stay active until it expires, and
+    /// detached jobs until they stall. A job that its schedule will replace is dropped instead. Returns true after the last chunk.
     pub(crate) fn release_some(&mut self, conn: ConnId, now: Timestamp, effects: &mut Effects) -> bool {
         for _ in 0..self.chunked.most {
             let Some(key) = self.delivered.get_mut(&conn).and_then(RankedSet::pop_first) else { break };
@@ -193,7 +191,7 @@ impl Engine {
         is_last
     }
 
-    /// Back to its old place, as if it had not been taken: no attempt used, nothing in the timeline.
+    /// Returns a job to its previous position in the queue, without using an attempt or adding a timeline entry.
     pub(crate) fn release(&mut self, key: Generation, now: Timestamp) {
         self.leave(key);
         let job = self.job_mut(key);

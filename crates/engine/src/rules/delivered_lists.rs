@@ -1,8 +1,8 @@
-//! Jobs that were just delivered, many of them in one row of the file.
+//! Stores many newly delivered jobs in one database row.
 //!
-//! A row for each would be half of what is written about a job that is taken and acknowledged. So the jobs of a turn whose only
-//! news is that they were taken now for the first time stand in one list together. What happens to one of them afterwards is
-//! written about that job alone and counts before the list, which goes once none of its jobs is active any more.
+//! A row per delivery would be half of all writes for a job that is pulled and acknowledged. Instead, the jobs in a turn whose only change
+//! is their first delivery share one list. Later changes to a job are written to its own row, which overrides the list. The list is deleted
+//! once none of its jobs is active.
 
 use crate::model::ids::Generation;
 use crate::model::job::{Job, StoredState, TimelineEntry};
@@ -11,11 +11,11 @@ use crate::state::Engine;
 use crate::state::delivered_lists::DeliveredList;
 use crate::time::Timestamp;
 
-/// For fewer, rows of their own cost less than a list that is written and deleted.
+/// For fewer jobs, individual rows are cheaper than writing and deleting a list.
 const LIST_MIN: usize = 4;
 
 impl Job {
-    /// It waits as it was added: a store has nothing to write but what was requested.
+    /// Returns whether the job is unchanged since it was added, so that a store needs to write only the add.
     #[must_use]
     pub fn is_as_added(&self) -> bool {
         self.state == StoredState::Queued
@@ -25,7 +25,7 @@ impl Job {
             && self.is_untroubled()
     }
 
-    /// All that ever happened to it is that it was taken, and it has no row of its own that tells anything else.
+    /// Returns whether the job's only change is its first delivery, and it has no state row that says otherwise.
     pub(crate) fn is_only_delivered(&self) -> bool {
         let is_this = |step: &TimelineEntry| step.state == JobState::Active && Some(step.at) == self.started_at;
         self.state == StoredState::Active
@@ -35,7 +35,7 @@ impl Job {
             && self.is_untroubled()
     }
 
-    /// As it was requested, at its first attempt, and nothing more to tell.
+    /// Returns whether the job is on its first attempt, with its original options and no other state.
     fn is_untroubled(&self) -> bool {
         self.attempts == 0
             && self.stall_count == 0
@@ -47,14 +47,14 @@ impl Job {
             && self.extra.rare.is_none()
     }
 
-    /// The list that it stands in already.
+    /// Returns the list that already contains the job.
     fn list(&self) -> Option<Generation> {
         self.delivery.as_ref()?.list
     }
 }
 
 impl Engine {
-    /// The list of the present turn, if enough jobs belong into one.
+    /// Builds the current turn's list, if enough jobs qualify.
     pub(crate) fn delivered_list(&self) -> Option<DeliveredList> {
         let mut found = DeliveredList { at: Timestamp(0), jobs: Vec::new() };
         for job in self.dirty.jobs_delivered().iter().filter_map(|key| self.jobs.get(*key)) {
@@ -69,13 +69,13 @@ impl Engine {
         (found.jobs.len() >= LIST_MIN).then_some(found)
     }
 
-    /// Whether a list tells what became of the job; `list` is that of the present turn.
+    /// Returns whether a list fully records the job's state. `list` is the current turn's list.
     pub(crate) fn is_covered_by_list(job: &Job, list: Option<&DeliveredList>) -> bool {
         let joins = || list.is_some_and(|list| job.started_at == Some(list.at));
         job.is_only_delivered() && (job.list().is_some() || joins())
     }
 
-    /// The list was written.
+    /// Records that the list has been written.
     pub(crate) fn keep_list(&mut self, list: &DeliveredList) {
         self.delivered_lists.insert(list.first(), list.jobs.len());
         for key in &list.jobs {
@@ -83,7 +83,7 @@ impl Engine {
         }
     }
 
-    /// A job of the list is not active any more.
+    /// Records that one of the list's jobs is no longer active, and deletes the list after the last one.
     pub(crate) fn leave_list(&mut self, list: Generation) {
         let left = self.delivered_lists.get_mut(&list).expect("a list has as many jobs as name it");
         *left -= 1;

@@ -1,9 +1,9 @@
-//! Who waits for whom: a blocked job, what it still waits for, and how each dependency ended that has.
+//! Tracks what each blocked job waits for, and the outcome of each finished dependency.
 //!
-//! `RareState::unresolved` says what a blocked job waited for when it began to wait. It is stored, because what the job
-//! requested cannot be looked up again after a restart: a dependency may have completed and be gone. How one of these ended is
-//! a row of its own, so that a parent of ten thousand children is not written anew for each of them. The rows live until the
-//! job completes or leaves; they also keep the results of children that are gone (`flow_results.rs`).
+//! `RareState::unresolved` lists what a job was waiting for when it became blocked. It is stored because it cannot be recomputed after a
+//! restart: a dependency may have completed and been removed. Each outcome has its own row, so that a parent of 10,000 children is not
+//! rewritten for each child. These rows exist until the job completes or is removed, and they also retain the results of removed children
+//! (`flow_results.rs`).
 
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::{Job, StoredState};
@@ -14,31 +14,31 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl Engine {
-    /// Whether the job waits for a dependency on this id.
+    /// Returns whether the job is still waiting for the dependency `id`.
     pub(crate) fn is_open(&self, waiting: Generation, id: &JobId) -> bool {
         let Some(job) = self.jobs.get(waiting).filter(|job| job.state == StoredState::Blocked) else { return false };
         let waited_for = job.rare().is_some_and(|rare| rare.unresolved.binary_search(id).is_ok());
         waited_for && !self.families.get(&waiting).is_some_and(|family| family.ends.contains_key(id))
     }
 
-    /// What a blocked job waits for now, in the order of its dependencies.
+    /// Returns a blocked job's unresolved dependencies, in declaration order.
     pub fn waits_for(&self, waiting: Generation) -> Vec<&JobId> {
         let ids = self.jobs.get(waiting).map_or(&[][..], |job| job.depends_on());
         ids.iter().filter(|id| self.is_open(waiting, id)).collect()
     }
 
-    /// Whether a job waits for others, or others wait for it or its result.
+    /// Returns whether a job has a parent, children, dependencies or dependents.
     pub fn is_in_flow(&self, job: &Job) -> bool {
         let is_linked = job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty();
         is_linked || self.dependants(&job.id).next().is_some()
     }
 
-    /// The jobs that wait for the one with this id.
+    /// Returns the blocked jobs that depend on `id`.
     pub fn dependants(&self, id: &JobId) -> impl Iterator<Item = &Job> {
         self.consumers.get(id).into_iter().flatten().map(|key| self.job(*key))
     }
 
-    /// Those of `ids` that a job would wait for, each once, ascending.
+    /// Returns the `ids` that are not yet met, sorted and without duplicates.
     pub(crate) fn to_wait_for(&self, ids: &[JobId], is_met: impl Fn(&JobId) -> bool) -> Vec<JobId> {
         let mut open: Vec<JobId> = ids.iter().filter(|id| !is_met(id)).cloned().collect();
         open.sort_unstable();
@@ -46,8 +46,8 @@ impl Engine {
         open
     }
 
-    /// What a retried job waits for: those of its dependencies that are live. One that failed, left or completed does not keep
-    /// it, nor one that waits for the job itself.
+    /// Returns the dependencies that a retried job must wait for, and clears their old outcomes. Dependencies that have finished, were
+    /// removed or wait for this job do not block it.
     pub(crate) fn waits_again_for(&mut self, key: Generation) -> Vec<JobId> {
         let open = self.live_ones(key, self.job(key).depends_on());
         for id in &open {
@@ -56,7 +56,7 @@ impl Engine {
         open
     }
 
-    /// Those of `ids` that are live and do not wait for the job itself, each once, ascending.
+    /// Returns the `ids` of unfinished jobs that do not wait for this job, sorted and without duplicates.
     fn live_ones(&self, key: Generation, ids: &[JobId]) -> Vec<JobId> {
         let is_live = |id: &&JobId| self.jobs.by_id(id).is_some_and(Job::is_live);
         let ids: Vec<JobId> = ids.iter().filter(is_live).cloned().collect();
@@ -67,7 +67,7 @@ impl Engine {
         self.to_wait_for(&ids, |id| waiting.contains(id))
     }
 
-    /// What a job waits for that its worker parks: those of its children that have not ended and do not wait for it.
+    /// Makes a job that its worker parks depend on its unfinished children, except those that wait for it. Returns those children.
     pub(crate) fn children_to_wait_for(&mut self, key: Generation) -> Vec<JobId> {
         let open = self.live_ones(key, self.job(key).children_ids());
         for id in &open {
@@ -81,11 +81,11 @@ impl Engine {
         open
     }
 
-    /// A blocked job begins to wait: it is found by each id it depends on, whether that one has ended or not.
+    /// Indexes a blocked job under each ID that it depends on, including finished dependencies.
     pub(crate) fn begin_to_wait(&mut self, key: Generation) {
         let job = self.jobs.get(key).expect("a generation in a set names a job");
         let unresolved = job.rare().map_or(&[][..], |rare| &rare.unresolved);
-        // A job that only its worker parked waits for none of them.
+        // A job that is blocked only because its worker parked it waits for no dependency.
         if unresolved.is_empty() {
             return;
         }
@@ -96,7 +96,7 @@ impl Engine {
         }
     }
 
-    /// It waits no more, or its dependencies are about to change.
+    /// Removes a job from the dependency index, because it is no longer blocked or its dependencies are about to change.
     pub(crate) fn stop_to_wait(&mut self, key: Generation) {
         let job = self.jobs.get(key).expect("a generation in a set names a job");
         if job.rare().is_none_or(|rare| rare.unresolved.is_empty()) {
@@ -118,7 +118,7 @@ impl Engine {
         }
     }
 
-    /// Frees the jobs that waited for this one, which has completed, and answers which ones wait for nothing any more.
+    /// Resolves the dependencies on a completed job. Returns the jobs that this unblocks.
     pub(crate) fn resolve_dependants(&mut self, completed: Generation, now: Timestamp) -> Vec<Generation> {
         let job = self.job(completed);
         let (id, queue) = (job.id.clone(), self.queues.get(job.queue).name.clone());
@@ -133,7 +133,7 @@ impl Engine {
         freed
     }
 
-    /// A dependency ended: nothing happens unless the job waits for it. Answers whether that was the last one.
+    /// Resolves a dependency if the job is waiting for it. Returns whether it was the last one.
     pub(crate) fn dependency_ended(
         &mut self,
         waiting: Generation,
@@ -148,7 +148,7 @@ impl Engine {
         let family = self.families.get_mut(&waiting).expect("a job that waits has a family");
         family.open -= 1;
         let was_last = family.open == 0;
-        // The last one needs no row if there is nothing to be read of it: the job's own row says that it waits no more.
+        // The last dependency needs no row unless it has a result or error: the job's own row shows that it is unblocked.
         if !was_last || !matches!(ending, Ending::Met | Ending::Dropped) {
             self.record_end(waiting, id.clone(), queue.clone(), ending);
         }
@@ -158,7 +158,6 @@ impl Engine {
         was_last
     }
 
-    /// The job waits for nothing any more.
     pub(crate) fn unblock(&mut self, key: Generation, now: Timestamp) {
         self.leave(key);
         let job = self.job_mut(key);
@@ -169,7 +168,7 @@ impl Engine {
         self.enter(key, now);
     }
 
-    /// Notes how a dependency ended, for a restart and for the parent to read; what was noted before is forgotten.
+    /// Records a dependency's outcome, for restarts and for the parent to read. Replaces any earlier outcome.
     pub(crate) fn record_end(&mut self, waiting: Generation, id: JobId, queue: Arc<str>, ending: Ending) {
         let before = self.families.get_mut(&waiting).and_then(|family| family.ends.remove(&id));
         if let Some(before) = before {
@@ -190,7 +189,7 @@ impl Engine {
         }
     }
 
-    /// The job needs nothing of its dependencies any more: it completed or leaves.
+    /// Discards the dependency outcomes of a job that has completed or is being removed.
     pub(crate) fn drop_family(&mut self, key: Generation) {
         let Some(family) = self.families.remove(&key) else { return };
         let mut ends: Vec<&End> = family.ends.values().collect();
@@ -200,7 +199,7 @@ impl Engine {
         }
     }
 
-    /// One dependency is neither waited for nor remembered any more; its link is changed by the caller.
+    /// Discards the recorded outcome of one dependency. The caller updates the link.
     pub(crate) fn forget_dependency(&mut self, waiting: Generation, id: &JobId) {
         let Some(family) = self.families.get_mut(&waiting) else { return };
         let end = family.ends.remove(id);
@@ -212,7 +211,7 @@ impl Engine {
         }
     }
 
-    /// The ids of all jobs that wait for `id`, or for one that does, however far away.
+    /// Returns the IDs of all jobs that wait for `id`, directly or transitively.
     pub(crate) fn waiting_on(&self, id: &JobId) -> BTreeSet<JobId> {
         let mut found = BTreeSet::default();
         let mut next = vec![id.clone()];
@@ -227,11 +226,11 @@ impl Engine {
         found
     }
 
-    /// Whether jobs that are about to be added, each with its id and what it depends on, would wait in a circle among
-    /// themselves or with those that wait for them already.
+    /// Returns whether new jobs, each given as its ID and dependencies, would form a cycle among themselves or with existing jobs that
+    /// already wait for them.
     pub(crate) fn would_wait_in_circle(&self, jobs: &[(&JobId, &[JobId])]) -> bool {
         let at: BTreeMap<&JobId, usize> = jobs.iter().enumerate().map(|(at, (id, _))| (*id, at)).collect();
-        // Jobs of before that wait for one of these: to depend on them is to depend on that one.
+        // Depending on an existing job that waits for a new job is equivalent to depending on the new job.
         let mut stand_for: BTreeMap<JobId, Vec<usize>> = BTreeMap::default();
         for (place, (id, _)) in jobs.iter().enumerate() {
             for waiting in self.waiting_on(id) {

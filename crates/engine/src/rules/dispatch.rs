@@ -1,4 +1,4 @@
-//! Hands each command to the rule that carries it out. Every `match` names all commands, so that a new one cannot be forgotten.
+//! Routes each command to its handler. Every `match` is exhaustive, so that a new command cannot be overlooked.
 
 use crate::api::command::{Command, JobCommand, KeyCommand, Query, QueueCommand};
 use crate::api::effects::Effects;
@@ -11,7 +11,7 @@ use crate::state::chunked::{Acks, ChunkedWork};
 use crate::time::Timestamp;
 
 impl Engine {
-    /// The answer of a command; none if it comes later: of a pull or a wait that is parked, or of what is done in chunks.
+    /// Runs a command. Returns `None` if the response comes later, because the request is parked or runs in chunks.
     pub(crate) fn dispatch(
         &mut self,
         now: Timestamp,

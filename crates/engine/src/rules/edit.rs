@@ -1,4 +1,4 @@
-//! Changes of one job outside the add, take, finish path (docs/protocol.md, "Changing jobs").
+//! Changes to a single job other than adding, pulling and finishing it (docs/protocol.md, "Changing jobs").
 
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
@@ -41,7 +41,7 @@ impl Engine {
         Ok(Reply::Ok)
     }
 
-    /// The active job of that id, or the refusal that names its state.
+    /// Returns the active job with this ID, or a rejection that names the job's state.
     pub(crate) fn active_or(&self, id: &JobId, now: Timestamp) -> Result<Generation, Rejection> {
         let job = self.jobs.by_id(id).ok_or(Rejection::JobNotFound)?;
         match job.state {
@@ -58,7 +58,7 @@ impl Engine {
         let job = self.job_mut(key);
         job.fingerprint = fingerprint;
         job.data = Blob::from(data);
-        // What clients read of the links in the data is not lost with it.
+        // Keep the flow links that clients read from the payload when the payload is replaced.
         if job.parent_id().is_some() || !job.children_ids().is_empty() {
             job.links_mut();
         }
@@ -66,10 +66,10 @@ impl Engine {
         Ok(Reply::Ok)
     }
 
-    /// The live job of that id; of a repeating job that has completed, the run that waits now.
+    /// Returns the unfinished job with this ID or, for a repeating job that has completed, its current run.
     fn current_run(&self, id: &JobId) -> Option<Generation> {
         let mut job = self.jobs.by_id(id)?;
-        // Each run has a higher generation than the one before, so this ends.
+        // Each run has a higher generation than the previous one, so the loop terminates.
         while let Some(next) = job.rare().and_then(|rare| rare.next_run).filter(|_| !job.is_live()) {
             job = self.jobs.get(next)?;
         }
@@ -132,7 +132,7 @@ impl Engine {
         self.change_delay(now, claim, delay, effects)
     }
 
-    /// An active job goes back for later. It is live and keeps its key.
+    /// Moves an active job to the delayed state. The job keeps its key.
     fn put_back(&mut self, key: Generation, now: Timestamp, delay: Millis, effects: &mut Effects) {
         self.leave(key);
         let job = self.job_mut(key);
@@ -178,14 +178,14 @@ impl Engine {
         }
     }
 
-    /// A queued job may run from now on.
+    /// Makes a queued job ready now.
     pub(crate) fn make_due(&mut self, key: Generation, now: Timestamp) {
         self.leave(key);
         self.job_mut(key).run_at = now;
         self.enter(key, now);
     }
 
-    /// The worker parks its job; it keeps its key and waits for its children that have not ended, or for those that are
+    /// Parks an active job at its worker's request. The job keeps its key and waits for its unfinished children, or for children that are
     /// linked later.
     pub(crate) fn move_to_waiting_children(
         &mut self,
@@ -219,12 +219,12 @@ impl Engine {
         let job = self.jobs.by_id(id).filter(|job| job.is_live() && job.state != StoredState::Active);
         let (key, queue) = job.map(|job| (job.key, job.queue)).ok_or(Rejection::CannotCancel)?;
         self.remove_job(key, Some(FreedBy::Cancelled), now);
-        // Always this state: clients of 2.9.5 know it so.
+        // Always report `waiting`, as bunqueue 2.9.5 clients expect.
         self.emit(effects, queue, Some(id), now, EventKind::Removed { prev: JobState::Waiting });
         Ok(Reply::Ok)
     }
 
-    /// The app's Remove: any job but an active one.
+    /// Handles the UI's Remove action, which accepts any job that is not active.
     pub(crate) fn remove_by_hand(
         &mut self,
         now: Timestamp,
@@ -241,7 +241,7 @@ impl Engine {
         Ok(Reply::Ok)
     }
 
-    /// The app's Edit: a job that has started, ended or changed meanwhile stays as it is.
+    /// Handles the UI's Edit action. Rejects the edit if the job is active or finished, or its payload has changed since it was loaded.
     pub(crate) fn edit_by_hand(
         &mut self,
         now: Timestamp,
@@ -263,7 +263,7 @@ impl Engine {
         self.update_data(id, data)
     }
 
-    /// The app's Retry: a finished job waits again, unless another live job owns its key.
+    /// Handles the UI's Retry action. Requeues a finished job unless another unfinished job owns its key.
     pub(crate) fn retry_by_hand(&mut self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).ok_or(Rejection::JobNotFound)?;
         let key = job.key;
@@ -286,7 +286,7 @@ impl Engine {
         }
     }
 
-    /// A final failure by the client's wish: attempts unchanged, no event.
+    /// Fails a job permanently at the client's request, without using an attempt or emitting an event.
     pub(crate) fn discard(&mut self, now: Timestamp, claim: &Claim, effects: &mut Effects) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(&claim.id).ok_or(Rejection::JobNotFound)?;
         let key = match job.state {

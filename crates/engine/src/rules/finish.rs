@@ -1,4 +1,4 @@
-//! The end of a delivery: completion, failure, retry with backoff, dead letters, retention (docs/protocol.md, "Retries").
+//! The end of a delivery: completion, failure, retry with backoff, dead letters and retention (docs/protocol.md, "Retries").
 
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
@@ -22,14 +22,14 @@ use crate::state::chunked::Acks;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
-/// What an answer about a delivery means now.
+/// The status of the delivery that an ACK or FAIL refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Standing {
-    /// The job is active and the token holds.
+    /// The job is active and the token is valid.
     Current(Generation),
-    /// The delivery ended by a lost lock or a stall and the job waits to be taken again: its result still counts.
+    /// The lock expired or the job stalled, and the job has not been delivered again. The result is still accepted.
     Late(Generation),
-    /// The delivery ran into the job's timeout: its answer is ignored, not refused.
+    /// The attempt timed out. The worker's report is ignored rather than rejected.
     TimedOut,
 }
 
@@ -37,13 +37,13 @@ enum Standing {
 pub(crate) struct FinalFailure {
     pub(crate) reason: FailureReason,
     pub(crate) error: Option<String>,
-    /// What the key's memory says, if the key goes free.
+    /// The reason to record if the key is released.
     pub(crate) freed: FreedBy,
-    /// Forget the job instead of keeping it among the dead letters.
+    /// Remove the job instead of keeping it as a dead letter.
     pub(crate) remove: bool,
 }
 
-/// Of a job that has just got its final state.
+/// Returns the queue name and timings of a job that has just finished.
 fn end_of(job: &Job, now: Timestamp) -> (Arc<str>, JobEnd) {
     let waited_and_ran = job.started_at.map(|started| (started.since(job.run_at), now.since(started)));
     (Arc::clone(&job.spec.queue), JobEnd { failed: job.state == StoredState::Failed, waited_and_ran })
@@ -77,8 +77,8 @@ impl Engine {
         }
     }
 
-    /// ACKB: one bad token refuses the whole call; then every job that can be completed is, and the first that could not is
-    /// told (2.9.5 may leave later ones undone).
+    /// Handles ACKB. One invalid token rejects the whole call. Otherwise completes every job that it can and reports the first error,
+    /// whereas bunqueue 2.9.5 may skip the jobs after an error.
     pub(crate) fn ack_bulk(
         &mut self,
         now: Timestamp,
@@ -90,7 +90,7 @@ impl Engine {
         acks.answer()
     }
 
-    /// Checks tokens and, once all were checked, completes `most` jobs. Whether that was the last step.
+    /// Checks tokens and, once all are checked, completes up to `most` jobs. Returns true after the last chunk.
     pub(crate) fn ack_some(&mut self, now: Timestamp, acks: &mut Acks, most: usize, effects: &mut Effects) -> bool {
         if acks.unchecked > 0 {
             let first = acks.left.len() - acks.unchecked;
@@ -125,7 +125,7 @@ impl Engine {
     pub(crate) fn fail(&mut self, now: Timestamp, fail: Fail, effects: &mut Effects) -> Result<Reply, Rejection> {
         let key = match self.standing(&fail.id, fail.token.as_deref())? {
             Standing::Current(key) => key,
-            // The job was put back already: there is nothing left to fail.
+            // The attempt has already ended, so there is nothing left to fail.
             Standing::Late(_) | Standing::TimedOut => return Ok(Reply::AlreadyFinalized),
         };
         let job = self.job_mut(key);
@@ -140,7 +140,7 @@ impl Engine {
         Ok(Reply::Ok)
     }
 
-    /// An attempt ran longer than the job allows. Counts as a failure, and what its worker says later is ignored.
+    /// Fails an attempt that exceeded the job's timeout. A later report from its worker is ignored.
     pub(crate) fn job_timed_out(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
         let job = self.job_mut(key);
         let token = job.delivery.as_ref().and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.token);
@@ -161,7 +161,7 @@ impl Engine {
         self.attempt_failed(key, now, error, FailureReason::Timeout, false, remove, effects);
     }
 
-    /// One attempt is over: the next one after the backoff, or none.
+    /// Counts a failed attempt, then schedules a retry or fails the job permanently.
     #[expect(clippy::too_many_arguments, reason = "each argument is one fact of the failure, named at both callers")]
     fn attempt_failed(
         &mut self,
@@ -198,7 +198,7 @@ impl Engine {
         self.emit(effects, queue, Some(&id), now, EventKind::Retried);
     }
 
-    /// Back to the queue after the backoff. The job is live and keeps its key.
+    /// Requeues a job with its backoff delay. The job keeps its key.
     pub(crate) fn retry_later(&mut self, key: Generation, now: Timestamp) {
         let (backoff, attempts) = (self.job(key).spec.backoff, self.job(key).attempts);
         let base = backoff.delay.0 as f64;
@@ -207,7 +207,7 @@ impl Engine {
                 let share = (BACKOFF_SPREAD_MAX.0 as f64 / base).min(0.2);
                 self.jitter(base, 1.0 - share, 1.0 + share)
             }
-            // 2^30 times the smallest base is past the cap already. It grows to an hour, unless more was requested at once.
+            // 2^30 times the smallest base already exceeds the cap. The default cap is 1h, or the base delay if that is longer.
             false => {
                 let grown = self.jitter(base * 2f64.powi(attempts.min(30) as i32), 0.5, 1.5);
                 grown.min(backoff.max_delay.unwrap_or(BACKOFF_MAX.max(backoff.delay)))
@@ -216,7 +216,7 @@ impl Engine {
         let delay = backoff.max_delay.map_or(delay, |max| delay.min(max));
         self.leave(key);
         let job = self.job_mut(key);
-        // At a start, what an earlier job's end brought about may have joined it before it was put back.
+        // During startup recovery, a deferred add of an earlier job may have become this job's child.
         let waits = job.rare().is_some_and(|rare| !rare.unresolved.is_empty());
         job.state = if waits { StoredState::Blocked } else { StoredState::Queued };
         job.started_at = None;
@@ -241,7 +241,7 @@ impl Engine {
         attempts.push(entry);
     }
 
-    /// The final failure: into the dead letters or away; a window stays open, a key without one is free.
+    /// Fails a job permanently, keeping it as a dead letter or removing it. Releases its key unless a TTL keeps the key held.
     pub(crate) fn fail_for_good(
         &mut self,
         key: Generation,
@@ -284,7 +284,7 @@ impl Engine {
         self.evict_dead(queue, now);
     }
 
-    /// The completion: result kept or forgotten, dependants freed, the next of the line made.
+    /// Completes a job: stores its result, unblocks its dependents, adds the next run if it repeats, and applies retention.
     fn complete(&mut self, key: Generation, now: Timestamp, ack: Ack, effects: &mut Effects) {
         self.leave(key);
         self.note(key, JobState::Completed, now, None, None);
@@ -334,7 +334,7 @@ impl Engine {
         }
     }
 
-    /// A job that ends before its parent was named stays until it is, for the parent must hear of it.
+    /// Postpones the removal of a job whose parent is not linked yet, because the parent needs its outcome. Returns true if so.
     fn leaves_later(&mut self, key: Generation) -> bool {
         let job = self.job_mut(key);
         let is_pending = job.is_parent_pending();
@@ -344,7 +344,7 @@ impl Engine {
         is_pending
     }
 
-    /// Who waited for the end learns of it; what keepLastIfActive kept follows now.
+    /// Responds to the requests that wait for a finished job, and applies its deferred `keepLastIfActive` add.
     fn after_end(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
         self.answer_waits(key, effects);
         let next = self.job_mut(key).extra.rare.as_deref_mut().and_then(|rare| rare.stored_next.take());
@@ -353,7 +353,7 @@ impl Engine {
         }
     }
 
-    /// The next occurrence of a repeating job: a new id, due when its timing says, its count one higher. None after the last.
+    /// Builds the add for a repeating job's next run, with a new ID and an incremented count. Returns `None` after the last run.
     fn next_run(&self, job: &Job, now: Timestamp) -> Option<Add> {
         let repeat = job.spec.rare.as_ref()?.repeat.as_ref()?;
         if repeat.limit.is_some_and(|limit| repeat.count >= limit) || self.is_series_taken_over(job, now) {
@@ -371,13 +371,13 @@ impl Engine {
         Some(Add { dedup_key: Engine::key_of_next_run(job), data, ..Add::new(spec) })
     }
 
-    /// A finished job waits again by somebody's wish, so that what it had been through is forgotten.
+    /// Retries a finished job on request, clearing its record of failed attempts.
     pub(crate) fn requeue(&mut self, key: Generation, now: Timestamp) -> bool {
         self.wait_again(key, now, None)
     }
 
-    /// A finished job waits again: attempts and result forgotten, its key taken with a full window. A dead letter that is
-    /// retried by itself (`retries`) keeps its history. Answers false when another live job owns the key.
+    /// Requeues a finished job, resetting its attempts and result and reclaiming its key with a full TTL. An automatic dead-letter retry
+    /// (`retries`) keeps the failed attempts. Returns false if another unfinished job owns the key.
     pub(crate) fn wait_again(&mut self, key: Generation, now: Timestamp, retries: Option<AutoRetries>) -> bool {
         if !self.reclaim_key(key, now) {
             return false;
@@ -415,7 +415,7 @@ impl Engine {
         true
     }
 
-    /// A job whose attempts were not counted when the broker stopped: one attempt used, then its backoff, or dead.
+    /// Recovers a job that was active when the broker stopped. Counts an attempt and a stall, then retries the job or fails it.
     pub(crate) fn recover_active(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
         if self.drop_lost(key, now, effects) {
             return;

@@ -1,9 +1,8 @@
-//! Trees of jobs: what can be asked of them, who belongs to whom, and what a child's failure means
-//! (docs/queues.md, "Flows").
+//! Flow commands (docs/queues.md, "Flows").
 //!
-//! A parent waits for its children because it depends on them; the links say only who belongs to whom. Waiting is in
-//! `dependencies.rs`, the making of a whole tree in `flow_push.rs`, later changes in `flow_link.rs`, failures in
-//! `flow_failure.rs`, and what a parent reads of its children in `flow_results.rs`.
+//! A parent waits for its children because it depends on them. Links record only the parent-child relationship. See `dependencies.rs` for
+//! waiting, `flow_push.rs` for creating a flow, `flow_link.rs` for later changes, `flow_failure.rs` for failures, and `flow_results.rs` for
+//! reading children's results.
 
 use crate::api::command::FlowCommand;
 use crate::api::effects::Effects;

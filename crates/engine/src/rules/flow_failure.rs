@@ -1,7 +1,7 @@
-//! What a child's final failure means for its parent (docs/queues.md, "Flows").
+//! Propagates a child's permanent failure to its parent (docs/queues.md, "Flows").
 //!
-//! Failures wait in a list until the end of the step, and parents hear of them one after the other. A failed parent may
-//! be a child itself, and recursion up a deep tree would overflow the stack.
+//! Failures are queued until the end of the step and then processed one at a time. A failed parent may itself be a child, and recursion up
+//! a deep tree would overflow the stack.
 
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
@@ -19,7 +19,7 @@ use crate::time::Timestamp;
 const NO_TEXT: &str = "unknown error";
 
 impl Engine {
-    /// A job failed for good: its parent will hear of it, unless the client has yet to name the parent.
+    /// Queues a job's permanent failure for its parent, unless the client has not linked the parent yet.
     pub(crate) fn report_to_parent(&mut self, job: Generation, error: Option<String>) {
         let job = self.job(job);
         let Some(parent) = job.parent_id().filter(|parent| !is_pending(parent)) else { return };
@@ -28,7 +28,7 @@ impl Engine {
         self.failed_children.push_back(failed);
     }
 
-    /// Passes on the failures of this step, and those that follow from them.
+    /// Propagates this step's failures, and any failures that they cause.
     pub(crate) fn report_to_parents(&mut self, now: Timestamp, effects: &mut Effects) {
         while let Some(failed) = self.failed_children.pop_front() {
             self.child_failed(failed, now, effects);
@@ -37,7 +37,7 @@ impl Engine {
 
     fn child_failed(&mut self, failed: FailedChild, now: Timestamp, effects: &mut Effects) {
         let FailedChild { id, queue, parent, policy, error } = failed;
-        // Another job may have the parent's id by now. A parent that runs or has ended does not wait for its children.
+        // Another job may have reused the parent's ID. An active or finished parent does not wait for its children.
         let is_parent = |job: &&Job| job.children_ids().contains(&id) || job.depends_on().contains(&id);
         let waits = |job: &&Job| matches!(job.state, StoredState::Queued | StoredState::Blocked);
         let Some(job) = self.jobs.by_id(&parent).filter(is_parent) else { return };

@@ -1,6 +1,6 @@
-//! Later changes of who belongs to whom: joining a parent, forward references, detaching (docs/queues.md, "Flows").
+//! Changes to flow links: joining a parent, resolving forward references and detaching (docs/queues.md, "Flows").
 //!
-//! Payloads are not checked: what clients read of the links in a job's data is written when it is sent (`RareState::links`).
+//! Payloads are not inspected. The link fields that clients read are added to the payload when it is sent (`RareState::links`).
 
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
@@ -17,14 +17,14 @@ use crate::state::Engine;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
-/// The parent that an add joins at once, and the queue it names. A bare `parentId` links nothing, a forward reference is
-/// resolved later.
+/// Returns the parent that an add joins immediately, and the parent's queue. A `parentId` without a queue creates no link, and a forward
+/// reference is resolved later.
 fn joins(rare: &RareOptions) -> Option<(&JobId, &Arc<str>)> {
     rare.parent_id.as_ref().zip(rare.parent_queue.as_ref()).filter(|(parent, _)| !is_pending(parent))
 }
 
 impl Engine {
-    /// Whether the add may join the parent that it names.
+    /// Checks that the add can join the parent that it names.
     pub(crate) fn check_parent(&self, add: &Add) -> Result<(), FlowRefusal> {
         let Some(rare) = add.spec.rare.as_deref() else { return Ok(()) };
         let Some((parent, named)) = joins(rare) else { return Ok(()) };
@@ -47,7 +47,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether the add is tied to this job: it depends on it or joins it.
+    /// Returns whether the add depends on this job or joins it as a child.
     pub(crate) fn is_tied_to(add: &Add, id: &JobId) -> bool {
         let Some(rare) = add.spec.rare.as_deref() else { return false };
         rare.depends_on.contains(id) || joins(rare).is_some_and(|(parent, _)| parent == id)
@@ -66,7 +66,7 @@ impl Engine {
         }
     }
 
-    /// A new job takes its place: it joins the parent it names, and children that waited for it to be named are its own.
+    /// Links a new job to the parent that it names, and to its children that have a forward reference.
     pub(crate) fn take_place(&mut self, key: Generation, now: Timestamp) {
         let Some(rare) = self.job(key).spec.rare.clone() else { return };
         for child in &rare.children_ids {
@@ -75,7 +75,7 @@ impl Engine {
                 self.name_parent(child, key, now);
             }
         }
-        // It could join when that was checked; an add that was kept for later may come too late, or wait for it by now.
+        // The parent was valid when the add was checked, but a deferred add may arrive too late or now wait for that parent.
         let parent = joins(&rare).and_then(|(parent, _)| self.linkable(parent).ok());
         let waits_for = |parent: &&Job| {
             let job = self.job(key);
@@ -87,7 +87,7 @@ impl Engine {
         }
     }
 
-    /// The child's forward reference becomes a name. If it has ended already, the parent hears of it.
+    /// Resolves the child's forward reference. If the child has already finished, applies its outcome to the parent.
     fn name_parent(&mut self, child: Generation, parent: Generation, now: Timestamp) {
         let job = self.job(parent);
         let (id, queue) = (job.id.clone(), self.queues.get(job.queue).name.clone());
@@ -97,7 +97,7 @@ impl Engine {
         self.notify_of_past(child, parent, now);
     }
 
-    /// What the child did before it had this parent counts as if it had had it.
+    /// Applies the outcome of a child that finished before it was linked, as if it had been linked at the time.
     fn notify_of_past(&mut self, child: Generation, parent: Generation, now: Timestamp) {
         let job = self.job(child);
         let (id, queue) = (job.id.clone(), self.queues.get(job.queue).name.clone());
@@ -125,7 +125,7 @@ impl Engine {
         }
     }
 
-    /// The parent, which waits in its queue or for others already, waits for the child too.
+    /// Makes a queued or blocked parent wait for one more child.
     fn link(&mut self, child: Generation, parent: Generation, now: Timestamp) {
         let (id, ended) = (self.job(child).id.clone(), self.job(child).state == StoredState::Completed);
         let was_queued = self.job(parent).state == StoredState::Queued;
@@ -140,12 +140,12 @@ impl Engine {
         let rare = job.rare_mut();
         match rare.unresolved.binary_search(&id) {
             Err(place) if !ended => rare.unresolved.insert(place, id.clone()),
-            // It depended on this one already, whose end is not written down any more.
+            // The parent already depended on this child, and the record of its outcome is discarded below.
             Ok(place) if ended => drop(rare.unresolved.remove(place)),
             Ok(_) | Err(_) => {}
         }
         let waits = !rare.unresolved.is_empty();
-        // Whoever was parked by its worker wakes up with the children that are linked now.
+        // A parent that its worker parked is now unblocked by its linked children.
         rare.parked_by_worker = false;
         job.state = if waits { StoredState::Blocked } else { StoredState::Queued };
         if waits && was_queued {
@@ -167,7 +167,7 @@ impl Engine {
         let of = self.jobs.by_id(parent);
         let is_declared = of.is_some_and(|job| job.children_ids().contains(child));
         let Some(job) = self.jobs.by_id(child) else {
-            // It ended and left before it could be told its parent's name, and the parent has heard of it.
+            // The child finished and was removed before it could be linked, and the parent already has its outcome.
             let is_known = of.is_some_and(|parent| is_declared && !self.is_open(parent.key, child));
             return if is_known { Ok(()) } else { Err(FlowRefusal::UnknownChild(child.clone())) };
         };
@@ -192,8 +192,8 @@ impl Engine {
         Ok(())
     }
 
-    /// RemoveChildDependency: child and parent know nothing of one another any more. Answers false when the parent does not
-    /// wait for the child. A child that is gone can be detached too, for nobody else could free its parent.
+    /// Handles RemoveChildDependency by unlinking the child from its parent. Returns false if the parent is not waiting for the child. A
+    /// removed child can be detached too, because nothing else could unblock its parent.
     pub(crate) fn remove_child_dependency(
         &mut self,
         now: Timestamp,
@@ -222,8 +222,8 @@ impl Engine {
         Ok(true)
     }
 
-    /// RemoveUnprocessedChildren: what has not begun is cancelled, and the parent waits for the others only (2.9.5 leaves it
-    /// blocked for ever).
+    /// Handles RemoveUnprocessedChildren. Cancels the children that have not started, so the parent waits only for the others. bunqueue
+    /// 2.9.5 leaves the parent blocked permanently.
     pub(crate) fn remove_unprocessed_children(&mut self, now: Timestamp, id: &JobId, effects: &mut Effects) {
         let Some(parent) = self.jobs.by_id(id) else { return };
         let (key, children) = (parent.key, parent.children_ids().to_vec());
@@ -240,13 +240,13 @@ impl Engine {
                 Some((_, _, StoredState::Active | StoredState::Completed | StoredState::Failed)) | None => {}
             }
         }
-        // A child may have been its own parent's ancestor by a link without a dependency.
+        // The parent may have been removed too: a link without a dependency can make a child its parent's ancestor.
         if self.jobs.get(key).is_some() && !gone.is_empty() {
             self.detach(key, &gone, now, effects);
         }
     }
 
-    /// The parent neither has these children nor waits for them any more; it runs when nothing else blocks it.
+    /// Removes these children and dependencies from the parent, and unblocks it if nothing else blocks it.
     fn detach(&mut self, parent: Generation, ids: &[JobId], now: Timestamp, effects: &mut Effects) {
         let waited = self.job(parent).rare().is_some_and(|rare| !rare.unresolved.is_empty());
         self.stop_to_wait(parent);

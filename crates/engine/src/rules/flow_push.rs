@@ -1,4 +1,4 @@
-//! PUSHF: a whole tree in one step, all of its jobs or none (docs/queues.md, "Flows").
+//! PUSHF: creates all jobs of a flow atomically (docs/queues.md, "Flows").
 
 use crate::api::command::Planned;
 use crate::api::effects::{AddRecord, Effects};
@@ -14,7 +14,7 @@ use crate::state::Engine;
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The jobs of a flow, found by id.
+/// The jobs of a flow, indexed by ID.
 struct Topology<'a> {
     jobs: &'a [Planned],
     at: BTreeMap<&'a JobId, usize>,
@@ -40,7 +40,7 @@ impl<'a> Topology<'a> {
         self.jobs[place].add.spec.rare.as_deref().unwrap_or(&self.no_options)
     }
 
-    /// References, and edges that both ends agree on.
+    /// Checks that a job's references resolve, and that both ends of each parent-child link agree.
     fn check(&self, place: usize) -> Result<(), FlowRefusal> {
         let id = &self.jobs[place].id;
         let options = self.options(place);
@@ -78,7 +78,7 @@ impl<'a> Topology<'a> {
 }
 
 impl Engine {
-    /// Answers with the jobs as they were made, in order.
+    /// Creates a flow and returns its jobs in request order.
     pub(crate) fn push_flow(
         &mut self,
         now: Timestamp,
@@ -119,7 +119,7 @@ impl Engine {
         records.iter().for_each(|record| notify_of_waiting(now, &record.job, effects));
     }
 
-    /// What stands against the flow, and at which of its jobs. Changes nothing.
+    /// Validates a flow without changing anything. An error includes the index of the offending job.
     fn check_flow(&self, jobs: &[Planned]) -> Result<(), (usize, Rejection)> {
         let refused = |(at, why): (usize, FlowRefusal)| (at, Rejection::from(why));
         let topology = Topology::new(jobs).map_err(refused)?;
@@ -127,21 +127,21 @@ impl Engine {
             topology.check(place).map_err(|why| refused((place, why)))?;
         }
         for (place, Planned { id, .. }) in jobs.iter().enumerate() {
-            // An id that somebody waits for is one that a job had.
+            // An ID that a job depends on counts as used, even if its job was removed.
             if self.is_known_id(id) || self.consumers.contains_key(id) {
                 return Err(refused((place, FlowRefusal::Exists(id.clone()))));
             }
         }
         let edges: Vec<(&JobId, &[JobId])> =
             (0..jobs.len()).map(|place| (&jobs[place].id, &topology.options(place).depends_on[..])).collect();
-        // Nobody waits for one of them already, for its id would be taken.
+        // No existing job waits for these IDs, as checked above.
         if self.would_wait_in_circle(&edges) {
             return Err(refused((0, FlowRefusal::Cycle)));
         }
         self.check_flow_groups(jobs, &topology)
     }
 
-    /// Every group takes the jobs that would be queued in it, one after the other.
+    /// Checks that each group has room for all of the flow's jobs that would be queued in it.
     fn check_flow_groups(&self, jobs: &[Planned], topology: &Topology<'_>) -> Result<(), (usize, Rejection)> {
         let mut before: BTreeMap<(&str, &str), u64> = BTreeMap::default();
         for (place, Planned { add: Add { spec, .. }, .. }) in jobs.iter().enumerate() {

@@ -1,7 +1,7 @@
-//! What a parent reads of its children: results, also of those that are gone, and failures.
+//! The results and failures that a parent can read from its children, including removed children.
 //!
-//! A result that a parent may still read outlives its job: it stays where it lies, under its generation, until the last
-//! parent that needs it has completed or left.
+//! A result that a parent may still read outlives its job. It stays stored under its generation until the last parent that needs it has
+//! completed or been removed.
 
 use crate::api::effects::Effects;
 use crate::api::reply::{ChildFailure, ChildValue};
@@ -12,7 +12,7 @@ use crate::state::Engine;
 use crate::time::Timestamp;
 
 impl Engine {
-    /// What of a completed job is kept for one that waits for it: the result, if that is its parent.
+    /// Returns the outcome to record for a dependent of a completed job. Only a parent gets the result.
     pub(crate) fn ending_of(&self, completed: Generation, waiting: Generation) -> Ending {
         let (child, parent) = (self.job(completed), self.job(waiting));
         let is_child = child.parent_id() == Some(&parent.id) || parent.children_ids().contains(&child.id);
@@ -22,7 +22,7 @@ impl Engine {
         }
     }
 
-    /// The result of a completed child of a parent that does not wait for it (any more) but may read it.
+    /// Retains a completed child's result for a parent that is not waiting for the child but may read the result.
     pub(crate) fn keep_for_parent(&mut self, completed: Generation) {
         let child = self.job(completed);
         let parent = child.parent_id().and_then(|id| self.jobs.by_id(id)).filter(|parent| parent.is_live());
@@ -34,7 +34,7 @@ impl Engine {
         self.record_end(parent, id, queue, Ending::Value(completed));
     }
 
-    /// A new parent may read the results of children that have completed already.
+    /// Retains the results of a new parent's children that have already completed.
     pub(crate) fn note_past_of_children(&mut self, parent: Generation) {
         let children = self.job(parent).children_ids().to_vec();
         for child in children {
@@ -46,7 +46,7 @@ impl Engine {
         }
     }
 
-    /// Dashboards are told of jobs that wait for nothing any more, and of a tree whose children have all completed.
+    /// Notifies dashboards of unblocked jobs, and of a parent whose children have all completed.
     pub(crate) fn notify_of_completion(
         &self,
         child: Generation,
@@ -90,7 +90,7 @@ impl Engine {
         }
     }
 
-    /// The job is about to leave: its result stays if a parent may read it.
+    /// Retains the result of a job that is about to be removed, if a parent may read it. Returns whether it was retained.
     pub(crate) fn orphan_result(&mut self, key: Generation) -> bool {
         let result = self.job(key).result.clone();
         let Some(held) = self.held.get_mut(&key).filter(|_| result != Blob::Absent) else { return false };
@@ -101,13 +101,13 @@ impl Engine {
         true
     }
 
-    /// Whether a blocked job needs this one's result.
+    /// Returns whether a blocked job needs this job's result.
     pub(crate) fn is_needed(&self, key: Generation) -> bool {
         let is_blocked = |by: &Generation| self.jobs.get(*by).is_some_and(|job| job.state == StoredState::Blocked);
         self.held.get(&key).is_some_and(|held| held.by.iter().any(is_blocked))
     }
 
-    /// GetChildrenValues: what children completed with, in their order. Of an unknown job there are none.
+    /// Handles GetChildrenValues. Returns the results in the order of the children, or an empty list for an unknown job.
     pub(crate) fn children_values(&self, id: &JobId) -> Vec<ChildValue> {
         let Some(parent) = self.jobs.by_id(id) else { return Vec::new() };
         let ends = self.families.get(&parent.key).map(|family| &family.ends);
@@ -131,7 +131,7 @@ impl Engine {
         (result != Blob::Absent).then_some(result)
     }
 
-    /// GetFailedChildrenValues.
+    /// Handles GetFailedChildrenValues.
     pub(crate) fn failed_children(&self, id: &JobId) -> Vec<ChildFailure> {
         self.failures(id, |ending| match ending {
             Ending::Continued(error) => Some(error),
@@ -139,7 +139,7 @@ impl Engine {
         })
     }
 
-    /// GetIgnoredChildrenFailures.
+    /// Handles GetIgnoredChildrenFailures.
     pub(crate) fn ignored_children(&self, id: &JobId) -> Vec<ChildFailure> {
         self.failures(id, |ending| match ending {
             Ending::Ignored(error) => Some(error),
@@ -147,7 +147,7 @@ impl Engine {
         })
     }
 
-    /// In the order in which they happened.
+    /// Returns the matching child failures in the order in which they occurred.
     fn failures(&self, id: &JobId, is_meant: impl Fn(&Ending) -> Option<&String>) -> Vec<ChildFailure> {
         let family = self.jobs.key_of(id).and_then(|key| self.families.get(&key));
         let mut ends: Vec<(&JobId, &End)> = family.into_iter().flat_map(|family| &family.ends).collect();

@@ -1,4 +1,4 @@
-//! The group commands (docs/queues.md, "Groups"): what holds a group's jobs back, and what is asked about it.
+//! Commands that query, limit and pause groups (docs/queues.md, "Groups").
 
 use crate::api::command::{GroupAction, GroupCommand};
 use crate::api::reply::{GroupReply, Reply};
@@ -12,7 +12,7 @@ use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 impl Engine {
-    /// The groups of a queue that have jobs queued or active or something set for them, by name.
+    /// Returns a queue's groups that have queued jobs, active jobs or settings, in name order.
     pub fn groups(&self, queue: &str) -> impl Iterator<Item = GroupView> {
         let groups = self.queues.find(queue).map(|queue| queue.groups.iter());
         groups.into_iter().flatten().map(|(name, group)| GroupView {
@@ -69,7 +69,7 @@ impl Engine {
         self.watch_group_ends(id);
     }
 
-    /// A worker with such a pull has started a job of a group.
+    /// Counts a delivered job against its group's rate limits.
     pub(crate) fn count_start(&mut self, id: QueueId, name: &Arc<str>, wants: &GroupWants, now: Timestamp) {
         let queue = self.queues.get_mut(id);
         queue.groups.take(name, &wants.limits, now);
@@ -77,7 +77,7 @@ impl Engine {
         self.watch_group_ends(id);
     }
 
-    /// Keeps the queue's timer at the first moment at which something of a group ends.
+    /// Keeps the queue's timer set to the earliest expiration of a group's hold or rate window.
     fn watch_group_ends(&mut self, id: QueueId) {
         let groups = &mut self.queues.get_mut(id).groups;
         let next = groups.next_end();
@@ -88,7 +88,7 @@ impl Engine {
         }
     }
 
-    /// Windows or holds of groups have ended.
+    /// Removes expired holds and rate windows, and wakes the queue.
     pub(crate) fn group_ended(&mut self, id: QueueId, now: Timestamp) {
         let queue = self.queues.get_mut(id);
         let name = queue.name.clone();
@@ -102,7 +102,7 @@ impl Engine {
         self.watch_group_ends(id);
     }
 
-    /// The clock was put right by `by`: what holds a group back lasts as long as before.
+    /// Shifts holds and rate windows after the clock was set back by `by`, so that they keep their remaining duration.
     pub(crate) fn set_groups_right(&mut self, id: QueueId, by: Millis) {
         let queue = self.queues.get_mut(id);
         let held = queue.groups.iter().filter(|(_, group)| group.ends().next().is_some());
@@ -114,7 +114,7 @@ impl Engine {
         self.watch_group_ends(id);
     }
 
-    /// Forgets what is set for the groups of a queue, and their windows.
+    /// Clears the settings and rate windows of a queue's groups.
     pub(crate) fn forget_groups(&mut self, id: QueueId) {
         let queue = self.queues.get_mut(id);
         let names: Vec<Arc<str>> = queue.groups.iter().map(|(name, _)| name.clone()).collect();
@@ -131,7 +131,7 @@ impl Engine {
         self.watch_group_ends(id);
     }
 
-    /// A group's row, as it was stored.
+    /// Restores a group's stored settings.
     pub(crate) fn load_group(&mut self, queue: &Arc<str>, name: &Arc<str>, settings: GroupSettings) {
         let id = self.queues.ensure(queue);
         self.queues.register(id);
@@ -140,8 +140,8 @@ impl Engine {
     }
 }
 
-/// Until the hold ends, else until the last window does in which at least `most` jobs were started; 0 when there are only
-/// windows with fewer, none without any.
+/// Returns the time until the hold expires or, without a hold, until the last rate window with at least `most` starts expires. Returns 0 if
+/// all windows have fewer starts, and `None` if there are no windows.
 fn time_left(group: &Group, now: Timestamp, most: Option<u64>) -> Option<Millis> {
     if let Some(end) = group.settings.held_until {
         return Some(end.since(now));

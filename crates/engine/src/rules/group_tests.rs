@@ -1,4 +1,4 @@
-//! Groups in virtual time: turns, pauses, limits of workers and of groups, and what a pull costs beside blocked ones.
+//! Tests groups in virtual time: round-robin order, pauses, worker and group limits, and pulls while other groups are blocked.
 
 use crate::api::command::{ChunkedCommand, Command, GroupAction, GroupCommand};
 use crate::api::effects::Effects;
@@ -23,7 +23,7 @@ impl Stage {
         }
     }
 
-    /// Jobs called by their ids; the group is an id's first letter, `-` for none.
+    /// Adds jobs with these IDs. An ID's first character is its group, or `-` for no group.
     fn add_named(&mut self, ids: &[&str]) {
         for id in ids {
             let group = Group { id: id[..1].into(), max_size: None };
@@ -34,7 +34,7 @@ impl Stage {
         }
     }
 
-    /// The ids of what is given at once.
+    /// Pulls without waiting and returns the delivered IDs.
     fn take_ids(&mut self, count: u32, wants: GroupWants) -> String {
         ids_of(&self.ask(pull(count, 0, wants)))
     }
@@ -54,7 +54,7 @@ fn ids_of(reply: &Reply) -> String {
     jobs.iter().map(|job| job.record.job.id.to_string()).collect::<Vec<_>>().join(" ")
 }
 
-/// When the parked pull is answered, and with what.
+/// Returns when the parked pull gets its response, and the delivered IDs.
 fn answered_at(stage: &mut Stage, request: u64) -> (Timestamp, String) {
     let (at, reply) = stage.answer_to(request);
     (at, ids_of(&reply))

@@ -219,7 +219,7 @@ impl Engine {
         }
     }
 
-    /// Remembers a completed ID unless that would displace one of this broker's own.
+    /// Records a completed ID unless that would displace one of this broker's own.
     fn import_completed_id(&mut self, now: Timestamp, id: JobId) -> ImportOutcome {
         if !self.is_known_id(&id) && !self.consumers.contains_key(&id) && self.completed_ids.len() < COMPLETED_IDS_MAX {
             let key = Generation(self.next_number());

@@ -1,4 +1,4 @@
-//! Read-only pages and figures for inspection. Nothing here changes anything.
+//! Read-only listings and metrics for inspection.
 
 use crate::api::reply::{JobCounts, Totals, WorkerRecord};
 use crate::api::view::{JobsPage, JobsQuery, Look, QueueView};
@@ -15,47 +15,42 @@ use crate::time::Timestamp;
 use std::sync::Arc;
 
 impl Engine {
-    /// The settings.
     pub fn config(&self) -> &EngineConfig {
         &self.config
     }
 
-    /// A job the broker knows, live or finished.
     pub fn job_by_id(&self, id: &JobId) -> Option<&Job> {
         self.jobs.by_id(id)
     }
 
-    /// The same by generation.
     pub fn job_by_key(&self, key: Generation) -> Option<&Job> {
         self.jobs.get(key)
     }
 
-    /// All jobs, in no order that means anything.
+    /// Returns all jobs, in arbitrary order.
     pub fn jobs(&self) -> impl Iterator<Item = &Job> {
         self.jobs.iter()
     }
 
-    /// How many jobs the broker knows.
     pub fn jobs_len(&self) -> usize {
         self.jobs.len()
     }
 
-    /// A queue's name. The id comes from a job or a key of this engine.
+    /// Returns a queue's name. The ID must come from a job or key of this engine.
     pub fn queue_name(&self, queue: QueueId) -> &Arc<str> {
         &self.queues.get(queue).name
     }
 
-    /// Whether a queue of that name is listed.
+    /// Returns whether the named queue is listed.
     pub fn lists_queue(&self, name: &str) -> bool {
         self.queues.find(name).is_some_and(|queue| queue.registered)
     }
 
-    /// What is set for a queue.
     pub fn settings_of(&self, queue: &str) -> Option<&QueueSettings> {
         self.queues.find(queue).map(|queue| &queue.settings)
     }
 
-    /// All listed queues, in order of registration.
+    /// Returns all listed queues in registration order.
     pub fn queues(&self) -> Vec<QueueView> {
         let listed = self.queues.registered().into_iter();
         listed
@@ -76,13 +71,13 @@ impl Engine {
             .collect()
     }
 
-    /// Totals of every listed queue since this engine was made.
+    /// Returns each listed queue's totals since this engine was created.
     pub fn queue_totals(&self) -> impl Iterator<Item = (&Arc<str>, Totals)> {
         let listed = self.queues.iter().filter(|queue| queue.registered);
         listed.map(|queue| (&queue.name, queue.totals))
     }
 
-    /// For each queue with ready jobs, since when one of them has been due. The next and the oldest are looked at, not all.
+    /// Estimates the earliest due time in each queue that has ready jobs. Checks only the next job and the oldest jobs.
     pub fn ready_since(&self) -> impl Iterator<Item = (&Arc<str>, Timestamp)> {
         self.queues.iter().filter_map(|queue| {
             let next = queue.ready.iter().next()?;
@@ -97,53 +92,50 @@ impl Engine {
         self.queues.find(queue).into_iter().flat_map(|queue| queue.active.iter()).map(|key| &self.job(*key).id)
     }
 
-    /// A live key.
+    /// Returns the key's entry if the key is held.
     pub fn key(&self, queue: &str, key: &str, now: Timestamp) -> Option<&KeyEntry> {
         self.valid_key(self.queues.find(queue)?.id, key, now)
     }
 
-    /// All keys, in no order that means anything; ended ones leave at the next `tick`.
+    /// Returns all keys, in arbitrary order. Expired keys are included until the next `tick`.
     pub fn keys(&self) -> impl Iterator<Item = &KeyEntry> {
         self.keys.iter()
     }
 
-    /// A key by its number.
     pub fn key_by_entry(&self, entry: EntryId) -> Option<&KeyEntry> {
         self.keys.get(entry)
     }
 
-    /// Keys in the order in which their windows end, those without a window last; behind `after`, which may be gone.
+    /// Returns keys by expiration time, with those that have no TTL last. Starts after `after`, which need not exist anymore.
     pub fn keys_by_end(&self, after: Option<(Option<Timestamp>, EntryId)>) -> impl Iterator<Item = &KeyEntry> {
         self.keys.by_end(after)
     }
 
-    /// How many windows end before `end`.
+    /// Counts the keys that expire before `end`.
     pub fn keys_ending_before(&self, end: Timestamp) -> usize {
         self.keys.ending_before(end)
     }
 
-    /// Keys in order of registration, behind `after`, which may be gone.
+    /// Returns keys in registration order. Starts after `after`, which need not exist anymore.
     pub fn keys_by_entry(&self, after: Option<EntryId>) -> impl Iterator<Item = &KeyEntry> {
         self.keys.by_entry(after)
     }
 
-    /// How many keys are held.
     pub fn keys_len(&self) -> usize {
         self.keys.len()
     }
 
-    /// The keys that became free last, newest first, as far as that is remembered.
+    /// Returns the retained records of recently freed keys, newest first.
     pub fn freed_lately(&self) -> impl Iterator<Item = &FreedKey> {
         self.keys.freed_lately()
     }
 
-    /// How a key last became free, while that is remembered.
+    /// Returns the record of when and why a key was last freed, if it is still retained.
     pub fn freed(&self, queue: &str, key: &str) -> Option<&FreedKey> {
         self.keys.freed(self.queues.find(queue)?.id, key)
     }
 
-    /// Live jobs that carry this key's text without holding it, because it was freed under them. Only freed keys that are
-    /// still remembered count.
+    /// Returns the unfinished jobs that have this key but lost it when it was freed. Only retained records of freed keys are searched.
     pub fn twins(&self, entry: &KeyEntry) -> Vec<Generation> {
         let lost = self.keys.all_freed(entry.queue, &entry.key).map(|freed| freed.owner);
         let mut twins: Vec<Generation> =
@@ -153,33 +145,32 @@ impl Engine {
         twins
     }
 
-    /// Whether `job` requested a key and holds it now.
+    /// Returns whether `job` requested a key and holds it now.
     pub fn holds_key(&self, job: &Job) -> bool {
         self.owned_key(job).is_some()
     }
 
-    /// How many live jobs have a custom id.
+    /// Counts the unfinished jobs that have a custom ID.
     pub fn custom_ids_len(&self) -> usize {
         self.named.len()
     }
 
-    /// Live jobs with a custom id, newest first, behind `after`, which may be gone.
+    /// Returns the unfinished jobs with a custom ID, newest first. Starts after `after`, which need not exist anymore.
     pub fn custom_ids(&self, after: Option<(Timestamp, Generation)>) -> impl Iterator<Item = &Job> {
         let end = after.map_or(self.named.len(), |after| self.named.rank(&after));
         self.named.slice(0..end).rev().map(|(_, key)| self.job(*key))
     }
 
-    /// Registered workers.
     pub fn workers(&self) -> impl Iterator<Item = &WorkerRecord> {
         self.workers.iter()
     }
 
-    /// Jobs that workers said they completed and failed since the start, also those of workers that have left.
+    /// Returns the numbers of completed and failed jobs that workers have reported since startup, including workers that have left.
     pub fn worker_totals(&self) -> (u64, u64) {
         self.workers.totals()
     }
 
-    /// Jobs per state of one queue or of all; ready jobs of a paused queue count as paused.
+    /// Counts jobs by state in one queue or all queues. Ready jobs in a paused queue count as paused.
     pub fn counts(&self, queue: Option<&str>) -> JobCounts {
         match queue {
             Some(name) => self.queues.find(name).map_or(JobCounts::default(), Queue::counts),
@@ -187,23 +178,23 @@ impl Engine {
         }
     }
 
-    /// Ready and delayed jobs of a queue by priority, ascending.
+    /// Counts a queue's ready and delayed jobs by priority, in ascending order.
     pub fn priorities(&self, queue: &str) -> impl Iterator<Item = (i32, u64)> {
         let counts = self.queues.find(queue).map(|queue| &queue.priorities);
         counts.into_iter().flatten().map(|(priority, count)| (*priority, *count))
     }
 
-    /// Totals of a queue since this engine was made, or the queue was obliterated.
+    /// Returns a queue's totals since this engine was created or the queue was obliterated.
     pub fn totals_of(&self, queue: &str) -> Totals {
         self.queues.find(queue).map_or(Totals::default(), |queue| queue.totals)
     }
 
-    /// Of the whole broker, since it was read from its file.
+    /// Returns the broker's totals since it was loaded from the database.
     pub fn totals(&self) -> Totals {
         self.totals
     }
 
-    /// How many jobs a page of this queue and state can show; none = all.
+    /// Counts the jobs that can be listed for a queue and state. `None` matches all queues or all states.
     pub fn listed_len(&self, queue: Option<&str>, state: Option<JobState>) -> usize {
         let of = |queue: &Queue| {
             let states = PAGE_ORDER.iter().filter(|known| state.is_none_or(|wanted| wanted == **known));
@@ -215,7 +206,7 @@ impl Engine {
         }
     }
 
-    /// A page of jobs; `look` filters. At most `PAGE_SCAN_MAX` jobs are checked.
+    /// Returns a page of the jobs that `look` accepts. Scans at most `PAGE_SCAN_MAX` jobs.
     pub fn jobs_page(&self, query: &JobsQuery, now: Timestamp, look: &mut dyn FnMut(&Job) -> Look) -> JobsPage {
         let mut page = JobsPage::default();
         let after = query.after.as_deref().and_then(Cursor::parse);

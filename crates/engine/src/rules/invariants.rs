@@ -1,4 +1,4 @@
-//! What must hold after every step. Linear in the number of jobs: for tests and the simulator.
+//! Invariants that must hold after every step. Checking is linear in the number of jobs, so it is for tests and the simulator.
 
 use crate::collections::ranked_set::RankedSet;
 use crate::model::ids::{Generation, JobId};
@@ -20,7 +20,7 @@ use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Engine {
-    /// Panics with the invariant that does not hold. Call it after `tick(now)` and the step.
+    /// Panics if an invariant is violated. Call it after `tick(now)` and the step.
     pub fn check(&self, now: Timestamp) {
         self.check_jobs();
         self.check_waiting();
@@ -79,7 +79,7 @@ impl Engine {
         assert!(!leaves || is_kept, "only what has ended is kept until its parent is named: {}", job.id);
     }
 
-    /// Who waits for whom.
+    /// Checks the dependencies of blocked jobs.
     fn check_waiting(&self) {
         assert!(self.failed_children.is_empty(), "after a step every parent has heard of its children's failures");
         let mut open: BTreeMap<&JobId, BTreeSet<&JobId>> = BTreeMap::new();
@@ -105,7 +105,7 @@ impl Engine {
             }
             open.insert(&job.id, its);
         }
-        // Whoever waits for nobody can end; what is left then waits in a circle.
+        // Repeatedly remove the jobs that wait for nothing. Any that remain form a cycle.
         open.retain(|_, its| !its.is_empty());
         let mut free: Vec<&JobId> = open.values().flatten().copied().filter(|id| !open.contains_key(id)).collect();
         while let Some(id) = free.pop() {
@@ -121,7 +121,7 @@ impl Engine {
         assert!(open.is_empty(), "jobs wait for one another in a circle: {:?}", open.keys());
     }
 
-    /// Which results are kept, and for whom.
+    /// Checks which results are retained, and for which jobs.
     fn check_families(&self) {
         let mut holders: BTreeMap<Generation, BTreeSet<Generation>> = BTreeMap::new();
         for (key, family) in &self.families {
@@ -174,7 +174,7 @@ impl Engine {
         }
     }
 
-    /// Every deadline in the state has its timer and every timer its state.
+    /// Checks that deadlines and timers correspond one to one.
     fn check_timers(&self, now: Timestamp) {
         let mut wanted: BTreeSet<(Timestamp, Timer)> = BTreeSet::new();
         for job in self.jobs.iter() {
@@ -264,7 +264,7 @@ impl Engine {
         assert_eq!(keys, self.keys.len(), "the queues' key counters equal the number of keys");
     }
 
-    /// The counters of groups equal a recount, and whoever may be served stands in line.
+    /// Checks the group counters against a recount, and that each view lists exactly the available groups.
     fn check_groups(&self, queue: &Queue, now: Timestamp) {
         let mut counted: BTreeMap<&str, (u64, u64)> = BTreeMap::new();
         for job in queue.all_jobs().map(|key| self.job(key)) {
@@ -299,7 +299,7 @@ impl Engine {
         }
     }
 
-    /// A queue's lists of one state hold the same jobs, each in its order.
+    /// Checks that a queue's indexes for each state contain the same jobs.
     fn check_lists(&self, queue: &Queue) {
         let ready: BTreeSet<Generation> = queue.ready.iter().collect();
         let aged = |state: JobState| queue.by_age(state).iter().map(|(_, key)| *key).collect::<BTreeSet<_>>();

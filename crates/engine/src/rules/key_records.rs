@@ -89,7 +89,7 @@ impl Engine {
         renewed.chain(waiting)
     }
 
-    /// Remembers when the owner of a renewed key finished, because the owner itself may be removed.
+    /// Records when the owner of a renewed key finished, because the owner itself may be removed.
     #[cold]
     pub(crate) fn record_renewal_after_finish(&mut self, entry: EntryId, owner: &OwnerSeen, now: Timestamp) {
         let removed = self.completed_ids.get(&owner.id).filter(|completed| completed.key == owner.key);

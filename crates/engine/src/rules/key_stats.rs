@@ -1,9 +1,8 @@
-//! Counters of keys on their way to the file.
+//! Deferred writing of key counters.
 //!
-//! An add that is deduplicated changes nothing but the counters of its key. To write a row for each would cost more than
-//! everything else about such an add, and nothing that a client was told depends on them. So they are written a moment later, a
-//! bounded number at once, or with the key's next change; an orderly stop writes them all. A killed process loses the counts of
-//! its last second, or of its last seconds when thousands of keys were met in it.
+//! A deduplicated add changes only its key's counters. Writing a row each time would cost more than the rest of the add, and no response
+//! depends on the counters. They are therefore written shortly afterward in bounded batches, or with the key's next change. A clean
+//! shutdown writes them all. A killed process loses the last second of counts, or several seconds if thousands of keys changed.
 
 use crate::model::ids::EntryId;
 use crate::model::key::KeyStats;
@@ -11,15 +10,15 @@ use crate::state::Engine;
 use crate::state::timers::Timer;
 use crate::time::{Millis, Timestamp};
 
-/// How long after its first new count a key's counters are written.
+/// The delay between the first unwritten change to a key's counters and the write.
 const WRITTEN_AFTER: Millis = Millis(1_000);
-/// Keys whose counters are written in one turn, so that no turn becomes long by them.
+/// Maximum number of keys whose counters are written in one turn, to keep turns short.
 const AT_ONCE_MAX: usize = 512;
-/// Time between such turns while more keys wait.
+/// The delay between batches while more keys are waiting.
 const BETWEEN: Millis = Millis(100);
 
 impl Engine {
-    /// Changes a key's counters.
+    /// Updates a key's counters and schedules their write.
     pub(crate) fn count_for_key(&mut self, entry: EntryId, now: Timestamp, change: impl FnOnce(&mut KeyStats)) {
         if !self.keys.count(entry, change) {
             return;
@@ -33,7 +32,7 @@ impl Engine {
         }
     }
 
-    /// Writes the counters that have waited longest, when their time has come.
+    /// Writes the batch of counters that have waited longest.
     pub(crate) fn stats_due(&mut self, now: Timestamp) {
         self.cancel_stats();
         self.write_stats(AT_ONCE_MAX);
@@ -42,7 +41,7 @@ impl Engine {
         }
     }
 
-    /// Everything that is held back is to be written with the present turn: there may be no other.
+    /// Includes all deferred writes in the current turn. Call it when there may be no further turn.
     pub fn write_all(&mut self) {
         self.write_stats(usize::MAX);
         self.cancel_stats();
@@ -54,7 +53,7 @@ impl Engine {
         }
     }
 
-    /// The clock was put right: counters that wait are written as soon as ever after `now`.
+    /// Restarts the write delay from `now` after a clock correction.
     pub(crate) fn set_stats_right(&mut self, now: Timestamp) {
         if self.stats_to_write.due.is_some() {
             self.cancel_stats();

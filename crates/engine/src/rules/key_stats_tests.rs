@@ -1,4 +1,4 @@
-//! When counters are written, and that nothing else waits with them.
+//! Tests when key counters are written, and that no other change is delayed with them.
 
 use super::*;
 use crate::api::command::{Command, KeyCommand};
@@ -27,7 +27,7 @@ fn push(engine: &mut Engine, now: Timestamp, key: &str) {
     engine.handle(now, Origin::Internal, Command::Push { add, replay_of: None }, &mut effects);
 }
 
-/// How often each key written now had deduplicated an add; the turn is committed.
+/// Commits the turn and returns the number of deduplicated adds of each key that it wrote.
 fn written(engine: &mut Engine) -> Vec<u64> {
     let mut counts = Vec::new();
     let noted: Result<(), ()> = engine.for_each_change(&mut |change| {

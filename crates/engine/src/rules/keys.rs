@@ -1,4 +1,4 @@
-//! The life of a deduplication key: taken, prolonged, freed (docs/dedup.md, "Key lifecycle").
+//! Registering, extending and releasing deduplication keys (docs/dedup.md, "Key lifecycle").
 
 use crate::model::ids::{EntryId, Generation, QueueId};
 use crate::model::job::Job;
@@ -6,17 +6,17 @@ use crate::model::key::{DedupWindow, FreedBy, FreedKey, KeyCounters, KeyEntry, K
 use crate::state::Engine;
 use crate::time::{Millis, Timestamp};
 
-/// How an owner ended, for its key.
+/// How a key's owner ended, which determines whether the key is released.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OwnerEnd {
-    /// Completed or failed for good: a window stays open.
+    /// Completed or failed permanently. A key with a TTL stays held.
     Finished,
-    /// Taken out of the broker by hand: the key goes with it, window or not.
+    /// Removed from the broker. The key is released even if it has a TTL.
     Removed,
 }
 
 impl Engine {
-    /// The valid entry of a key: with an expiry `now < expires_at`, without one its owner lives.
+    /// Returns the key's entry if it is held: its TTL has not expired or, without a TTL, its owner is unfinished.
     pub(crate) fn valid_key(&self, queue: QueueId, key: &str, now: Timestamp) -> Option<&KeyEntry> {
         let entry = self.keys.find(queue, key)?;
         let is_valid = match entry.expires_at() {
@@ -26,14 +26,14 @@ impl Engine {
         is_valid.then_some(entry)
     }
 
-    /// The entry that this job owns, if it owns one: ownership is by generation.
+    /// Returns the key that this job owns, if any. Ownership is by generation, not by ID.
     pub(crate) fn owned_key(&self, job: &Job) -> Option<&KeyEntry> {
         let entry = self.keys.find(job.queue, job.dedup_key.as_ref()?)?;
         (entry.owner == job.key).then_some(entry)
     }
 
-    /// Gives the key that `job` requested to it, with a window of its own from `now`. A ttl of 0 is never valid, so nothing is
-    /// registered; keepLastIfActive has no window.
+    /// Gives `job` the key that it requested, with a new TTL starting at `now`. A TTL of 0 expires immediately, so nothing is registered. A
+    /// `keepLastIfActive` key has no TTL.
     pub(crate) fn register_key(&mut self, job: Generation, now: Timestamp) {
         let Some(taken) = self.jobs.get(job).and_then(|job| KeyEntry::of(job, EntryId(0), now)) else { return };
         let before = self.keys.find(taken.queue, &taken.key).map(|entry| entry.entry);
@@ -46,18 +46,18 @@ impl Engine {
         if taken.ttl() == Some(Millis(0)) {
             return;
         }
-        // A new number for each owner, so that a row of the file has one owner for its whole life.
+        // Each owner gets a new entry ID, so that a database row never changes owner.
         let entry = EntryId(self.next_number());
         self.link_key(KeyEntry { entry, stats: KeyCounters::new(counted), ..taken });
     }
 
-    /// Restarts a window (or gives one to a key without), or lifts it.
+    /// Sets, restarts or removes a key's TTL.
     pub(crate) fn set_key_window(&mut self, entry: EntryId, ttl: Option<Millis>, until: Option<Timestamp>) {
         self.keys.set_window(entry, TtlWindow::new(ttl, until));
         self.dirty.key(entry);
     }
 
-    /// What becomes of the key when its owner ends. Does nothing for a job that owns none (any more).
+    /// Releases the key of a job that has ended, unless the key's TTL keeps it held. Does nothing if the job owns no key.
     pub(crate) fn end_key_of(&mut self, job: Generation, end: OwnerEnd, by: FreedBy, now: Timestamp) {
         let Some(entry) = self.jobs.get(job).and_then(|job| self.owned_key(job)) else { return };
         let window_stays = entry.expires_at().is_some_and(|end| !end.is_due(now))
@@ -68,7 +68,7 @@ impl Engine {
         }
     }
 
-    /// The key is free from now on; how it became so is remembered.
+    /// Releases a key and records the reason.
     pub(crate) fn free_key(&mut self, entry: EntryId, by: FreedBy, now: Timestamp) {
         let Some(entry) = self.unlink_key(entry) else { return };
         let freed = FreedKey {
@@ -85,8 +85,8 @@ impl Engine {
         self.keys.freed.push(freed);
     }
 
-    /// A finished job that comes back takes its key again with a full window, unless another live job owns it. Answers
-    /// whether the job may come back.
+    /// Gives a retried job its key back with a full TTL. Returns false, meaning that the job cannot be retried, if another unfinished job
+    /// owns the key.
     pub(crate) fn reclaim_key(&mut self, job: Generation, now: Timestamp) -> bool {
         let Some(found) = self.jobs.get(job) else { return false };
         let Some(key) = &found.dedup_key else { return true };
@@ -100,7 +100,7 @@ impl Engine {
         true
     }
 
-    /// Puts an entry among the live keys.
+    /// Inserts an entry into the held keys and marks it for writing.
     pub(crate) fn link_key(&mut self, entry: KeyEntry) {
         self.queues.get_mut(entry.queue).keys.insert(entry.entry);
         self.dirty.key(entry.entry);
@@ -117,7 +117,7 @@ impl Engine {
         Some(entry)
     }
 
-    /// The job's row, which may tell of its key, goes: a key that stays gets a row of its own.
+    /// Gives a key that outlives its owner its own row, because the job's row, which may record the key, is being deleted.
     pub(crate) fn keep_key_without(&mut self, job: Generation) {
         let entry = job.first_entry();
         if self.keys.get(entry).is_some_and(|entry| entry.owner == job) {

@@ -1,7 +1,7 @@
-//! How fast jobs are delivered from a queue, and how many at once (docs/queues.md, "Limits").
+//! Queue rate limits and concurrency limits (docs/queues.md, "Limits").
 //!
-//! The concurrency counts every active job of the queue, also those that were active before it was set. The bucket lives in
-//! memory; a restart fills it but for the starts of the last `duration` that are still known.
+//! The concurrency limit counts every active job in the queue, including jobs that started before it was set. The token bucket is not
+//! persisted. A restart refills it, minus the known job starts in the last `duration`.
 
 use crate::api::command::LimitCommand;
 use crate::api::reply::{LimitsReply, Reply};
@@ -27,7 +27,7 @@ impl Engine {
         Reply::Ok
     }
 
-    /// A rate that is set already goes on as it stands: workers that set it when they start do not fill the bucket anew.
+    /// Sets a rate limit. Repeating the permanent rate keeps its bucket, so workers that set it at startup do not refill it.
     fn set_rate(&mut self, now: Timestamp, name: &Arc<str>, rate: Rate, ttl: Option<Millis>) {
         let id = self.ensure_registered(name);
         match ttl {
@@ -57,7 +57,7 @@ impl Engine {
         self.limits_changed(id);
     }
 
-    /// Takes the rates away, with their timers.
+    /// Removes the permanent and temporary rate limits and their timers.
     pub(crate) fn forget_rate(&mut self, id: QueueId) {
         self.end_temporary(id);
         let queue = self.queues.get_mut(id);
@@ -74,7 +74,7 @@ impl Engine {
         }
     }
 
-    /// A temporary rate has ended.
+    /// Removes an expired temporary rate limit.
     pub(crate) fn rate_ended(&mut self, id: QueueId) {
         self.end_temporary(id);
         self.limits_changed(id);
@@ -108,7 +108,7 @@ impl Engine {
             match limits.temporary {
                 _ if max_jobs.is_some_and(|most| used < most) => Millis(0),
                 Some((_, end)) => end.since(now),
-                // A token that never comes is asked for again after the rate's time.
+                // If no token will ever be available, tell the client to retry after the rate's duration.
                 None => bucket.next_at().map_or(bucket.rate().duration, |at| Millis(at.since(now).0.max(0))),
             }
         });
@@ -116,7 +116,7 @@ impl Engine {
         LimitsReply { rate: queue.meter.bucket().map(Bucket::rate), wait, concurrency: limits.concurrency, maxed }
     }
 
-    /// Sets or takes away the moment at which the parked pulls of a queue are checked again.
+    /// Sets or cancels the timer that rechecks a queue's parked pulls.
     pub(crate) fn wait_for_refill(&mut self, id: QueueId, at: Option<Timestamp>) {
         let before = std::mem::replace(&mut self.queues.get_mut(id).meter.refill_at, at);
         if before == at {
@@ -130,7 +130,7 @@ impl Engine {
         }
     }
 
-    /// A job or a parked pull has left: the moment of the refill goes when nobody wants what is ready.
+    /// Cancels the refill timer if no parked pull matches a ready job anymore. Call it after removing a job or a parked pull.
     pub(crate) fn review_refill(&mut self, id: QueueId) {
         let queue = self.queues.get(id);
         let is_wanted = || queue.parked.wants().any(|wants| queue.ready.first(wants, &queue.groups).is_some());
@@ -139,7 +139,7 @@ impl Engine {
         }
     }
 
-    /// The clock was put right by `by`: rates go on as they stood, and a temporary one ends sooner by as much.
+    /// Shifts the buckets and the temporary rate's expiration after the clock was set back by `by`.
     pub(crate) fn set_limits_right(&mut self, id: QueueId, by: Millis) {
         let Queue { name, settings, meter, .. } = self.queues.get_mut(id);
         meter.temporary.iter_mut().chain(&mut meter.permanent).for_each(|bucket| bucket.set_back(by));
@@ -153,14 +153,14 @@ impl Engine {
         self.wait_for_refill(id, refill_at);
     }
 
-    /// A token is there for those who wait.
+    /// Wakes the parked pulls when a rate token becomes available.
     pub(crate) fn refilled(&mut self, id: QueueId) {
         self.wait_for_refill(id, None);
         self.woken.push(id);
     }
 
-    /// After all jobs of the file are in their places: buckets as full as the starts of the last `duration` leave them, and
-    /// the ends of what is temporary.
+    /// Rebuilds the buckets from the job starts in the last `duration`, and sets the timers of temporary rates. Call it after all jobs have
+    /// been loaded.
     pub(crate) fn load_limits(&mut self, now: Timestamp) {
         let limited = self.queues.iter().filter(|queue| queue.settings.limits != Limits::default());
         let limited: Vec<QueueId> = limited.map(|queue| queue.id).collect();

@@ -40,7 +40,7 @@ impl Stage {
         }
     }
 
-    /// How many of `count` are given at once.
+    /// Pulls up to `count` jobs without waiting and returns how many were delivered.
     fn take(&mut self, count: u32) -> usize {
         match self.ask(pull(count, 0)) {
             Reply::PulledBulk { jobs, .. } => jobs.len(),
@@ -54,7 +54,7 @@ impl Stage {
         assert!(matches!(self.step(Some(Command::Ack(ack))).last(), Some((_, Reply::Ok))));
     }
 
-    /// When the parked pull is answered.
+    /// Returns when the parked pull gets its response.
     fn answered_at(&mut self, request: u64) -> Timestamp {
         self.answer_to(request).0
     }
@@ -236,7 +236,7 @@ fn a_restart_keeps_the_limits_and_knows_what_was_started_lately() {
     stage.add(9);
     assert_eq!(stage.take(9), 2);
     stage.restart(1_000);
-    // Both were active: the restart counts an attempt and puts them back. Their starts still count for the rate.
+    // Both jobs were active, so the restart counts an attempt and requeues them. Their starts still count toward the rate.
     stage.now = stage.now.plus(Millis(10_000));
     assert_eq!(stage.take(9), 1);
     assert_eq!(stage.standing(None).concurrency, Some(2));

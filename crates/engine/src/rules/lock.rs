@@ -1,4 +1,4 @@
-//! Locks: who may finish a job, renewal, and the sweep that finds lost locks and stalls (docs/protocol.md, "Locks").
+//! Locks: token checks, renewal, and the sweep that finds expired locks and stalled jobs (docs/protocol.md, "Locks").
 
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
@@ -15,13 +15,13 @@ use crate::state::queue::Queue;
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// The token of a request; clients also send an empty text for none.
+/// Normalizes a request's token. Clients may send an empty string for no token.
 pub(crate) fn given(token: Option<&str>) -> Option<&str> {
     token.filter(|token| !token.is_empty())
 }
 
 impl Engine {
-    /// While a job is locked, only the holder of its token may finish or move it.
+    /// Checks the token of a locked job. Only the token's holder may finish or move the job.
     pub(crate) fn check_token(&self, job: &Job, token: Option<&str>) -> Result<(), Rejection> {
         let Some(lock) = job.delivery.as_ref().and_then(|delivery| delivery.lock.as_ref()) else { return Ok(()) };
         match given(token) {
@@ -31,7 +31,7 @@ impl Engine {
         }
     }
 
-    /// The active job that a claim names, if the claim holds.
+    /// Returns the active job that a claim names, after checking the claim's token.
     pub(crate) fn claimed(&self, claim: &Claim) -> Result<Option<Generation>, Rejection> {
         let Some(job) = self.jobs.by_id(&claim.id) else { return Ok(None) };
         if job.state != StoredState::Active {
@@ -41,7 +41,7 @@ impl Engine {
         Ok(Some(job.key))
     }
 
-    /// JobHeartbeat. Without a token only the sign of life counts, the lock is not renewed.
+    /// Handles JobHeartbeat. Without a token, records the heartbeat but does not renew the lock.
     pub(crate) fn job_heartbeat(&mut self, now: Timestamp, renewal: &Renewal) -> Result<Reply, Rejection> {
         match self.renew(now, renewal, given(renewal.claim.token.as_deref())) {
             true => Ok(Reply::DataOk),
@@ -49,7 +49,7 @@ impl Engine {
         }
     }
 
-    /// JobHeartbeatB: heartbeats that are refused are skipped, and not counted.
+    /// Handles JobHeartbeatB. Rejected heartbeats are skipped and not counted.
     pub(crate) fn job_heartbeats(&mut self, now: Timestamp, renewals: &[Renewal]) -> Reply {
         let mut count = 0;
         for renewal in renewals {
@@ -58,7 +58,7 @@ impl Engine {
         Reply::Renewed { count }
     }
 
-    /// ExtendLock: without a token the current lock is extended.
+    /// Handles ExtendLock. Without a token, extends the current lock.
     pub(crate) fn extend_lock(&mut self, now: Timestamp, renewal: &Renewal) -> Result<Reply, Rejection> {
         match self.extend(now, renewal) {
             true => Ok(Reply::Ok),
@@ -66,7 +66,7 @@ impl Engine {
         }
     }
 
-    /// ExtendLocks: extensions that are refused are skipped, and not counted.
+    /// Handles ExtendLocks. Rejected extensions are skipped and not counted.
     pub(crate) fn extend_locks(&mut self, now: Timestamp, renewals: &[Renewal]) -> Reply {
         let mut count = 0;
         for renewal in renewals {
@@ -82,8 +82,8 @@ impl Engine {
         self.renew(now, renewal, Some(&token))
     }
 
-    /// A sign of life; with a token it also renews the lock. A lock that has run out is dropped instead: from then on
-    /// only stall detection guards the job. False = refused.
+    /// Records a heartbeat and, with a token, renews the lock. An expired lock is dropped instead, which leaves only stall detection to
+    /// guard the job. Returns false if the heartbeat is rejected.
     fn renew(&mut self, now: Timestamp, renewal: &Renewal, token: Option<&str>) -> bool {
         let Some(key) = self.jobs.key_of(&renewal.claim.id) else { return false };
         let job = self.job_mut(key);
@@ -102,7 +102,7 @@ impl Engine {
         true
     }
 
-    /// Runs every 5 s: looks for expired locks and stalled jobs, then forgets silent workers and idle queues.
+    /// Checks for expired locks and stalled jobs, then removes silent workers and idle queues. Runs every 5s.
     pub(crate) fn sweep(&mut self, now: Timestamp, effects: &mut Effects) {
         self.begin_sweep(now, effects);
         self.workers.review(now, effects);
@@ -111,7 +111,7 @@ impl Engine {
         self.forget_idle_queues(effects);
     }
 
-    /// Ends the job's delivery if its lock has run out or it has stalled. Whether it did.
+    /// Ends the job's delivery if its lock has expired or it has stalled. Returns whether the delivery ended.
     pub(crate) fn check_lock(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) -> bool {
         let Some(job) = self.jobs.get(key).filter(|job| job.state == StoredState::Active) else { return false };
         let lock = job.delivery.as_ref().and_then(|delivery| delivery.lock.as_ref());
@@ -122,8 +122,8 @@ impl Engine {
         self.check_stall(key, now, effects)
     }
 
-    /// A lock ran out, which uses up one attempt and one stall. The job goes back to its old place in the queue at
-    /// once, or fails for good when either is used up. As long as it lives it keeps its deduplication key.
+    /// Handles an expired lock, which uses one attempt and one stall. The job returns to its previous position immediately and keeps its
+    /// key, or fails permanently if it has reached either limit.
     fn lose_lock(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
         if self.drop_lost(key, now, effects) {
             return;
@@ -163,8 +163,8 @@ impl Engine {
         self.job_mut(key).rare_mut().late_token = lock.map(|lock| lock.token);
     }
 
-    /// A job that is silent for too long becomes a candidate; if the next sweep still finds it silent, it has stalled.
-    /// So a heartbeat that is only late does no harm. Whether it has stalled.
+    /// Marks a job without a recent heartbeat as a candidate, and stalls it if it is still silent at the next sweep. A heartbeat that is
+    /// merely late therefore does no harm. Returns whether the job stalled.
     fn check_stall(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) -> bool {
         let silent = self.silent_after(self.job(key)).is_some_and(|after| now > after);
         let delivery = self.job_mut(key).delivery.as_deref_mut().expect("an active job has exactly one delivery");
@@ -218,7 +218,7 @@ impl Engine {
         self.fail_for_good(key, now, burial, effects);
     }
 
-    /// Forgets queues that nothing refers to and nobody configured.
+    /// Removes queues that are unused and have no settings.
     pub(crate) fn forget_idle_queues(&mut self, effects: &mut Effects) {
         let idle: Vec<_> = self.queues.iter().filter(|queue| queue.is_idle()).map(|queue| queue.id).collect();
         for queue in idle {
@@ -226,7 +226,7 @@ impl Engine {
             let name = Arc::clone(name);
             effects.forgotten.push((Arc::clone(&name), *totals));
             self.queues.forget(queue);
-            // It may still be listed: a job that became ready in this step may also have been dropped in it.
+            // The queue may still be in `woken`, if a job became ready and was then dropped in this step.
             self.woken.retain(|other| *other != queue);
             self.dirty.queue(&name);
         }

@@ -1,4 +1,4 @@
-//! What the engine does: one file for a family of commands, each with an `impl Engine`.
+//! The engine's behavior. Each file has an `impl Engine` for one family of commands.
 
 mod admit;
 mod calendar;

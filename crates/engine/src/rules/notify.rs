@@ -1,4 +1,4 @@
-//! What a command means for a dashboard that watches.
+//! Dashboard notifications for commands.
 
 use crate::api::command::{ChunkedCommand, Command, DeadLetterCommand, JobCommand, LimitCommand, Query, QueueCommand};
 use crate::api::effects::Effects;
@@ -11,7 +11,7 @@ use crate::time::Timestamp;
 use std::sync::Arc;
 
 impl Engine {
-    /// The command as it will be told of once it was carried out; none when nobody watches, or it is told of by events.
+    /// Copies a command to report after it has run. Returns `None` if no dashboard is subscribed or events already cover it.
     pub(crate) fn to_notify_of(command: &Command, effects: &Effects) -> Option<Box<Command>> {
         let by_events = matches!(
             command,
@@ -25,14 +25,14 @@ impl Engine {
         (effects.watched && !by_events).then(|| Box::new(command.clone()))
     }
 
-    /// Reports queues that are listed since a moment ago.
+    /// Reports newly listed queues.
     pub(crate) fn notify_of_new_queues(&mut self, now: Timestamp, effects: &mut Effects) {
         for queue in self.queues.queue_changes().created.drain(..) {
             effects.notify(now, "queue:created", [("queue", (&queue).into())]);
         }
     }
 
-    /// Reports queues that came and went.
+    /// Reports created and removed queues.
     pub(crate) fn notify_of_queues(&mut self, now: Timestamp, effects: &mut Effects) {
         self.notify_of_new_queues(now, effects);
         for queue in self.queues.queue_changes().removed.drain(..) {
@@ -40,7 +40,7 @@ impl Engine {
         }
     }
 
-    /// Reports how many completed jobs had to make room.
+    /// Reports how many completed jobs were evicted by retention.
     pub(crate) fn notify_of_room(&mut self, now: Timestamp, effects: &mut Effects) {
         match std::mem::take(&mut self.made_room) {
             0 => {}
@@ -49,7 +49,7 @@ impl Engine {
     }
 }
 
-/// Reports a new job that waits for others.
+/// Reports a new job that is blocked by dependencies.
 pub(crate) fn notify_of_waiting(at: Timestamp, job: &Job, effects: &mut Effects) {
     if job.state != StoredState::Blocked || !effects.watched {
         return;
@@ -60,7 +60,7 @@ pub(crate) fn notify_of_waiting(at: Timestamp, job: &Job, effects: &mut Effects)
     effects.notify(at, "job:waiting-children", fields);
 }
 
-/// Reports that `command` was carried out and answered with `reply`.
+/// Reports that `command` ran and returned `reply`.
 pub(crate) fn notify_of(at: Timestamp, command: &Command, reply: &Reply, effects: &mut Effects) {
     let count = match reply {
         Reply::Count(count) => *count,
@@ -94,7 +94,7 @@ pub(crate) fn notify_of(at: Timestamp, command: &Command, reply: &Reply, effects
             effects.notify(at, "worker:disconnected", [("workerId", id.as_str().into())]);
         }
         Command::UnderRule { adds, .. } => notify_of(at, adds, reply, effects),
-        // Reported by events or by its own rule.
+        // Reported by events or by the command's own handler.
         Command::Push { .. }
         | Command::Pull(_)
         | Command::Ack(_)
@@ -103,7 +103,7 @@ pub(crate) fn notify_of(at: Timestamp, command: &Command, reply: &Reply, effects
         | Command::Flow(_)
         | Command::Schedule(_)
         | Command::Webhook(_) => {}
-        // A question, a sign of life, or what only the app can do.
+        // Not reported: queries, heartbeats, and commands that have no dashboard event.
         Command::JobHeartbeat(_)
         | Command::JobHeartbeatBulk { .. }
         | Command::ExtendLock(_)

@@ -1,6 +1,6 @@
-//! Requests that could not be answered at once: pulls that found nothing and waits for a job's end.
+//! Parked requests: pulls that found no job, and requests that wait for a job to finish.
 //!
-//! They are entries with a deadline, not threads: replies may overtake them, effects do not.
+//! Each is an entry with a deadline, not a thread. Later replies may overtake them, but effects do not.
 
 use crate::api::effects::{Effects, Output};
 use crate::api::rejection::Rejection;
@@ -16,7 +16,7 @@ use crate::state::timers::Timer;
 use crate::time::{Millis, Timestamp};
 
 impl Engine {
-    /// Parks a pull until a job comes or its time is over.
+    /// Parks a pull until a job is available or the pull times out.
     pub(crate) fn park_pull(
         &mut self,
         now: Timestamp,
@@ -29,13 +29,13 @@ impl Engine {
         let until = now.plus(pull.timeout);
         let park = self.park(origin, until, Waits::Pull { queue, pull })?;
         self.queues.get_mut(queue).parked.insert(wants, park);
-        // It may be a limit that it waits for, which ends at a moment.
+        // The pull may be waiting for a rate token, which needs a refill timer.
         self.woken.push(queue);
         Ok(())
     }
 
-    /// WaitJob: answered at once for a finished job; parked otherwise. It also ends when the job fails or is removed, for
-    /// then it never completes (2.9.5 waits on to the timeout).
+    /// Handles WaitJob. Responds immediately for a finished job, and parks the request otherwise. The wait also ends if the job fails or is
+    /// removed, whereas bunqueue 2.9.5 waits until the timeout.
     pub(crate) fn wait_job(
         &mut self,
         now: Timestamp,
@@ -74,7 +74,7 @@ impl Engine {
         Ok(park)
     }
 
-    /// Takes a parked request out, with its timer and its place in line.
+    /// Removes a parked request with its timer and index entries.
     fn unpark(&mut self, park: ParkId) -> Option<ParkedRequest> {
         let request = self.parked.requests.remove(&park)?;
         self.timers.cancel(request.until, Timer::ParkEnd(park));
@@ -103,7 +103,7 @@ impl Engine {
         Some(request)
     }
 
-    /// A parked request has waited long enough.
+    /// Responds to a parked request that has timed out.
     pub(crate) fn park_ended(&mut self, park: ParkId, effects: &mut Effects) {
         let Some(request) = self.unpark(park) else { return };
         let reply = match request.waits {
@@ -113,7 +113,7 @@ impl Engine {
         effects.outputs.push(Output::Reply { to: request.origin, reply });
     }
 
-    /// Answers those whose time is over, while nothing else that is due may be done.
+    /// Responds to the parked requests that have timed out. Use it while other timers must not run.
     pub fn end_parked(&mut self, now: Timestamp, effects: &mut Effects) {
         let due = self.timers.iter().take_while(|(at, _)| at.is_due(now));
         let over = due.filter_map(|(_, timer)| match timer {
@@ -123,8 +123,8 @@ impl Engine {
         over.collect::<Vec<_>>().into_iter().for_each(|park| self.park_ended(park, effects));
     }
 
-    /// Hands ready jobs to the pulls that wait for them, first come first served. When only a token is missing, they are
-    /// checked again at the moment it is there.
+    /// Delivers ready jobs to parked pulls in FIFO order. If only a rate token is missing, sets a timer to recheck the pulls when the token
+    /// is available.
     pub(crate) fn serve_parked(&mut self, queue: QueueId, now: Timestamp, effects: &mut Effects) {
         loop {
             let found = self.queues.get(queue);
@@ -143,7 +143,7 @@ impl Engine {
         }
     }
 
-    /// Answers those who wait for the end of this job, which has ended.
+    /// Responds to the requests that are waiting for a job that has now finished.
     pub(crate) fn answer_waits(&mut self, key: Generation, effects: &mut Effects) {
         let Some(parks) = self.parked.waits_for.get(&key).cloned() else { return };
         let reply = waited(self.job(key));
@@ -153,12 +153,11 @@ impl Engine {
         }
     }
 
-    /// The job is about to leave the broker: who still waits for it learns that it will not complete. The entries lose their
-    /// job here.
+    /// Ends the waits for a job that is about to be removed, so that they report that it did not complete.
     pub(crate) fn end_waits(&mut self, key: Generation) {
         let parks = self.parked.waits_for.remove(&key).unwrap_or_default();
         for park in parks {
-            // Due at once: the end of this step answers `completed: false`.
+            // Time out immediately, so that the end of this step responds with `completed: false`.
             if let Some(request) = self.parked.requests.get_mut(&park) {
                 self.timers.cancel(request.until, Timer::ParkEnd(park));
                 request.until = Timestamp(0);
@@ -167,7 +166,7 @@ impl Engine {
         }
     }
 
-    /// The clock went ahead without the time having passed: everybody waits as long as before.
+    /// Shifts the deadlines of parked requests after a clock jump, so that they keep their remaining time.
     pub(crate) fn skip_parked(&mut self, by: Millis) {
         for (park, request) in &mut self.parked.requests {
             self.timers.cancel(request.until, Timer::ParkEnd(*park));
@@ -176,7 +175,7 @@ impl Engine {
         }
     }
 
-    /// Forgets what a connection had parked.
+    /// Drops a connection's parked requests without responding.
     pub(crate) fn drop_parked_of(&mut self, conn: ConnId) {
         for park in self.parked.per_conn.get(&conn).cloned().unwrap_or_default() {
             self.unpark(park);
@@ -184,7 +183,7 @@ impl Engine {
     }
 }
 
-/// The answer to a wait for a finished job.
+/// Builds the WaitJob response for a finished job.
 fn waited(job: &crate::model::job::Job) -> Reply {
     let completed = job.state == StoredState::Completed;
     let failed = job.failure().map(|failure| failure.error.clone().unwrap_or_default());

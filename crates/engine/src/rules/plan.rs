@@ -1,5 +1,5 @@
-//! What an add will do, decided without changing anything (docs/dedup.md, "How the broker handles an add"). The reply, the log, the sentence and the
-//! app's dry run all come from the same `Plan`.
+//! Decides what an add will do, without changing anything (docs/dedup.md, "How the broker handles an add"). The response, the add log, the
+//! explanation and the UI's dry run all come from the same `Plan`.
 
 use crate::api::effects::{AddRecord, Decision, Facts};
 use crate::api::rejection::{FlowRefusal, Rejection};
@@ -17,37 +17,36 @@ use crate::state::completed_ids::Completed;
 use crate::state::queue::ended_at;
 use crate::time::{Millis, Timestamp};
 use std::collections::BTreeSet;
-/// What an add will do, decided but not done.
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(crate) action: Action,
     pub(crate) decision: Decision,
     pub(crate) key_before: Option<KeySeen>,
-    /// The queue that is added to; none = it is not there yet.
+    /// The target queue, or `None` if it does not exist yet.
     pub(crate) queue: Option<QueueId>,
 }
 
-/// The change that goes with a decision.
+/// The change that implements a decision.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Action {
-    /// Answer with the live job that has the id.
+    /// Return the unfinished job that has the ID.
     ReturnJob(Generation),
-    /// Answer with the key's owner, which may be gone.
+    /// Return the key's owner, which may have been removed.
     ReturnOwner(EntryId),
-    /// Restart the window, then answer with the owner.
+    /// Reset the TTL, then return the owner.
     Extend { entry: EntryId, ttl: Millis, until: Timestamp },
-    /// Restart the window, then refuse.
+    /// Reset the TTL, then reject the add.
     RefuseButExtend { entry: EntryId, ttl: Millis, until: Timestamp },
-    /// Refuse and change nothing.
+    /// Reject the add and change nothing.
     RefuseTied(EntryId),
-    /// Keep the add with the active owner.
+    /// Defer the add until the active owner finishes.
     Keep { owner: Generation, entry: EntryId },
-    /// A new job. First `replaced` is removed and `retired` forgotten.
+    /// Remove `replaced` and `retired`, then create a job.
     Create { replaced: Option<Generation>, retired: Option<Generation> },
 }
 
 impl Action {
-    /// The key's entry, where the add leaves it with its owner.
+    /// Returns the key's entry if the action leaves the key with its current owner.
     pub(crate) fn held(self) -> Option<EntryId> {
         match self {
             Action::ReturnOwner(entry) | Action::RefuseTied(entry) => Some(entry),
@@ -60,13 +59,13 @@ impl Action {
 }
 
 impl Engine {
-    /// What of a payload tells whether a repeat carried other data.
+    /// Hashes a payload, to detect duplicates with a different payload.
     pub(crate) fn fingerprint(&self, data: Option<&Payload>) -> u64 {
         (self.config.fingerprint)(data.map_or(&[], |bytes| &**bytes))
     }
 
-    /// What an add would be answered now, without doing it. A refusal is a decision too. The record is the one that the add
-    /// would leave, but for the job it makes and for what the key is afterwards.
+    /// Returns the record that an add would produce now, including a rejection, without applying it. The record omits the new job and the
+    /// key's resulting state.
     pub fn dry_run(&self, now: Timestamp, add: &Add) -> AddRecord {
         let plan = self.check_add(now, add, None).and_then(|()| self.plan(now, add));
         let (decision, key_before) = match plan {
@@ -77,7 +76,7 @@ impl Engine {
         AddRecord { at, origin, add, bulk: None, replay_of: None, decision, key_before, key_after: None }
     }
 
-    /// Whether what it refers to is there: dependencies, a parent, a time zone.
+    /// Checks that the add's dependencies, parent and time zone exist.
     pub(crate) fn check_add(
         &self,
         now: Timestamp,
@@ -106,8 +105,8 @@ impl Engine {
         repeat.first(now, &self.config.zones).map(drop).ok_or(Rejection::RepeatEnded)
     }
 
-    /// Adds whose jobs would wait for one another in a circle, told at the first of them that depends on something. An id that
-    /// a live job has makes no new one.
+    /// Detects a dependency cycle among the adds, and reports it at the first add that has dependencies. An add whose ID belongs to an
+    /// unfinished job is ignored, because it creates no job.
     pub(crate) fn circle_of(&self, adds: &[Add]) -> Option<(usize, Rejection)> {
         let edges = |add: &'_ Add| -> bool {
             let is_new = |id| !self.jobs.by_id(id).is_some_and(Job::is_live);
@@ -123,7 +122,7 @@ impl Engine {
         self.would_wait_in_circle(&jobs).then(|| (first, FlowRefusal::Cycle.into()))
     }
 
-    /// Steps 2 to 4 of docs/dedup.md, "How the broker handles an add". Changes nothing.
+    /// Runs steps 2 to 4 of docs/dedup.md, "How the broker handles an add".
     pub(crate) fn plan(&self, now: Timestamp, add: &Add) -> Result<Plan, Rejection> {
         let plan = self.plan_by_id_and_key(now, add)?;
         let is_new = matches!(plan.action, Action::Create { .. });
@@ -175,7 +174,7 @@ impl Engine {
         Ok(plan)
     }
 
-    /// A full group refuses, unless the newcomer takes the place of one of its own.
+    /// Rejects an add to a full group, unless it replaces one of that group's queued jobs.
     fn check_group(&self, add: &Add, replaced: Option<Generation>) -> Result<(), Rejection> {
         let Some(group) = add.spec.rare.as_ref().and_then(|rare| rare.group.as_ref()) else { return Ok(()) };
         let Some((most, queue)) = group.max_size.zip(self.queues.find(&add.spec.queue)) else { return Ok(()) };
@@ -221,7 +220,7 @@ impl Engine {
         }
     }
 
-    /// The table's verdict about a held key, as a change and as facts for the sentence.
+    /// Turns the decision for a held key into an action and the facts for its explanation.
     fn plan_held_key(
         &self,
         now: Timestamp,
@@ -240,7 +239,7 @@ impl Engine {
             DedupDecision::ExtendOwner { until } => {
                 (Action::Extend { entry: held, ttl, until }, DecisionCode::Extended)
             }
-            // Programs that know nothing of a rule get no errors because of it.
+            // Clients are unaware of rules, so a rule must never cause an error.
             DedupDecision::RefuseButExtend { until } if is_key_of_rule(&entry.key) => {
                 (Action::Extend { entry: held, ttl, until }, DecisionCode::Extended)
             }
@@ -264,7 +263,7 @@ impl Engine {
         };
         let returns = matches!(action, Action::ReturnOwner(_) | Action::Extend { .. });
         let returned = if returns { self.jobs.get(entry.owner) } else { None };
-        // A hash is of the data: whoever has the same hash has the same data, however it was written.
+        // Equal hash keys imply equal payloads, even if they are encoded differently.
         let other_data = |job: &Job| !entry.from_hash && job.fingerprint != self.fingerprint(add.data.as_ref());
         let differs = returned.is_some_and(other_data);
         // A rule's key is made of the fields that it compares, so any difference is in the others.
@@ -303,7 +302,7 @@ impl Engine {
         OwnerSeen { key, id: id.clone(), state, attempts: job.map_or(0, |job| job.attempts), ended_at }
     }
 
-    /// The job that had this id and has ended, as far as it is remembered.
+    /// Describes the finished job that last had this ID, if it is still known.
     fn seen_ended(&self, now: Timestamp, id: &JobId) -> Option<OwnerSeen> {
         if let Some(job) = self.jobs.by_id(id) {
             return Some(self.seen(now, job.key, id));
@@ -313,7 +312,7 @@ impl Engine {
     }
 }
 
-/// A decision without facts.
+/// Creates a decision with only a code.
 pub(crate) fn blank(code: DecisionCode) -> Decision {
     Decision {
         code,

@@ -1,4 +1,4 @@
-//! Questions about jobs, queues and keys (docs/protocol.md, "Job record"). Nothing here changes anything.
+//! Read-only queries about jobs, queues and keys (docs/protocol.md, "Job record").
 
 use crate::api::rejection::Rejection;
 use crate::api::reply::{JobRecord, Reply};
@@ -13,8 +13,8 @@ use crate::state::queue::Queue;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
-/// The lists that GetJobs takes together, each of them once. While the queue is paused, what is ready is listed as paused only,
-/// but without a filter under its own state.
+/// Returns the lists that GetJobs merges, without duplicates. In a paused queue, ready jobs match only the `paused` filter or an empty
+/// filter.
 fn lists_of<'a>(queue: &'a Queue, states: &[ListState]) -> Vec<&'a RankedSet<(Timestamp, Generation)>> {
     let paused = queue.settings.paused;
     let is_meant = |state: JobState| {
@@ -36,7 +36,7 @@ impl Engine {
         Ok(Reply::Job(Box::new(self.record(job, now))))
     }
 
-    /// Only a live job, and only by its custom id.
+    /// Finds an unfinished job by its custom ID. Generated IDs do not match.
     pub(crate) fn get_job_by_custom_id(&self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).filter(|job| job.is_live() && job.has_custom_id);
         job.map(|job| Reply::JobByCustomId(Box::new(self.record(job, now)))).ok_or(Rejection::JobNotFound)
@@ -60,8 +60,8 @@ impl Engine {
         Ok(Reply::Progress { progress: job.progress, message })
     }
 
-    /// Sorted by `createdAt`, ties by insertion; the slice `[offset, offset + limit)`. It is refused when it is too long: fewer
-    /// than were requested would read as the end of the list.
+    /// Returns the range `[offset, offset + limit)`, sorted by `createdAt` and then insertion order. An oversized response is rejected,
+    /// because a truncated one would look like the end of the list.
     pub(crate) fn get_jobs(
         &self,
         now: Timestamp,

@@ -1,4 +1,4 @@
-//! Queues as a whole: pause, what is set, which jobs are meant; and keys by hand (docs/queues.md, "Control").
+//! Queue control: pausing, settings, job selection for bulk commands, and manual key changes (docs/queues.md, "Control").
 
 use crate::api::command::{StallPatch, WindowChange};
 use crate::api::effects::Effects;
@@ -16,14 +16,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 impl Engine {
-    /// The queue of that name, listed from now on.
+    /// Creates and lists the named queue if needed, and returns its ID.
     pub(crate) fn ensure_registered(&mut self, name: &Arc<str>) -> QueueId {
         let id = self.queues.ensure(name);
         self.register(id);
         id
     }
 
-    /// Lists a queue that is there.
+    /// Adds an existing queue to the list of queues.
     pub(crate) fn register(&mut self, id: QueueId) {
         if self.queues.register(id) {
             self.dirty.queue(&self.queues.get(id).name);
@@ -48,14 +48,14 @@ impl Engine {
         Reply::Ok
     }
 
-    /// Oldest first.
+    /// Returns up to `count` delayed jobs, oldest first.
     pub(crate) fn delayed_in(&self, name: &str, count: Option<usize>) -> VecDeque<Generation> {
         let Some(queue) = self.queues.find(name) else { return VecDeque::new() };
         let delayed = queue.by_age(JobState::Delayed).slice(0..count.unwrap_or(usize::MAX));
         delayed.map(|(_, key)| *key).collect()
     }
 
-    /// What RetryCompleted means, the first to be completed first.
+    /// Returns the jobs that RetryCompleted selects, in order of completion.
     pub(crate) fn completed_in(
         &self,
         name: &str,
@@ -77,7 +77,7 @@ impl Engine {
         self.jobs.by_id(id).filter(|job| job.queue == queue && job.state == state).map(|job| job.key)
     }
 
-    /// SetStallConfig. What changes nothing makes no queue.
+    /// Handles SetStallConfig. A patch that changes nothing does not create the queue.
     pub(crate) fn set_stall_config(&mut self, name: &Arc<str>, patch: StallPatch) -> Reply {
         let mut stall = self.stall_of(name);
         stall.enabled = patch.enabled.unwrap_or(stall.enabled);
@@ -92,12 +92,12 @@ impl Engine {
         Reply::Ok
     }
 
-    /// A queue's stall configuration, or the defaults.
+    /// Returns a queue's stall configuration, or the defaults if the queue does not exist.
     pub(crate) fn stall_of(&self, name: &str) -> StallConfig {
         self.queues.find(name).map_or(default_settings().stall, |queue| queue.settings.stall)
     }
 
-    /// RemoveDeduplicationKey: the job stays.
+    /// Handles RemoveDeduplicationKey. The key's owner is not removed.
     pub(crate) fn remove_key(&mut self, now: Timestamp, name: &str, key: &str) -> Reply {
         let queue = self.queues.find(name).map(|queue| queue.id);
         let entry = queue.and_then(|queue| self.valid_key(queue, key, now)).map(|entry| entry.entry);
@@ -107,7 +107,7 @@ impl Engine {
         Reply::KeysRemoved(u64::from(entry.is_some()))
     }
 
-    /// RemoveJobDeduplicationKey: only if that very job still owns it.
+    /// Handles RemoveJobDeduplicationKey. Releases the key only if this job still owns it.
     pub(crate) fn remove_key_of_job(&mut self, now: Timestamp, id: &JobId) -> Reply {
         let job = self.jobs.by_id(id);
         let valid = job.and_then(|job| {
@@ -120,7 +120,7 @@ impl Engine {
         Reply::Removed(entry.is_some())
     }
 
-    /// The app's Release: nothing happens unless owner and generation are what was on screen.
+    /// Handles the UI's Release action. Fails unless the owner and generation match what the user saw.
     pub(crate) fn release_key(
         &mut self,
         now: Timestamp,
@@ -135,7 +135,7 @@ impl Engine {
         Ok(Reply::Ok)
     }
 
-    /// The entry of a key, if its owner and generation are what was on screen.
+    /// Returns a key's entry if its owner and generation match what the user saw.
     fn seen_key(
         &self,
         now: Timestamp,
@@ -154,8 +154,8 @@ impl Engine {
         Ok(entry.entry)
     }
 
-    /// The app's Extend: another window for a key that is what was on screen. Without `until` the key is held as long as its
-    /// owner lives, so it needs one that does.
+    /// Handles the UI's Extend action, if the key's owner matches what the user saw. Without `until`, the key is held until its owner
+    /// finishes, so the owner must be unfinished.
     pub(crate) fn set_window_by_hand(&mut self, now: Timestamp, change: WindowChange) -> Result<Reply, Rejection> {
         let queue = self.queues.find(&change.queue).map(|queue| queue.id);
         let entry = self.seen_key(now, queue, &change.key, &change.owner, change.generation)?;
@@ -174,8 +174,8 @@ impl Engine {
         Ok(Reply::Ok)
     }
 
-    /// Undo of a release: the same owner and the remaining time, only while the key is free and the owner still has a
-    /// right to it: it lives, or its window is open.
+    /// Undoes a release, restoring the same owner and expiration time. The key must still be free, and its TTL must not have expired or,
+    /// without a TTL, its owner must be unfinished.
     pub(crate) fn restore_key(
         &mut self,
         now: Timestamp,

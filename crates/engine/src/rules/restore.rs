@@ -1,5 +1,5 @@
-//! From rows to an engine (docs/dedup.md, "After a restart"): ended windows stay ended, only the stored owner owns, nothing
-//! starts anew.
+//! Rebuilds an engine from stored rows (docs/dedup.md, "After a restart"). Expired keys stay expired, only the stored owner holds a key,
+//! and no TTL is reset.
 
 use crate::api::effects::Effects;
 use crate::model::clock_error::Ahead;
@@ -17,15 +17,15 @@ fn cannot_be(message: String) -> Result<(), RestoreError> {
     Err(RestoreError { message })
 }
 
-/// An engine that takes its rows in, part by part: a store need not hold all of them at once.
+/// An engine that is loading its rows in batches, so that a store need not hold them all in memory.
 ///
-/// Settings, completed ids and ends come before jobs, and jobs before keys.
+/// Settings, completed IDs and dependency outcomes must come before jobs, and jobs before keys.
 #[derive(Debug)]
 pub struct Restoring {
     engine: Engine,
     now: Timestamp,
     were_active: Vec<Generation>,
-    /// Made when their jobs are there.
+    /// Loaded by `finish`, after all jobs.
     schedules: Vec<Schedule>,
     delivered_lists: Vec<Generation>,
     late: Late,
@@ -33,24 +33,24 @@ pub struct Restoring {
     failed: Option<RestoreError>,
 }
 
-/// What was dated by a clock that was ahead.
+/// Jobs and keys with timestamps from a clock that was ahead.
 #[derive(Debug, Default)]
 struct Late {
     jobs: Vec<Generation>,
     keys: Vec<EntryId>,
-    /// At most.
+    /// The largest offset among the jobs.
     by: Millis,
 }
 
 impl Restoring {
-    /// Nothing was read yet. `seed` feeds ids, tokens and jitter.
+    /// Starts with an empty engine. `seed` seeds IDs, tokens and jitter.
     pub fn new(config: EngineConfig, seed: u64, now: Timestamp) -> Restoring {
         let engine = Engine::new(config, seed);
         let (were_active, schedules, delivered_lists, late) = (Vec::new(), Vec::new(), Vec::new(), Late::default());
         Restoring { engine, now, were_active, schedules, delivered_lists, late, ran_on: false, failed: None }
     }
 
-    /// Takes some rows in. After one that cannot be true, which `finish` names, nothing more is read.
+    /// Loads a batch of rows. After an inconsistent row, ignores all further rows, and `finish` returns the error.
     pub fn take(&mut self, rows: Snapshot) {
         if self.failed.is_none() {
             self.failed = self.try_take(rows).err();
@@ -111,20 +111,20 @@ impl Restoring {
         Ok(())
     }
 
-    /// All rows were taken in. Formerly active jobs are put back or fail for good; `effects` carries what followed from
-    /// that. Loading twice changes nothing more.
+    /// Finishes loading. Jobs that were active are requeued or fail permanently, and `effects` receives the consequences. Loading the
+    /// resulting rows again changes nothing more.
     ///
     /// # Errors
-    /// A row that cannot be true, named.
+    /// A row is inconsistent. The error identifies it.
     pub fn finish(self, effects: &mut Effects) -> Result<Engine, RestoreError> {
         let Restoring { mut engine, now, were_active, schedules, delivered_lists, late, ran_on, failed } = self;
         failed.map_or(Ok(()), Err)?;
         engine.load_limits(now);
         engine.load_schedules(schedules)?;
-        // What was read stands in the file already; what follows must be written.
+        // The loaded rows are already in the database. Only the changes from here on must be written.
         engine.dirty = crate::state::changed_rows::Dirty::default();
         engine.write_late(&late);
-        // Their jobs are put back below.
+        // The jobs in these lists are recovered below.
         delivered_lists.into_iter().for_each(|list| engine.dirty.list_gone(list));
         engine.drop_ended_keys(now);
         engine.settle_ends(now);
@@ -134,12 +134,12 @@ impl Restoring {
         engine.set_schedules_right(Ahead::Of(now));
         engine.plan_calendar(now);
         for key in were_active {
-            // What the end of an earlier one brought about may have replaced this one.
+            // Recovering an earlier job may have applied a deferred add that replaced this one.
             if engine.jobs.get(key).is_some() {
                 engine.recover_active(key, now, effects);
             }
         }
-        // Fewer may be kept than by the broker that wrote the file.
+        // The limit may be lower than that of the broker that wrote the database.
         let queues: Vec<QueueId> = engine.queues.iter().map(|queue| queue.id).collect();
         queues.into_iter().for_each(|queue| engine.evict_dead(queue, now));
         engine.run_due(now, effects);
@@ -148,7 +148,7 @@ impl Restoring {
 }
 
 impl Engine {
-    /// In order of registration.
+    /// Loads the queues in registration order.
     fn load_queues(&mut self, mut queues: Vec<(Arc<str>, QueueSettings)>) {
         queues.sort_by(|(name, one), (other, two)| (one.place, name).cmp(&(two.place, other)));
         for (name, settings) in queues {
@@ -157,7 +157,7 @@ impl Engine {
         }
     }
 
-    /// What lies ahead that nobody dated ends sooner by as much as the latest job lay ahead.
+    /// Marks the corrected jobs and keys for writing. Limits and holds have no start time, so they shift by the largest job offset.
     fn write_late(&mut self, late: &Late) {
         for job in &late.jobs {
             self.dirty.job(*job);
@@ -202,7 +202,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Jobs come later: those that wait for something count what is still open.
+    /// Loads a dependency outcome. Blocked jobs are loaded later and then count their unresolved dependencies.
     fn load_end(&mut self, row: EndRow) {
         let EndRow { job, dependency, end } = row;
         self.never_again(end.number);
@@ -212,7 +212,7 @@ impl Engine {
         self.families.entry(job).or_default().ends.insert(JobId::parse(&dependency), end);
     }
 
-    /// Results without their jobs lie in the file; what belongs to a job that is not there is dropped.
+    /// Marks the results of removed jobs as on disk, drops the outcomes kept for missing jobs, and unblocks fully resolved jobs.
     fn settle_ends(&mut self, now: Timestamp) {
         for (key, held) in &mut self.held {
             if self.jobs.get(*key).is_none() {
@@ -246,7 +246,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Windows that ended while nobody ran, and keys without a window whose owner is not live.
+    /// Releases keys that expired while the broker was stopped, and keys without a TTL whose owner is finished or missing.
     fn drop_ended_keys(&mut self, now: Timestamp) {
         let ended = self.keys.iter().filter(|entry| match entry.expires_at() {
             Some(end) => end.is_due(now),
@@ -258,7 +258,7 @@ impl Engine {
         }
     }
 
-    /// The number was given out: the next one is higher.
+    /// Ensures that all numbers allocated from now on are greater than `number`.
     fn never_again(&mut self, number: u64) {
         self.next_at_least(number + 1);
     }

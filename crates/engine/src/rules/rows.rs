@@ -1,4 +1,4 @@
-//! Which rows changed since the last commit.
+//! Reports the rows that changed since the last commit.
 
 use crate::model::job::Blob;
 use crate::model::key::KeyEntry;
@@ -8,12 +8,12 @@ use crate::state::Engine;
 use crate::state::changed_rows::JobDirt;
 
 impl Engine {
-    /// Whether rows changed since `committed`.
+    /// Returns whether any rows changed since `committed`.
     pub fn has_changes(&self) -> bool {
         !self.dirty.is_empty()
     }
 
-    /// All rows that changed since `committed`, deletions first.
+    /// Visits all rows that changed since `committed`, deletions first.
     pub fn for_each_change<E>(&self, write: &mut dyn FnMut(Change<'_>) -> Result<(), E>) -> Result<(), E> {
         let dirty = &self.dirty;
         if dirty.reserve {
@@ -96,15 +96,14 @@ impl Engine {
         list.map_or(Ok(()), |list| write(Change::PutDelivered { at: list.at, jobs: &list.jobs }))
     }
 
-    /// Whether the row of a new job tells all of a key.
+    /// Returns whether a new job's row fully describes the key.
     fn is_covered_by_job(&self, entry: Option<&KeyEntry>) -> bool {
         let owner = entry.filter(|entry| self.dirty.is_fresh(entry.owner)).map(|entry| entry.owner);
         let owner = owner.and_then(|owner| self.jobs.get(owner));
         entry.zip(owner).is_some_and(|(entry, owner)| entry.is_as_taken(owner))
     }
 
-    /// The changes are safe on disk: they are forgotten, and payloads and results that the file can give back leave the
-    /// memory.
+    /// Clears the changes once they are on disk, and frees the memory of finished jobs' payloads and results, which can be read back.
     pub fn committed(&mut self) {
         let list = self.delivered_list();
         let dirty = std::mem::take(&mut self.dirty);
@@ -121,7 +120,7 @@ impl Engine {
             if job.is_live() {
                 continue;
             }
-            // A repeating job that is tried again hands its payload on to the next run.
+            // A repeating job keeps its payload in memory: if it is retried, it passes the payload to its next run.
             if matches!(job.data, Blob::InMemory(_)) && !job.repeats() {
                 job.data = Blob::OnDisk;
             }

@@ -1,7 +1,7 @@
-//! When schedules fire, and what they are asked (docs/queues.md, "Schedules").
+//! Schedule runs and schedule commands (docs/queues.md, "Schedules").
 //!
-//! A firing and its job are one step and one commit: a crash loses both or neither. Each due moment is one firing at most;
-//! moments that passed together (the clock jumped, nobody ran) are one firing together.
+//! A run and its job share one step and one commit, so a crash loses both or neither. Each due time causes at most one run. Several due
+//! times that pass at once, because of a clock jump or downtime, cause a single run.
 
 use crate::api::command::{SaveSchedule, ScheduleCommand};
 use crate::api::effects::Effects;
@@ -31,7 +31,6 @@ fn notify(now: Timestamp, event: &'static str, rule: &Rule, more: (&'static str,
 }
 
 impl Engine {
-    /// Everything that is asked about schedules.
     pub(crate) fn dispatch_schedule(
         &mut self,
         now: Timestamp,
@@ -68,18 +67,17 @@ impl Engine {
         }
     }
 
-    /// All schedules, in the order of their names.
+    /// Returns all schedules in name order.
     pub fn schedules(&self) -> impl Iterator<Item = &Schedule> {
         self.schedules.iter()
     }
 
-    /// The schedule of this name.
     pub fn schedule(&self, name: &str) -> Option<&Schedule> {
         self.schedules.find(name)
     }
 
-    /// A change keeps the number, what was counted, and the next run where the timing is the same: a program that saves its
-    /// schedules at each start does not put them off.
+    /// Creates or updates a schedule. An update keeps the ID, the run count and, if the timing is unchanged, the next run time, so a
+    /// program that saves its schedules at every startup does not postpone them.
     fn save_schedule(&mut self, now: Timestamp, save: SaveSchedule, effects: &mut Effects) -> Result<Reply, Rejection> {
         let rule = save.rule.clone();
         rule.timezone
@@ -114,7 +112,7 @@ impl Engine {
         Ok(Reply::Schedule(ScheduleReply::One(schedule)))
     }
 
-    /// A job that the schedule made before its change and that still waits would be made of the old rule.
+    /// Removes the queued job that the schedule created from its previous definition.
     fn take_back(&mut self, now: Timestamp, rule: &Rule, effects: &mut Effects) {
         let Some(queue) = self.queues.find(&rule.spec.queue).map(|queue| queue.id) else { return };
         let key = rule.dedup_key.as_ref().and_then(|key| self.valid_key(queue, key, now));
@@ -126,12 +124,12 @@ impl Engine {
         }
     }
 
-    /// A schedule's moment has come.
+    /// Runs a schedule that is due.
     pub(crate) fn schedule_due(&mut self, id: ScheduleId, now: Timestamp, effects: &mut Effects) {
         let schedule = self.schedules.get(id).expect("a timer's schedule is there");
         let rule = schedule.rule.clone();
         let next = rule.timing.after(schedule.next_run, now, &self.config.zones);
-        // One that has made all its firings goes when the next would be due, as in 2.9.5, and its row with it.
+        // A schedule that has reached its limit is deleted when its next run would be due, as in bunqueue 2.9.5.
         let Some(next) = next.filter(|_| !schedule.is_exhausted()) else {
             return self.forget_schedule(now, id, effects);
         };
@@ -179,8 +177,8 @@ impl Engine {
         effects.notify(now, "cron:deleted", [("name", (&gone.rule.name).into())]);
     }
 
-    /// A job whose delivery was lost is dropped where its schedule makes the next one. False = it is not such a job, or no
-    /// schedule makes another.
+    /// Drops a job whose delivery was lost, if the job allows that and its schedule will create another. Returns whether the job was
+    /// dropped.
     pub(crate) fn drop_lost(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) -> bool {
         let job = self.job(key);
         let drops = job.spec.rare.as_ref().is_some_and(|rare| rare.drop_if_lost);
@@ -189,7 +187,7 @@ impl Engine {
             return false;
         }
         let (id, queue) = (job.id.clone(), job.queue);
-        // What somebody else stored with it was acknowledged.
+        // A deferred add was already acknowledged to its client, so it must still be applied.
         let stored = self.job_mut(key).extra.rare.as_deref_mut().and_then(|rare| rare.stored_next.take());
         self.remove_job(key, Some(FreedBy::Stalled), now);
         self.emit(effects, queue, Some(&id), now, EventKind::Removed { prev: JobState::Active });
@@ -199,7 +197,6 @@ impl Engine {
         true
     }
 
-    /// Takes the rows in.
     pub(crate) fn load_schedules(&mut self, rows: Vec<Schedule>) -> Result<(), RestoreError> {
         for schedule in rows {
             if self.schedules.find(&schedule.rule.name).is_some() {
@@ -212,7 +209,7 @@ impl Engine {
         Ok(())
     }
 
-    /// After a start: runs that came due while nobody ran are left out where that was requested.
+    /// Skips the runs that came due while the broker was stopped, for schedules that request this.
     pub(crate) fn skip_missed_runs(&mut self, now: Timestamp) {
         let is_missed = |schedule: &&Schedule| {
             let rule: &Arc<Rule> = &schedule.rule;

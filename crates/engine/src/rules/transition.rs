@@ -1,5 +1,5 @@
-//! How a job leaves one place and enters another. Every change of state is `leave`, change, `enter`; nothing else touches the
-//! sets, the timers of queued jobs, or the index of who depends on whom.
+//! Job state transitions. Every transition calls `leave`, changes the job and calls `enter`. Nothing else modifies the state sets, the
+//! timers of queued jobs or the dependency index.
 
 use crate::api::effects::Effects;
 use crate::model::ids::{Generation, JobId};
@@ -12,7 +12,7 @@ use crate::state::Engine;
 use crate::state::timers::Timer;
 use crate::time::{Millis, Timestamp};
 
-/// A queued job has expired once `now > createdAt + ttl`: one millisecond later.
+/// Returns the first millisecond at which `now > createdAt + ttl`, when a queued job expires.
 fn expires_at(job: &Job) -> Option<Timestamp> {
     let ttl = job.spec.rare.as_ref()?.ttl?;
     Some(job.created_at.plus(Millis(ttl.0.saturating_add(1))))
@@ -27,7 +27,7 @@ impl Engine {
         self.jobs.get_mut(key).expect("a generation in a set names a job")
     }
 
-    /// Takes the job out of the set of its state, with its timers.
+    /// Removes the job from the set for its state and cancels its timers.
     pub(crate) fn leave(&mut self, key: Generation) {
         let job = self.jobs.get(key).expect("a generation in a set names a job");
         self.queues.get_mut(job.queue).remove(job);
@@ -49,7 +49,7 @@ impl Engine {
             }
             StoredState::Blocked => self.stop_to_wait(key),
             StoredState::Active => {
-                // A slot is free for whoever waits for it.
+                // This frees a concurrency slot for a parked pull.
                 let queue = self.queues.get(job.queue);
                 if !queue.ready.is_empty() && !queue.parked.is_empty() {
                     self.woken.push(queue.id);
@@ -66,7 +66,7 @@ impl Engine {
         }
     }
 
-    /// Puts the job into the set of its state, with its timers, and sees to it that its row is written.
+    /// Inserts the job into the set for its state, sets its timers and marks its row for writing.
     pub(crate) fn enter(&mut self, key: Generation, now: Timestamp) {
         self.place(key, now);
         self.dirty.job(key);
@@ -106,7 +106,7 @@ impl Engine {
         }
     }
 
-    /// Appends to the timeline while it has room.
+    /// Appends to the job's timeline unless it is full.
     pub(crate) fn note(
         &mut self,
         key: Generation,
@@ -118,13 +118,13 @@ impl Engine {
         self.job_mut(key).extra.note(TimelineEntry { state, at, error, attempt, worker: None });
     }
 
-    /// A delayed job's moment has come. Its row says as much already.
+    /// Makes a delayed job ready. Its row already has the due time, so it is not rewritten.
     pub(crate) fn delay_elapsed(&mut self, key: Generation, now: Timestamp) {
         self.leave(key);
         self.place(key, now);
     }
 
-    /// A queued job was not delivered in time: it is dropped and its key is free.
+    /// Removes a queued job whose own TTL has expired, and releases its key.
     pub(crate) fn job_expired(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
         let job = self.job(key);
         if let Some(ttl) = job.spec.rare.as_ref().and_then(|rare| rare.ttl) {
@@ -133,13 +133,13 @@ impl Engine {
                 [("queue", queue.into()), ("jobId", (&job.id).into()), ("ttl", ttl.into()), ("age", age.into())];
             effects.notify(now, "job:expired", fields);
         }
-        // Nobody else would free a parent that waits for it.
+        // Nothing else would unblock a parent that waits for this job.
         self.report_to_parent(key, Some("Job expired before it was processed".to_owned()));
         self.remove_job(key, Some(FreedBy::JobExpired), now);
     }
 
-    /// Takes a job out of the broker. `by` says how its key becomes free; without it the key is left as it is
-    /// (retention, `removeOnComplete`, a reused id: a window outlives them).
+    /// Removes a job. `by` is the reason for releasing its key. With `None` the key is left unchanged, so that a TTL outlasts retention,
+    /// `removeOnComplete` and ID reuse.
     pub(crate) fn remove_job(&mut self, key: Generation, by: Option<FreedBy>, now: Timestamp) {
         if let Some(by) = by {
             self.end_key_of(key, OwnerEnd::Removed, by, now);
@@ -156,12 +156,12 @@ impl Engine {
         self.dirty.job_gone(key, keep_result, has_result);
     }
 
-    /// Whether a dependency on this id can be waited for or has been met.
+    /// Returns whether this ID is a valid dependency: its job exists or is known to have completed.
     pub(crate) fn is_known_id(&self, id: &JobId) -> bool {
         self.jobs.by_id(id).is_some() || self.completed_ids.contains(id)
     }
 
-    /// Whether a dependency on this id has been met.
+    /// Returns whether a dependency on this ID has been met.
     pub(crate) fn has_completed(&self, id: &JobId) -> bool {
         match self.jobs.by_id(id) {
             Some(job) => job.state == StoredState::Completed,
@@ -169,7 +169,7 @@ impl Engine {
         }
     }
 
-    /// Remembers that a removed job had completed.
+    /// Records that a removed job had completed.
     pub(crate) fn remember_completed(&mut self, key: Generation, id: JobId, now: Timestamp) {
         if let Some(before) = self.completed_ids.insert(key, id, Some(now)) {
             self.dirty.completed_id_gone(before);

@@ -1,4 +1,4 @@
-//! Commands about webhooks, and what came of calls. The calls themselves are made outside.
+//! Webhook commands and call results. The HTTP calls are made outside the engine.
 
 use crate::api::command::{NewWebhook, WebhookCommand};
 use crate::api::effects::Effects;
@@ -10,17 +10,17 @@ use crate::state::Engine;
 use crate::time::Timestamp;
 
 impl Engine {
-    /// Why the last call of a webhook was given up; none when it was taken.
+    /// Returns the error of a webhook's last call, or `None` if the call succeeded.
     pub fn webhook_error(&self, id: &str) -> Option<&str> {
         self.webhooks.errors.get(id).map(String::as_str)
     }
 
-    /// All webhooks, in the order in which they were added.
+    /// Returns all webhooks, in the order in which they were added.
     pub fn webhooks(&self) -> impl Iterator<Item = &Webhook> {
         self.webhooks.by_id.values()
     }
 
-    /// Grows whenever it changes who is called for what.
+    /// Returns a counter that increases whenever a webhook is added, removed, enabled or disabled.
     pub fn webhooks_revision(&self) -> u64 {
         self.webhooks.revision
     }

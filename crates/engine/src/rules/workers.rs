@@ -1,4 +1,4 @@
-//! Registered workers: memory only, by their own account (docs/queues.md, "Workers").
+//! Worker registration. The data is reported by the workers and is not persisted (docs/queues.md, "Workers").
 
 use crate::api::rejection::Rejection;
 use crate::api::reply::{Reply, WorkerRecord};
@@ -9,7 +9,7 @@ use crate::state::Engine;
 use crate::time::Timestamp;
 
 impl Engine {
-    /// Registers, or refreshes a known id: the name and the first moment stay, the newest connection owns it.
+    /// Registers a worker. A known ID keeps its name and registration time, and moves to the newest connection.
     pub(crate) fn register_worker(
         &mut self,
         now: Timestamp,

@@ -1,4 +1,4 @@
-//! Which rows changed since the last commit. A row is written as it stands at the turn's end, however often it changed.
+//! Tracks the rows that changed since the last commit. Each row is written once, with its state at the end of the turn.
 
 use crate::model::ids::{EntryId, Generation, JobId};
 use crate::model::import_log::ImportLogChange;
@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What of a job's row changed.
+/// The parts of a job's row that changed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct JobDirt {
     pub(crate) fresh: bool,
@@ -20,28 +20,28 @@ pub(crate) struct JobDirt {
 pub(crate) struct Dirty {
     pub(crate) jobs: FxHashMap<Generation, JobDirt>,
     pub(crate) job_order: Vec<Generation>,
-    /// With whether the result stays.
+    /// Deleted jobs, each with a flag that skips deleting its result.
     pub(crate) jobs_gone: Vec<(Generation, bool)>,
-    /// Jobs whose date of creation was put right.
+    /// Jobs whose creation time was corrected.
     pub(crate) jobs_dated: Vec<Generation>,
     jobs_delivered: Vec<Generation>,
     pub(crate) lists_gone: Vec<Generation>,
     pub(crate) ends: Vec<(Generation, JobId)>,
     pub(crate) ends_gone: Vec<u64>,
-    /// Results whose jobs left before they were written.
+    /// Results whose jobs were removed before the result was written.
     pub(crate) orphans: Vec<Generation>,
     pub(crate) orphans_gone: Vec<Generation>,
     pub(crate) keys: FxHashMap<EntryId, ()>,
     pub(crate) key_order: Vec<EntryId>,
     pub(crate) keys_gone: Vec<EntryId>,
-    /// Jobs whose rows may tell of a key that they own no more.
+    /// Jobs whose rows may still record a key that they no longer own.
     pub(crate) taken_keys_gone: Vec<Generation>,
     pub(crate) queues: Vec<Arc<str>>,
     pub(crate) groups: BTreeSet<(Arc<str>, Arc<str>)>,
     pub(crate) webhooks: BTreeSet<Arc<str>>,
     pub(crate) completed_ids: Vec<Generation>,
     pub(crate) completed_ids_gone: Vec<Generation>,
-    /// Whether the whole row must be written.
+    /// The value is true if the whole row must be written.
     pub(crate) schedules: BTreeMap<ScheduleId, bool>,
     pub(crate) schedules_gone: Vec<ScheduleId>,
     pub(crate) import_log: Vec<ImportLogChange>,
@@ -72,7 +72,7 @@ impl Dirty {
             && !self.reserve
     }
 
-    /// The job or the key that was changed last stands in the file already: a million of them are not to be listed here.
+    /// Clears the changed jobs and keys, which were just loaded from the database, so that a large load does not pile up here.
     pub(crate) fn was_read(&mut self) {
         self.jobs.clear();
         self.job_order.clear();
@@ -88,22 +88,21 @@ impl Dirty {
         })
     }
 
-    /// The job is new: everything of it must be written.
+    /// Marks a job as new, so that its whole row and its payload are written.
     pub(crate) fn job_fresh(&mut self, key: Generation) {
         *self.touch(key) = JobDirt { fresh: true, data: true, result: false };
     }
 
-    /// The date of its creation was put right.
+    /// Records that the job's creation time was corrected.
     pub(crate) fn job_dated(&mut self, key: Generation) {
         self.jobs_dated.push(key);
     }
 
-    /// The job was handed out.
     pub(crate) fn job_delivered(&mut self, key: Generation) {
         self.jobs_delivered.push(key);
     }
 
-    /// Those that were handed out since the last commit, whatever became of them.
+    /// Returns the jobs delivered since the last commit, whatever their current state.
     pub(crate) fn jobs_delivered(&self) -> &[Generation] {
         &self.jobs_delivered
     }
@@ -112,7 +111,7 @@ impl Dirty {
         self.lists_gone.push(list);
     }
 
-    /// Whether the job has no row yet.
+    /// Returns whether the job has no row yet.
     pub(crate) fn is_fresh(&self, key: Generation) -> bool {
         self.jobs.get(&key).is_some_and(|dirt| dirt.fresh)
     }
@@ -129,7 +128,7 @@ impl Dirty {
         self.touch(key).result = true;
     }
 
-    /// The job is gone. Its row is deleted, if it ever had one; so is its result's, unless that stays or there is none.
+    /// Deletes the job's row if it has one, and the row of its result unless the result is kept or there is none.
     pub(crate) fn job_gone(&mut self, key: Generation, keep_result: bool, has_result: bool) {
         let dirt = self.jobs.remove(&key).unwrap_or_default();
         if !dirt.fresh {
@@ -145,7 +144,7 @@ impl Dirty {
         self.ends_gone.push(number);
     }
 
-    /// A result that stays without its job has never been written.
+    /// Queues an unwritten result that outlives its job for writing.
     pub(crate) fn orphan(&mut self, key: Generation) {
         self.orphans.push(key);
     }
@@ -160,7 +159,7 @@ impl Dirty {
         }
     }
 
-    /// Whether the key's row is written with the present turn.
+    /// Returns whether the key's row will be written in the current turn.
     pub(crate) fn has_key(&self, entry: EntryId) -> bool {
         self.keys.contains_key(&entry)
     }
@@ -196,7 +195,7 @@ impl Dirty {
         self.completed_ids_gone.push(key);
     }
 
-    /// `whole` = it is new, or a client changed it.
+    /// Marks a schedule as changed. Set `whole` if it is new or a client changed it.
     pub(crate) fn schedule(&mut self, id: ScheduleId, whole: bool) {
         *self.schedules.entry(id).or_default() |= whole;
     }

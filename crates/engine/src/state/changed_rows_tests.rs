@@ -1,4 +1,4 @@
-//! Which rows a turn writes, and which it need not.
+//! Tests which rows a turn writes and which it skips.
 
 use super::*;
 use crate::api::command::{ChunkedCommand, Command};

@@ -1,4 +1,4 @@
-//! What is done in chunks, with others' commands in between.
+//! The state of work that runs in chunks, interleaved with other commands.
 
 use crate::api::command::Command;
 use crate::api::rejection::Rejection;
@@ -12,13 +12,13 @@ use crate::time::Timestamp;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// What is still to be done, each in its turn.
+/// Unfinished chunked work, served round-robin.
 #[derive(Debug)]
 pub(crate) struct ChunkedRuns {
     pub(crate) line: VecDeque<ChunkedRun>,
-    /// When the last chunk was done.
+    /// When the last chunk ran.
     pub(crate) at: Timestamp,
-    /// Jobs that a chunk concerns, at most.
+    /// Maximum number of jobs per chunk.
     pub(crate) most: usize,
     /// Paused so that interactive clients are served first.
     pub(crate) held: bool,
@@ -31,17 +31,17 @@ impl Default for ChunkedRuns {
 }
 
 impl ChunkedRuns {
-    /// When the next chunk is due: at once.
+    /// Returns when the next chunk is due, which is immediately unless the work is paused or there is none.
     pub(crate) fn next(&self) -> Option<Timestamp> {
         (!self.held && !self.line.is_empty()).then_some(self.at)
     }
 
-    /// The clock was put right: the next chunk is due at once, as ever.
+    /// Keeps the next chunk due immediately after a clock correction.
     pub(crate) fn begin_anew(&mut self, now: Timestamp) {
         self.at = now;
     }
 
-    /// The command that `origin` has requested is to be told of once it is done.
+    /// Defers the dashboard notification for the command from `origin` until the command finishes.
     pub(crate) fn notify_later(&mut self, origin: Origin, command: Option<Box<Command>>) {
         if let Some(run) = self.line.back_mut().filter(|run| run.asked == Some(origin)) {
             run.told = command;
@@ -52,18 +52,17 @@ impl ChunkedRuns {
 #[derive(Debug)]
 pub(crate) struct ChunkedRun {
     pub(crate) work: ChunkedWork,
-    /// Who waits for the answer.
+    /// The requester that is waiting for the response.
     pub(crate) asked: Option<Origin>,
-    /// What a dashboard is notified of with the answer.
+    /// The command to report to dashboards when the response is sent.
     pub(crate) told: Option<Box<Command>>,
 }
 
-/// What is done in chunks.
 #[derive(Debug)]
 pub(crate) enum ChunkedWork {
-    /// Obliterate, Drain. `seen` counts the adds of the queue that the last chunk knew of.
+    /// Obliterate or Drain. `seen` is the number of jobs that had been added to the queue as of the previous chunk.
     Empty { queue: Arc<str>, all: bool, count: u64, seen: Option<u64> },
-    /// Clean: `left` at most, those that were in that state by `until`; completed jobs up to `after` were checked.
+    /// Removes up to `left` jobs in `state` dated no later than `until`. The scan of completed jobs resumes at `after`.
     Clean {
         queue: Arc<str>,
         state: CleanState,
@@ -72,22 +71,22 @@ pub(crate) enum ChunkedWork {
         after: Option<(Timestamp, Generation)>,
         ids: Vec<JobId>,
     },
-    /// One thing for each of these.
+    /// Applies the same action to each job.
     Each { jobs: VecDeque<Generation>, what: Each, count: u64 },
     /// ACKB.
     Acks(Acks),
-    /// The jobs of a connection that has ended go back.
+    /// Returns the jobs of a closed connection to their queues.
     Release(ConnId),
-    /// Those that were active are checked: locks that ran out, stalls.
+    /// Checks the jobs that were active when the sweep began for expired locks and stalls.
     Sweep(VecDeque<Generation>),
-    /// The keys that a queue's former rule gave, those from `next` on and before `end`, become free.
+    /// Releases the keys in `next..end` that a queue's previous rule generated.
     FreeKeysOfRule { queue: Arc<str>, next: EntryId, end: EntryId, answer: Reply },
 }
 
-/// What is done with a job that is still in its state.
+/// The action to apply to a job, provided that it is still in the expected state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Each {
-    /// RetryCompleted, RetryDlq: those whose key has another live owner by now are left alone.
+    /// RetryCompleted or RetryDlq. Skips jobs whose key now belongs to another unfinished job.
     Revive(StoredState),
     /// PurgeDlq.
     Purge,
@@ -96,7 +95,7 @@ pub(crate) enum Each {
 }
 
 impl ChunkedWork {
-    /// What is told once all is done.
+    /// Returns the response. Call it after the last chunk.
     pub(crate) fn answer(&mut self) -> Result<Reply, Rejection> {
         match self {
             ChunkedWork::Empty { all: true, .. } | ChunkedWork::Release(_) | ChunkedWork::Sweep(_) => Ok(Reply::Ok),
@@ -108,7 +107,7 @@ impl ChunkedWork {
     }
 }
 
-/// The jobs of an ACKB, and what came of them so far.
+/// The progress of an ACKB.
 #[derive(Debug)]
 pub(crate) struct Acks {
     pub(crate) left: VecDeque<Ack>,
@@ -124,7 +123,7 @@ impl Acks {
         Acks { unchecked: acks.len(), left: acks.into(), done: 0, ignored: Vec::new(), refusal: None }
     }
 
-    /// Of all of them, after the last step.
+    /// Returns the response for the whole batch. Call it after the last chunk.
     pub(crate) fn answer(&mut self) -> Result<Reply, Rejection> {
         match self.refusal.take() {
             Some(why) => Err(why),

@@ -1,12 +1,11 @@
-//! Ids of jobs that completed and were removed at once: they still satisfy a later `dependsOn`
-//! (docs/protocol.md, "Completion").
+//! IDs of jobs that were removed on completion. They still satisfy a later `dependsOn` (docs/protocol.md, "Completion").
 
 use crate::collections::seeded_hash::SeededHasher;
 use crate::model::ids::{Generation, JobId};
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, HashMap};
 
-/// The newest of these ids, by the job's generation and by id.
+/// The most recent completed IDs, indexed by generation and by ID.
 #[derive(Debug)]
 pub(crate) struct CompletedIds {
     by_key: BTreeMap<Generation, JobId>,
@@ -17,7 +16,7 @@ pub(crate) struct CompletedIds {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Completed {
     pub(crate) key: Generation,
-    /// When it completed; none = before the last start, as the file does not keep the time.
+    /// The completion time, or `None` if it was before the last restart: the database does not store it.
     pub(crate) at: Option<Timestamp>,
 }
 
@@ -42,7 +41,7 @@ impl CompletedIds {
         self.by_key.get(&key)
     }
 
-    /// Remembers an id. Returns the generation of an earlier job with the same id, whose row must be deleted.
+    /// Records an ID. Returns the generation of an earlier job with the same ID, whose row must be deleted.
     pub(crate) fn insert(&mut self, key: Generation, id: JobId, at: Option<Timestamp>) -> Option<Generation> {
         let before = self.by_id.insert(id.clone(), Completed { key, at }).map(|before| before.key);
         if let Some(before) = before {
@@ -52,14 +51,14 @@ impl CompletedIds {
         before
     }
 
-    /// Forgets an id, which is in use again.
+    /// Removes an ID that is being reused.
     pub(crate) fn remove(&mut self, id: &JobId) -> Option<Generation> {
         let key = self.by_id.remove(id)?.key;
         self.by_key.remove(&key);
         Some(key)
     }
 
-    /// Forgets the oldest one if there are more than `most`, and returns its generation.
+    /// Removes the oldest ID if there are more than `most`, and returns its generation.
     pub(crate) fn pop_over(&mut self, most: usize) -> Option<Generation> {
         if self.by_key.len() <= most {
             return None;

@@ -1,23 +1,23 @@
-//! Lists of jobs that were delivered in one turn and share a row of the file.
+//! Lists of jobs that were delivered in the same turn and share one database row.
 
 use crate::model::ids::Generation;
 use crate::time::Timestamp;
 use rustc_hash::FxHashMap;
 
-/// How many jobs of each list are active, by the first job of the list.
+/// The number of active jobs in each list, keyed by the list's first job.
 pub(crate) type DeliveredLists = FxHashMap<Generation, usize>;
 
-/// A list to be written with the present turn.
+/// A list to write in the current turn.
 #[derive(Debug)]
 pub(crate) struct DeliveredList {
-    /// When they were taken.
+    /// When the jobs were delivered.
     pub(crate) at: Timestamp,
-    /// `LIST_MIN` or more.
+    /// At least `LIST_MIN` jobs.
     pub(crate) jobs: Vec<Generation>,
 }
 
 impl DeliveredList {
-    /// Its name in the file. A job is in no second list while it exists.
+    /// Returns the list's identifier in the database. A job is never in two lists at once.
     pub(crate) fn first(&self) -> Generation {
         self.jobs[0]
     }

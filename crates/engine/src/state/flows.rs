@@ -1,4 +1,4 @@
-//! What is known of dependencies, and the results that parents may still read.
+//! Dependency state, and the results that parents may still read.
 
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::Blob;
@@ -7,15 +7,15 @@ use crate::model::rows::End;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What is known of a job's dependencies besides its links.
+/// The state of a job's dependencies, apart from its links.
 #[derive(Debug, Default)]
 pub(crate) struct Dependencies {
-    /// How many it waits for; above 0 exactly while it is blocked by some.
+    /// The number of unresolved dependencies. Greater than 0 if and only if a dependency blocks the job.
     pub(crate) open: usize,
     pub(crate) ends: BTreeMap<JobId, End>,
 }
 
-/// A child that will not complete by itself any more.
+/// A child that has failed permanently or expired.
 #[derive(Clone, Debug)]
 pub(crate) struct FailedChild {
     pub(crate) id: JobId,
@@ -28,8 +28,8 @@ pub(crate) struct FailedChild {
 /// A result that jobs may still read.
 #[derive(Debug, Default)]
 pub(crate) struct HeldResult {
-    /// The jobs, each once.
+    /// The jobs that may read the result, without duplicates.
     pub(crate) by: Vec<Generation>,
-    /// The result, once its job is gone.
+    /// The result, once its job has been removed.
     pub(crate) orphan: Option<Blob>,
 }

@@ -1,20 +1,20 @@
-//! What a queue knows of its groups: how many jobs of each are queued and active, and what holds a group back.
+//! The state of a queue's groups: their queued and active counts, and whatever blocks them.
 //!
-//! A group is there as long as something of it is not as it is by default. Whether it may be served depends on the limits
-//! that a worker brings along with its pull (docs/queues.md, "Groups"): what is stored for the group counts instead of the
-//! worker's own limit, but only where the worker has one. A pause and a hold always count.
+//! A group exists only while its state differs from the default. Whether it can be served depends on the limits in a worker's pull
+//! (docs/queues.md, "Groups"): a limit stored for the group overrides the worker's limit, but applies only if the worker has one. Pauses
+//! and holds always apply.
 
 use crate::model::settings::{GroupLimits, GroupSettings, Rate};
 use crate::time::{Millis, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A count of starts. It belongs to a rate, so that workers with different rates do not end each other's windows.
+/// A count of job starts. Each rate has its own window, so that workers with different rates do not reset each other's windows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RateWindow {
     pub(crate) rate: Rate,
     pub(crate) ends_at: Timestamp,
-    /// Starts since it began, those of pulls with another rate included.
+    /// Jobs started since the window opened, including those pulled with a different rate.
     pub(crate) taken: u64,
 }
 
@@ -24,12 +24,12 @@ pub(crate) struct Group {
     pub(crate) queued: u64,
     pub(crate) active: u64,
     pub(crate) settings: GroupSettings,
-    /// Memory only. None of them is over: their ends have timers.
+    /// Not persisted. All are open, because a timer removes each window when it expires.
     pub(crate) windows: Vec<RateWindow>,
 }
 
 impl Group {
-    /// Whether a worker with these limits may take a job of it now.
+    /// Returns whether a worker with these limits may take a job from the group now.
     pub(crate) fn is_free(&self, limits: &GroupLimits) -> bool {
         let GroupSettings { paused, held_until, rate, concurrency } = self.settings;
         if paused || held_until.is_some() {
@@ -41,13 +41,13 @@ impl Group {
         most.is_none_or(|most| self.active < most) && window.is_none_or(|window| window.taken < window.rate.max)
     }
 
-    /// The clock was set back by so much; no time has passed.
+    /// Shifts the group's deadlines after the clock was set back by `by` with no time elapsed.
     pub(crate) fn set_back(&mut self, by: Millis) {
         self.settings.held_until.iter_mut().for_each(|end| *end = end.minus(by));
         self.windows.iter_mut().for_each(|window| window.ends_at = window.ends_at.minus(by));
     }
 
-    /// The moments at which something of it ends by itself.
+    /// Returns the expiration times of the group's hold and rate windows.
     pub(crate) fn ends(&self) -> impl Iterator<Item = Timestamp> {
         self.settings.held_until.into_iter().chain(self.windows.iter().map(|window| window.ends_at))
     }
@@ -57,9 +57,9 @@ impl Group {
 #[derive(Debug, Default)]
 pub(crate) struct Groups {
     by_name: BTreeMap<Arc<str>, Group>,
-    /// Every moment at which something of a group ends.
+    /// The expiration times of all holds and rate windows.
     ends: BTreeSet<(Timestamp, Arc<str>)>,
-    /// The timer that is set for the first of them.
+    /// The time of the timer that is set for the earliest expiration.
     pub(crate) timer: Option<Timestamp>,
     /// Ready and delayed jobs of all groups.
     queued: u64,
@@ -74,7 +74,7 @@ impl Groups {
         self.get(name).map_or(GroupSettings::default(), |group| group.settings)
     }
 
-    /// By name.
+    /// Iterates in name order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&Arc<str>, &Group)> {
         self.by_name.iter()
     }
@@ -95,7 +95,7 @@ impl Groups {
         self.get(name).is_none_or(|group| group.is_free(limits))
     }
 
-    /// Changes a group, which is made or forgotten as it needs to be.
+    /// Applies a change to a group, creating the group if needed and removing it if it returns to the default state.
     pub(crate) fn change<T>(&mut self, name: &Arc<str>, how: impl FnOnce(&mut Group) -> T) -> T {
         let group = self.by_name.entry(name.clone()).or_default();
         for end in group.ends() {
@@ -113,7 +113,7 @@ impl Groups {
         changed
     }
 
-    /// A worker with these limits starts a job of the group. Every window counts it; a window of its rate begins with it.
+    /// Counts a job start in every rate window of the group, first opening a window for the effective rate if there is none.
     pub(crate) fn take(&mut self, name: &Arc<str>, limits: &GroupLimits, now: Timestamp) {
         let Some(own) = limits.rate else { return };
         self.change(name, |group| {
@@ -125,7 +125,7 @@ impl Groups {
         });
     }
 
-    /// The first moment at which something ends, looked for from the start.
+    /// Finds the earliest expiration by scanning all groups instead of using the index.
     pub(crate) fn first_end(&self) -> Option<Timestamp> {
         self.by_name.values().flat_map(Group::ends).min()
     }
@@ -134,7 +134,7 @@ impl Groups {
         self.ends.first().map(|(at, _)| *at)
     }
 
-    /// Ends what is over. Names the groups of which something ended, and whether their row changed.
+    /// Removes expired holds and rate windows. Returns the affected groups, each with whether its row changed.
     pub(crate) fn end_due(&mut self, now: Timestamp) -> Vec<(Arc<str>, bool)> {
         let mut ended = Vec::new();
         while let Some((_, name)) = self.ends.first().filter(|(at, _)| at.is_due(now)).cloned() {

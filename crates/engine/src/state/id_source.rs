@@ -1,52 +1,52 @@
-//! Ids, tokens and jitter: the engine's only randomness. Ids and jitter come from one seeded generator. Everybody sees the ids
-//! and can compute the generator's state from one of them, so tokens come from a hash with a secret of its own.
+//! IDs, tokens and jitter: the engine's only randomness. IDs and jitter come from one seeded generator. IDs are public and reveal the
+//! generator's state, so tokens come from a hash with a separate secret.
 
 use crate::collections::seeded_hash::SeededHasher;
 use crate::model::ids::{JobId, LockToken, Uuid};
 use crate::time::Timestamp;
 use std::hash::BuildHasher;
 
-/// Makes UUIDv7 numbers that ascend strictly, and random fractions.
+/// Generates strictly increasing UUIDv7 values and random fractions.
 #[derive(Clone, Debug)]
 pub(crate) struct Ids {
     state: u64,
     last_ms: u64,
-    /// The 12 bits after the version: counts within a millisecond.
+    /// The 12 bits after the version: a counter within one millisecond.
     count: u16,
     secret: SeededHasher,
     seed: u64,
-    /// Tokens made.
+    /// The number of tokens generated.
     tokens: u64,
 }
 
 const COUNT_MAX: u16 = 0xfff;
 
 impl Ids {
-    /// An engine that is restored while it runs is given another seed, so that no token is made twice.
+    /// Creates a generator. An engine that is restored at run time needs a new seed, so that no token is repeated.
     pub(crate) fn new(seed: u64, secret: SeededHasher) -> Ids {
         Ids { state: seed, last_ms: 0, count: 0, secret, seed, tokens: 0 }
     }
 
-    /// The next job id, later in order than all before it.
+    /// Returns a job ID that sorts after all earlier ones.
     pub(crate) fn job_id(&mut self, now: Timestamp) -> JobId {
         let random = self.next();
         JobId::Uuid(Uuid::new(self.uuid(now, random)).expect("the version stands in the upper half"))
     }
 
-    /// A fresh secret: 62 of its bits cannot be foretold from anything that a client sees.
+    /// Returns a new token with 62 bits that cannot be predicted from anything a client sees.
     pub(crate) fn token(&mut self, now: Timestamp) -> LockToken {
         self.tokens += 1;
         let secret = self.secret.hash_one((self.seed, self.tokens));
         LockToken(self.uuid(now, secret))
     }
 
-    /// A number in `[low, high)`.
+    /// Returns a number in `[low, high)`.
     pub(crate) fn between(&mut self, low: f64, high: f64) -> f64 {
         let unit = (self.next() >> 11) as f64 / (1u64 << 53) as f64;
         low + unit * (high - low)
     }
 
-    /// RFC 9562, version 7: 48 bits of milliseconds, a counter, random bits. A full counter borrows the next millisecond.
+    /// Builds a UUIDv7 (RFC 9562): 48 bits of milliseconds, a counter and random bits. A full counter borrows the next millisecond.
     fn uuid(&mut self, now: Timestamp, random: u64) -> u128 {
         let ms = u64::try_from(now.0).unwrap_or(0);
         if ms > self.last_ms {
@@ -63,7 +63,7 @@ impl Ids {
         u128::from(high) << 64 | u128::from(low)
     }
 
-    /// SplitMix64: one addition and a mix, full period.
+    /// Advances the SplitMix64 generator, which has a full period.
     fn next(&mut self) -> u64 {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.state;

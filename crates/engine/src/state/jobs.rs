@@ -1,4 +1,4 @@
-//! The jobs themselves, found by generation or by id.
+//! Job storage, indexed by generation and by ID.
 
 use crate::collections::hash_index::Index;
 use crate::collections::seeded_hash::SeededHasher;
@@ -9,18 +9,18 @@ use rustc_hash::FxBuildHasher;
 use std::cell::Cell;
 use std::hash::BuildHasher;
 
-/// All jobs the engine knows, live and finished. An id names at most one of them.
+/// All jobs, finished or not. Each ID belongs to at most one job.
 #[derive(Debug)]
 pub(crate) struct Jobs {
     slab: Slab<Job>,
     by_key: Index,
     by_id: Index,
     keyed: SeededHasher,
-    /// The slot that was found last: a command asks for one job a dozen times in a row. It may hold another job by now.
+    /// The most recently found slot, cached because a command looks up the same job many times. It may now hold another job.
     last: Cell<u32>,
 }
 
-/// Generations are ours, so they need no seed.
+/// Hashes without a seed, because clients cannot choose generations.
 fn hash_of(key: Generation) -> u64 {
     FxBuildHasher.hash_one(key)
 }
@@ -35,7 +35,7 @@ impl Jobs {
         self.by_key.len()
     }
 
-    /// Takes a job in. Its generation is new and its id free: the caller has seen to that.
+    /// Inserts a job. The caller must ensure that its generation is new and its ID is unused.
     pub(crate) fn insert(&mut self, job: Job) {
         let (key_hash, id_hash) = (hash_of(job.key), self.keyed.hash_one(&job.id));
         let Jobs { slab, by_key, by_id, keyed, .. } = self;
@@ -47,7 +47,6 @@ impl Jobs {
         by_id.insert(id_hash, slot, |slot| keyed.hash_one(&at(slab, slot).id));
     }
 
-    /// Makes room in the indexes for so many more.
     pub(crate) fn reserve(&mut self, more: usize) {
         let Jobs { slab, by_key, by_id, keyed, .. } = self;
         by_key.reserve(more, |slot| hash_of(at(slab, slot).key));
@@ -91,7 +90,7 @@ impl Jobs {
         self.by_id(id).map(|job| job.key)
     }
 
-    /// In no order that may reach an output.
+    /// Iterates in arbitrary order, which must not affect any output.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Job> {
         self.slab.iter()
     }

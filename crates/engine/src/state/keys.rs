@@ -1,5 +1,4 @@
-//! The live deduplication keys: found by number, by text and by the end of their time. What happens to them is in
-//! `rules/keys.rs`.
+//! Held deduplication keys, indexed by entry ID, text and expiration time. Their lifecycle is in `rules/keys.rs`.
 
 use crate::collections::hash_index::Index;
 use crate::collections::ranked_set::RankedSet;
@@ -16,14 +15,14 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{BuildHasher, Hash, Hasher};
 
-/// A key's text in its scope.
+/// A key's text together with its queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Scoped {
     pub(crate) queue: QueueId,
     pub(crate) key: KeyText,
 }
 
-/// The same, borrowed for a look-up.
+/// A borrowed `Scoped`, for lookups.
 struct ScopedRef<'a> {
     pub(crate) queue: QueueId,
     pub(crate) key: &'a str,
@@ -48,34 +47,34 @@ impl Equivalent<Scoped> for ScopedRef<'_> {
     }
 }
 
-/// All live keys; there is no cap on their number.
+/// All held keys. Their number is unlimited.
 #[derive(Debug)]
 pub(crate) struct Keys {
     slab: Slab<KeyEntry>,
     by_entry: Index,
     by_text: Index,
-    /// The slot that was last found by its text: an add then asks for it by its number. It may hold another key by now.
+    /// The slot last found by text, cached because an add then looks it up by entry ID. It may now hold another key.
     last: Cell<u32>,
     keyed: SeededHasher,
     /// In order of registration.
     order: RankedSet<EntryId>,
-    /// By the end of their windows, so these are the timers too; those without one last, at `NO_END`.
+    /// Ordered by expiration time, so this set also serves as the keys' timers. Keys without a TTL come last, at `NO_END`.
     ends: RankedSet<(Timestamp, EntryId)>,
     pub(crate) freed: FreedKeys,
-    /// Those released by hand once more: an undo must find them however many keys end by themselves meanwhile.
+    /// A separate record of manually released keys, so that an undo finds them however many other keys are freed meanwhile.
     pub(crate) released: FreedKeys,
     /// For each key that `extend` renewed after its owner had finished, when the owner finished. Not stored.
     pub(crate) renewed_after_finish: BTreeMap<EntryId, Timestamp>,
 }
 
-/// Where keys without a window stand in the order of ends.
+/// The sort position in `ends` of keys without a TTL.
 const NO_END: Timestamp = Timestamp(i64::MAX);
 
 fn end_of(entry: &KeyEntry) -> (Timestamp, EntryId) {
     (entry.expires_at().unwrap_or(NO_END), entry.entry)
 }
 
-/// Numbers of entries are ours, so they need no seed.
+/// Hashes without a seed, because clients cannot choose entry IDs.
 fn hash_of(entry: EntryId) -> u64 {
     FxBuildHasher.hash_one(entry)
 }
@@ -88,11 +87,11 @@ fn at(slab: &Slab<KeyEntry>, slot: u32) -> &KeyEntry {
     slab.get(slot).expect("an indexed slot holds a key")
 }
 
-/// How the last keys became free. Every add with a free key asks, so the newest of each is found without a search.
+/// Recently freed keys and why they were freed. Every add with a free key looks here, so each key's newest record is indexed.
 #[derive(Debug)]
 pub(crate) struct FreedKeys {
     max: usize,
-    /// Oldest first; the first one has the number `first`.
+    /// Oldest first. The front record has the sequence number `first`.
     list: VecDeque<FreedKey>,
     first: u64,
     newest: HashMap<Scoped, u64, SeededHasher>,
@@ -164,7 +163,7 @@ impl Keys {
         self.by_entry.find(hash_of(entry), |slot| at(&self.slab, slot).entry == entry)
     }
 
-    /// Changes a key's counters; answers whether it is held.
+    /// Updates a key's counters. Returns false if the key is not held.
     pub(crate) fn count(&mut self, entry: EntryId, change: impl FnOnce(&mut KeyStats)) -> bool {
         let Some(held) = self.get_mut(entry) else { return false };
         let mut stats = held.stats();
@@ -183,7 +182,7 @@ impl Keys {
         self.slab.get(slot)
     }
 
-    /// How this key became free, newest first.
+    /// Returns the retained records of this key being freed, newest first.
     pub(crate) fn all_freed(&self, queue: QueueId, key: &str) -> impl Iterator<Item = &FreedKey> {
         self.freed.list.iter().rev().filter(move |freed| freed.entry.queue == queue && *freed.entry.key == *key)
     }
@@ -192,12 +191,12 @@ impl Keys {
         self.freed.newest(queue, key)
     }
 
-    /// The keys that became free last, newest first.
+    /// Returns the recently freed keys, newest first.
     pub(crate) fn freed_lately(&self) -> impl Iterator<Item = &FreedKey> {
         self.freed.list.iter().rev()
     }
 
-    /// How this key was last released by hand.
+    /// Returns the most recent manual release of this key.
     pub(crate) fn released(&self, queue: QueueId, key: &str) -> Option<&FreedKey> {
         self.released.newest(queue, key)
     }
@@ -217,7 +216,6 @@ impl Keys {
         by_text.insert(text_hash, slot, |slot| hash_of_text(keyed, at(slab, slot)));
     }
 
-    /// Makes room in the indexes for so many more.
     pub(crate) fn reserve(&mut self, more: usize) {
         let Keys { slab, by_entry, by_text, keyed, .. } = self;
         by_entry.reserve(more, |slot| hash_of(at(slab, slot).entry));
@@ -245,7 +243,7 @@ impl Keys {
         self.ends.insert(after);
     }
 
-    /// Puts its moments right; answers whether that changed any.
+    /// Corrects the key's timestamps. Returns whether any changed.
     pub(crate) fn set_right(&mut self, entry: EntryId, ahead: Ahead) -> bool {
         let Some(held) = self.get_mut(entry) else { return false };
         let before = end_of(held);
@@ -256,28 +254,28 @@ impl Keys {
         is_changed
     }
 
-    /// The window that ends next.
+    /// Returns the key that expires next.
     pub(crate) fn next_end(&self) -> Option<(Timestamp, EntryId)> {
         self.ends.first().copied().filter(|(end, _)| *end < NO_END)
     }
 
-    /// By the end of their windows, those without one last.
+    /// Returns the keys ordered by expiration time, with those that have no TTL last.
     pub(crate) fn ends(&self) -> &RankedSet<(Timestamp, EntryId)> {
         &self.ends
     }
 
-    /// In order of registration.
+    /// Returns the keys in registration order.
     pub(crate) fn in_order(&self) -> &RankedSet<EntryId> {
         &self.order
     }
 
-    /// In order of registration, behind `after`.
+    /// Iterates in registration order, starting after `after`.
     pub(crate) fn by_entry(&self, after: Option<EntryId>) -> impl Iterator<Item = &KeyEntry> {
         let from = after.map_or(0, |after| self.order.rank(&EntryId(after.0.saturating_add(1))));
         self.order.slice(from..self.order.len()).filter_map(|entry| self.get(*entry))
     }
 
-    /// In the order in which windows end, behind `after`.
+    /// Iterates in expiration order, starting after `after`.
     pub(crate) fn by_end(&self, after: Option<(Option<Timestamp>, EntryId)>) -> impl Iterator<Item = &KeyEntry> {
         let behind =
             |(end, entry): (Option<Timestamp>, EntryId)| (end.unwrap_or(NO_END), EntryId(entry.0.saturating_add(1)));
@@ -285,7 +283,7 @@ impl Keys {
         self.ends.slice(from..self.ends.len()).filter_map(|(_, entry)| self.get(*entry))
     }
 
-    /// How many windows end before `end`.
+    /// Counts the keys that expire before `end`.
     pub(crate) fn ending_before(&self, end: Timestamp) -> usize {
         self.ends.rank(&(end, EntryId(0)))
     }

@@ -1,4 +1,4 @@
-//! Many keys, the memory of freed ones, twins.
+//! Tests large numbers of keys, the record of freed keys, and twins.
 
 use super::*;
 use crate::api::command::{ChunkedCommand, Command, JobCommand, KeyCommand, Query, WindowChange};
@@ -100,7 +100,7 @@ fn a_queue_that_was_forgotten_starts_anew() {
     }
     push(&mut engine, NOW, "q", "stays");
     run(&mut engine, NOW, Command::Chunked(ChunkedCommand::Drain { queue: Arc::from("r") }));
-    // The sweep forgets the empty queue; then the name comes back as a new queue.
+    // The sweep removes the empty queue. Its name is then reused for a new queue.
     engine.tick(Timestamp(1_005_000), &mut Effects::default());
     let was = push(&mut engine, Timestamp(1_005_000), "r", "k");
     assert!(engine.freed("r", "k").is_none());
@@ -150,7 +150,7 @@ fn seen(engine: &Engine, key: &str) -> (JobId, Generation) {
     (entry.owner_id.clone(), entry.owner)
 }
 
-/// Whether a command of the app was carried out.
+/// Runs a UI command and returns whether it succeeded.
 fn by_hand(engine: &mut Engine, now: Timestamp, command: Command) -> bool {
     let mut effects = Effects::default();
     engine.tick(now, &mut effects);

@@ -1,4 +1,4 @@
-//! How far a queue's limits are used up, and whether it gives a job now.
+//! Tracks the usage of a queue's limits, and whether the queue can deliver a job now.
 
 use crate::api::effects::Effects;
 use crate::model::settings::{Limits, Rate};
@@ -6,33 +6,33 @@ use crate::state::queue::Queue;
 use crate::state::token_bucket::Bucket;
 use crate::time::Timestamp;
 
-/// What a queue's limits stand at. Memory only.
+/// The current usage of a queue's rate limits. Not persisted.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Meter {
     pub(crate) permanent: Option<Bucket>,
     pub(crate) temporary: Option<Bucket>,
-    /// When a parked pull is checked again, because a token is there then.
+    /// When the next token becomes available for a parked pull.
     pub(crate) refill_at: Option<Timestamp>,
 }
 
 impl Meter {
-    /// The bucket that counts now.
+    /// Returns the bucket in effect.
     pub(crate) fn bucket(&self) -> Option<&Bucket> {
         self.temporary.as_ref().or(self.permanent.as_ref())
     }
 
-    /// A job is delivered: both buckets pay, so that the permanent one is not full when the temporary one ends.
+    /// Takes a token from both buckets, so that the permanent one is not full when the temporary one expires.
     pub(crate) fn take(&mut self, now: Timestamp) {
         self.temporary.iter_mut().chain(&mut self.permanent).for_each(|bucket| bucket.take(now));
     }
 
-    /// For invariants: each rate that is set has a bucket, and there is no other.
+    /// Checks the invariant that the buckets match the configured rates exactly.
     pub(crate) fn is_of(&self, settings: &Limits) -> bool {
         let rates = [self.permanent, self.temporary].map(|bucket| bucket.map(|bucket| bucket.rate()));
         rates == [settings.rate, settings.temporary.map(|(rate, _)| rate)]
     }
 
-    /// As stored; `taken` is how many jobs were started in the last `duration` of the permanent rate.
+    /// Rebuilds the buckets from stored limits. `taken` is the number of jobs started in the last `duration` of the rate in effect.
     pub(crate) fn of(settings: &Limits, now: Timestamp, taken: u64) -> Meter {
         let bucket = |rate: Rate| Bucket::new(rate, now, taken);
         let temporary = settings.temporary.map(|(rate, _)| bucket(rate));
@@ -40,14 +40,13 @@ impl Meter {
     }
 }
 
-/// Whether a queue gives anything now.
+/// Whether a queue can deliver a job now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Availability {
-    /// Yes.
     Open,
-    /// No, until something happens to it.
+    /// Unavailable until the queue's state changes.
     Shut,
-    /// No, until this moment.
+    /// Unavailable until this time.
     Until(Timestamp),
 }
 
@@ -69,8 +68,8 @@ impl Queue {
         self.settings.limits.concurrency.is_some_and(|most| self.active.len() as u64 >= most)
     }
 
-    /// The order of the contract: pause, then a concurrency slot, then a token. Nothing is taken, so nothing is given back.
-    /// What is being removed is not handed out.
+    /// Checks, in the specified order, for a pause, a concurrency slot and a rate token. Reserves nothing, so there is nothing to roll
+    /// back. A queue that is being emptied is unavailable.
     pub(crate) fn availability(&self, now: Timestamp) -> Availability {
         if self.settings.paused || self.emptied_by > 0 || self.has_no_slot() {
             return Availability::Shut;

@@ -1,5 +1,5 @@
-//! The keys that rules which only mark would give, each with the job that would own it. They are held in memory only: after a
-//! restart the next add of each is the first one.
+//! The keys that dry-run rules would generate, each with the job that would own it. They are not persisted: after a restart, the next add
+//! with each key counts as the first.
 
 use crate::collections::seeded_hash::SeededHasher;
 use crate::model::ids::{Generation, JobId, QueueId};
@@ -12,11 +12,10 @@ use std::sync::Arc;
 pub(crate) struct Mark {
     pub(crate) owner: Generation,
     pub(crate) owner_id: JobId,
-    /// None = as long as its owner lives.
+    /// The expiration time, or `None` to hold the key until its owner finishes.
     pub(crate) end: Option<Timestamp>,
 }
 
-/// All of them.
 #[derive(Debug)]
 pub(crate) struct Marks {
     by_key: HashMap<(QueueId, Arc<str>), Mark, SeededHasher>,

@@ -1,4 +1,4 @@
-//! What the engine holds in memory, with its indexes.
+//! The engine's in-memory state and indexes.
 
 pub(crate) mod changed_rows;
 pub(crate) mod chunked;
@@ -53,26 +53,25 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::hash::Hasher;
 use std::sync::Arc;
 
-/// Settings of an engine.
 #[derive(Clone, Debug)]
 pub struct EngineConfig {
     /// The system whose deduplication rules apply. Set it with [`RuleSet::engine_config`].
     pub rule_set: RuleSet,
-    /// Whether a key's window outlives its owner.
+    /// Whether a key with a TTL stays held after its owner finishes.
     pub dedup_window: DedupWindow,
     /// Completed jobs kept across all queues; the oldest are removed first.
     pub completed_max: usize,
-    /// Dead letters kept per queue that does not say itself; the oldest go.
+    /// Dead letters kept per queue, unless the queue sets its own limit. The oldest are removed first.
     pub failed_max: usize,
     /// Webhooks may only call public addresses.
     pub strict_webhooks: bool,
-    /// A number that two payloads share when they say the same, to see that a repeat carried other data. The engine does not
-    /// look inside payloads; by itself it compares their bytes.
+    /// Hashes a payload so that equivalent payloads match, to detect duplicates with a different payload. The engine does not parse
+    /// payloads, so the default hashes their bytes.
     pub fingerprint: fn(&[u8]) -> u64,
-    /// The time zones of calendar patterns.
+    /// The time zones for cron patterns.
     pub zones: Zones,
-    /// A secret, so that no client can choose ids and keys that collide in our tables, nor foretell the token of another
-    /// client's delivery. Of what is told or stored only the tokens depend on it.
+    /// A secret that stops clients from choosing IDs and keys that collide in the hash tables, and from predicting another client's lock
+    /// token. Tokens are the only output or stored value that depends on it.
     pub hash_seed: u128,
 }
 
@@ -97,7 +96,7 @@ fn hash_of_bytes(payload: &[u8]) -> u64 {
     hasher.finish()
 }
 
-/// The queues: time and commands in, effects and changed rows out.
+/// The queue state machine. It takes the time and commands as input, and produces effects and changed rows.
 #[derive(Debug)]
 pub struct Engine {
     pub(crate) config: EngineConfig,
@@ -113,35 +112,35 @@ pub struct Engine {
     pub(crate) workers: Workers,
     pub(crate) schedules: Schedules,
     pub(crate) webhooks: Webhooks,
-    /// Jobs that wait for a dependency, by each id they depend on, whether that one has completed yet or not.
+    /// Blocked jobs, indexed by each ID they depend on, including dependencies that have already completed.
     pub(crate) consumers: HashMap<JobId, BTreeSet<Generation>, SeededHasher>,
-    /// What is known of the dependencies of jobs that wait, or that may read of their children.
+    /// The dependency state of jobs that are blocked or may still read their children's outcomes.
     pub(crate) families: FxHashMap<Generation, Dependencies>,
-    /// Results that parents may read, by the generation that gave them.
+    /// Results that parents may read, keyed by the generation that produced them.
     pub(crate) held: FxHashMap<Generation, HeldResult>,
-    /// Failures of this step that parents have not heard of yet.
+    /// Failures in this step that have not yet been propagated to parents.
     pub(crate) failed_children: VecDeque<FailedChild>,
-    /// Active jobs by the connection that took them.
+    /// Active jobs, keyed by the connection that pulled them.
     pub(crate) delivered: FxHashMap<ConnId, RankedSet<Generation>>,
     pub(crate) delivered_lists: DeliveredLists,
     /// Completed jobs of all queues, oldest first, for retention.
     pub(crate) completed: RankedSet<(Timestamp, Generation)>,
-    /// Live jobs with a custom id, oldest first: such ids are keys too.
+    /// Unfinished jobs with a custom ID, oldest first. These IDs deduplicate adds, as keys do.
     pub(crate) named: RankedSet<(Timestamp, Generation)>,
     pub(crate) completed_ids: CompletedIds,
     pub(crate) totals: Totals,
     pub(crate) chunked: ChunkedRuns,
     /// How many more times each fault is injected into each queue. Contains no zeros.
     pub(crate) faults: BTreeMap<(Arc<str>, Fault), u32>,
-    /// Queues in which something became ready, to be checked before the step ends.
+    /// Queues to check for parked pulls that can be served before the step ends.
     pub(crate) woken: Vec<QueueId>,
     pub(crate) deliveries: u64,
-    /// Completed jobs that had to make room since the last sweep.
+    /// The number of completed jobs evicted by retention since the last sweep.
     pub(crate) made_room: u64,
     /// Whether the first tick has started the sweeps.
     pub(crate) sweeps: bool,
-    /// The next generation or entry.
+    /// The next generation or entry ID.
     pub(crate) next: u64,
-    /// Numbers below this one may be given out without a further write.
+    /// Numbers below this one can be allocated without another write.
     pub(crate) reserved: u64,
 }

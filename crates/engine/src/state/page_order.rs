@@ -1,7 +1,7 @@
-//! The order of jobs in the app's pages, and where a page goes on.
+//! The order of jobs in the UI's pages, and the cursors that continue a listing.
 //!
-//! A cursor holds the place of the last job that was checked, not only the job: whatever became of it meanwhile, the next page
-//! goes on where this one ended.
+//! A cursor holds the sort position of the last job scanned, not just its identity, so the next page continues at the right position even
+//! if that job has changed or been removed.
 
 use crate::model::ids::{Generation, QueueId};
 use crate::model::job_state::JobState;
@@ -21,14 +21,14 @@ pub(crate) const PAGE_ORDER: [JobState; 7] = [
     JobState::Completed,
 ];
 
-/// The place of a job among those of its queue and state.
+/// A job's position among the jobs with the same queue and state.
 #[derive(Clone, Debug)]
 pub(crate) enum ListPlace {
-    /// Waiting and prioritized: as they are taken.
+    /// Waiting and prioritized jobs, in delivery order.
     Ready(After),
-    /// Delayed, failed and completed: by their moment.
+    /// Delayed jobs by due time, and failed and completed jobs by finish time.
     At(Timestamp, Generation),
-    /// The others: by insertion.
+    /// All other jobs, in insertion order.
     Nth(Generation),
 }
 
@@ -42,12 +42,12 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
-    /// The text that stands for the start of a list: a page ended before its first job.
+    /// Returns the cursor for the start of a list, used when a page ends before its first job.
     pub(crate) fn start() -> String {
         "start".to_owned()
     }
 
-    /// Whether all of this state and queue lies before the cursor.
+    /// Returns whether all jobs with this state and queue come before the cursor.
     pub(crate) fn is_behind(&self, state: usize, queue: QueueId) -> bool {
         (state, queue) < (self.state, self.queue)
     }
@@ -56,7 +56,7 @@ impl Cursor {
         (state, queue) == (self.state, self.queue)
     }
 
-    /// None for the start and for what is no cursor.
+    /// Returns `None` for the start cursor and for invalid text.
     pub(crate) fn parse(text: &str) -> Option<Cursor> {
         let mut parts = text.splitn(7, '.');
         let mut number = || parts.next()?.parse::<i64>().ok();
@@ -109,13 +109,12 @@ impl ListPlace {
     }
 }
 
-/// The generation after one.
 fn next(key: Generation) -> Generation {
     Generation(key.0.saturating_add(1))
 }
 
 impl Queue {
-    /// The jobs of a state in the order of a page, behind `after`.
+    /// Lists the jobs in a state in page order, starting after `after`.
     pub(crate) fn listed(
         &self,
         state: JobState,

@@ -1,4 +1,4 @@
-//! Pages of jobs: a page goes on behind every job of the list, whatever became of that job meanwhile.
+//! Tests that a listing can continue after any job, even one that has since changed or been removed.
 
 use crate::api::command::{Command, JobCommand};
 use crate::api::effects::Effects;
@@ -27,7 +27,7 @@ fn push(engine: &mut Engine, queue: &str, change: impl FnOnce(&mut JobSpec)) {
     run(engine, Command::Push { add, replay_of: None });
 }
 
-/// Two queues with jobs in every state that an add can bring about, groups and lifo included.
+/// Builds two queues of waiting, prioritized and delayed jobs, including grouped and LIFO jobs.
 fn filled() -> Engine {
     let mut engine = Engine::new(EngineConfig::default(), 1);
     for n in 0..40i32 {
@@ -104,7 +104,7 @@ fn what_is_no_cursor_is_the_start() {
     for after in ["", "start", "1", "9.0.1.0.0.0", "1.-1.1.0.0.0", "x.y.z", "0.0.18446744073709551616.0.0.0"] {
         assert_eq!(page(&engine, &JobsQuery { after: Some(after.to_owned()), ..query.clone() }).0, first, "{after:?}");
     }
-    // A place of another state, and the last place there can be.
+    // Positions that belong to another state, and the last possible position.
     for after in ["2.0.1.0.5.1.x", "1.0.1.0.-5.1.x", "3.4294967295.9223372036854775807.9223372036854775807.0.0"] {
         page(&engine, &JobsQuery { after: Some(after.to_owned()), ..query.clone() });
     }

@@ -1,4 +1,4 @@
-//! Requests that could not be answered at once, each with a deadline.
+//! Requests that are waiting for a response, each with a deadline.
 
 use crate::api::rejection::Rejection;
 use crate::api::worker_command::Pull;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 pub(crate) enum Waits {
     /// A job in the queue.
     Pull { queue: QueueId, pull: Pull },
-    /// The end of a job.
+    /// A job to finish.
     Job(Generation),
 }
 
@@ -26,7 +26,7 @@ pub(crate) struct ParkedRequest {
     pub(crate) waits: Waits,
 }
 
-/// The pulls that wait on one queue. Those who want the same of groups stand in one line.
+/// The parked pulls of one queue. Pulls with the same group options share a FIFO list.
 #[derive(Debug, Default)]
 pub(crate) struct ParkedPulls {
     lines: BTreeMap<Option<Arc<GroupWants>>, BTreeSet<ParkId>>,
@@ -42,12 +42,12 @@ impl ParkedPulls {
         self.len == 0
     }
 
-    /// What the lines want.
+    /// Returns the distinct group options of the parked pulls.
     pub(crate) fn wants(&self) -> impl Iterator<Item = Option<&GroupWants>> {
         self.lines.keys().map(Option::as_deref)
     }
 
-    /// The longest-waiting pull that a ready job satisfies.
+    /// Returns the longest-waiting pull that a ready job satisfies.
     pub(crate) fn first_of(&self, is_served: impl Fn(Option<&GroupWants>) -> bool) -> Option<ParkId> {
         let served = self.lines.iter().filter(|(wants, _)| is_served(wants.as_deref()));
         served.filter_map(|(_, line)| line.first()).min().copied()

@@ -1,4 +1,4 @@
-//! A queue: the orders its jobs stand in, and who waits for them.
+//! A queue's job indexes and parked pulls.
 
 use crate::api::rejection::Rejection;
 use crate::api::reply::{JobCounts, Totals};
@@ -23,10 +23,10 @@ use std::sync::Arc;
 pub(crate) struct Queue {
     pub(crate) id: QueueId,
     pub(crate) name: Arc<str>,
-    /// Something was added to it or set on it; a queue that was only asked about is not listed.
+    /// Set once the queue has received an add or a setting. A queue that was only queried is not listed.
     pub(crate) registered: bool,
     pub(crate) settings: QueueSettings,
-    /// How far its rate is used up.
+    /// Rate limit usage.
     pub(crate) meter: Meter,
     pub(crate) ready: Ready,
     pub(crate) groups: Groups,
@@ -35,22 +35,22 @@ pub(crate) struct Queue {
     pub(crate) delayed: RankedSet<(Timestamp, Generation)>,
     pub(crate) active: RankedSet<Generation>,
     pub(crate) blocked: RankedSet<Generation>,
-    /// By moment of completion.
+    /// Ordered by completion time.
     pub(crate) completed: RankedSet<(Timestamp, Generation)>,
-    /// By moment of entering the dead letters.
+    /// Ordered by the time of entering the dead-letter queue.
     pub(crate) failed: RankedSet<(Timestamp, Generation)>,
-    /// The jobs of each state by creation, ties by insertion, for GetJobs. Indexed by `JobState`.
+    /// The jobs in each state by creation time, then insertion order, for GetJobs. Indexed by `JobState`.
     by_age: [RankedSet<(Timestamp, Generation)>; 7],
-    /// Pulls that wait, first come first served among those who want the same.
+    /// Parked pulls, served in FIFO order among those with the same group options.
     pub(crate) parked: ParkedPulls,
     /// When a pull last returned without a job and without waiting. Workers that poll over HTTP show only in this.
     pub(crate) polled_at: Option<Timestamp>,
-    /// The keys held in it, in order of registration.
+    /// The keys held in this queue, in registration order.
     pub(crate) keys: RankedSet<EntryId>,
     pub(crate) totals: Totals,
-    /// Commands that are removing all that waits in it.
+    /// The number of running commands that are emptying this queue.
     pub(crate) emptied_by: u32,
-    /// Requests of the newest jobs, each kind once.
+    /// The distinct specs of the most recent jobs.
     specs: VecDeque<Arc<JobSpec>>,
 }
 
@@ -80,8 +80,8 @@ impl Queue {
         }
     }
 
-    /// The request as another job of this queue has it already, if one of the newest kinds is the same. Most jobs of a queue
-    /// request the same but for their payload and their identity, and a million of them then hold one request.
+    /// Interns a spec among the recently used ones. Most jobs in a queue differ only in payload and identity, so a million of them can
+    /// share one spec.
     pub(crate) fn shared(&mut self, spec: &Arc<JobSpec>) -> Arc<JobSpec> {
         if let Some(known) = self.known_spec(spec) {
             return Arc::clone(known);
@@ -93,12 +93,12 @@ impl Queue {
         Arc::clone(spec)
     }
 
-    /// The same request, if one of the newest kinds is it.
+    /// Finds an equal spec among the recently used ones.
     pub(crate) fn known_spec(&self, spec: &Arc<JobSpec>) -> Option<&Arc<JobSpec>> {
         self.specs.iter().find(|known| Arc::ptr_eq(known, spec) || *known == spec)
     }
 
-    /// Puts the job into the set of its state; `job.ready` tells ready from delayed.
+    /// Inserts the job into the set for its state. `job.ready` distinguishes ready jobs from delayed ones.
     pub(crate) fn insert(&mut self, job: &Job) {
         let is_new = match job.state {
             StoredState::Queued if job.ready => self.ready.insert(job, &self.groups),
@@ -122,7 +122,7 @@ impl Queue {
         }
     }
 
-    /// Takes the job out of the set of its state.
+    /// Removes the job from the set for its state.
     pub(crate) fn remove(&mut self, job: &Job) {
         let was_there = match job.state {
             StoredState::Queued if job.ready => self.ready.remove(job, &self.groups),
@@ -147,14 +147,14 @@ impl Queue {
         }
     }
 
-    /// Changes a group, which may let it go or hold it back.
+    /// Applies a change to a group, then rechecks whether the group can be served.
     pub(crate) fn change_group<T>(&mut self, name: &Arc<str>, how: impl FnOnce(&mut Group) -> T) -> T {
         let changed = self.groups.change(name, how);
         self.ready.review(name, &self.groups);
         changed
     }
 
-    /// The job that a pull takes now.
+    /// Returns the job that a pull would receive now.
     pub(crate) fn offer(&self, wants: Option<&GroupWants>, now: Timestamp) -> Option<Generation> {
         if self.ready.is_empty() || self.availability(now) != Availability::Open {
             return None;
@@ -162,32 +162,31 @@ impl Queue {
         self.ready.first(wants, &self.groups)
     }
 
-    /// A pull has come that says this about groups.
+    /// Prepares the view of the groups that a pull with these options needs.
     pub(crate) fn learn_wants(&mut self, wants: Option<&GroupWants>, now: Timestamp) -> Result<(), Rejection> {
         match wants {
             Some(GroupWants { affinity: Affinity::Any, limits }) => self.ready.learn(limits, now, &self.groups),
-            // One group is checked directly, and jobs without a group have no limits of a group.
+            // No view is needed: a single group is checked directly, and ungrouped jobs have no group limits.
             Some(GroupWants { affinity: Affinity::Ungrouped | Affinity::Group(_), .. }) | None => Ok(()),
         }
     }
 
-    /// Forgets views of the groups that are not used any more.
     pub(crate) fn forget_unused_views(&mut self, now: Timestamp) {
         let waited: BTreeSet<GroupLimits> = self.parked.wants().filter_map(|wants| Some(wants?.limits)).collect();
         self.ready.turns_mut().forget_unused(now, |limits| waited.contains(limits));
     }
 
-    /// The jobs of a state by creation. Ready jobs are waiting or prioritized here, whether the queue is paused or not.
+    /// Returns the jobs in a state by creation time. Ready jobs count as waiting or prioritized even if the queue is paused.
     pub(crate) fn by_age(&self, state: JobState) -> &RankedSet<(Timestamp, Generation)> {
         &self.by_age[state as usize]
     }
 
-    /// Ready and delayed jobs of a group.
+    /// Counts a group's ready and delayed jobs.
     pub(crate) fn group_size(&self, group: &str) -> u64 {
         self.groups.get(group).map_or(0, |group| group.queued)
     }
 
-    /// Jobs per state; ready ones count as paused while the queue is paused.
+    /// Counts jobs by state. Ready jobs count as paused while the queue is paused.
     pub(crate) fn counts(&self) -> JobCounts {
         let ready = self.ready.len() as u64;
         let mut counts = JobCounts {
@@ -207,12 +206,11 @@ impl Queue {
         counts
     }
 
-    /// Every job of the queue: pending, active, blocked, finished.
     pub(crate) fn all_jobs(&self) -> impl Iterator<Item = Generation> {
         self.by_age.iter().flatten().map(|(_, key)| *key)
     }
 
-    /// Nothing in it, nobody waiting, nothing set: it may be forgotten.
+    /// Returns whether the queue can be removed because it has no jobs, keys, parked pulls or settings.
     pub(crate) fn is_idle(&self) -> bool {
         self.all_jobs().next().is_none()
             && self.parked.is_empty()
@@ -223,7 +221,7 @@ impl Queue {
     }
 }
 
-/// The state in whose list a job stands. That a delayed job is due is seen at the next tick, which moves it.
+/// Returns the state under which a job is listed. A delayed job that is due stays listed as delayed until the next tick.
 fn listed_as(job: &Job) -> JobState {
     match job.state {
         StoredState::Queued if !job.ready => JobState::Delayed,
@@ -245,7 +243,7 @@ fn one_less<K: Ord>(counts: &mut BTreeMap<K, u64>, of: &K) {
     }
 }
 
-/// When a finished job ended.
+/// Returns when a finished job completed or failed.
 pub(crate) fn ended_at(job: &Job) -> Timestamp {
     match job.failure() {
         Some(failure) => failure.entered_at,
@@ -253,21 +251,20 @@ pub(crate) fn ended_at(job: &Job) -> Timestamp {
     }
 }
 
-/// All queues, in order of their first mention.
+/// All queues, in the order in which they were first used.
 #[derive(Debug)]
 pub(crate) struct Queues {
     by_id: BTreeMap<QueueId, Queue>,
     by_name: HashMap<Arc<str>, QueueId, SeededHasher>,
-    /// The one that was last found by its name, which spares most commands the hash. It may be gone.
+    /// The queue last found by name, cached to save most commands a hash. It may no longer exist.
     last: Cell<QueueId>,
     next: u32,
-    /// The last place given out.
+    /// The last list position assigned.
     last_place: u64,
-    /// Queues that were listed, or are not any more, since somebody was told.
+    /// Queues added to or removed from the list since the last notification.
     queue_changes: QueueChanges,
 }
 
-/// What became of the list of queues.
 #[derive(Debug, Default)]
 pub(crate) struct QueueChanges {
     pub(crate) created: Vec<Arc<str>>,
@@ -286,7 +283,7 @@ impl Queues {
         }
     }
 
-    /// Lists a queue behind all others, unless it is listed. Answers whether that changed anything.
+    /// Appends a queue to the list. Returns false if it was already listed.
     pub(crate) fn register(&mut self, id: QueueId) -> bool {
         let place = self.last_place + 1;
         let queue = self.get_mut(id);
@@ -301,7 +298,7 @@ impl Queues {
         true
     }
 
-    /// Takes a queue from the list, with all that was set on it.
+    /// Removes a queue from the list, and resets its settings and totals.
     pub(crate) fn reset(&mut self, id: QueueId) {
         let queue = self.get_mut(id);
         queue.settings = default_settings();
@@ -312,14 +309,14 @@ impl Queues {
         }
     }
 
-    /// What there is to tell, told once.
+    /// Returns the unreported changes, for the caller to drain.
     pub(crate) fn queue_changes(&mut self) -> &mut QueueChanges {
         &mut self.queue_changes
     }
 
-    /// A queue as it was stored.
+    /// Restores a queue's stored settings.
     pub(crate) fn restore(&mut self, id: QueueId, settings: QueueSettings) {
-        // A file of a version that did not count has no places: its queues stand in the order in which they are given.
+        // Databases from older versions have no positions. Their queues are listed in the order in which they are loaded.
         let place = settings.place.max(self.last_place + 1);
         self.last_place = place;
         let queue = self.get_mut(id);
@@ -327,14 +324,14 @@ impl Queues {
         queue.settings = QueueSettings { place, ..settings };
     }
 
-    /// Those that are listed, in order of registration.
+    /// Returns the listed queues in registration order.
     pub(crate) fn registered(&self) -> Vec<&Queue> {
         let mut listed: Vec<&Queue> = self.iter().filter(|queue| queue.registered).collect();
         listed.sort_by_key(|queue| queue.settings.place);
         listed
     }
 
-    /// The queue of that name, made when it is not there.
+    /// Returns the ID of the named queue, creating the queue if needed.
     pub(crate) fn ensure(&mut self, name: &Arc<str>) -> QueueId {
         if let Some(id) = self.by_name.get(name) {
             return *id;
@@ -369,7 +366,7 @@ impl Queues {
         self.by_id.values_mut()
     }
 
-    /// Forgets a queue that nothing refers to any more.
+    /// Removes a queue. Nothing may still refer to it.
     pub(crate) fn forget(&mut self, id: QueueId) {
         let queue = self.by_id.remove(&id).expect("a queue id in use names a queue");
         self.by_name.remove(&queue.name);

@@ -1,7 +1,7 @@
-//! The ready jobs of a queue, in the order in which they are taken (docs/protocol.md, "Pulling jobs").
+//! A queue's ready jobs, in delivery order (docs/protocol.md, "Pulling jobs").
 //!
-//! Jobs without a group come first: priority descending; lifo jobs before others, newest first; then by `runAt`, ties by
-//! insertion. Then the groups take turns; within a group the lower priority number goes first, then `runAt`.
+//! Ungrouped jobs come first, by descending priority. Within a priority, LIFO jobs come first, newest first, then the rest by `runAt` and
+//! insertion order. Groups follow round-robin. Within a group, jobs are ordered by ascending priority number, then by `runAt`.
 
 use crate::api::rejection::Rejection;
 use crate::collections::ranked_set::RankedSet;
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
 
-/// A place in the order of jobs without a group.
+/// The sort key of an ungrouped job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     pub(crate) priority: Reverse<i32>,
@@ -26,7 +26,7 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    /// In front of all that are waiting, behind all that are prioritized.
+    /// Sorts after all prioritized jobs and before all waiting jobs.
     const FIRST_WAITING: Place = Place { priority: Reverse(0), fifo: false, order: i64::MIN, key: Generation(0) };
 
     pub(crate) fn of(job: &Job) -> Place {
@@ -35,7 +35,7 @@ impl Place {
     }
 }
 
-/// A place in a group's lane.
+/// The sort key of a job within its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LanePlace {
     pub(crate) priority: i32,
@@ -44,7 +44,7 @@ pub(crate) struct LanePlace {
 }
 
 impl LanePlace {
-    /// In front of all that are prioritized, behind all that are waiting.
+    /// Sorts after all waiting jobs and before all prioritized jobs.
     const FIRST_PRIORITIZED: LanePlace = LanePlace { priority: 1, run_at: i64::MIN, key: Generation(0) };
 
     pub(crate) fn of(job: &Job) -> LanePlace {
@@ -52,19 +52,17 @@ impl LanePlace {
     }
 }
 
-/// Where a list of ready jobs goes on.
+/// The position after which a listing of ready jobs continues.
 #[derive(Clone, Debug)]
 pub(crate) enum After {
-    /// Behind a job without a group.
     Ungrouped(Place),
-    /// Behind a job of a group.
     InLane(Arc<str>, LanePlace),
 }
 
 /// A group's ready jobs.
 #[derive(Debug)]
 struct Lane {
-    /// Its place among the groups.
+    /// The group's position in the round-robin order.
     turn: u64,
     places: BTreeSet<LanePlace>,
 }
@@ -87,7 +85,7 @@ impl Ready {
         self.len() == 0
     }
 
-    /// The job that a pull takes next; none = any job of the queue is meant and no group is limited.
+    /// Returns the job that a pull would receive next. If `wants` is `None`, any job qualifies and no group limits apply.
     pub(crate) fn first(&self, wants: Option<&GroupWants>, groups: &Groups) -> Option<Generation> {
         let (affinity, limits) = wants.map_or((&Affinity::Any, &GroupLimits::NONE), |it| (&it.affinity, &it.limits));
         let ungrouped = || self.ungrouped.first().map(|place| place.key);
@@ -99,7 +97,7 @@ impl Ready {
         }
     }
 
-    /// A pull with these limits has come.
+    /// Prepares the view of the groups for a pull with these limits.
     pub(crate) fn learn(&mut self, limits: &GroupLimits, now: Timestamp, groups: &Groups) -> Result<(), Rejection> {
         let line = self.lanes.iter().map(|(name, lane)| (lane.turn, name));
         self.turns.learn(limits, now, line, groups)
@@ -113,19 +111,19 @@ impl Ready {
         &mut self.turns
     }
 
-    /// The groups with a ready job, with their places in the line.
+    /// Returns the groups that have a ready job, with their round-robin positions.
     pub(crate) fn line(&self) -> impl Iterator<Item = (u64, &Arc<str>)> {
         self.lanes.iter().map(|(name, lane)| (lane.turn, name))
     }
 
-    /// Something of the group has changed that may hold it back or let it go.
+    /// Rechecks whether a group can be served after its state has changed.
     pub(crate) fn review(&mut self, group: &Arc<str>, groups: &Groups) {
         if let Some(lane) = self.lanes.get(group) {
             self.turns.stand(lane.turn, group, groups);
         }
     }
 
-    /// Whether the job was not there yet.
+    /// Returns false if the job was already present.
     pub(crate) fn insert(&mut self, job: &Job, groups: &Groups) -> bool {
         let Some(group) = job.group() else { return self.ungrouped.insert(Place::of(job)) };
         self.grouped += 1;
@@ -138,7 +136,7 @@ impl Ready {
         true
     }
 
-    /// Whether the job was there. The group it leaves goes to the end of the line.
+    /// Returns whether the job was present. Its group moves to the end of the round-robin order.
     pub(crate) fn remove(&mut self, job: &Job, groups: &Groups) -> bool {
         let Some(group) = job.group() else { return self.ungrouped.remove(&Place::of(job)) };
         let Some(lane) = self.lanes.get_mut(group) else { return false };
@@ -154,14 +152,14 @@ impl Ready {
         was_there
     }
 
-    /// Those without a group in order, then lane by lane.
+    /// Iterates over the ungrouped jobs in order, then over each group's jobs.
     pub(crate) fn iter(&self) -> impl Iterator<Item = Generation> {
         let lanes = self.lanes.values().flat_map(|lane| &lane.places);
         self.ungrouped.iter().map(|place| place.key).chain(lanes.map(|place| place.key))
     }
 
-    /// The prioritized or the waiting ones in the order of `iter`, behind `after`; all of them when there is none. What is not
-    /// there any more marks its place all the same.
+    /// Lists the prioritized or the waiting jobs in the order of `iter`, starting after `after` if it is given. The job at `after` need not
+    /// exist anymore.
     pub(crate) fn listed(
         &self,
         prioritized: bool,
@@ -172,7 +170,7 @@ impl Ready {
         let (places, lanes_from, within) = match after {
             None => (whole, Unbounded, None),
             Some(After::Ungrouped(place)) => {
-                // The first place that is greater; the place itself may be gone.
+                // Find the next greater position, because the job at this one may have been removed.
                 let next = self.ungrouped.rank(&Place { key: Generation(place.key.0.saturating_add(1)), ..place });
                 (next.clamp(whole.start, whole.end)..whole.end, Unbounded, None)
             }

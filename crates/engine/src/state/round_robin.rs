@@ -1,7 +1,7 @@
-//! Whose turn it is: the groups of a queue that have a ready job, in the line in which they are served.
+//! The round-robin order of the groups in a queue that have a ready job.
 //!
-//! Which of them may be served depends on the limits that a pull brings. Each kind of limits has its own list of the free ones,
-//! kept up to date when a group changes. So a pull finds its group at once, however many others are held back.
+//! Which groups can be served depends on a pull's limits. Each distinct set of limits has its own list of available groups, updated
+//! whenever a group changes. A pull therefore finds its group without a scan, however many groups are blocked.
 
 use crate::api::rejection::Rejection;
 use crate::model::limits::{GROUP_LIMITS_IDLE, GROUP_LIMITS_MAX};
@@ -11,19 +11,19 @@ use crate::time::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The free groups as workers with one kind of limits see them.
+/// The groups that are available to workers with one set of limits.
 #[derive(Debug, Default)]
 struct View {
     limits: GroupLimits,
     free: BTreeMap<u64, Arc<str>>,
-    /// The last pull with these limits.
+    /// The time of the last pull with these limits.
     used_at: Timestamp,
 }
 
-/// The line. A group has the same place in every view, if it is in it at all.
+/// The round-robin order. A group has the same position in every view that contains it.
 #[derive(Debug)]
 pub(crate) struct RoundRobin {
-    /// The first one has no limits and stays.
+    /// The first view has no limits and is never removed.
     views: Vec<View>,
     last: u64,
 }
@@ -35,24 +35,24 @@ impl Default for RoundRobin {
 }
 
 impl RoundRobin {
-    /// The free group that is served next.
+    /// Returns the next available group.
     pub(crate) fn first(&self, limits: &GroupLimits) -> Option<&Arc<str>> {
         let view = self.views.iter().find(|view| view.limits == *limits).expect("a view is made before it is asked");
         view.free.first_key_value().map(|(_, name)| name)
     }
 
-    /// The place behind all others.
+    /// Allocates a position after all others.
     pub(crate) fn line_up(&mut self) -> u64 {
         self.last += 1;
         self.last
     }
 
-    /// The group leaves this place.
+    /// Removes the group at this position from every view.
     pub(crate) fn leave(&mut self, turn: u64) {
         self.views.iter_mut().for_each(|view| drop(view.free.remove(&turn)));
     }
 
-    /// The group stands in this place, in every view in which it is free.
+    /// Puts the group at this position in every view in which it is available, and removes it from the others.
     pub(crate) fn stand(&mut self, turn: u64, name: &Arc<str>, groups: &Groups) {
         let group = groups.get(name);
         for view in &mut self.views {
@@ -64,7 +64,7 @@ impl RoundRobin {
         }
     }
 
-    /// A pull with these limits has come: their view is there from now on, made of `line` if it was not.
+    /// Marks the view for these limits as used, building it from `line` if it does not exist.
     pub(crate) fn learn<'a>(
         &mut self,
         limits: &GroupLimits,
@@ -76,7 +76,7 @@ impl RoundRobin {
             view.used_at = now;
             return Ok(());
         }
-        // A view costs as much as the line is long, so clients cannot have one made with every pull.
+        // A view's cost is linear in the number of groups, so clients must not be able to create one with every pull.
         if self.views.len() > GROUP_LIMITS_MAX {
             return Err(Rejection::TooManyGroupLimits(GROUP_LIMITS_MAX));
         }
@@ -85,7 +85,7 @@ impl RoundRobin {
         Ok(())
     }
 
-    /// Forgets the views that no pull has used for a while and nobody waits for.
+    /// Removes the views that no recent or parked pull uses.
     pub(crate) fn forget_unused(&mut self, now: Timestamp, is_waited_for: impl Fn(&GroupLimits) -> bool) {
         let is_used = |view: &View| {
             view.limits == GroupLimits::default()
@@ -95,7 +95,7 @@ impl RoundRobin {
         self.views.retain(is_used);
     }
 
-    /// For invariants: each view with the groups in it.
+    /// Returns each view with its groups, for invariant checks.
     pub(crate) fn views(&self) -> impl Iterator<Item = (&GroupLimits, &BTreeMap<u64, Arc<str>>)> {
         self.views.iter().map(|view| (&view.limits, &view.free))
     }

@@ -1,11 +1,11 @@
-//! The schedules that the engine holds.
+//! Schedule storage.
 
 use crate::model::schedule::{Schedule, ScheduleId};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The schedules, by number and by name.
+/// The schedules, indexed by ID and by name.
 #[derive(Debug, Default)]
 pub(crate) struct Schedules {
     all: FxHashMap<ScheduleId, Schedule>,
@@ -29,12 +29,12 @@ impl Schedules {
         self.all.get(self.by_name.get(name)?)
     }
 
-    /// In the order of their names.
+    /// Iterates in name order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Schedule> {
         self.by_name.values().map(|id| &self.all[id])
     }
 
-    /// Adds a schedule, or replaces the one with the same number, which must have the same name.
+    /// Adds a schedule, or replaces the one with the same ID, which must have the same name.
     pub(crate) fn put(&mut self, schedule: Schedule) {
         self.by_name.insert(schedule.rule.name.clone(), schedule.id);
         self.all.insert(schedule.id, schedule);

@@ -1,7 +1,7 @@
-//! One ordered set of moments at which something must be checked again.
+//! The engine's timers, in one ordered set.
 //!
-//! Every deadline in the state has its timer and every timer its state: whoever changes a deadline cancels the old timer. Only
-//! the ends of keys' windows stand elsewhere: `keys.rs` has them in order anyway, and there may be a million.
+//! Deadlines in the state and timers correspond one to one, so code that changes a deadline must cancel the old timer. Key expirations are
+//! the exception: `keys.rs` already keeps them in order, and there may be a million.
 
 use crate::model::ids::{Generation, ParkId, QueueId};
 use crate::model::job::Job;
@@ -10,32 +10,31 @@ use crate::model::settings::DlqConfig;
 use crate::time::Timestamp;
 use std::collections::BTreeSet;
 
-/// What is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Timer {
-    /// A queued job's own ttl has run out.
+    /// A queued job's own TTL expires.
     JobExpiry(Generation),
-    /// An attempt has run too long.
+    /// An attempt times out.
     JobTimeout(Generation),
-    /// A queue's temporary rate ends.
+    /// A queue's temporary rate limit expires.
     RateEnd(QueueId),
-    /// Something that held groups of a queue back ends.
+    /// A hold or rate window of one of a queue's groups expires.
     GroupEnd(QueueId),
-    /// A token is there for the parked pulls of a queue.
+    /// A rate token becomes available for a queue's parked pulls.
     Refill(QueueId),
     /// A delayed job becomes ready.
     Promote(Generation),
     /// A schedule fires.
     Schedule(ScheduleId),
-    /// A dead letter is tried once more by itself.
+    /// A dead letter is retried automatically.
     DeadRetry(Generation),
-    /// A dead letter has been kept long enough. After its retry, so that one that is due counts.
+    /// A dead letter expires. Sorts after `DeadRetry`, so that a retry due at the same time runs first.
     DeadEnd(Generation),
-    /// A parked request has waited long enough.
+    /// A parked request times out.
     ParkEnd(ParkId),
     /// Locks and stalls are checked.
     Sweep,
-    /// Counters of keys are written.
+    /// Key counters are written.
     KeyStats,
 }
 
@@ -55,7 +54,7 @@ impl Timers {
         debug_assert!(was_set, "a deadline in the state has its timer: {timer:?} at {at:?}");
     }
 
-    /// The next timer with `at <= now`. Whoever changes its state for it cancels it, as at any other time.
+    /// Returns the next timer with `at <= now` without removing it. The handler must cancel it when it changes the state.
     pub(crate) fn next_due(&self, now: Timestamp) -> Option<(Timestamp, Timer)> {
         self.due.first().filter(|(at, _)| at.is_due(now)).copied()
     }
@@ -70,7 +69,7 @@ impl Timers {
 }
 
 impl DlqConfig {
-    /// The timers of a dead letter.
+    /// Returns a dead letter's retry and expiration timers.
     pub(crate) fn timers(&self, job: &Job) -> impl Iterator<Item = (Timestamp, Timer)> {
         let retry = self.retry_due_at(job).map(|at| (at, Timer::DeadRetry(job.key)));
         let end = job.failure().and_then(|failure| failure.expires_at).map(|at| (at, Timer::DeadEnd(job.key)));

@@ -1,12 +1,12 @@
-//! A token bucket, in whole numbers: no token is lost or made by rounding, and the moment of the next one is exact.
+//! A token bucket with integer arithmetic, so that rounding never loses or creates a token and refill times are exact.
 
 use crate::model::settings::Rate;
 use crate::time::{Millis, Timestamp};
 
-/// A bucket of `rate.max` tokens, of which `rate.max` come back per `rate.duration`.
+/// A bucket that holds `rate.max` tokens and refills `rate.max` tokens per `rate.duration`.
 ///
-/// All that changes is the moment at which it is full. It is counted in parts of a millisecond, `rate.max` parts to each, so
-/// that a token is `rate.duration` parts. Tokens now = (max * duration - parts until full) / duration, rounded down.
+/// Its only state is the time at which it will be full, measured in parts of `1 / rate.max` milliseconds, so one token is `rate.duration`
+/// parts. The current number of tokens is `(max * duration - parts until full) / duration`, rounded down.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Bucket {
     rate: Rate,
@@ -14,7 +14,7 @@ pub(crate) struct Bucket {
 }
 
 impl Bucket {
-    /// A bucket from which `taken` tokens are missing; not more than it holds.
+    /// Creates a bucket with `taken` tokens already used, capped at its capacity.
     pub(crate) fn new(rate: Rate, now: Timestamp, taken: u64) -> Bucket {
         let missing = i128::from(taken.min(rate.max)) * i128::from(rate.duration.0);
         Bucket { rate, full_at: parts(rate, now) + missing }
@@ -32,23 +32,23 @@ impl Bucket {
         (self.full_at - parts(self.rate, now)).clamp(0, self.capacity())
     }
 
-    /// 0 to `rate.max`.
+    /// Returns the available tokens, from 0 to `rate.max`.
     pub(crate) fn tokens(&self, now: Timestamp) -> u64 {
         ((self.capacity() - self.missing(now)) / i128::from(self.rate.duration.0)) as u64
     }
 
-    /// Takes one token; of an empty bucket nothing.
+    /// Takes one token. An empty bucket does not go into debt.
     pub(crate) fn take(&mut self, now: Timestamp) {
         let missing = (self.missing(now) + i128::from(self.rate.duration.0)).min(self.capacity());
         self.full_at = parts(self.rate, now) + missing;
     }
 
-    /// The clock was set back by so much, or ahead where it is negative; no time has passed.
+    /// Compensates for the clock being set back by `by`, or forward if `by` is negative, with no time elapsed.
     pub(crate) fn set_back(&mut self, by: Millis) {
         self.full_at -= i128::from(by.0) * i128::from(self.rate.max);
     }
 
-    /// The first millisecond at which a token is there; in the past when one is there already, none when there never is.
+    /// Returns the first millisecond at which a token is available, which may be in the past, or `None` if the rate is 0.
     pub(crate) fn next_at(&self) -> Option<Timestamp> {
         if self.rate.max == 0 {
             return None;

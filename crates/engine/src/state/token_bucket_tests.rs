@@ -1,4 +1,4 @@
-//! The bucket against what is expected of it: never more than its capacity, the rate kept, the next moment exact.
+//! Tests that the bucket never exceeds its capacity, maintains its rate and reports exact refill times.
 
 use super::Bucket;
 use crate::model::settings::Rate;

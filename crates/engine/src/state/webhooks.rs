@@ -1,4 +1,4 @@
-//! All webhooks, and why the last call of each was given up.
+//! Webhooks and their most recent delivery errors.
 
 use crate::api::event::EventKind;
 use crate::model::webhook::{Webhook, WebhookEvent};
@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl WebhookEvent {
-    /// What an event of a queue is for webhooks, if anything.
+    /// Returns the webhook event that corresponds to a queue event, if any.
     pub fn of(kind: &EventKind) -> Option<WebhookEvent> {
         match kind {
             EventKind::Pushed => Some(WebhookEvent::Pushed),
@@ -19,13 +19,12 @@ impl WebhookEvent {
     }
 }
 
-/// All webhooks.
 #[derive(Debug, Default)]
 pub(crate) struct Webhooks {
     pub(crate) by_id: BTreeMap<Arc<str>, Webhook>,
-    /// Why the last call of each was given up, until one is taken. Memory only, unlike the counters.
+    /// Each webhook's last delivery error, cleared by a successful call. Not persisted, unlike the counters.
     pub(crate) errors: BTreeMap<Arc<str>, String>,
-    /// Grows whenever it changes who is called for what.
+    /// Increases whenever a webhook is added, removed, enabled or disabled.
     pub(crate) revision: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Webhooks in the engine: who may be called, what is listed, what a restart keeps.
+//! Tests which addresses webhooks may call, how webhooks are listed, and what survives a restart.
 
 use super::*;
 use crate::api::command::{Command, NewWebhook, WebhookCommand};

@@ -1,4 +1,4 @@
-//! The workers that have registered.
+//! Registered workers.
 
 use crate::api::effects::Effects;
 use crate::api::rejection::Rejection;
@@ -9,16 +9,15 @@ use crate::time::{Millis, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The workers, by id.
 #[derive(Debug, Default)]
 pub(crate) struct Workers {
     pub(crate) by_id: BTreeMap<String, WorkerRecord>,
-    /// Jobs completed and failed since the start, by all workers' own account, those included that are gone.
+    /// Jobs completed and failed since startup, as reported by all workers, including those that have left.
     pub(crate) processed: u64,
     pub(crate) failed: u64,
 }
 
-/// What a counter has grown by. One that fell was begun anew: the worker restarted under its id.
+/// Returns how much a counter has increased. A decrease means that the worker restarted with the same ID and reset it.
 fn grown(before: u64, now: u64) -> u64 {
     if now < before { now } else { now - before }
 }
@@ -28,7 +27,7 @@ impl Workers {
         self.by_id.values()
     }
 
-    /// Jobs that workers said they completed and failed, those that have left included.
+    /// Returns the numbers of completed and failed jobs that workers reported, including workers that have left.
     pub(crate) fn totals(&self) -> (u64, u64) {
         (self.processed, self.failed)
     }
@@ -63,7 +62,7 @@ impl Workers {
         Reply::Workers { workers, processed: self.processed, failed: self.failed, now }
     }
 
-    /// A registration belongs to its connection and ends with it.
+    /// Removes the workers that were registered on a closed connection.
     pub(crate) fn disconnect(&mut self, now: Timestamp, conn: ConnId, effects: &mut Effects) {
         let client: Arc<str> = conn.0.to_string().into();
         for (id, worker) in self.by_id.extract_if(.., |_, worker| worker.conn == conn.0) {
@@ -72,19 +71,19 @@ impl Workers {
         }
     }
 
-    /// The clock went ahead without the time having passed.
+    /// Compensates for a clock jump with no time elapsed.
     pub(crate) fn skip(&mut self, by: Millis) {
         self.by_id.values_mut().for_each(|worker| worker.last_seen = worker.last_seen.plus(by));
     }
 
-    /// Drops those that were silent for too long, and tells of those that have had no slot free for long.
+    /// Removes workers that have stopped sending heartbeats, and reports those that have had no free slot for too long.
     pub(crate) fn review(&mut self, now: Timestamp, effects: &mut Effects) {
         for (id, _) in self.by_id.extract_if(.., |_, worker| now.since(worker.last_seen) > WORKER_SILENT_MAX) {
             effects.notify(now, "worker:removed-stale", [("workerId", id.as_str().into())]);
         }
         for (id, worker) in &mut self.by_id {
             if worker.full_since.is_some_and(|since| now.since(since) >= WORKER_OVERLOADED_AFTER) {
-                // Told once a period.
+                // Report once per period.
                 worker.full_since = Some(now);
                 let (active, slots) = (worker.active_jobs.into(), u64::from(worker.concurrency).into());
                 let fields = [("workerId", id.as_str().into()), ("activeJobs", active), ("concurrency", slots)];

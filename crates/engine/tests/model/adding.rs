@@ -1,15 +1,15 @@
-//! An add of a sequence as text, and the words of a step's text.
+//! The text format of an add step, and the parser for a step's words.
 
 use crate::commands::{ClaimOf, QUEUES, Token, Worked, queue_name};
 use crate::tree_steps::{POLICIES, ParentOf, Policy};
 use std::fmt;
 
-/// The custom id of an add.
+/// The custom ID of an add.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum IdOf {
     /// One of `IDS`.
     Custom(u8),
-    /// The id text that the job of this label has, generated or not.
+    /// The ID of the job with this label, whether generated or custom.
     Job(u32),
 }
 
@@ -26,22 +26,21 @@ pub struct AddStep {
     pub delay: i64,
     pub priority: i32,
     pub attempts: u32,
-    /// A retry waits 80 to 120 s instead of not at all.
+    /// A retry waits 80s to 120s instead of running immediately.
     pub slow: bool,
     pub forget_done: bool,
     pub forget_failed: bool,
     pub after: Vec<u32>,
     pub job_ttl: Option<i64>,
     pub timeout: Option<i64>,
-    /// How often it makes a successor that is due `REPEAT_EVERY` ms after its completion.
+    /// The number of repeats, each due `REPEAT_EVERY` ms after the previous run completes.
     pub repeat: Option<u64>,
-    /// The group in its queue, and how many of it may be queued.
+    /// The job's group, and the maximum number of queued jobs in that group.
     pub group: Option<u8>,
     pub group_max: Option<u64>,
-    /// Whose child it is.
     pub parent: Option<ParentOf>,
     pub children: Vec<u32>,
-    /// What its failure means for its parent.
+    /// How the job's failure affects its parent.
     pub policy: Policy,
 }
 
@@ -81,7 +80,7 @@ pub fn flags(out: &mut fmt::Formatter<'_>, flags: &[(&str, bool)]) -> fmt::Resul
     flags.iter().filter(|(_, set)| *set).try_for_each(|(name, _)| write!(out, " {name}"))
 }
 
-/// The words of one step's text; panics name the text, it is a test's own.
+/// The words of one step. Invalid text is a bug in the test, so the parser panics and quotes it.
 pub struct Words<'a> {
     text: &'a str,
     pub words: Vec<&'a str>,

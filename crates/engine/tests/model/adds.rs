@@ -1,4 +1,4 @@
-//! The naive model's adds and keys: docs/dedup.md, rule by rule.
+//! Adds and keys in the naive model, following docs/dedup.md rule by rule.
 
 use crate::adding::AddStep;
 use crate::commands::{KEY_OF_RULE, REPEAT_EVERY};
@@ -13,9 +13,9 @@ struct Admitted {
     replaced: Option<Id>,
 }
 
-/// What an add does about its custom id.
+/// The outcome of looking up an add's custom ID.
 enum IdMet {
-    /// It may have the id; a finished job that has it goes.
+    /// The ID is available. A finished job that has it will be removed.
     Free(Option<Generation>),
     Decided(Result<Admitted, Refusal>),
 }
@@ -32,7 +32,7 @@ impl Model {
         }
     }
 
-    /// PUSHB: all are checked before the first is taken, then the accepted prefix stays.
+    /// Handles PUSHB. Validates all adds first. If an add is rejected after that, the adds before it are kept.
     pub fn bulk(&mut self, specs: &[Rc<Spec>]) -> Answer {
         let ids: Vec<Id> = specs.iter().filter_map(|spec| spec.id).collect();
         for (at, spec) in specs.iter().enumerate() {
@@ -49,7 +49,7 @@ impl Model {
         }
         let mut answers = Vec::new();
         for spec in specs {
-            // What came before may have changed what it joins.
+            // An earlier add in the batch may have changed the parent.
             let joins = self.check_parent(spec);
             if joins.is_err() {
                 self.decide(Code::Invalid, None);
@@ -67,7 +67,7 @@ impl Model {
         Answer::AddedBulk(answers)
     }
 
-    /// A dependency that is not known, or a parent that cannot be joined.
+    /// Finds an unknown dependency, or a parent that cannot be joined.
     fn wrong_reference(&self, spec: &Spec, batch: &[Id]) -> Option<Refusal> {
         let is_known = |id: Id| self.by_id(id).is_some() || self.done_and_gone.contains(&id) || batch.contains(&id);
         let unknown = spec.after.iter().find(|id| !is_known(**id)).map(|id| Refusal::Dependency(*id));
@@ -78,7 +78,7 @@ impl Model {
         self.decided.push(Decided { code, id, made: None });
     }
 
-    /// The custom id of an add against whoever has it.
+    /// Checks an add's custom ID against existing jobs.
     fn meet_id(&mut self, spec: &Spec) -> IdMet {
         let Some(id) = spec.id else { return IdMet::Free(None) };
         let twin = self.by_id(id);
@@ -100,7 +100,7 @@ impl Model {
         IdMet::Free(twin)
     }
 
-    /// The add of a schedule's firing, and what became of it if that is no job.
+    /// Adds the job for a schedule's run. Returns the coverage label to use if no job was created.
     pub fn admit_scheduled(&mut self, spec: &Rc<Spec>) -> &'static str {
         match self.admit(spec) {
             Ok(_) => "meets an owner",
@@ -108,7 +108,6 @@ impl Model {
         }
     }
 
-    /// One add.
     fn admit(&mut self, spec: &Rc<Spec>) -> Result<Admitted, Refusal> {
         let queue = spec.step.queue;
         let retired = match self.meet_id(spec) {
@@ -175,7 +174,7 @@ impl Model {
         Ok(Admitted { id, duplicate: None, replaced })
     }
 
-    /// Strategy against owner. Extending and storing happen here.
+    /// Applies the add's strategy to the key's owner. Also extends the TTL or defers the add.
     fn meet(&mut self, spec: &Rc<Spec>, entry: usize) -> Met {
         let step = &spec.step;
         let Entry { owner, owner_id, .. } = self.entries[entry];
@@ -245,7 +244,7 @@ impl Model {
         }
     }
 
-    /// Whether a job that still waits for dependencies names this id among them.
+    /// Returns whether a job that is blocked by dependencies lists this ID among them.
     pub fn waits_for(&self, id: Id) -> bool {
         let is_waiting = |job: &Job| job.state == State::Blocked && !job.unresolved.is_empty();
         self.jobs.iter().any(|job| is_waiting(job) && job.depends_on.contains(&id))
@@ -262,7 +261,7 @@ impl Model {
         spec.id.is_some_and(|id| !is_live(id)) && !spec.after.is_empty()
     }
 
-    /// Everybody who waits for `id`, or for somebody who does.
+    /// Returns all jobs that wait for `id`, directly or transitively.
     pub fn waiting_on(&self, id: Id) -> Vec<Id> {
         let mut found: Vec<Id> = Vec::new();
         let mut next = vec![id];
@@ -277,7 +276,7 @@ impl Model {
         found
     }
 
-    /// Whether new jobs would wait in a circle, among themselves or through jobs that wait for one of them already.
+    /// Returns whether the new jobs would form a cycle, among themselves or with jobs that already wait for them.
     fn in_circle(&self, specs: &[Rc<Spec>]) -> bool {
         let mut left: Vec<&Rc<Spec>> = specs.iter().filter(|spec| self.may_be_waited_for(spec)).collect();
         let stands_for =
@@ -334,7 +333,7 @@ impl Model {
         generation
     }
 
-    /// The generation becomes its key's owner, with a full window.
+    /// Makes the job the owner of its key, with a full TTL.
     pub fn take_key(&mut self, owner: Generation) {
         let spec = self.jobs[owner].spec.clone();
         let Some(key) = spec.step.key else { return };
@@ -344,7 +343,7 @@ impl Model {
         self.entries.push(Entry { queue, key, owner, owner_id: self.jobs[owner].id, expires_at });
     }
 
-    /// By hand, or replaced: the job and whatever key it still owns are gone, and what was stored with it.
+    /// Removes a job, with its deferred add and any key that it still owns.
     pub fn remove_job(&mut self, generation: Generation) {
         self.entries.retain(|entry| entry.owner != generation);
         let job = &mut self.jobs[generation];
@@ -354,7 +353,7 @@ impl Model {
         self.touch(generation);
     }
 
-    /// The end by itself: a key without window is released, a window stays. Then what was stored follows.
+    /// Finishes a job: releases its key unless a TTL keeps it held, then applies its deferred add.
     pub fn ended(&mut self, generation: Generation, state: State, remove: bool) {
         let stays = !self.until_done;
         if let Some(entry) = self.entries.iter().find(|entry| entry.owner == generation) {
@@ -401,7 +400,7 @@ impl Model {
         self.evict(state, generation);
     }
 
-    /// The oldest finished jobs go when there are too many; their windows stay.
+    /// Removes the oldest finished jobs above the retention limit. Keys with a TTL stay held.
     fn evict(&mut self, state: State, ended: Generation) {
         if state == State::Failed {
             return self.evict_dead(self.jobs[ended].spec.step.queue);
@@ -414,8 +413,7 @@ impl Model {
         }
     }
 
-    /// The next occurrence takes the key over with a full window, past its predecessor's; not from another live job, as any
-    /// retry.
+    /// Adds a repeating job's next run. As with a retry, it takes the key with a full TTL unless another unfinished job owns it.
     fn repeat(&mut self, generation: Generation) {
         let Job { spec, occurrence, .. } = self.jobs[generation].clone();
         if spec.step.repeat.is_none_or(|limit| occurrence >= limit) {
@@ -434,15 +432,15 @@ impl Model {
         self.decided.push(Decided { code: Code::New, id, made: Some(made) });
     }
 
-    /// Whether another live job owns the key that this one requested.
+    /// Returns whether another unfinished job owns the key that this job requested.
     pub fn is_taken(&self, at: Generation) -> bool {
         let step = &self.jobs[at].spec.step;
         let entry = step.key.and_then(|key| self.valid(step.queue, key)).map(|entry| &self.entries[entry]);
         entry.is_some_and(|entry| entry.owner != at && self.jobs[entry.owner].is_live())
     }
 
-    /// keepLastIfActive: an ordinary add at this moment. Its dependencies were there when it was taken; the contract does not
-    /// say what becomes of it when one has vanished since, it waits for it like any job whose dependency is removed.
+    /// Applies a deferred `keepLastIfActive` add as an ordinary add. The contract does not cover dependencies that were removed after the
+    /// add was accepted, so the job waits for them like any job whose dependency is removed.
     pub fn follow(&mut self, spec: &Rc<Spec>) {
         let is_free = |id: Id| match self.by_id(id) {
             Some(twin) => !self.jobs[twin].is_live(),
@@ -454,21 +452,21 @@ impl Model {
         }
         let spec = Rc::new(Spec { id, ..(**spec).clone() });
         let before = self.jobs.len();
-        // Nobody waits for the answer.
+        // There is no client to respond to.
         let _ = self.admit(&spec);
         mark("stored add", if self.jobs.len() > before { "follows" } else { "meets another owner" });
     }
 }
 
-/// What an add does about a valid key.
+/// The decision for an add whose key is held.
 enum Met {
-    /// The owner's id, and by which rule.
+    /// Return the owner's ID, with the name of the strategy.
     Answer(Code, &'static str),
     Refuse(Code, Refusal),
-    /// The owner is removed, the new job takes the key.
+    /// Remove the owner and give the key to the new job.
     Replace,
-    /// The active owner stays, the new job takes the key.
+    /// Transfer the key to the new job. The active owner keeps running.
     Supersede,
-    /// Nothing is left to remove, the new job takes the key.
+    /// Transfer the key to the new job without removing anything.
     Take,
 }

@@ -1,7 +1,7 @@
-//! The steps of a sequence, as values and as text: what is printed for a failing sequence can be read back.
+//! The steps of a sequence and their text format, so that a printed failing sequence can be parsed again.
 //!
-//! Jobs are named by the label of the add that made them (or was answered with them), so that a step keeps its meaning
-//! while others are taken out of the sequence. A step whose job does not exist does nothing.
+//! A job is named by the label of the add that created or returned it, so a step keeps its meaning when other steps are removed. A step
+//! whose job does not exist does nothing.
 
 use crate::adding::{AddStep, Words, flags, option};
 use crate::group_steps::{self, GroupStep};
@@ -13,48 +13,45 @@ use onceover_engine::model::job_state::CleanState;
 use onceover_engine::time::Millis;
 use std::fmt;
 
-/// A repeating job's pause, ms.
+/// The interval of a repeating job, in ms.
 pub const REPEAT_EVERY: i64 = 10;
-/// Names of the queues.
 pub const QUEUES: [&str; 3] = ["a", "b", "c"];
-/// Key texts that differ in little, for they are compared exactly, and those of schedules. Written `k0` to `k5`.
+/// Nearly identical keys, to test exact comparison, then a rule's key and the schedules' keys. Written as `k0` to `k5`.
 pub const KEYS: [&str; 6] = ["k", "K", "k ", "rule:[\"é\"]", "cron:s0", "cron:s1"];
-/// The one that a rule gives: nobody gets an error because of it.
+/// The index of the key that a rule generates, which never causes an error.
 pub const KEY_OF_RULE: u8 = 3;
-/// Custom ids, numeric looking ones among them. Written `x0` to `x3`.
+/// Custom IDs, including some that look numeric. Written as `x0` to `x3`.
 pub const IDS: [&str; 4] = ["5", "05", "x:1 /", "X"];
 
-/// Which token goes along with a step.
+/// The token to send with a step.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Token {
-    /// The last one that was given for the job, if any.
+    /// The job's most recent token, if any.
     #[default]
     Right,
     None,
-    /// The one before the last, if there is one.
+    /// The job's previous token, or an invalid token if there is none.
     Old,
 }
 
-/// The job that a worker's step is about.
+/// The job that a worker's step applies to.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Worked {
     /// By label.
     Job(u32),
-    /// Counted back from the one that was taken last, active ones only. Written `t0`, `t1`.
+    /// An active job, counted back from the most recently pulled. Written as `t0`, `t1`.
     Taken(u8),
 }
 
-/// A job and the token that goes along.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ClaimOf {
     pub job: Worked,
     pub token: Token,
 }
 
-/// One step of a sequence.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Step {
-    /// The broker's settings; only as the first step.
+    /// The broker's settings. Valid only as the first step.
     Settings {
         retain: Option<u32>,
         until_done: bool,
@@ -136,13 +133,13 @@ pub enum Step {
         queue: u8,
         key: u8,
     },
-    /// A rate for good or for a time; none clears it.
+    /// Sets a permanent or temporary rate limit, or clears it if `max` is `None`.
     Rate {
         queue: u8,
         max: Option<u32>,
         ttl: Option<i64>,
     },
-    /// Jobs at once; none clears it.
+    /// Sets the concurrency limit, or clears it if `max` is `None`.
     Most {
         queue: u8,
         max: Option<u32>,
@@ -150,20 +147,20 @@ pub enum Step {
     Pause(u8),
     Resume(u8),
     Disconnect(u8),
-    /// Time passes.
+    /// Advances the clock.
     Pass(i64),
-    /// To the n-th deadline that lies ahead, or one millisecond before or after it.
+    /// Advances the clock to the nth upcoming deadline, or to one millisecond before or after it.
     Until {
         nth: u8,
         offset: i64,
     },
-    /// What changed is written.
+    /// Writes the changed rows.
     Commit,
-    /// A stop and a start, and the time between.
+    /// Restarts the engine after `down` ms of downtime.
     Restart {
         down: i64,
     },
-    /// A second engine is started from the rows and checked, the first one runs on.
+    /// Restores and checks a second engine from the rows, while the first keeps running.
     Probe,
 }
 
@@ -177,7 +174,6 @@ const STATES: [(CleanState, &str); 7] = [
     (CleanState::Nothing, "nothing"),
 ];
 
-/// The queue's name.
 pub fn queue_name(queue: u8) -> &'static str {
     QUEUES[usize::from(queue)]
 }
@@ -287,7 +283,6 @@ impl Step {
     }
 }
 
-/// The step that a line of text means.
 pub fn parse(line: &str) -> Step {
     let (kind, rest) = line.trim().split_once(' ').unwrap_or((line.trim(), ""));
     let words = Words::new(line);
@@ -364,7 +359,7 @@ fn parse_pull(words: &Words<'_>) -> Step {
     }
 }
 
-/// A step of a family that has a file of its own.
+/// Parses a flow, group or schedule step.
 fn parse_family(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
     let tree = tree_steps::parse(kind, rest, words);
     tree.or_else(|| group_steps::parse(kind, words)).or_else(|| schedule_steps::parse(kind, rest, words))

@@ -1,4 +1,4 @@
-//! The naive model's dead letters: what is set about them, retries by themselves, expiry (docs/queues.md, "Dead letters").
+//! Dead letters in the naive model: settings, automatic retries and expiration (docs/queues.md, "Dead letters").
 
 use crate::marks::mark;
 use crate::naive::{Answer, Generation, Job, Model, State};
@@ -12,13 +12,13 @@ impl Model {
         self.dlq[usize::from(job.spec.step.queue)]
     }
 
-    /// Whether a dead letter's stamped retry still comes.
+    /// Returns whether the queue's settings still allow an automatic retry of this dead letter.
     pub fn wants_retry(&self, job: &Job) -> bool {
         let set = self.set_of(job);
         set.auto_retry == Some(true) && job.retried < set.max_auto_retries.unwrap_or(3)
     }
 
-    /// Stamps the moments of a job that has failed for good.
+    /// Sets the retry and expiration times of a job that has failed permanently.
     pub fn stamp(&mut self, at: Generation) {
         let job = &self.jobs[at];
         let set = self.set_of(job);
@@ -30,7 +30,7 @@ impl Model {
         (job.retry_at, job.gone_at) = (retry_at, gone_at);
     }
 
-    /// A stamped retry's moment has come. Where the key is another live job's, it is used up all the same.
+    /// Runs an automatic retry. The retry counts even if another unfinished job owns the key.
     pub fn retry_by_itself(&mut self, at: Generation) {
         let retried = self.jobs[at].retried + 1;
         let comes_back = self.retry(at);
@@ -43,7 +43,7 @@ impl Model {
         }
     }
 
-    /// The job is forgotten; a window stays.
+    /// Removes a finished job. A key with a TTL stays held.
     pub fn forget(&mut self, at: Generation) {
         self.jobs[at].state = State::Gone;
         if self.entries.iter().any(|entry| entry.owner == at && entry.expires_at > Some(self.now)) {
@@ -51,7 +51,7 @@ impl Model {
         }
     }
 
-    /// SetDlqConfig.
+    /// Handles SetDlqConfig.
     pub fn set_dlq(&mut self, queue: u8, patch: DlqPatch) -> Answer {
         let set = &mut self.dlq[usize::from(queue)];
         *set = DlqPatch {
@@ -65,7 +65,7 @@ impl Model {
         Answer::Ok
     }
 
-    /// Of the dead letters above what is kept the oldest go.
+    /// Removes the oldest dead letters above the queue's limit.
     pub fn evict_dead(&mut self, queue: u8) {
         let most = self.dlq[usize::from(queue)].max_entries.map_or(self.retain, |most| most as usize);
         let dead = |at: &Generation| self.jobs[*at].spec.step.queue == queue && self.jobs[*at].state == State::Failed;

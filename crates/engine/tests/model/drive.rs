@@ -1,4 +1,4 @@
-//! Drives engine and model through the same steps and compares them after each.
+//! Runs the engine and the model through the same steps, and compares them after each step.
 
 use crate::commands::Step;
 use crate::naive::{Answer, Decided, Id, Model, State};
@@ -20,23 +20,23 @@ use std::collections::BTreeSet;
 
 const START: i64 = 1_000_000;
 
-/// The engine, the model, and what ties the names of the one to those of the other.
+/// The engine, the model, and the mapping between their identifiers.
 pub struct Stage {
     engine: Engine,
     pub model: Model,
     pub rows: Rows,
     now: i64,
-    /// The engine's names of each generation.
+    /// The engine's ID and generation for each model generation.
     pub known: Vec<(JobId, Generation)>,
-    /// The token of each delivery; empty when it has none.
+    /// The token of each delivery, or an empty string if it has none.
     pub tokens: Vec<String>,
-    /// The numbers of the connections that are open; the first stands for none.
+    /// The IDs of the open connections. Index 0 is a placeholder.
     pub conns: [u64; 3],
     starts: u64,
     config: EngineConfig,
 }
 
-/// Runs all steps; says at which one engine and model differ, and how.
+/// Runs all steps. An error gives the first step at which the engine and the model differ, and the difference.
 pub fn run(steps: &[Step]) -> Result<(), (usize, String)> {
     let mut stage = Stage {
         engine: Engine::new(EngineConfig::default(), 7),
@@ -68,7 +68,7 @@ impl Stage {
             }
             _ => {}
         }
-        // Whoever looks at a key before the sweeper has been by sees the same.
+        // Key lookups must be correct even before the tick that removes expired keys.
         self.model.now = self.now;
         self.compare_keys()?;
         let mut effects = Effects::default();
@@ -92,12 +92,12 @@ impl Stage {
                 }
             }
         }
-        // A job can be past its time when it is put into the queue.
+        // A job can already be expired when it enters the queue.
         self.model.begin(self.now);
         self.compare()
     }
 
-    /// Everything that is due happens.
+    /// Runs everything that is due.
     fn begin(&mut self, effects: &mut Effects) -> Result<(), String> {
         if self.model.next_sweep.is_some_and(|at| at <= self.now) {
             let place = |name: &str| QUEUE_TEXTS.iter().position(|text| **text == *name);
@@ -124,7 +124,7 @@ impl Stage {
         Ok(())
     }
 
-    /// The same after a stop and a start, compared with the model after it.
+    /// Returns a restarted copy of the stage, after comparing its engine with its model.
     fn restarted(&mut self, down: i64) -> Result<Stage, String> {
         self.commit()?;
         let mut effects = Effects::default();
@@ -146,7 +146,7 @@ impl Stage {
         next.model.restart(next.now);
         next.model.begin(next.now);
         next.bind(&effects.adds)?;
-        // A window that ended meanwhile stays ended, also before anything else happens.
+        // A key that expired during the downtime must be free even before the first tick.
         next.compare_keys().map_err(|why| format!("after a start: {why}"))?;
         next.begin(&mut effects)?;
         next.compare().map_err(|why| format!("after a restart: {why}"))?;
@@ -166,7 +166,7 @@ impl Stage {
             let real = effects.adds.get(before).ok_or("an add leaves a record")?;
             same_decision(&dry, real)?;
         }
-        // What follows from the command belongs to the same step.
+        // The command's consequences belong to the same step.
         self.model.begin(self.now);
         let bound = self.bind(&effects.adds);
         let reply = effects.outputs.iter().rev().find_map(|output| match output {
@@ -197,7 +197,7 @@ impl Stage {
         }
     }
 
-    /// The job carries the payload and name of the add that made it.
+    /// Checks that the job has the payload and name of the add that created it.
     fn same_payload(&self, job: &Job, generation: usize) -> Result<(), String> {
         let label = self.model.jobs[generation].spec.step.label;
         let is_same = match &job.data {
@@ -212,7 +212,7 @@ impl Stage {
         }
     }
 
-    /// Compares the decisions so far, and learns the names of what they made.
+    /// Compares the decisions so far, and records the engine's identifiers for the new jobs.
     fn bind(&mut self, adds: &[AddRecord]) -> Result<(), String> {
         let decided = &self.model.decided;
         for (record, decided) in adds.iter().zip(decided) {
@@ -238,7 +238,7 @@ impl Stage {
         Decided { code, id, made }
     }
 
-    /// Everything that can be seen, and the engine's own invariants.
+    /// Compares all observable state, and checks the engine's invariants.
     fn compare(&mut self) -> Result<(), String> {
         for (job, earliest, latest) in std::mem::take(&mut self.model.loose) {
             let Some(real) = self.engine.job_by_key(self.known[job].1) else { continue };
@@ -280,7 +280,7 @@ impl Stage {
         Ok(())
     }
 
-    /// Whose child, whose parent, and what is waited for.
+    /// Compares a job's parent, children and dependencies.
     fn same_links(&self, job: &crate::naive::Job, real: &Job) -> Result<(), String> {
         let name = |id: &Id| self.job_id(*id);
         let sorted = |ids: Vec<JobId>| ids.into_iter().collect::<BTreeSet<JobId>>();

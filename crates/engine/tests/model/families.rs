@@ -1,4 +1,4 @@
-//! Random steps about trees, groups and schedules.
+//! Generates random steps for flows, groups and schedules.
 
 use crate::adding::AddStep;
 use crate::commands::Step;
@@ -12,7 +12,7 @@ use onceover_engine::api::command::GroupAction;
 use onceover_engine::time::Millis;
 
 impl Generator<'_> {
-    /// A tree of a few jobs, the leaves first. Now and then one waits for another one beside its children.
+    /// Generates a small flow, leaves first. Some jobs also depend on a job that is not their child.
     pub fn flow(&mut self) -> Step {
         let count = 2 + self.random.below(4);
         let first = self.labels + 1;
@@ -47,7 +47,7 @@ impl Generator<'_> {
         })
     }
 
-    /// Joins a parent, or has children, or waits to be told its parent's name.
+    /// Gives an add a parent, children or a forward reference to a parent.
     pub fn relate(&mut self, add: &mut AddStep) {
         add.policy = self.random.pick(&POLICIES).0;
         match self.random.below(10) {
@@ -63,7 +63,7 @@ impl Generator<'_> {
         }
     }
 
-    /// What a worker says about groups; few kinds of limits, for there may not be many.
+    /// Generates a pull's group options. Uses few distinct limits, because the engine caps their number.
     pub fn wants(&mut self) -> Wants {
         let affinity = match self.random.below(10) {
             0 => Affinity::Ungrouped,
@@ -104,7 +104,7 @@ impl Generator<'_> {
         let queue = self.queue();
         let mut add = self.add(queue);
         add.key = add.key.filter(|_| self.random.chance(30));
-        // A schedule's jobs refer to nobody.
+        // A schedule's jobs cannot refer to other jobs.
         (add.id, add.parent, add.repeat) = (None, None, None);
         add.after.clear();
         add.children.clear();

@@ -1,4 +1,4 @@
-//! Random sequences from a seed. Each leaves whole kinds of steps out, so that rare ones meet often in some of them.
+//! Generates random sequences from a seed. Each omits some kinds of steps, so that rare kinds occur together more often.
 
 use crate::adding::{AddStep, IdOf};
 use crate::commands::{ClaimOf, Step, Token, Worked, parse};
@@ -6,7 +6,7 @@ use onceover_engine::api::command::DlqPatch;
 use onceover_engine::model::job_state::CleanState;
 use onceover_engine::time::Millis;
 
-/// Splitmix64: small, seedable, good enough for choices.
+/// SplitMix64: small, seedable and good enough for test choices.
 pub struct Random(u64);
 
 impl Random {
@@ -22,12 +22,11 @@ impl Random {
         bits ^ (bits >> 31)
     }
 
-    /// 0 up to, not including, `end`.
+    /// Returns a number in `0..end`.
     pub fn below(&mut self, end: u32) -> u32 {
         (((self.next() >> 32) * u64::from(end)) >> 32) as u32
     }
 
-    /// True `percent` times in a hundred.
     pub fn chance(&mut self, percent: u32) -> bool {
         self.below(100) < percent
     }
@@ -37,7 +36,7 @@ impl Random {
     }
 }
 
-/// Weight of each kind of step, and whether every sequence has it.
+/// Each kind of step, with its weight and whether it is enabled in every sequence.
 const KINDS: [(Kind, u32, bool); 36] = [
     (Kind::Push, 26, true),
     (Kind::Bulk, 5, false),
@@ -117,7 +116,7 @@ enum Kind {
     Stop,
 }
 
-/// What this sequence's adds may request, in percent; and how many names there are.
+/// A sequence's numbers of distinct queues, keys and IDs, and the probability of each option in percent.
 pub struct Habits {
     queues: u32,
     keys: u32,
@@ -138,19 +137,18 @@ pub struct Habits {
     repeat: u32,
 }
 
-/// Openings that lead to where chance seldom goes. Their labels are 1 to 3.
+/// Prefixes that set up states that random steps rarely reach. They use the labels 1 to 3.
 const OPENINGS: [&str; 4] = [
-    // An open window whose owner is gone, while another job has the owner's id.
+    // A key with a TTL whose owner was removed, while another job has the owner's ID.
     "push 1 a id=x0 key=k0 ttl=6000\npull a\nack t0\npush 2 a id=x0",
-    // The same with a dead letter.
+    // The same state, but the owner failed.
     "push 1 a id=x0 key=k0 ttl=6000 attempts=1 rmf\npull a\nfail t0\npush 2 a id=x0",
-    // A superseded job beside the key's owner, both active, and an add stored with the first.
+    // A superseded job and the key's owner are both active, and the superseded job has a deferred add.
     "push 1 a key=k0\npull a\npush 2 a key=k0 keep\npush 3 a key=k0 replace\npull a",
-    // A job that waits for two, one of them finished and forgotten.
+    // A job with two dependencies, one of which completed and was removed.
     "push 1 a id=x0 rmc\npush 2 a\npush 3 a after=1 after=2 key=k0\npull a\nack t0",
 ];
 
-/// Makes one sequence.
 pub struct Generator<'a> {
     pub random: &'a mut Random,
     pub habits: Habits,
@@ -158,7 +156,7 @@ pub struct Generator<'a> {
     pub labels: u32,
 }
 
-/// About thirty steps.
+/// Generates a sequence of about 30 steps.
 pub fn sequence(random: &mut Random) -> Vec<Step> {
     let length = 20 + random.below(21);
     let retain = random.chance(20).then(|| random.pick(&[0, 1, 2]));
@@ -386,7 +384,7 @@ impl<'a> Generator<'a> {
         self.random.pick(&[0, 10, 20, 50])
     }
 
-    /// Young jobs more often than old ones.
+    /// Picks a job's label, favoring recent jobs.
     pub fn job(&mut self) -> u32 {
         let most = self.labels.max(1);
         let back = self.random.below(most).min(self.random.below(most));

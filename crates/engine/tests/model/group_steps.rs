@@ -1,4 +1,4 @@
-//! Steps about groups, and what a pull says about them, as text and as the engine's commands.
+//! Group steps and a pull's group options: their text format and their translation to engine commands.
 
 use crate::adding::{Words, option};
 use crate::commands::{Step, queue_name};
@@ -12,12 +12,11 @@ use onceover_engine::time::Millis;
 use std::fmt;
 use std::sync::Arc;
 
-/// A step about groups.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum GroupStep {
     /// GetGroupsJobsCount.
     All(u8),
-    /// Any other command.
+    /// Any other group command.
     Of { queue: u8, group: u8, about: GroupAction },
 }
 
@@ -25,7 +24,6 @@ fn group_text(group: u8) -> Arc<str> {
     Arc::from(format!("g{group}"))
 }
 
-/// The group of an add, for the engine.
 pub fn group_of(group: Option<u8>, max_size: Option<u64>) -> Option<Group> {
     group.map(|group| Group { id: group_text(group), max_size })
 }
@@ -53,7 +51,7 @@ impl Words<'_> {
         Some((self.value(max), self.value(duration)))
     }
 
-    /// What a pull says about groups.
+    /// Parses a pull's group options.
     pub fn wants(&self) -> Option<Wants> {
         let affinity = match self.option("group") {
             Some(group) => Affinity::Group(group),
@@ -65,7 +63,7 @@ impl Words<'_> {
     }
 }
 
-/// What a pull says about groups, for the engine.
+/// Converts a pull's group options to the engine's type.
 pub fn wants_of(wants: Option<Wants>) -> Option<Arc<GroupWants>> {
     let Wants { affinity, most, rate } = wants?;
     let affinity = match affinity {
@@ -104,7 +102,7 @@ impl fmt::Display for GroupStep {
     }
 }
 
-/// The step about groups that these words mean.
+/// Parses a group step. Returns `None` for any other kind of step.
 pub fn parse(kind: &str, words: &Words<'_>) -> Option<Step> {
     if kind == "group-jobs" {
         return Some(Step::Group(GroupStep::All(words.queue(1))));
@@ -133,7 +131,7 @@ pub fn parse(kind: &str, words: &Words<'_>) -> Option<Step> {
 }
 
 impl Stage {
-    /// The command that a step about groups means, and the model's answer to it.
+    /// Translates a group step into an engine command and the model's response.
     pub fn translate_group(&mut self, step: GroupStep) -> Asked {
         let text = |queue: u8| QUEUE_TEXTS[usize::from(queue)].clone();
         let (request, answer) = match step {

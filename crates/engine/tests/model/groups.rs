@@ -1,7 +1,7 @@
-//! The naive model's groups (docs/queues.md, "Groups"): turns, what holds a group back, sizes.
+//! Groups in the naive model: round-robin order, limits, pauses and sizes (docs/queues.md, "Groups").
 //!
-//! A group stands in line while it has a ready job. Whenever one of its ready jobs leaves its place, for whatever reason, the
-//! group goes to the end. Which order a start gives the line is left to the engine's own order of loading.
+//! A group is in the round-robin order while it has a ready job. Whenever one of its jobs leaves the ready set, for any reason, the group
+//! moves to the end. The order after a restart is unspecified and follows the engine's load order.
 
 use crate::marks::mark;
 use crate::naive::{Answer, Generation, Job, Model, Refusal, Spec, State};
@@ -9,10 +9,10 @@ use onceover_engine::api::command::GroupAction;
 use onceover_engine::api::reply::GroupReply;
 use onceover_engine::time::Millis;
 
-/// So many starts in so many milliseconds.
+/// The maximum number of starts, and the duration in ms.
 pub type Rate = (u64, i64);
 
-/// Which jobs a worker wants.
+/// The jobs that a worker accepts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Affinity {
     #[default]
@@ -21,7 +21,7 @@ pub enum Affinity {
     Group(u8),
 }
 
-/// What a worker says about groups with its pull.
+/// A pull's group options.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Wants {
     pub affinity: Affinity,
@@ -29,7 +29,7 @@ pub struct Wants {
     pub rate: Option<Rate>,
 }
 
-/// What holds a group back.
+/// A group's pause, hold and limits.
 #[derive(Clone, Debug)]
 pub struct Group {
     queue: u8,
@@ -38,7 +38,7 @@ pub struct Group {
     held_until: Option<i64>,
     rate: Option<Rate>,
     most: Option<u64>,
-    /// Starts in a window of each rate: the rate, the window's end, how many.
+    /// One window per rate: the rate, the expiration time and the number of starts.
     windows: Vec<(Rate, i64, u64)>,
 }
 
@@ -67,7 +67,7 @@ impl Model {
         self.jobs.iter().filter(|job| job.group() == Some(of) && job.state == state).count() as u64
     }
 
-    /// The job left its place or came to one.
+    /// Updates the round-robin order after a job's state or position has changed.
     pub fn touch(&mut self, at: Generation) {
         let Some(group) = self.jobs[at].group() else { return };
         let was_lined = std::mem::replace(&mut self.jobs[at].lined, false);
@@ -87,7 +87,7 @@ impl Model {
         }
     }
 
-    /// After a start, before what was active is put back, all stand in line by age.
+    /// Rebuilds the round-robin order by job age after a restart, before active jobs are recovered.
     pub fn line_up_anew(&mut self) {
         self.line.clear();
         for at in 0..self.jobs.len() {
@@ -119,7 +119,7 @@ impl Model {
         !is_full
     }
 
-    /// The job that such a pull takes.
+    /// Returns the job that a pull with these options receives.
     pub fn first_for(&self, queue: u8, wants: Wants) -> Option<Generation> {
         let is_ready = |at: &Generation| {
             let job = &self.jobs[*at];
@@ -128,7 +128,7 @@ impl Model {
         let ready = || (0..self.jobs.len()).filter(is_ready);
         let order = |at: &Generation| (-self.jobs[*at].priority, self.jobs[*at].run_at, *at);
         let ungrouped = || ready().filter(|at| self.jobs[*at].group().is_none()).min_by_key(order);
-        // In a group the lower number goes first.
+        // Within a group, a lower priority number comes first.
         let lane_order = |at: &Generation| (self.jobs[*at].priority, self.jobs[*at].run_at, *at);
         let of_group = |of| ready().filter(|at| self.jobs[*at].group() == Some(of)).min_by_key(lane_order);
         match wants.affinity {
@@ -145,7 +145,7 @@ impl Model {
         }
     }
 
-    /// A pull that said this has taken a job.
+    /// Counts a delivered job against its group's rate limits.
     pub fn count_start(&mut self, at: Generation, wants: Option<Wants>) {
         let now = self.now;
         let Some((of, own)) = self.jobs[at].group().zip(wants.and_then(|wants| wants.rate)) else { return };
@@ -158,7 +158,7 @@ impl Model {
         group.windows.iter_mut().for_each(|(_, _, taken)| *taken += 1);
     }
 
-    /// Whether an add's group takes one more; `replaced` would leave first.
+    /// Checks that the add's group has room for it once `replaced` is removed.
     pub fn has_room(&self, spec: &Spec, replaced: Option<Generation>) -> Result<(), Refusal> {
         let of = spec.step.group.map(|group| (spec.step.queue, group));
         let Some((of, most)) = of.zip(spec.step.group_max) else { return Ok(()) };
@@ -171,7 +171,7 @@ impl Model {
         Err(Refusal::Some)
     }
 
-    /// Whether every group of a flow takes those of its jobs that would be queued.
+    /// Checks that each group has room for the flow's jobs that would be queued in it.
     pub fn have_room(&self, specs: &[std::rc::Rc<Spec>]) -> Result<(), Refusal> {
         for (at, spec) in specs.iter().enumerate().filter(|(_, spec)| spec.after.is_empty()) {
             let place = |spec: &Spec| spec.step.group.map(|group| (spec.step.queue, group));
@@ -185,7 +185,7 @@ impl Model {
         Ok(())
     }
 
-    /// A group command.
+    /// Handles a group command.
     pub fn about_group(&mut self, of: (u8, u8), about: GroupAction) -> Answer {
         let (queued, active) = (self.count_in(of, State::Queued), self.count_in(of, State::Active));
         let now = self.now;
@@ -223,24 +223,24 @@ impl Model {
         })
     }
 
-    /// GetGroupsJobsCount.
+    /// Handles GetGroupsJobsCount.
     pub fn in_groups(&self, queue: u8) -> Answer {
         let is_in = |job: &&Job| job.state == State::Queued && job.group().is_some_and(|group| group.0 == queue);
         Answer::Group(GroupReply::Count(self.jobs.iter().filter(is_in).count() as u64))
     }
 
-    /// Obliterate takes what is set for the groups, too.
+    /// Clears a queue's group settings, as Obliterate does.
     pub fn forget_groups(&mut self, queue: u8) {
         self.groups.retain(|group| group.queue != queue);
     }
 
-    /// Moments at which something of a group changes.
+    /// Returns the expiration times of all holds and rate windows.
     pub fn group_moments(&self) -> impl Iterator<Item = i64> {
         self.groups.iter().flat_map(|group| group.windows.iter().map(|(_, end, _)| *end).chain(group.held_until))
     }
 }
 
-/// The engine's word for a rate.
+/// Converts a rate to the engine's type.
 pub fn rate_of((max, duration): Rate) -> onceover_engine::model::settings::Rate {
     onceover_engine::model::settings::Rate { max, duration: Millis(duration) }
 }

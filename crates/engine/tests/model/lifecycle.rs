@@ -1,6 +1,6 @@
-//! The naive model's jobs: taken, finished, moved, removed, retried, and what time and a restart do to them.
+//! The job lifecycle in the naive model: pulling, finishing, removing and retrying jobs, timers, and restarts.
 //!
-//! States and texts are those of docs/protocol.md and docs/queues.md; what becomes of keys is docs/dedup.md, "Key lifecycle".
+//! States and messages follow docs/protocol.md and docs/queues.md. Keys follow docs/dedup.md, "Key lifecycle".
 
 use crate::groups::Wants;
 use crate::limits::Limits;
@@ -9,14 +9,14 @@ use crate::naive::{Answer, Delivery, Generation, Id, Job, Lock, Model, Refusal, 
 use onceover_engine::api::command::DlqPatch;
 use onceover_engine::model::job_state::CleanState;
 
-/// The start of a job that has none.
+/// The start time of a job that has not started.
 const NEVER: i64 = i64::MIN / 2;
 const STALL_INTERVAL: i64 = 30_000;
 const STALL_GRACE: i64 = 5_000;
 const STALLS_MAX: u32 = 3;
 const SWEEP_EVERY: i64 = 5_000;
 
-/// What came due.
+/// A timer.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Due {
     Expiry(Generation),
@@ -28,18 +28,18 @@ enum Due {
     Sweep,
 }
 
-/// How a claim stands.
+/// The status of the delivery that a claim refers to.
 enum Right {
-    /// It is the active job's.
+    /// The job is active and the token is valid.
     Active(Generation),
-    /// The job was put back when the lease was lost.
+    /// The job was requeued after its lock was lost.
     Late(Generation),
-    /// The delivery ran into its timeout.
+    /// The attempt timed out.
     TimedOut,
 }
 
 impl Model {
-    /// Everything that is due happens, in order of time.
+    /// Runs everything that is due, in time order.
     pub fn begin(&mut self, now: i64) {
         self.now = now;
         self.next_sweep.get_or_insert(now + SWEEP_EVERY);
@@ -94,7 +94,7 @@ impl Model {
         all
     }
 
-    /// Moments worth looking at, ascending: a step goes to one of them exactly.
+    /// Returns the upcoming deadlines in ascending order, so that a step can advance to one exactly.
     pub fn moments(&self) -> Vec<i64> {
         let mut all: Vec<i64> = self.deadlines().into_iter().map(|(at, _)| at).collect();
         all.extend(self.entries.iter().filter_map(|entry| entry.expires_at));
@@ -103,14 +103,14 @@ impl Model {
         all.extend(leases.map(|lock| lock.expires_at));
         all.extend(self.group_moments());
         all.extend(self.limits.iter().flat_map(Limits::moments));
-        // What is kept for a week would take most steps there.
+        // Exclude distant deadlines, or most steps would jump to the dead letters' expiration a week later.
         all.retain(|at| *at > self.now && *at < self.now + 1_000_000);
         all.sort_unstable();
         all.dedup();
         all
     }
 
-    /// Lost leases and silent workers.
+    /// Checks for expired locks and stalled jobs.
     fn sweep(&mut self) {
         self.next_sweep = Some(self.now + SWEEP_EVERY);
         let mut active: Vec<Generation> = (0..self.jobs.len()).filter(|at| self.jobs[*at].delivery.is_some()).collect();
@@ -132,7 +132,7 @@ impl Model {
         }
     }
 
-    /// A lost lease puts back at once with the old runAt, a stall with the ordinary backoff.
+    /// Requeues a job immediately with its old `runAt` if its lock expired, or with the usual backoff if it stalled.
     fn lock_lost(&mut self, at: Generation, at_once: bool) {
         let now = self.now;
         if self.drop_lost(at) {
@@ -145,7 +145,7 @@ impl Model {
         job.heartbeat_at = now;
         let delivery = job.delivery.take().expect("only active jobs lose a lease");
         if job.attempts >= job.spec.step.attempts || job.stalls >= STALLS_MAX {
-            // removeOnFail belongs to FAIL only.
+            // `removeOnFail` does not apply to expired locks or stalls.
             self.ended(at, State::Failed, false);
             return;
         }
@@ -158,7 +158,7 @@ impl Model {
         }
     }
 
-    /// The next attempt is due now, or within known bounds.
+    /// Schedules the next attempt: immediately or, for a `slow` job, within the jitter bounds.
     fn back_off(&mut self, at: Generation) {
         let job = &mut self.jobs[at];
         job.run_at = self.now;
@@ -181,13 +181,13 @@ impl Model {
         self.back_off(at);
     }
 
-    /// A clean stop and a start: active jobs have used an attempt.
+    /// Models a clean shutdown and restart. Each active job uses one attempt.
     pub fn restart(&mut self, now: i64) {
         self.now = now;
         self.next_sweep = None;
         self.restart_limits();
         let mut were_active = Vec::new();
-        // No worker runs any more: a job that fails for good here meets no active one.
+        // Requeue all jobs first: no worker is running, so a permanent failure below must not find another job active.
         for (at, job) in self.jobs.iter_mut().enumerate() {
             job.late = None;
             job.timed_out.clear();
@@ -202,7 +202,7 @@ impl Model {
         for at in were_active {
             let job = &mut self.jobs[at];
             if job.state == State::Gone {
-                // What followed an earlier one has replaced it.
+                // The deferred add of an earlier job has replaced this job.
                 continue;
             }
             if self.drop_lost(at) {
@@ -247,7 +247,7 @@ impl Model {
         Answer::Pulled(Some((at, token)))
     }
 
-    /// Whether the token fits the active job.
+    /// Checks a token against an active job's lock.
     pub fn fits(&self, at: Generation, token: Option<usize>) -> Result<(), Refusal> {
         let job = &self.jobs[at];
         let delivery = job.delivery.as_ref().expect("an active job has a delivery");
@@ -280,7 +280,7 @@ impl Model {
             Ok(right @ (Right::Active(at) | Right::Late(at))) => {
                 if matches!(right, Right::Late(_)) {
                     mark("late", "completed");
-                    // It was put back, and what was put back has not been started.
+                    // The job was requeued, which cleared its start time.
                     self.jobs[at].started_at = NEVER;
                 }
                 let remove = remove || self.jobs[at].spec.step.forget_done;
@@ -302,7 +302,7 @@ impl Model {
         }
     }
 
-    /// JobHeartbeat: on a lease that has run out it fails and takes the lock away.
+    /// Handles JobHeartbeat. If the lock has expired, the heartbeat fails and the lock is dropped.
     pub fn heartbeat(&mut self, id: Id, token: Option<usize>) -> Answer {
         let now = self.now;
         let Some(at) = self.by_id(id).filter(|at| self.jobs[*at].state == State::Active) else {
@@ -326,7 +326,6 @@ impl Model {
         Answer::DataOk
     }
 
-    /// The connection ends.
     pub fn disconnect(&mut self, conn: u8) {
         for at in 0..self.jobs.len() {
             let job = &mut self.jobs[at];
@@ -359,7 +358,7 @@ impl Model {
         }
     }
 
-    /// The app's Remove: any job that is not active.
+    /// Handles the UI's Remove action, which accepts any job that is not active.
     pub fn remove(&mut self, id: Id) -> Answer {
         match self.by_id(id).filter(|at| self.jobs[*at].state != State::Active) {
             Some(at) => {
@@ -370,7 +369,7 @@ impl Model {
         }
     }
 
-    /// Discard: a final failure.
+    /// Handles Discard, which fails a job permanently.
     pub fn discard(&mut self, id: Id, token: Option<usize>) -> Answer {
         let known = self.by_id(id).filter(|at| matches!(self.jobs[*at].state, State::Queued | State::Active));
         let Some(at) = known else { return Answer::No(Refusal::NotFound) };
@@ -394,13 +393,13 @@ impl Model {
         jobs.len() as u64
     }
 
-    /// Drain: everything that is queued.
+    /// Handles Drain, which removes all queued jobs.
     pub fn drain(&mut self, queue: u8) -> Answer {
         let jobs = self.all_in(queue, |job| job.state == State::Queued);
         Answer::Count(self.remove_all(&jobs))
     }
 
-    /// Clean without a grace period.
+    /// Handles Clean without a grace period.
     pub fn clean(&mut self, queue: u8, state: CleanState, limit: usize) -> Answer {
         use onceover_engine::model::job_state::JobState::{Delayed, Prioritized, Waiting};
         let now = self.now;
@@ -426,7 +425,7 @@ impl Model {
         Answer::Cleaned(ids)
     }
 
-    /// Obliterate: jobs, keys, pause.
+    /// Handles Obliterate, which removes a queue's jobs, keys and settings.
     pub fn obliterate(&mut self, queue: u8) -> Answer {
         let jobs = self.all_in(queue, |_| true);
         self.remove_all(&jobs);

@@ -1,5 +1,5 @@
-//! Rate and concurrency of a queue once more (docs/queues.md, "Limits"): a level that rises with time, where the engine
-//! keeps the moment at which it is full.
+//! Rate and concurrency limits in the naive model (docs/queues.md, "Limits"). The model tracks a token level that rises over time, whereas
+//! the engine stores the time at which the bucket is full.
 
 use crate::adding::option;
 use crate::commands::{Step, queue_name};
@@ -7,10 +7,10 @@ use crate::marks::mark;
 use crate::naive::{Answer, Job, Model, State};
 use std::fmt;
 
-/// The time of every rate, ms.
+/// The duration of every rate, in ms.
 pub const RATE_DURATION: i64 = 50;
 
-/// How full a bucket was at a moment, in parts: a token is `RATE_DURATION` of them.
+/// A bucket's level at a given time. One token is `RATE_DURATION` parts.
 #[derive(Clone, Copy, Debug)]
 struct Level {
     max: i64,
@@ -51,7 +51,7 @@ impl Limits {
         self.temporary.filter(|(_, end)| now < *end).map(|(level, _)| level)
     }
 
-    /// Moments at which something of it changes.
+    /// Returns the times at which a token becomes available or the temporary rate expires.
     pub fn moments(&self) -> impl Iterator<Item = i64> {
         let levels = [self.permanent, self.temporary.map(|(level, _)| level)];
         levels.into_iter().flatten().filter_map(|level| level.next_at()).chain(self.temporary.map(|(_, end)| end))
@@ -59,7 +59,7 @@ impl Limits {
 }
 
 impl Model {
-    /// Whether the limits of a queue let a job be taken from it.
+    /// Returns whether the queue's limits allow a delivery.
     pub fn lets_take(&self, queue: u8) -> bool {
         let limits = &self.limits[usize::from(queue)];
         let is_active = |job: &&Job| job.spec.step.queue == queue && job.state == State::Active;
@@ -76,7 +76,7 @@ impl Model {
         has_token
     }
 
-    /// A job of the queue was taken.
+    /// Takes a token for a delivered job.
     pub fn pay(&mut self, queue: u8) {
         let now = self.now;
         let limits = &mut self.limits[usize::from(queue)];
@@ -84,7 +84,7 @@ impl Model {
         limits.temporary.iter_mut().for_each(|(level, _)| level.take(now));
     }
 
-    /// RateLimit and RateLimitClear.
+    /// Handles RateLimit and RateLimitClear.
     pub fn rate(&mut self, queue: u8, max: Option<u32>, ttl: Option<i64>) -> Answer {
         let now = self.now;
         let limits = &mut self.limits[usize::from(queue)];
@@ -104,13 +104,13 @@ impl Model {
         Answer::Ok
     }
 
-    /// SetConcurrency and ClearConcurrency.
+    /// Handles SetConcurrency and ClearConcurrency.
     pub fn most(&mut self, queue: u8, most: Option<u32>) -> Answer {
         self.limits[usize::from(queue)].most = most;
         Answer::Ok
     }
 
-    /// After a start a bucket misses what is known to have been started lately. Call it before jobs are put back.
+    /// Refills the buckets after a restart, minus the known recent starts. Call it before active jobs are requeued.
     pub fn restart_limits(&mut self) {
         let now = self.now;
         for queue in 0..self.limits.len() {
@@ -128,7 +128,7 @@ impl Model {
 }
 
 impl Step {
-    /// What holds a queue back.
+    /// Formats a rate, concurrency, pause or resume step.
     pub fn fmt_held(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Step::Rate { queue, max, ttl } => {

@@ -1,8 +1,8 @@
-//! Random sequences of commands against the engine and a naive model of the contract (docs/dedup.md).
+//! Runs random command sequences against the engine and a naive model of the contract (docs/dedup.md).
 //!
-//! `ONCEOVER_MODEL_SEQUENCES` says how many, `ONCEOVER_MODEL_SEED` where they start; the seed is printed. A failing sequence is
-//! made small and printed so that it can be pasted into `regressions.rs`. Wire forms, validation of fields, events and payload
-//! hashes are not checked here.
+//! `ONCEOVER_MODEL_SEQUENCES` sets the number of sequences, and `ONCEOVER_MODEL_SEED` the first seed, which is printed. A failing sequence
+//! is shrunk and printed in a form that can be pasted into `regressions.rs`. Wire formats, field validation, events and payload hashes are
+//! not checked here.
 
 mod adding;
 mod adds;
@@ -31,9 +31,9 @@ use commands::Step;
 use generate::Random;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Enough to find most mistakes within seconds. `make simulate` runs `SEQUENCES_OF_ALL`.
+/// Enough to find most bugs within seconds. `make simulate` runs `SEQUENCES_OF_ALL`.
 const SEQUENCES: u64 = 3_000;
-/// From so many on every place of the contract has to be met.
+/// A run of at least this many sequences must reach every coverage point.
 const SEQUENCES_OF_ALL: u64 = 100_000;
 const SEED: u64 = 20_260_801;
 
@@ -42,7 +42,7 @@ fn from_env(name: &str, default: u64) -> u64 {
         .map_or(default, |text| text.parse().unwrap_or_else(|_| panic!("{name} must be a number: {text}")))
 }
 
-/// What is wrong with a sequence: the step and the difference. A panic of the engine is one too.
+/// Returns the failing step and the difference, if the sequence fails. An engine panic counts as a failure.
 fn wrong(steps: &[Step]) -> Option<(usize, String)> {
     match catch_unwind(AssertUnwindSafe(|| drive::run(steps))) {
         Ok(result) => result.err(),
@@ -54,7 +54,7 @@ fn wrong(steps: &[Step]) -> Option<(usize, String)> {
     }
 }
 
-/// Runs a sequence given as text, a step a line.
+/// Runs a sequence given as text, one step per line.
 fn check(text: &str) {
     let steps: Vec<Step> = text.lines().filter(|line| !line.trim().is_empty()).map(commands::parse).collect();
     if let Some((at, why)) = wrong(&steps) {

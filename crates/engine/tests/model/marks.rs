@@ -1,14 +1,14 @@
-//! Which places of the contract the sequences came by: a test that never gets somewhere proves nothing about it.
+//! Tracks which cases of the contract the sequences cover. A test proves nothing about a case that it never reaches.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 /// The strategies of docs/dedup.md, "Strategies", and `keepLastIfActive`.
 pub const STRATEGIES: [&str; 5] = ["default", "extend", "replace", "keep", "keep and replace"];
-/// What stands behind a valid key.
+/// The possible states of a held key's owner.
 pub const OWNERS: [&str; 10] =
     ["queued", "retrying", "blocked", "parked", "active", "completed", "failed", "gone", "tied", "id reused"];
-/// Other places, by subject.
+/// The other coverage points, by subject.
 const PLACES: [(&str, &str); 74] = [
     ("bulk", "accepted prefix"),
     ("bulk", "refused as a whole"),
@@ -85,19 +85,19 @@ const PLACES: [(&str, &str); 74] = [
     ("flow", "refused"),
     ("parked", "waits for its children"),
 ];
-/// A place that was met less often in a full run is one that the generator hardly reaches.
+/// A point with fewer hits in a full run counts as missed by the generator.
 const TIMES_MIN: u64 = 3;
 
 thread_local! {
     static MARKS: RefCell<BTreeMap<(&'static str, &'static str), u64>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-/// Counts a place.
+/// Records a hit on a coverage point.
 pub fn mark(subject: &'static str, place: &'static str) {
     MARKS.with_borrow_mut(|marks| *marks.entry((subject, place)).or_default() += 1);
 }
 
-/// The places that this thread hardly came by.
+/// Returns the coverage points that this thread hit fewer than `TIMES_MIN` times.
 pub fn missed() -> Vec<(&'static str, &'static str)> {
     let marks = MARKS.take();
     let met = STRATEGIES.iter().flat_map(|strategy| OWNERS.iter().map(|owner| (*strategy, *owner)));

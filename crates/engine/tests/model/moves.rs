@@ -1,4 +1,4 @@
-//! The naive model's jobs that are moved, retried by hand, or lose their key by hand.
+//! Manual changes in the naive model: moving jobs, retrying them and releasing keys.
 
 use crate::commands::KEY_OF_RULE;
 use crate::marks::mark;
@@ -31,10 +31,10 @@ impl Model {
         }
     }
 
-    /// ChangePriority.
+    /// Handles ChangePriority.
     pub fn priority(&mut self, id: Id, priority: i32) -> Answer {
         match self.by_id(id).filter(|at| self.jobs[*at].state == State::Queued) {
-            // Groups know no priority below 0.
+            // A grouped job cannot have a negative priority.
             Some(at) if self.jobs[at].group().is_some() && priority < 0 => Answer::No(Refusal::Some),
             Some(at) => {
                 self.jobs[at].priority = priority;
@@ -45,7 +45,7 @@ impl Model {
         }
     }
 
-    /// ChangeDelay.
+    /// Handles ChangeDelay.
     pub fn delay(&mut self, id: Id, token: Option<usize>, delay: i64) -> Answer {
         let known = self.by_id(id).filter(|at| matches!(self.jobs[*at].state, State::Queued | State::Active));
         let Some(at) = known else { return Answer::No(Refusal::CannotChangeDelay) };
@@ -114,7 +114,7 @@ impl Model {
         Answer::Moved
     }
 
-    /// Back by hand: the key is taken again with a full window, unless another live job has it.
+    /// Retries a finished job, reclaiming its key with a full TTL. Returns false if another unfinished job owns the key.
     pub fn retry(&mut self, at: Generation) -> bool {
         if self.is_taken(at) {
             mark("retry", "refused");
@@ -141,7 +141,7 @@ impl Model {
         true
     }
 
-    /// A retried job waits for those of its dependencies that are live, but for none that waits for it.
+    /// Blocks a retried job on its unfinished dependencies, except those that wait for it.
     fn wait_again(&mut self, at: Generation) {
         let unresolved = self.live_ones(at, self.jobs[at].depends_on.clone());
         if !unresolved.is_empty() {
@@ -152,7 +152,7 @@ impl Model {
         self.touch(at);
     }
 
-    /// RetryDlq and RetryCompleted: oldest first, each sees what its predecessors did.
+    /// Handles RetryDlq and RetryCompleted, oldest job first. Each retry sees the effects of the earlier ones.
     pub fn retry_all(&mut self, queue: u8, state: State, id: Option<Id>, count: Option<u32>) -> Answer {
         let wanted = |at: &Generation| {
             let job = &self.jobs[*at];
@@ -174,7 +174,7 @@ impl Model {
         Answer::Count(dead.len() as u64)
     }
 
-    /// RemoveDlqJob.
+    /// Handles RemoveDlqJob.
     pub fn remove_dlq(&mut self, queue: u8, id: Id) -> Answer {
         let dead = |at: &Generation| self.jobs[*at].spec.step.queue == queue && self.jobs[*at].state == State::Failed;
         match self.by_id(id).filter(dead) {
@@ -186,24 +186,24 @@ impl Model {
         }
     }
 
-    /// GetDeduplicationJobId.
+    /// Handles GetDeduplicationJobId.
     pub fn owner(&self, queue: u8, key: u8) -> Answer {
         Answer::Owner(self.valid(queue, key).map(|entry| self.entries[entry].owner_id))
     }
 
-    /// RemoveDeduplicationKey.
+    /// Handles RemoveDeduplicationKey.
     pub fn remove_key(&mut self, queue: u8, key: u8) -> Answer {
         let valid = self.valid(queue, key).map(|at| self.entries.remove(at));
         Answer::KeysRemoved(u64::from(valid.is_some()))
     }
 
-    /// RemoveDeduplicationRule where there is none any more: what keys it had given become free.
+    /// Handles RemoveDeduplicationRule for a queue that no longer has a rule, which still releases the rule's keys.
     pub fn stop_rule(&mut self, queue: u8) -> Answer {
         self.remove_key(queue, KEY_OF_RULE);
         Answer::Removed(false)
     }
 
-    /// RemoveJobDeduplicationKey: only what the job still owns.
+    /// Handles RemoveJobDeduplicationKey. Releases the key only if the job still owns it.
     pub fn remove_job_key(&mut self, id: Id) -> Answer {
         let Some(at) = self.by_id(id) else { return Answer::Removed(false) };
         let step = &self.jobs[at].spec.step;

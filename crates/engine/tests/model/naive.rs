@@ -1,7 +1,7 @@
-//! The contract once more, as plainly as it can be said: vectors, linear searches, and expiry judged when somebody asks.
+//! The simplest possible implementation of the contract: vectors, linear searches, and expiration checked on lookup.
 //!
-//! What it remembers stands here; adds, jobIds and keys in `adds.rs`, workers and time in `lifecycle.rs`, the rest in `moves.rs`.
-//! Written from the contract, not from the engine: where the two differ, one of them is wrong.
+//! This file holds the state. Adds, job IDs and keys are in `adds.rs`, workers and time in `lifecycle.rs`, and manual changes in
+//! `moves.rs`. The model was written from the contract, not from the engine, so any difference is a bug in one of them.
 
 use crate::adding::AddStep;
 use crate::groups::Group;
@@ -14,15 +14,15 @@ use onceover_engine::model::job_state::JobState;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-/// A generation: the job's place in `Model::jobs`.
+/// A job's index in `Model::jobs`.
 pub type Generation = usize;
 
-/// A job's id: one of the custom ones, or the generated one of a generation.
+/// A job ID: custom, generated for a generation, or supplied for a flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Id {
     Custom(u8),
     Made(Generation),
-    /// Planned by a client for its flow, for the add of this label.
+    /// Supplied by the client for the flow job with this label.
     Planned(u32),
 }
 
@@ -31,13 +31,13 @@ pub enum Id {
 pub struct Spec {
     pub step: AddStep,
     pub id: Option<Id>,
-    /// What it depends on, its children included.
+    /// The job's dependencies, including its children.
     pub after: Vec<Id>,
     pub parent: Option<Parent>,
-    /// Where its data says its parent is: then it joins that parent.
+    /// The parent's queue according to the payload. If it is set, the job joins the parent.
     pub named_queue: Option<u8>,
     pub children: Vec<Id>,
-    /// The schedule that makes it, and whether a job is dropped when its delivery is lost.
+    /// The schedule that creates the job, and whether the job is dropped if its delivery is lost.
     pub made_by: Option<(u8, bool)>,
 }
 
@@ -55,7 +55,7 @@ pub enum State {
 pub struct Job {
     pub id: Id,
     pub spec: Rc<Spec>,
-    /// Which occurrence of a repeating job it is.
+    /// The run number of a repeating job.
     pub occurrence: u64,
     pub state: State,
     pub priority: i32,
@@ -63,40 +63,40 @@ pub struct Job {
     pub run_at: i64,
     pub started_at: i64,
     pub heartbeat_at: i64,
-    /// When it completed or failed for good.
+    /// When the job completed or failed permanently.
     pub ended_at: i64,
     pub attempts: u32,
     pub stalls: u32,
-    /// Whose child it is, its children, and what it depends on: as requested, and as changed since.
+    /// The job's current parent, children and dependencies, including changes since the add.
     pub parent: Option<Parent>,
     pub children: Vec<Id>,
     pub depends_on: Vec<Id>,
-    /// Dependencies that it still waits for.
+    /// The dependencies that the job is still waiting for.
     pub unresolved: Vec<Id>,
-    /// What it can read of its children, in order: id, queue, end.
+    /// The child outcomes that the job can read, in order: ID, queue and outcome.
     pub ends: Vec<(Id, u8, End)>,
-    /// It completed with a result, of which nobody has taken it back.
+    /// The job completed with a result, and no retry has cleared it.
     pub has_result: bool,
-    /// It stands ready in its group's lane.
+    /// The job is in its group's ready set.
     pub lined: bool,
-    /// It has ended and goes when its parent is named.
+    /// The job has finished and will be removed once its parent is linked.
     pub leaves: bool,
     /// Parked by its worker.
     pub parked: bool,
-    /// Retries by itself since the last one by hand.
+    /// Automatic retries since the last manual one.
     pub retried: u32,
-    /// Of a dead letter: when it is retried by itself, and when it is forgotten.
+    /// A dead letter's automatic retry time and, below, its expiration time.
     pub retry_at: Option<i64>,
     pub gone_at: Option<i64>,
     pub stored_next: Option<Rc<Spec>>,
     pub delivery: Option<Delivery>,
-    /// The delivery whose lease was lost: its completion still counts.
+    /// The delivery whose lock was lost. Its result is still accepted.
     pub late: Option<usize>,
-    /// Deliveries that ran into the job's timeout.
+    /// Deliveries that timed out.
     pub timed_out: Vec<usize>,
 }
 
-/// One delivery; `number` stands for its token.
+/// A delivery. `number` serves as its token.
 #[derive(Clone, Debug)]
 pub struct Delivery {
     pub number: usize,
@@ -123,7 +123,7 @@ pub struct Entry {
     pub expires_at: Option<i64>,
 }
 
-/// A child that failed for good, of which its parent has not heard yet.
+/// A child's permanent failure that has not yet been propagated to its parent.
 #[derive(Clone, Debug)]
 pub struct Failed {
     pub child: Id,
@@ -132,7 +132,7 @@ pub struct Failed {
     pub policy: Policy,
 }
 
-/// What an add came to.
+/// The decision for an add.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Code {
     New,
@@ -150,7 +150,7 @@ pub enum Code {
     Invalid,
 }
 
-/// A decided add: what, and which job stands for it.
+/// An add's decision, and the job that it created or returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Decided {
     pub code: Code,
@@ -181,7 +181,7 @@ pub enum Refusal {
     CannotCancel,
     NoSchedule,
     Tree(TreeRefusal),
-    /// One whose text is no contract.
+    /// A rejection whose message is not part of the contract.
     Some,
 }
 
@@ -194,7 +194,7 @@ pub enum Answer {
         replaced: Option<Id>,
     },
     AddedBulk(Vec<Id>),
-    /// The job and, when it is locked, its delivery.
+    /// The job and, if it is locked, its delivery number.
     Pulled(Option<(Generation, Option<usize>)>),
     Finalized,
     DataOk,
@@ -204,56 +204,56 @@ pub enum Answer {
     Owner(Option<Id>),
     Cleaned(Vec<Id>),
     Moved,
-    /// A schedule's next run and its executions.
+    /// A schedule's next run time and run count.
     Schedule(i64, u64),
     Group(onceover_engine::api::reply::GroupReply),
     Pushed(Vec<Id>),
-    /// Queue, id and generation of each child with a result.
+    /// The queue, ID and generation of each child with a result.
     Values(Vec<(u8, Id, Generation)>),
     Failures(Vec<(u8, Id)>),
     Detached(bool),
     No(Refusal),
 }
 
-/// The broker as the contract has it.
+/// The broker as the contract specifies it.
 #[derive(Clone, Debug, Default)]
 pub struct Model {
     pub now: i64,
     pub jobs: Vec<Job>,
     pub entries: Vec<Entry>,
-    /// Jobs that completed and were removed at once: they still satisfy a dependency.
+    /// Jobs that were removed on completion. They still satisfy a dependency.
     pub done_and_gone: Vec<Id>,
-    /// Failures of this step.
+    /// Failures in this step.
     pub failed: VecDeque<Failed>,
     pub paused: [bool; 3],
     pub limits: [Limits; 3],
     pub schedules: Vec<Schedule>,
     pub schedules_made: usize,
     pub groups: Vec<Group>,
-    /// The groups with a ready job, in the line in which they are served.
+    /// The groups that have a ready job, in round-robin order.
     pub line: Vec<(u8, u8)>,
     /// Adds decided in this step.
     pub decided: Vec<Decided>,
-    /// What each add's label was answered with.
+    /// The job ID returned to each deduplicated add, by label.
     pub answered: Vec<(u32, Id)>,
-    /// Locked deliveries in order: the job's id and the delivery's number.
+    /// Locked deliveries in order: the job ID and the delivery number.
     pub given: Vec<(Id, usize)>,
     pub deliveries: usize,
-    /// Retries whose moment is only known within bounds.
+    /// Retries whose due time is known only within bounds, because of jitter.
     pub loose: Vec<(Generation, i64, i64)>,
     pub next_sweep: Option<i64>,
-    /// The queues in the order in which a sweep comes by; the contract leaves it to the engine.
+    /// The order in which a sweep visits the queues. The contract leaves it to the engine.
     pub sweep_order: Vec<u8>,
-    /// Finished jobs kept: completed ones of all queues, failed ones of each.
+    /// The retention limit: across all queues for completed jobs, and per queue for failed jobs.
     pub retain: usize,
-    /// What is set about the dead letters of each queue.
+    /// Each queue's dead-letter settings.
     pub dlq: [DlqPatch; 3],
-    /// The setting that ends a key with its owner, window or not.
+    /// Release a key when its owner finishes, even if it has a TTL.
     pub until_done: bool,
 }
 
 impl Spec {
-    /// An add that refers to nothing.
+    /// Creates an add that refers to no other job.
     pub fn plain(step: AddStep) -> Spec {
         Spec { step, id: None, after: Vec::new(), parent: None, named_queue: None, children: Vec::new(), made_by: None }
     }
@@ -282,25 +282,25 @@ impl Job {
 }
 
 impl Model {
-    /// The job that has this id now.
+    /// Returns the job that currently has this ID.
     pub fn by_id(&self, id: Id) -> Option<Generation> {
         self.jobs.iter().rposition(|job| job.id == id && job.state != State::Gone)
     }
 
-    /// The id that an add's label stands for.
+    /// Returns the ID of the job that the add with this label created or returned.
     pub fn by_label(&self, label: u32) -> Option<Id> {
         let made = self.jobs.iter().rfind(|job| job.spec.step.label == label).map(|job| job.id);
         made.or_else(|| self.answered.iter().rfind(|(of, _)| *of == label).map(|(_, id)| *id))
     }
 
-    /// The job that was taken last but `back` among the active ones.
+    /// Returns an active job, counting `back` from the most recently pulled.
     pub fn taken(&self, back: u8) -> Option<Id> {
         let mut active: Vec<&Job> = self.jobs.iter().filter(|job| job.delivery.is_some()).collect();
         active.sort_by_key(|job| job.delivery.as_ref().map(|delivery| std::cmp::Reverse(delivery.number)));
         active.get(usize::from(back)).map(|job| job.id)
     }
 
-    /// The entry of a key, if it is valid now.
+    /// Returns the index of the key's entry if the key is held.
     pub fn valid(&self, queue: u8, key: u8) -> Option<usize> {
         let at = self.entries.iter().position(|entry| entry.queue == queue && entry.key == key)?;
         let entry = &self.entries[at];

@@ -1,4 +1,4 @@
-//! Sequences in which the engine once was wrong, and places of the contract that random ones rarely meet.
+//! Sequences that once exposed engine bugs, and cases of the contract that random sequences rarely reach.
 
 use crate::check;
 

@@ -1,4 +1,4 @@
-//! A store of rows in memory: what a file would hold after each commit, and what it would give back at a start.
+//! An in-memory store that holds what the database would after each commit, and returns it at a restart.
 
 use onceover_engine::Engine;
 use onceover_engine::model::ids::{EntryId, Generation};
@@ -10,7 +10,7 @@ use onceover_engine::model::webhook::Webhook;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// All rows, and the payloads beside them.
+/// All rows, payloads and results.
 #[derive(Clone, Debug, Default)]
 pub struct Rows {
     jobs: BTreeMap<Generation, JobRow>,
@@ -27,7 +27,7 @@ pub struct Rows {
 }
 
 impl Rows {
-    /// Writes what changed, strictly: a row that should be new is new, one that goes was there.
+    /// Writes the changed rows. Fails if they are inconsistent, for example if a job marked as new already has a row.
     pub fn write(&mut self, engine: &Engine) -> Result<(), String> {
         engine.for_each_change(&mut |change| self.apply(change))
     }
@@ -98,12 +98,11 @@ impl Rows {
         Ok(())
     }
 
-    /// What a job completed with, as it is stored.
     pub fn result(&self, key: Generation) -> Option<&[u8]> {
         self.results.get(&key).map(|bytes| &bytes[..])
     }
 
-    /// As a store reads it: payloads of live jobs in memory, those of finished jobs not.
+    /// Loads the rows as a store would: only the payloads of unfinished jobs are in memory.
     pub fn snapshot(&self) -> Snapshot {
         let jobs = self.jobs.values().map(|row| {
             let mut row = row.clone();

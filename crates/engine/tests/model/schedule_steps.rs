@@ -1,4 +1,4 @@
-//! Steps about schedules, as text and as the engine's commands.
+//! Schedule steps: their text format and their translation to engine commands.
 
 use crate::adding::{AddStep, Words, flags, option};
 use crate::commands::Step;
@@ -14,33 +14,33 @@ use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// The first of `KEYS` that schedules' jobs have when nothing else is said.
+/// The index in `KEYS` of the first default key for schedules' jobs.
 const OVERLAP_KEY: u8 = 4;
 
-/// A step about schedules; they are called by number.
+/// A schedule step. Schedules are identified by number.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ScheduleStep {
     /// Cron.
     Save(Box<SaveStep>),
     /// CronDelete.
     Delete(u8),
-    /// The app's Run now.
+    /// The UI's Run now action.
     RunNow(u8),
 }
 
-/// Cron.
+/// The arguments of Cron.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SaveStep {
     pub name: u8,
     pub timing: Timing,
     pub limit: Option<u64>,
     pub immediately: bool,
-    /// Missed runs are made up for.
+    /// Catch up on missed runs.
     pub makes_up: bool,
     pub needs_worker: bool,
-    /// Its jobs have a key of its own, unless they have another.
+    /// Jobs without a key get the schedule's own key.
     pub prevents_overlap: bool,
-    /// The same, said in words: a job of the rule before is taken back.
+    /// `preventOverlap` was set explicitly, which removes a queued job from the previous definition.
     pub takes_back: bool,
     pub add: AddStep,
 }
@@ -66,7 +66,7 @@ impl fmt::Display for ScheduleStep {
     }
 }
 
-/// The step about schedules that these words mean.
+/// Parses a schedule step. Returns `None` for any other kind of step.
 pub fn parse(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
     Some(Step::Schedule(match kind {
         "cron-delete" => ScheduleStep::Delete(words.number(1)),
@@ -91,13 +91,12 @@ pub fn parse(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
     }))
 }
 
-/// The schedule's name.
 pub fn name_text(name: u8) -> Arc<str> {
     Arc::from(format!("s{name}"))
 }
 
 impl Stage {
-    /// The command that a step about schedules means, and the model's answer to it.
+    /// Translates a schedule step into an engine command and the model's response.
     pub fn translate_schedule(&mut self, step: &ScheduleStep) -> Asked {
         let (request, answer) = match step {
             ScheduleStep::Delete(name) => {

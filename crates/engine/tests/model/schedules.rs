@@ -1,4 +1,4 @@
-//! The naive model's schedules (docs/queues.md, "Schedules"): when they fire, what is counted, what a start leaves out.
+//! Schedules in the naive model: run times, run counts, and runs skipped after a restart (docs/queues.md, "Schedules").
 
 use crate::marks::mark;
 use crate::naive::{Answer, Generation, Model, Refusal, Spec, State};
@@ -12,10 +12,10 @@ pub enum Timing {
     Pattern(u8),
 }
 
-/// Whether a time of day (hours are left out: all of them fit) is one that a pattern names.
+/// Returns whether a time matches a pattern. Hours are omitted, because all the patterns match every hour.
 type Fits = fn(second: i64, minute: i64) -> bool;
 
-/// Cron texts and what they mean.
+/// Cron expressions with their matching functions.
 pub const PATTERNS: [(&str, Fits); 6] = [
     ("*/7 * * * * *", |second, _| second % 7 == 0),
     ("10-12,40 * * * * *", |second, _| matches!(second, 10..=12 | 40)),
@@ -26,7 +26,7 @@ pub const PATTERNS: [(&str, Fits); 6] = [
 ];
 
 impl Timing {
-    /// The first moment after `after`, looked for second by second; an interval begins at `after`.
+    /// Returns the first run time after `after`, searching second by second. An interval starts at `after`.
     fn first(self, after: i64) -> i64 {
         let (_, fits) = match self {
             Timing::Every(every) => return after + every,
@@ -39,7 +39,7 @@ impl Timing {
         seconds * 1_000
     }
 
-    /// The first moment after `now` of what was due at `due`.
+    /// Returns the first run time after `now` for a schedule that was due at `due`.
     fn after(self, due: i64, now: i64) -> i64 {
         let mut next = due;
         while next <= now {
@@ -52,14 +52,14 @@ impl Timing {
     }
 }
 
-/// What is asked of a schedule.
+/// A schedule's definition.
 #[derive(Clone, Debug)]
 pub struct Rule {
     pub name: u8,
     pub timing: Timing,
     pub limit: Option<u64>,
     pub skips_missed: bool,
-    /// It needs a worker that is registered; here none ever is.
+    /// Runs are skipped without a registered worker, and the model never registers one.
     pub needs_worker: bool,
     pub spec: Rc<Spec>,
 }
@@ -69,7 +69,7 @@ pub struct Schedule {
     pub rule: Rule,
     pub next_run: i64,
     pub executions: u64,
-    /// Older ones fire first.
+    /// Creation order. Of schedules due at the same time, older ones run first.
     pub number: usize,
 }
 
@@ -89,7 +89,7 @@ impl Model {
         schedule.map_or(Answer::No(Refusal::NoSchedule), |it| Answer::Schedule(it.next_run, it.executions))
     }
 
-    /// Cron.
+    /// Handles Cron.
     pub fn save(&mut self, rule: Rule, immediately: bool, takes_back: bool) -> Answer {
         let (name, now) = (rule.name, self.now);
         match self.schedule(name) {
@@ -114,7 +114,7 @@ impl Model {
         answer
     }
 
-    /// The job of the old rule that still waits goes.
+    /// Removes the queued job that was created from the schedule's previous definition.
     fn take_back(&mut self, rule: &Rule) {
         let step = &rule.spec.step;
         let Some(entry) = step.key.and_then(|key| self.valid(step.queue, key)) else { return };
@@ -126,7 +126,7 @@ impl Model {
         }
     }
 
-    /// CronDelete.
+    /// Handles CronDelete.
     pub fn delete_schedule(&mut self, name: u8) -> Answer {
         match self.schedule(name) {
             Some(at) => {
@@ -137,7 +137,7 @@ impl Model {
         }
     }
 
-    /// The app's Run now.
+    /// Handles the UI's Run now action.
     pub fn run_now(&mut self, name: u8) -> Answer {
         let spec = self.schedule(name).map(|at| self.schedules[at].rule.spec.clone());
         if let Some(spec) = spec {
@@ -148,12 +148,12 @@ impl Model {
 
     fn fire(&mut self, spec: &Rc<Spec>) {
         let made = self.jobs.len();
-        // Nobody waits for the answer.
+        // There is no client to respond to.
         let is_taken = self.admit_scheduled(spec);
         mark("schedule", if self.jobs.len() > made { "makes a job" } else { is_taken });
     }
 
-    /// A schedule's moment has come.
+    /// Runs a schedule that is due.
     pub fn schedule_due(&mut self, number: usize) {
         let now = self.now;
         let at = self.schedules.iter().position(|schedule| schedule.number == number).expect("what is due is there");
@@ -173,7 +173,7 @@ impl Model {
         self.fire(&spec);
     }
 
-    /// After a start.
+    /// Skips missed runs after a restart, for schedules that request this.
     pub fn skip_missed(&mut self) {
         let now = self.now;
         for schedule in &mut self.schedules {
@@ -187,7 +187,7 @@ impl Model {
         }
     }
 
-    /// A job whose delivery was lost goes where its schedule makes another; what was stored with it follows.
+    /// Drops a job whose delivery was lost if its schedule will create another, then applies the job's deferred add.
     pub fn drop_lost(&mut self, at: Generation) -> bool {
         let name = self.jobs[at].spec.made_by.filter(|(_, drops)| *drops).map(|(name, _)| name);
         let makes_another = name.and_then(|name| self.schedule(name)).map(|at| !self.schedules[at].is_exhausted());

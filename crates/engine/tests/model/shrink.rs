@@ -1,14 +1,14 @@
-//! Makes a failing sequence small: whole steps go first, then entries of batches, then options of adds.
+//! Shrinks a failing sequence by removing whole steps, then batch entries, then add options.
 
 use crate::adding::AddStep;
 use crate::commands::Step;
 use crate::schedule_steps::{SaveStep, ScheduleStep};
 use crate::tree_steps::{Policy, TreeStep};
 
-/// Sequences tried before the smallest one so far is taken.
+/// Maximum number of candidates to try before settling for the smallest so far.
 const TRIES_MAX: usize = 20_000;
 
-/// The smallest sequence found that still fails.
+/// Returns the smallest sequence found that still fails.
 pub fn shrink(mut steps: Vec<Step>, fails: &mut dyn FnMut(&[Step]) -> bool) -> Vec<Step> {
     let mut tries = 0;
     loop {
@@ -23,7 +23,7 @@ pub fn shrink(mut steps: Vec<Step>, fails: &mut dyn FnMut(&[Step]) -> bool) -> V
     }
 }
 
-/// Simpler sequences, the boldest first.
+/// Returns simpler sequences, largest reduction first.
 fn candidates(steps: &[Step]) -> Vec<Vec<Step>> {
     let mut all = Vec::new();
     let mut length = steps.len() / 2;
@@ -70,7 +70,7 @@ fn simpler(step: &Step) -> Vec<Step> {
     }
 }
 
-/// The batch with one add or one option less each.
+/// Returns the variants of a batch that omit one add or one option.
 fn simpler_batches(adds: &[AddStep]) -> Vec<Vec<AddStep>> {
     let mut all = Vec::new();
     for at in 0..adds.len() {
@@ -86,7 +86,7 @@ fn simpler_batches(adds: &[AddStep]) -> Vec<Vec<AddStep>> {
     all
 }
 
-/// The add with one option less each.
+/// Returns the variants of an add that omit one option.
 fn simpler_adds(add: &AddStep) -> Vec<AddStep> {
     let changes: [fn(&mut AddStep); 23] = [
         |add| add.id = None,

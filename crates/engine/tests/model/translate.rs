@@ -1,5 +1,5 @@
-//! Between the two languages: a step as the engine's command and as the model's answer, replies and decisions as the model
-//! says them.
+//! Translates between the engine and the model: steps into engine commands and expected responses, and the engine's replies and decisions
+//! into the model's types.
 
 use crate::adding::{AddStep, IdOf};
 use crate::commands::{ClaimOf, IDS, KEYS, QUEUES, REPEAT_EVERY, Step, Token, Worked};
@@ -24,24 +24,24 @@ use onceover_engine::time::Millis;
 use std::rc::Rc;
 use std::sync::{Arc, LazyLock};
 
-/// A token that was never given.
+/// A token that was never issued.
 const NO_TOKEN: usize = usize::MAX;
 
-/// `QUEUES`, shared.
+/// `QUEUES` as shared strings.
 pub static QUEUE_TEXTS: LazyLock<Vec<Arc<str>>> =
     LazyLock::new(|| QUEUES.iter().map(|name| Arc::from(*name)).collect());
-/// `KEYS`, shared.
+/// `KEYS` as shared strings.
 pub static KEY_TEXTS: LazyLock<Vec<Arc<str>>> = LazyLock::new(|| KEYS.iter().map(|key| Arc::from(*key)).collect());
 static ID_TEXTS: LazyLock<Vec<JobId>> = LazyLock::new(|| IDS.iter().map(|id| JobId::parse(id)).collect());
 
-/// A command of a connection, and the answer that the model gives.
+/// A connection ID, a command and the model's response.
 pub type Asked = (u64, Command, Answer);
 
 fn queue_text(queue: u8) -> Arc<str> {
     QUEUE_TEXTS[usize::from(queue)].clone()
 }
 
-/// The model's word for a decision; how a key had become free is no part of the contract.
+/// Converts a decision to the model's type. The reason that a key was free is not part of the contract.
 pub fn code_of(code: DecisionCode) -> Code {
     match code {
         DecisionCode::Created
@@ -64,7 +64,7 @@ pub fn code_of(code: DecisionCode) -> Code {
     }
 }
 
-/// A dry run says what the add then does; only a new job has no name yet.
+/// Checks that a dry run predicted the add's decision, apart from the identity of a new job.
 pub fn same_decision(dry: &AddRecord, real: &AddRecord) -> Result<(), String> {
     if dry.key_before != real.key_before {
         return Err(format!("a dry run meets {:?}, the add {:?}", dry.key_before, real.key_before));
@@ -88,7 +88,7 @@ impl Stage {
         }
     }
 
-    /// The model's id of an engine's id.
+    /// Converts an engine ID to the model's ID.
     pub fn id_of(&self, id: &JobId) -> Option<Id> {
         if let Some(at) = ID_TEXTS.iter().position(|text| text == id) {
             return Some(Id::Custom(at as u8));
@@ -105,7 +105,7 @@ impl Stage {
         };
         let resolved = |labels: &[u32]| {
             let mut ids: Vec<Id> = Vec::new();
-            // Nothing is said of a job that depends on itself by way of a reused id.
+            // Skip dependencies on the job's own reused ID, which the model does not cover.
             for known in labels.iter().filter_map(|label| self.model.by_label(*label)) {
                 if Some(known) != id && !ids.contains(&known) {
                     ids.push(known);
@@ -119,7 +119,7 @@ impl Stage {
         Rc::new(Spec { step: add.clone(), id, after, parent, named_queue, children, made_by: None })
     }
 
-    /// The parent that an add names, and the queue that its data names.
+    /// Returns an add's parent, and the parent queue that its payload names.
     fn parent_of(&self, add: &AddStep) -> (Option<Parent>, Option<u8>) {
         let of = |label: u32| {
             let id = self.model.by_label(label)?;
@@ -187,7 +187,7 @@ impl Stage {
         Add { custom_id, dedup_key, data: Some(Payload::from(step.label.to_le_bytes())), ..Add::new(new) }
     }
 
-    /// The claim's job and token, for both sides.
+    /// Resolves a claim's job and token for both the model and the engine.
     fn claim(&self, claim: ClaimOf) -> Option<(Id, Option<usize>, Claim)> {
         let id = match claim.job {
             Worked::Job(label) => self.model.by_label(label)?,
@@ -203,7 +203,7 @@ impl Stage {
         Some((id, token, Claim { id: self.job_id(id), token: text }))
     }
 
-    /// The command that a step means, and the model's answer to it. None when its job does not exist.
+    /// Translates a step into an engine command and the model's response. Returns `None` if the step's job does not exist.
     pub fn translate(&mut self, step: &Step) -> Option<Asked> {
         let asked = match step {
             Step::Push(add) => {
@@ -422,7 +422,7 @@ impl Stage {
         Some((1, command, answer))
     }
 
-    /// A reply as the model would say it; none for shapes that no step requests.
+    /// Converts a reply to the model's type. Returns `None` for replies that no step produces.
     pub fn answer_of(&self, reply: &Reply) -> Option<Answer> {
         let id_of = |id: &JobId| self.id_of(id);
         Some(match reply {
@@ -457,7 +457,7 @@ impl Stage {
         })
     }
 
-    /// The refusal's text; empty when it may be any.
+    /// Returns the expected error message, or an empty string if any message is acceptable.
     pub fn refusal_text(&self, refusal: &Refusal) -> String {
         let name = |id: &Id| self.job_id(*id);
         match refusal {

@@ -1,4 +1,4 @@
-//! Steps about trees of jobs: as text, as the engine's commands, and as the model's answers.
+//! Flow steps: their text format and their translation to engine commands and model responses.
 
 use crate::adding::{AddStep, Words};
 use crate::commands::Step;
@@ -15,7 +15,7 @@ use onceover_engine::model::links::PARENT_PENDING;
 use std::fmt;
 use std::rc::Rc;
 
-/// What a child's failure means for its parent.
+/// How a child's failure affects its parent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Policy {
     #[default]
@@ -26,7 +26,6 @@ pub enum Policy {
     Forget,
 }
 
-/// Every policy and its text.
 pub const POLICIES: [(Policy, &str); 5] = [
     (Policy::Keep, "keep"),
     (Policy::Fail, "fail"),
@@ -38,13 +37,13 @@ pub const POLICIES: [(Policy, &str); 5] = [
 /// The parent that an add names, by label.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum ParentOf {
-    /// It will be named later.
+    /// The parent will be linked later.
     Pending,
-    /// It joins this one; inside a flow, the one of this label there.
+    /// The add joins this job. In a flow, the label refers to a job in that flow.
     Joins(u32),
-    /// It names this one, but its data does not say so.
+    /// The add names this parent, but its payload does not.
     Bare(u32),
-    /// Its data names another queue than the parent's.
+    /// The payload names the wrong queue for the parent.
     Elsewhere(u32),
 }
 
@@ -59,10 +58,9 @@ impl fmt::Display for ParentOf {
     }
 }
 
-/// A step about trees.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TreeStep {
-    /// PUSHF: each add's parent is one of them.
+    /// PUSHF. Every parent is one of these adds.
     Flow(Vec<AddStep>),
     /// UpdateParent.
     Adopt { child: u32, parent: u32 },
@@ -95,7 +93,7 @@ impl fmt::Display for TreeStep {
     }
 }
 
-/// The step about trees that these words mean.
+/// Parses a flow step. Returns `None` for any other kind of step.
 pub fn parse(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
     Some(Step::Tree(match kind {
         "flow" => TreeStep::Flow(rest.split('|').map(|add| Words::new(add).add()).collect()),
@@ -109,7 +107,7 @@ pub fn parse(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
     }))
 }
 
-/// What a spec says of an add's place in a tree, for the engine.
+/// Copies a spec's parent, children and failure policy into the engine's options.
 pub fn options_of(stage: &Stage, spec: &Spec, options: &mut RareOptions) {
     options.parent_id = spec.parent.map(|parent| match parent {
         Parent::Pending => JobId::parse(PARENT_PENDING),
@@ -126,7 +124,7 @@ pub fn options_of(stage: &Stage, spec: &Spec, options: &mut RareOptions) {
     }
 }
 
-/// The specs of a flow: links are by label inside it, so that most flows are whole.
+/// Builds a flow's specs. Labels are resolved within the flow first, so that most flows are valid.
 fn flow_specs(stage: &Stage, adds: &[AddStep]) -> Vec<Rc<Spec>> {
     let id_of = |add: &AddStep| stage.spec(add).id.unwrap_or(Id::Planned(add.label));
     let by_label = |label: u32| adds.iter().find(|add| add.label == label).map(id_of);
@@ -158,7 +156,7 @@ fn flow_specs(stage: &Stage, adds: &[AddStep]) -> Vec<Rc<Spec>> {
 }
 
 impl Stage {
-    /// The command that a step about trees means, and the model's answer to it.
+    /// Translates a flow step into an engine command and the model's response.
     pub fn translate_tree(&mut self, step: &TreeStep) -> Option<Asked> {
         let id = |stage: &Stage, label: u32| stage.model.by_label(label).map(|id| (id, stage.job_id(id)));
         let (request, answer) = match step {
@@ -167,7 +165,7 @@ impl Stage {
                 let mut ids: Vec<_> = specs.iter().filter_map(|spec| spec.id).collect();
                 ids.sort_by_key(|id| self.job_id(*id));
                 ids.dedup();
-                // An id twice is refused before anything else is checked; nothing is to be said about it here.
+                // The engine rejects a duplicate ID before any other check, so there is nothing to compare.
                 if ids.len() < specs.len() {
                     return None;
                 }
@@ -206,7 +204,7 @@ impl Stage {
         Some((1, Command::Flow(request), answer))
     }
 
-    /// An answer about trees as the model would say it.
+    /// Converts a flow reply to the model's type.
     pub fn tree_answer(&self, answer: &onceover_engine::api::reply::FlowReply) -> Option<Answer> {
         use onceover_engine::api::reply::FlowReply as Told;
         let place = |queue: &str| QUEUE_TEXTS.iter().position(|text| **text == *queue).map(|at| at as u8);
@@ -235,7 +233,7 @@ impl Stage {
         })
     }
 
-    /// A refusal about trees as clients read it.
+    /// Returns the error message that clients see for a flow rejection.
     pub fn tree_refusal(&self, refusal: &TreeRefusal) -> String {
         let name = |id: &Id| self.job_id(*id);
         let queue = |queue: &u8| QUEUE_TEXTS[usize::from(*queue)].clone();

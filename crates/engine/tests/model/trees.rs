@@ -1,6 +1,6 @@
-//! The naive model's trees: who belongs to whom, and what a child's end means (docs/queues.md, "Flows").
+//! Flows in the naive model: parent-child links and the effects of a child finishing (docs/queues.md, "Flows").
 //!
-//! What a parent waits for stands in its `unresolved`; what became of a child that it need not wait for any more, in its `ends`.
+//! A parent's `unresolved` lists what it is waiting for. Its `ends` lists the outcomes of children that it no longer waits for.
 
 use crate::marks::mark;
 use crate::naive::{Answer, Decided, Generation, Id, Job, Model, Refusal, Spec, State};
@@ -8,27 +8,25 @@ use crate::naive::{Code, Failed};
 use crate::tree_steps::Policy;
 use std::rc::Rc;
 
-/// Whose child a job is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Parent {
-    /// It will be named later.
+    /// The parent will be linked later.
     Pending,
-    /// The job of this id, if there is one.
+    /// The job with this ID, which may not exist.
     Of(Id),
 }
 
-/// What a parent can read of a child.
+/// A child's outcome, as its parent can read it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
     /// This generation's result.
     Value(Generation),
-    /// Its failure, because of which the parent ran at once.
+    /// A failure that let the parent run immediately.
     Continued,
-    /// Its failure, which was ignored.
+    /// A failure that was ignored.
     Ignored,
 }
 
-/// Why something about a tree is refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TreeRefusal {
     Exists(Id),
@@ -36,7 +34,7 @@ pub enum TreeRefusal {
     OwnParent,
     ParentNotFound(Id),
     NotLinkable(Id),
-    /// The parent, where it is, and where it was said to be.
+    /// The parent, its actual queue, and the queue that the add named.
     Elsewhere(Id, u8, u8),
     OwnFlowParent,
     UnknownChild(Id),
@@ -65,12 +63,12 @@ impl Model {
         self.jobs[at].spec.step.queue
     }
 
-    /// Whether the job waits for this id.
+    /// Returns whether the job is still waiting for this ID.
     fn is_open(&self, at: Generation, id: Id) -> bool {
         self.jobs[at].state == State::Blocked && self.jobs[at].unresolved.contains(&id)
     }
 
-    /// Nothing holds the job any more.
+    /// Unblocks the job.
     fn let_go(&mut self, at: Generation) {
         let job = &mut self.jobs[at];
         job.state = State::Queued;
@@ -79,7 +77,7 @@ impl Model {
         self.touch(at);
     }
 
-    /// The job waits no more for this id, and runs if that was the last one.
+    /// Resolves one dependency, and unblocks the job if it was the last.
     fn stop_waiting(&mut self, at: Generation, id: Id) {
         self.jobs[at].unresolved.retain(|other| *other != id);
         if self.jobs[at].unresolved.is_empty() {
@@ -87,7 +85,7 @@ impl Model {
         }
     }
 
-    /// The parent that an add joins at once (way C).
+    /// Returns the parent that an add joins immediately, and the queue that the add names for it.
     fn joined(spec: &Spec) -> Option<(Id, u8)> {
         match spec.parent {
             Some(Parent::Of(id)) => Some(id).zip(spec.named_queue),
@@ -95,7 +93,7 @@ impl Model {
         }
     }
 
-    /// Whether an add is tied to this job.
+    /// Returns whether the add depends on this job or joins it as a child.
     pub fn is_tied_to(spec: &Spec, id: Id) -> bool {
         spec.after.contains(&id) || Model::joined(spec).is_some_and(|(parent, _)| parent == id)
     }
@@ -108,7 +106,7 @@ impl Model {
         }
     }
 
-    /// Whether an add may join the parent that it names.
+    /// Checks that the add can join the parent that it names.
     pub fn check_parent(&self, spec: &Spec) -> Result<(), Refusal> {
         let Some((parent, named)) = Model::joined(spec) else { return Ok(()) };
         if spec.id == Some(parent) {
@@ -126,7 +124,7 @@ impl Model {
         Ok(())
     }
 
-    /// A new job can read what its children completed with before.
+    /// Gives a new job the results of its children that have already completed.
     pub fn see_children(&mut self, made: Generation) {
         for child in self.jobs[made].children.clone() {
             let done = self.by_id(child).filter(|at| self.jobs[*at].state == State::Completed);
@@ -137,7 +135,7 @@ impl Model {
         }
     }
 
-    /// A new job finds its children that waited to be told their parent's name, and joins its own parent.
+    /// Links a new job to its children that have a forward reference, and to its own parent.
     pub fn take_place(&mut self, made: Generation) {
         let spec = self.jobs[made].spec.clone();
         for child in &spec.children {
@@ -159,7 +157,7 @@ impl Model {
         self.notify_of_past(child, parent);
     }
 
-    /// A child that ended before it had this parent counts as if it had had it.
+    /// Applies the outcome of a child that finished before it was linked, as if it had been linked at the time.
     fn notify_of_past(&mut self, child: Generation, parent: Generation) {
         let Job { id, state, leaves, .. } = self.jobs[child];
         match state {
@@ -185,7 +183,7 @@ impl Model {
         }
     }
 
-    /// The parent, queued or waiting, waits for the child too.
+    /// Makes a queued or blocked parent wait for one more child.
     fn link(&mut self, child: Generation, parent: Generation) {
         mark("tree", "joined");
         let Job { id, state, .. } = self.jobs[child];
@@ -211,7 +209,7 @@ impl Model {
         }
     }
 
-    /// A job failed for good: its parent hears of it at the end of the step.
+    /// Queues a job's permanent failure, to be propagated to its parent at the end of the step.
     pub fn will_report_to_parent(&mut self, at: Generation) {
         let Job { id, parent, .. } = self.jobs[at];
         if let Some(Parent::Of(parent)) = parent {
@@ -220,7 +218,7 @@ impl Model {
         }
     }
 
-    /// Parents hear of their children's failures, one after the other.
+    /// Propagates the queued failures to their parents, one at a time.
     pub fn report_to_parents(&mut self) {
         while let Some(Failed { child, queue, parent, policy }) = self.failed.pop_front() {
             let of = |at: &Generation| {
@@ -262,7 +260,7 @@ impl Model {
         }
     }
 
-    /// A job completed: whoever waits for it waits no more, and parents can read its result.
+    /// Resolves the dependencies on a completed job, and makes its result available to parents.
     pub fn release_dependents(&mut self, completed: Generation) {
         let Job { id, parent, has_result, .. } = self.jobs[completed];
         let queue = self.queue_of(completed);
@@ -288,13 +286,13 @@ impl Model {
         self.jobs[completed].ends.clear();
     }
 
-    /// Whether a blocked job needs this one's result.
+    /// Returns whether a blocked job needs this job's result.
     pub fn is_needed(&self, at: Generation) -> bool {
         let blocked = self.jobs.iter().filter(|job| job.state == State::Blocked);
         blocked.flat_map(|job| &job.ends).any(|(_, _, end)| *end == End::Value(at))
     }
 
-    /// Those of `ids` that are live and do not wait for the job itself; what was known of their ends is forgotten.
+    /// Returns the `ids` of unfinished jobs that do not wait for this job, and clears their recorded outcomes.
     pub fn live_ones(&mut self, at: Generation, ids: Vec<Id>) -> Vec<Id> {
         let waiting = self.waiting_on(self.jobs[at].id);
         let is_live = |id: &Id| self.by_id(*id).is_some_and(|at| self.jobs[at].is_live());
@@ -303,7 +301,7 @@ impl Model {
         ids
     }
 
-    /// PUSHF: all or nothing.
+    /// Handles PUSHF, which creates all jobs or none.
     pub fn flow(&mut self, specs: &[Rc<Spec>]) -> Answer {
         let refused = |model: &mut Model, why| {
             mark("flow", "refused");
@@ -339,7 +337,7 @@ impl Model {
         Answer::Pushed(ids)
     }
 
-    /// UpdateParent.
+    /// Handles UpdateParent.
     pub fn adopt(&mut self, child: Id, parent: Id) -> Answer {
         match self.try_adopt(child, parent) {
             Ok(()) => Answer::Ok,
@@ -378,7 +376,7 @@ impl Model {
         Ok(())
     }
 
-    /// RemoveChildDependency.
+    /// Handles RemoveChildDependency.
     pub fn detach_child(&mut self, id: Id) -> Answer {
         let Some(at) = self.by_id(id) else {
             let waiting: Vec<Generation> = (0..self.jobs.len()).filter(|at| self.is_open(*at, id)).collect();
@@ -413,7 +411,7 @@ impl Model {
         }
     }
 
-    /// RemoveUnprocessedChildren.
+    /// Handles RemoveUnprocessedChildren.
     pub fn drop_unprocessed(&mut self, id: Id) -> Answer {
         let Some(parent) = self.by_id(id) else { return Answer::Ok };
         let mut gone = Vec::new();
@@ -434,7 +432,7 @@ impl Model {
         Answer::Ok
     }
 
-    /// GetChildrenValues: whose results, in the order of the children.
+    /// Handles GetChildrenValues. Returns the children that have a result, in their declared order.
     pub fn values(&self, id: Id) -> Answer {
         let Some(parent) = self.by_id(id) else { return Answer::Values(Vec::new()) };
         let job = &self.jobs[parent];
@@ -453,7 +451,7 @@ impl Model {
         Answer::Values(values)
     }
 
-    /// GetFailedChildrenValues and GetIgnoredChildrenFailures: which children, in the order of their failures.
+    /// Handles GetFailedChildrenValues and GetIgnoredChildrenFailures. Returns the children in the order in which they failed.
     pub fn failures(&self, id: Id, wanted: End) -> Answer {
         let ends = self.by_id(id).map_or(&[][..], |at| &self.jobs[at].ends);
         Answer::Failures(ends.iter().filter(|(_, _, end)| *end == wanted).map(|(id, queue, _)| (*queue, *id)).collect())
