@@ -1,7 +1,7 @@
-//! Whole copies of a database, and the exchange of one for another.
+//! Backs up a database, and replaces one database with another.
 //!
-//! A copy is made over a connection to the database, so it holds what is still in the log, and a broker may go on with the file
-//! meanwhile. It gets its name when it is complete. A database that another one takes the place of is kept beside it.
+//! A backup is made through an SQLite connection, so it includes the WAL and a broker can keep running. It gets its final name only when it
+//! is complete. A replaced database is kept in the same folder.
 
 use crate::connect::{BUSY_WAIT, create_folder, open_existing, sync_folder};
 use crate::error::StoreError;
@@ -16,18 +16,18 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-/// A database, and its log beside it.
+/// The suffixes of a database and its WAL.
 const FILE_AND_LOG: [&str; 2] = ["", "-wal"];
 
-/// Between a backup's name and the process ID in the name of its unfinished copy.
+/// Separates a backup's name from the process ID in the name of its unfinished copy.
 const PART: &str = ".part-";
-/// Several times what the log and its index take when a database is opened.
+/// Several times the space that the WAL and its index need when a database is opened.
 const RESERVE_BYTES: usize = 256 * 1024;
 
-/// Writes a whole copy of the database at `file` to `target`, readable by this account only. A broker may be running with it.
+/// Copies the database at `file` to `target`, readable only by the current user. A broker may be using the database.
 ///
 /// # Errors
-/// `Exists` when something lies at `target`. There is nothing new at `target` after any error.
+/// `Exists` if `target` already exists. No error leaves a new file at `target`.
 pub fn back_up(file: &Path, target: &Path) -> Result<(), StoreError> {
     if is_in_use(file) {
         return copy_whole(&open_to_copy(file)?, file, target);
@@ -40,13 +40,13 @@ pub fn back_up(file: &Path, target: &Path) -> Result<(), StoreError> {
     copy_whole(&open_at_rest(file)?, file, target)
 }
 
-/// Whether a broker runs with the database.
+/// Returns whether a broker is using the database.
 #[must_use]
 pub fn is_in_use(file: &Path) -> bool {
     FileLock::is_held(file)
 }
 
-/// The same over a connection that is there.
+/// Backs up the database through an existing connection.
 pub(crate) fn copy_whole(conn: &Connection, file: &Path, target: &Path) -> Result<(), StoreError> {
     let exists = || StoreError::Exists { file: target.to_owned() };
     remove_abandoned_parts(target);
@@ -54,7 +54,7 @@ pub(crate) fn copy_whole(conn: &Connection, file: &Path, target: &Path) -> Resul
         return Err(exists());
     }
     let part = beside(target, &format!("{PART}{}", std::process::id()));
-    // Tells other backups that this one is running. Where a folder has no locks, they remove nothing.
+    // Signals to other backups that this one is running. If the folder does not support locks, they remove nothing.
     let _lock = match FileLock::take(&part) {
         Err(StoreError::InUse { .. }) => return Err(exists()),
         taken => taken.ok(),
@@ -67,8 +67,8 @@ pub(crate) fn copy_whole(conn: &Connection, file: &Path, target: &Path) -> Resul
     }
 }
 
-/// Removes what killed backups have left in the folder of `target`. The name alone is no proof, because `split` produces such
-/// names too: the file must also have a journal or a lock that nobody holds.
+/// Removes the files that killed backups left in the folder of `target`. The name alone is not enough, because `split` produces such names
+/// too: the file must also have a journal or an unlocked lock file.
 fn remove_abandoned_parts(target: &Path) {
     let Some(Ok(entries)) = target.parent().map(|folder| fs::read_dir(Path::new(".").join(folder))) else { return };
     for entry in entries.flatten() {
@@ -95,7 +95,7 @@ pub struct Reserve {
 }
 
 impl Reserve {
-    /// Sets the space aside next to the database `file`.
+    /// Reserves the space next to the database `file`.
     ///
     /// # Errors
     /// The disk is full, or the folder cannot be written.
@@ -108,12 +108,12 @@ impl Reserve {
     }
 }
 
-/// A whole copy of a backup that lies beside the data file, until it takes its place. It is removed when it does not.
+/// A temporary database next to the data file. It is deleted on drop unless it has replaced the data file.
 #[derive(Debug)]
 pub struct Draft(PathBuf);
 
 impl Draft {
-    /// Copies `backup`, which stays as it is, for [`exchange`] with `file`.
+    /// Copies `backup`, without modifying it, for an [`exchange`] with `file`.
     ///
     /// # Errors
     /// `backup` is missing, or cannot be used as a data file.
@@ -136,22 +136,21 @@ impl Draft {
         Draft::beside(file, ".empty")
     }
 
-    /// None yet, and what an earlier one left is removed.
+    /// Picks the draft's path and removes any files of an earlier draft. Does not create the file.
     pub(crate) fn beside(file: &Path, suffix: &str) -> Draft {
         let draft = Draft(beside(file, suffix));
         draft.remove();
         draft
     }
 
-    /// Where it lies.
     pub fn path(&self) -> &Path {
         &self.0
     }
 
-    /// Safe on the disk when this returns.
+    /// Copies the database into the draft and syncs it to disk.
     pub(crate) fn fill(&self, conn: &Connection, source: &Path) -> Result<(), StoreError> {
         let failed = |cause| StoreError::from_io("write", &self.0, cause);
-        // SQLite takes this name as text: another one would be written to.
+        // SQLite takes the name as text, so a lossy conversion would write to a different file.
         let name = self.0.to_str().ok_or_else(|| failed(io::Error::other("its name is not valid UTF-8")))?;
         let copy = private().write(true).create_new(true).open(&self.0).map_err(failed)?;
         conn.execute("VACUUM INTO ?1", [name]).map_err(|cause| {
@@ -167,7 +166,7 @@ impl Draft {
 
     fn remove(&self) {
         for suffix in ["", "-wal", "-shm", "-journal", ".lock"] {
-            // What cannot be removed is in the way of the next one, which says so.
+            // A file that cannot be removed blocks the next draft, which reports the error.
             drop(fs::remove_file(beside(&self.0, suffix)));
         }
     }
@@ -179,11 +178,11 @@ impl Drop for Draft {
     }
 }
 
-/// Keeps the database at `file` under another name and puts `next` in its place; without one the next start makes a new
-/// database. Says where the one before is kept; none when there was none. No broker may run with it.
+/// Renames the database at `file` and replaces it with `next`. Without `next`, the next start creates a new database. Returns the new path
+/// of the old database, if there was one. No broker may be using it.
 ///
 /// # Errors
-/// The database at `file` is the one before.
+/// The old database is still at `file`.
 pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, StoreError> {
     let failed = |cause| StoreError::from_io("move aside", file, cause);
     if next.is_none() && !file.exists() {
@@ -199,7 +198,7 @@ pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, Sto
             Some(next) => fs::rename(&next.0, file)?,
             None => remove(file)?,
         }
-        // SQLite would play the log into the new database.
+        // SQLite would replay the old WAL into the new database.
         for suffix in ["-wal", "-shm"] {
             remove(&beside(file, suffix))?;
         }
@@ -214,10 +213,10 @@ pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, Sto
     Ok(kept.exists().then_some(kept))
 }
 
-/// Takes an exchange back.
+/// Undoes an exchange.
 ///
 /// # Errors
-/// The database is still called `kept`.
+/// The database is still at `kept`.
 pub fn put_back(kept: &Path, file: &Path) -> Result<(), StoreError> {
     let failed = |cause| StoreError::from_io("move back", file, cause);
     let _lock = FileLock::take(file)?;
@@ -239,19 +238,19 @@ fn rename_back(kept: &Path, file: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// For a database that no broker has open. Whether what lies beside it belongs to it has to be known before SQLite takes it in.
+/// Opens a database that no broker has open. Checks that the WAL belongs to the database before SQLite can replay it.
 fn open_at_rest(file: &Path) -> Result<Connection, StoreError> {
     let is_alone = !beside(file, "-wal").exists() || log_of(file) == Log::Strange;
     let conn = if is_alone { open_alone(file) } else { open_existing(file) };
     accepted(conn.map_err(|cause| StoreError::from_sqlite("copy", file, cause))?, file)
 }
 
-/// For a database that a broker has open.
+/// Opens a database that a broker has open.
 fn open_to_copy(file: &Path) -> Result<Connection, StoreError> {
     accepted(open_existing(file).map_err(|cause| StoreError::from_sqlite("copy", file, cause))?, file)
 }
 
-/// A connection that writes nothing to the database, once it is known for one of ours.
+/// Checks that this is a supported Onceover database, and configures the connection so that it writes nothing to it.
 fn accepted(conn: Connection, file: &Path) -> Result<Connection, StoreError> {
     let failed = |cause| StoreError::from_sqlite("copy", file, cause);
     conn.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(failed)?;
@@ -268,8 +267,8 @@ fn accepted(conn: Connection, file: &Path) -> Result<Connection, StoreError> {
     Ok(conn)
 }
 
-/// Whether both names lead to one file. Such a file must not be opened but by SQLite while a connection has it: to close it would
-/// let go of the connection's locks.
+/// Returns whether both paths refer to the same file. While a connection has a file open, only SQLite may open it again: closing another
+/// descriptor would release the connection's locks.
 pub fn is_same(one: &Path, other: &Path) -> bool {
     #[cfg(unix)]
     {
@@ -283,17 +282,17 @@ pub fn is_same(one: &Path, other: &Path) -> bool {
     }
 }
 
-/// Gives a file its name unless another one has it.
+/// Gives `draft` the name `target`, failing if that name exists.
 fn name_once(draft: &Path, target: &Path) -> io::Result<()> {
     match fs::hard_link(draft, target) {
         Err(cause) if cause.kind() == io::ErrorKind::AlreadyExists => Err(cause),
-        // Some file systems know no second names.
+        // Some file systems do not support hard links.
         Err(_) if fs::symlink_metadata(target).is_err() => fs::rename(draft, target),
         named => named,
     }
 }
 
-/// Gives a file, if there is one, a second name, so that it never is without one; or moves it where that cannot be.
+/// Hard-links `file` to `name`, so that the original path stays valid. Falls back to a rename, and ignores a missing file.
 fn name_too(file: &Path, name: &Path) -> io::Result<()> {
     match fs::hard_link(file, name).or_else(|_| fs::rename(file, name)) {
         Err(cause) if cause.kind() != io::ErrorKind::NotFound => Err(cause),
@@ -301,10 +300,10 @@ fn name_too(file: &Path, name: &Path) -> io::Result<()> {
     }
 }
 
-/// Removes a file if there is one.
+/// Removes a file if it exists.
 ///
 /// # Errors
-/// It is still there.
+/// The file exists and cannot be removed.
 pub fn remove(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(cause) if cause.kind() != io::ErrorKind::NotFound => Err(cause),
@@ -312,7 +311,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// `<file>.kept`, or the first of `.kept2`, `.kept3` and so on that is free: an earlier one is never overwritten.
+/// Returns the first unused name among `<file>.kept`, `.kept2`, `.kept3` and so on.
 pub(crate) fn free_name(file: &Path) -> PathBuf {
     let first = std::iter::once(beside(file, ".kept"));
     let more = (2..).map(|number: u32| beside(file, &format!(".kept{number}")));

@@ -4,7 +4,7 @@
 use std::io::ErrorKind;
 use std::path::{Path, is_separator};
 
-/// A path cannot name a backup. The message gives the cause and the fix.
+/// A path that is invalid for a backup. The message gives the cause and the fix.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct BackupPathError(String);

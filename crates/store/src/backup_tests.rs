@@ -1,4 +1,4 @@
-//! Copies are whole or absent, and an exchange can be taken back.
+//! Tests that a backup is either complete or absent, and that an exchange can be undone.
 
 use super::*;
 use crate::samples::{Folder, fresh, plain_job};
@@ -11,7 +11,7 @@ fn add(store: &mut SqliteStore, keys: std::ops::Range<u64>) {
     }
 }
 
-/// The numbers of the jobs in a file that nobody has open.
+/// Asserts the job generations in a closed database.
 #[track_caller]
 fn expect_jobs(file: &Path, keys: std::ops::Range<u64>) {
     let mut store = SqliteStore::open(file).unwrap();

@@ -1,9 +1,9 @@
-//! Checkpoints of SQLite's log into the file, beside the commits.
+//! Checkpoints SQLite's write-ahead log (WAL) in the background.
 //!
-//! A checkpoint writes what the log holds to where it belongs, and waits for the disk twice. A thread does that over a
-//! connection of its own, for which commits need not wait. The log can begin anew only when all of it is checkpointed, so the
-//! thread goes on until it finds nothing left. Then the core's thread checkpoints what has come meanwhile, which is little, and
-//! begins a new log: only who writes can tell the file from older copies of it (see [`crate::seal`]).
+//! A checkpoint copies WAL pages into the database and syncs twice. A thread does this on its own connection, so commits do not wait. The
+//! WAL can restart only when it is fully checkpointed, so the thread repeats until nothing is left. The core's thread then checkpoints the
+//! few pages written in the meantime and restarts the WAL, because only the writer can update the counters that distinguish the file from
+//! older copies (see [`crate::seal`]).
 
 use crate::seal::{announce, seal, settle};
 use rusqlite::Connection;
@@ -11,46 +11,46 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::thread::{self, JoinHandle};
 
-/// Pages of the log after which it is checkpointed, 16 MiB of them. Later checkpoints write little more than earlier ones,
-/// because most of the log are the same pages again and again.
+/// The WAL size that triggers a checkpoint (16 MiB). A later checkpoint writes little more than an earlier one would, because the WAL
+/// mostly repeats the same pages.
 const CHECKPOINT_AFTER_PAGES: i32 = 4_096;
-/// Pages that a commit checkpoints itself, 1 MiB of them: they take no longer than the two waits for the disk.
+/// The most pages that a commit normally checkpoints itself (1 MiB). Writing them takes no longer than the two syncs.
 const LEFT_PAGES_MAX: i32 = 256;
-/// How often the thread looks for pages that have come meanwhile.
+/// The most passes that the thread makes to catch up with new pages.
 const ROUNDS_MAX: usize = 8;
-/// A log of so many pages, 64 MiB of them, is checkpointed by a commit, whatever it takes: the thread does not keep up.
+/// At this WAL size (64 MiB) the thread is not keeping up, so a commit runs the checkpoint however long it takes.
 const LOG_PAGES_MAX: i32 = 16_384;
 
-/// When the log is checkpointed, and by whom.
+/// Decides when the WAL is checkpointed, and on which thread.
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
     by: By,
-    /// Pages of the log, as of the last commit.
+    /// The WAL size in pages, as of the last commit.
     log: Arc<AtomicI32>,
-    /// The next checkpoint begins once the log has so many pages.
+    /// The WAL size in pages at which the next checkpoint starts.
     due_at: i32,
 }
 
 #[derive(Debug)]
 enum By {
-    /// The connection for it, at rest.
+    /// Idle. Holds the connection for the next checkpoint thread.
     Thread(Connection),
-    /// It is at work. It gives back how many pages of the log are checkpointed; none when that failed.
+    /// The thread is running. It returns the number of checkpointed pages, or `None` on failure.
     Busy(JoinHandle<(Connection, Option<i32>)>),
-    /// There is no thread for it.
+    /// There is no thread, so commits run the checkpoints.
     Commits,
 }
 
 impl Checkpoints {
-    /// Counts the pages of the log of `conn`. They are checkpointed over `own`, another connection to the same file, or by
-    /// commits.
+    /// Starts tracking the WAL size of `conn`. Checkpoints run on `own`, a second connection to the same file, or during commits if it is
+    /// `None`.
     ///
     /// # Errors
-    /// SQLite has no memory left.
+    /// SQLite is out of memory.
     pub(crate) fn new(conn: &mut Connection, own: Option<Connection>) -> rusqlite::Result<Checkpoints> {
         let log = Arc::<AtomicI32>::default();
         let counted = Arc::clone(&log);
-        // This takes the place of SQLite's own hook, which checkpoints.
+        // Replaces SQLite's default hook, which runs automatic checkpoints.
         conn.wal_hook(Some(move |_: &mut _, pages| {
             counted.store(pages, Ordering::Relaxed);
             Ok(())
@@ -58,22 +58,22 @@ impl Checkpoints {
         Ok(Checkpoints { by: own.map_or(By::Commits, By::Thread), log, due_at: CHECKPOINT_AFTER_PAGES })
     }
 
-    /// Checkpoints what an earlier process left.
+    /// Checkpoints the WAL that an earlier process left behind.
     pub(crate) fn begin_log(&mut self, conn: &Connection) {
         self.checkpoint_here(conn, 0);
     }
 
-    /// All of the log is checkpointed soon, however little it is: the file gets smaller then.
+    /// Requests a checkpoint regardless of the WAL size, so that the file shrinks.
     pub(crate) fn hurry(&mut self) {
         self.due_at = 0;
     }
 
-    /// After a commit over `conn`, and now and then: begins a checkpoint that is due, or ends it. What cannot be checkpointed
-    /// stays in the log, where it is as safe, and is tried again.
+    /// Starts a checkpoint that is due, or finishes one. Call it after each commit on `conn`, and periodically. Pages that cannot be
+    /// checkpointed stay safely in the WAL and are retried later.
     pub(crate) fn look(&mut self, conn: &Connection) {
         let pages = self.log.load(Ordering::Relaxed);
         if pages < CHECKPOINT_AFTER_PAGES && self.due_at > CHECKPOINT_AFTER_PAGES {
-            // It has begun anew.
+            // The WAL has restarted.
             self.due_at = CHECKPOINT_AFTER_PAGES;
         }
         self.by = match std::mem::replace(&mut self.by, By::Commits) {
@@ -105,30 +105,30 @@ impl Checkpoints {
         };
     }
 
-    /// When somebody else still reads the log, or the disk is full, it grows on.
+    /// Checkpoints on the current thread. The WAL keeps growing if a reader is still using it or the disk is full.
     fn checkpoint_here(&mut self, conn: &Connection, pages: i32) {
         let begun = seal(conn, |conn| checkpoint(conn).is_some_and(|(pages, merged)| pages == merged));
         self.due_at = if matches!(begun, Ok(true)) { CHECKPOINT_AFTER_PAGES } else { pages + CHECKPOINT_AFTER_PAGES };
         if begun.is_err() {
-            // On a full disk there may be room in the log once it is checkpointed.
+            // On a full disk, a checkpoint may free space in the WAL.
             checkpoint(conn);
         }
         tell(begun);
     }
 }
 
-/// Nothing is lost by it: what is not checkpointed is as safe in the log.
+/// Logs an error. No data is lost, because pages that were not checkpointed stay in the WAL.
 fn tell<T>(result: rusqlite::Result<T>) {
     if let Err(error) = result {
         tracing::debug!(%error, "cannot restart the write-ahead log");
     }
 }
 
-/// Waits for the thread: its connection is closed before others.
+/// Joins the thread, so that its connection closes before the others.
 impl Drop for Checkpoints {
     fn drop(&mut self) {
         if let By::Busy(thread) = std::mem::replace(&mut self.by, By::Commits) {
-            // A panic in it changed nothing, and there is nobody left to be told.
+            // A panic in the thread changed nothing, and there is no caller to report it to.
             if let Ok((own, _)) = thread.join() {
                 tell(settle(&own));
             }
@@ -148,12 +148,12 @@ fn begin(own: Connection) -> By {
         }
         (own, merged)
     };
-    // A machine that has no room for a thread loses the connection with it.
+    // If the thread cannot be spawned, its connection is dropped and commits take over.
     thread::Builder::new().name("onceover-merge".to_owned()).spawn(work).map_or(By::Commits, By::Busy)
 }
 
-/// How many pages the log has, and how many of them are checkpointed now. It waits for no reader. None when it failed, for
-/// example because the disk is full.
+/// Runs a checkpoint without waiting for readers. Returns the number of pages in the WAL and the number checkpointed, or `None` on failure,
+/// for example if the disk is full.
 pub(crate) fn checkpoint(conn: &Connection) -> Option<(i32, i32)> {
     let merged = conn.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| Ok((row.get(1)?, row.get(2)?)));
     merged.inspect_err(|error| tracing::debug!(%error, "cannot checkpoint the write-ahead log")).ok()

@@ -1,11 +1,11 @@
-//! When the log begins anew, with and without a thread, and beside a reader that holds it.
+//! Tests when the WAL restarts: with and without a thread, and while a reader is using it.
 
 use super::*;
 use crate::samples::Folder;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// Pages of a row, and what stands around it.
+/// The pages in one row, and an allowance for overhead.
 const ROW_PAGES: i32 = 1_024;
 const MORE: i32 = 16;
 
@@ -25,7 +25,7 @@ fn write(conn: &Connection, checkpoints: &mut Checkpoints) {
     checkpoints.look(conn);
 }
 
-/// Waits until the thread is done with what it was begun for.
+/// Waits for the checkpoint thread to finish.
 fn wait(checkpoints: &Checkpoints) {
     let began = Instant::now();
     while let By::Busy(thread) = &checkpoints.by {
@@ -103,7 +103,7 @@ fn a_little_that_is_left_is_merged_by_a_commit_and_much_by_the_thread() {
     }
 }
 
-/// A thread that has ended with so many pages checkpointed.
+/// Spawns a thread that only reports `merged` checkpointed pages.
 fn done(own: Connection, merged: i32) -> JoinHandle<(Connection, Option<i32>)> {
     thread::spawn(move || (own, Some(merged)))
 }

@@ -1,4 +1,4 @@
-//! How the database file is made and connected to.
+//! Creates the database file and opens connections to it.
 
 use crate::backup::Draft;
 use crate::checkpoint::Checkpoints;
@@ -14,22 +14,22 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// How long another program may keep its lock before a commit gives up. Readers never make a commit wait.
+/// How long a commit waits for another program's lock. Readers never block a commit.
 pub(crate) const BUSY_WAIT: Duration = Duration::from_secs(5);
 
-/// More than there are statements.
+/// Larger than the number of distinct statements.
 pub(crate) const STATEMENTS_KEPT_MAX: usize = 64;
 
-/// Pages kept in memory, in KiB.
+/// The size of the page cache.
 const CACHE_KIB: i64 = 16 * 1024;
 
-/// What is left of the log's file after it was checkpointed, however long a burst or a slow reader made it.
+/// The size to which the WAL file is truncated after a checkpoint, if a burst or a slow reader made it larger.
 const LOG_KEPT_BYTES_MAX: i64 = 64 * 1024 * 1024;
 
-/// The lock lies beside the file itself, so that two names of one file are one file.
+/// Returns the absolute path and resolves a symlink, so that both paths to a database use the same lock file.
 ///
 /// # Errors
-/// A link leads nowhere.
+/// The symlink is broken.
 pub fn real_path(file: &Path) -> io::Result<PathBuf> {
     match fs::symlink_metadata(file) {
         Ok(found) if found.is_symlink() => fs::canonicalize(file),
@@ -46,8 +46,8 @@ pub(crate) fn create_folder(file: &Path) -> io::Result<()> {
     builder.create(folder)
 }
 
-/// Makes the database under another name and moves it into place whole: a file at `file` bears our mark from its first moment,
-/// so that one left by a crash can always be told from a stranger's.
+/// Creates the database under a temporary name and then renames it. The file at `file` therefore always has Onceover's application ID, and
+/// cannot be mistaken for another program's after a crash.
 pub(crate) fn create(file: &Path) -> Result<(), StoreError> {
     let draft = Draft::beside(file, ".new");
     let failed = |cause| StoreError::from_io("create", file, cause);
@@ -64,14 +64,14 @@ pub(crate) fn create(file: &Path) -> Result<(), StoreError> {
 fn fill(draft: &Path) -> Result<(), StoreError> {
     let failed = |cause| StoreError::from_sqlite("create", draft, cause);
     let mut conn = open_existing(draft).map_err(failed)?;
-    // Nobody needs a half-made draft back.
+    // An incomplete draft never needs to be recovered.
     set(&conn, "journal_mode", "OFF").map_err(failed)?;
     space::prepare_new(&conn).map_err(failed)?;
     schema::migrate(&mut conn, 0, draft)?;
     conn.close().map_err(|(_, cause)| failed(cause))
 }
 
-/// A new name survives a power cut once its folder is on the disk. Windows cannot and need not do this.
+/// Syncs the parent folder, so that a new file name survives a power failure. Windows neither supports nor needs this.
 pub(crate) fn sync_folder(file: &Path) -> io::Result<()> {
     if let (true, Some(folder)) = (cfg!(unix), file.parent()) {
         // The parent of a bare file name is the empty path.
@@ -80,11 +80,11 @@ pub(crate) fn sync_folder(file: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// A connection, who checkpoints its log, and a note of what lies where it was opened.
+/// Opens a connection, sets up checkpoints, and records the identity of the opened files.
 pub(crate) fn connect_in_place(file: &Path, access: Access) -> Result<(Connection, Checkpoints, Place), StoreError> {
     let failed = |cause| StoreError::from_sqlite("open", file, cause);
     let mut conn = connect(file, access)?;
-    // A first look into the tables makes SQLite put the log's index beside the file.
+    // The first read makes SQLite create the WAL index next to the file.
     schema::format(&conn, file)?;
     let own = if access == Access::Shared { connect_for_checkpoints(file) } else { None };
     let mut checkpoints = Checkpoints::new(&mut conn, own).map_err(failed)?;
@@ -93,11 +93,11 @@ pub(crate) fn connect_in_place(file: &Path, access: Access) -> Result<(Connectio
     Ok((conn, checkpoints, place))
 }
 
-/// None when that does not go: then commits merge the log.
+/// Returns `None` on failure, in which case commits run the checkpoints.
 fn connect_for_checkpoints(file: &Path) -> Option<Connection> {
     let conn = open_existing(file).ok()?;
     set(&conn, "wal_autocheckpoint", 0).ok()?;
-    // A first look makes SQLite open the log, before its name may lead elsewhere.
+    // A read makes SQLite open the WAL now, before its path can refer to another file.
     schema::format(&conn, file).ok()?;
     Some(conn)
 }
@@ -105,19 +105,19 @@ fn connect_for_checkpoints(file: &Path) -> Option<Connection> {
 fn connect(file: &Path, access: Access) -> Result<Connection, StoreError> {
     let failed = |cause| StoreError::from_sqlite("open", file, cause);
     let mut conn = open_existing(file).map_err(failed)?;
-    // SQLite opens a file that it may not write all the same, and fails at the first commit only.
+    // SQLite opens a read-only file without an error and fails only at the first commit.
     if conn.is_readonly(rusqlite::MAIN_DB).map_err(failed)? {
         return Err(StoreError::ReadOnly { operation: "open", file: file.to_owned() });
     }
     conn.busy_timeout(BUSY_WAIT).map_err(failed)?;
     if access == Access::Exclusive {
-        // Before the first look at the log, which then needs no shared memory.
+        // Must be set before the first WAL access, so that the WAL needs no shared memory.
         set(&conn, "locking_mode", "EXCLUSIVE").map_err(failed)?;
     }
-    // The header in the main file may be older than the log that lies beside it, so the format is checked again here.
+    // The header in the main file may be older than the WAL, so check the format again.
     let format = schema::format(&conn, file)?;
     if let Err(newer) = schema::accept(format, file) {
-        // The log of a version we do not know is not ours to merge when this connection closes.
+        // Do not checkpoint the WAL of an unknown version when this connection closes.
         conn.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(failed)?;
         return Err(newer);
     }
@@ -135,7 +135,7 @@ fn connect(file: &Path, access: Access) -> Result<Connection, StoreError> {
     Ok(conn)
 }
 
-/// What is promised to be on the disk is: macOS leaves it in the drive's own memory unless told otherwise.
+/// Opens the database with `fullfsync`. Without it, macOS leaves synced data in the drive's cache.
 pub(crate) fn open_existing(file: &Path) -> rusqlite::Result<Connection> {
     let conn = Connection::open_with_flags(file, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
     for name in ["fullfsync", "checkpoint_fullfsync"] {
@@ -144,12 +144,12 @@ pub(crate) fn open_existing(file: &Path) -> rusqlite::Result<Connection> {
     Ok(conn)
 }
 
-/// Sets a pragma, whether or not it answers with its new value.
+/// Sets a pragma, whether or not it returns its new value.
 fn set(conn: &Connection, name: &str, value: impl rusqlite::ToSql) -> rusqlite::Result<()> {
     conn.pragma_update_and_check(None, name, value, |_| Ok(())).optional().map(drop)
 }
 
-/// Where that does not go SQLite stays in the old mode and says so, which would be a hundred times slower.
+/// Enables WAL mode or fails. Where WAL is unsupported, SQLite just returns the old mode, which would be a hundred times slower.
 fn use_log(conn: &Connection, file: &Path) -> Result<(), StoreError> {
     let mode: String = conn
         .pragma_update_and_check(None, "journal_mode", "WAL", |row| row.get(0))

@@ -1,4 +1,4 @@
-//! What every store promises, checked on each of them.
+//! Tests the `Storage` contract against every implementation.
 
 use crate::samples::{
     Folder, again, bytes, fresh, full_job, full_key, full_schedule, plain_job, plain_key, put_key, settings,
@@ -27,7 +27,7 @@ fn commit(store: &mut dyn Storage, changes: Vec<Change<'_>>) -> Result<(), Store
     store.commit_rows(false, &mut |sink| changes.take().expect("asked once").into_iter().try_for_each(&mut *sink))
 }
 
-/// Jobs have no equality, so they are compared as they print.
+/// Formats a snapshot for comparison, because jobs do not implement `PartialEq`.
 fn text(snapshot: &Snapshot) -> String {
     format!("{snapshot:#?}")
 }
@@ -36,7 +36,7 @@ fn loaded(store: &mut dyn Storage) -> Snapshot {
     store.load().unwrap()
 }
 
-/// The job as it must come back.
+/// Returns the job as a load should return it.
 fn stored(job: &Job) -> Job {
     let mut job = Job { queue: QueueId(0), ready: false, delivery: None, ..job.clone() };
     if let Some(rare) = job.extra.rare.as_deref_mut() {
@@ -83,7 +83,7 @@ fn every_kind_of_row_comes_back() {
         assert_eq!(found.reserved, 1_007);
         assert_eq!(found.jobs.len(), 2);
         assert_same(&found.jobs[0].job, &stored(&plain));
-        // A finished job's payload stays on disk, but for one that repeats.
+        // A finished job's payload stays on disk unless the job repeats.
         let on_disk = Job { result: Blob::OnDisk, ..stored(&full) };
         assert_same(&found.jobs[1].job, &on_disk);
         assert!(found.jobs.iter().all(|row| &*row.queue == "mail"));
@@ -101,7 +101,7 @@ fn every_kind_of_row_comes_back() {
     });
 }
 
-/// One of each kind, ascending.
+/// Returns one `End` of each kind, in ascending order.
 fn ends() -> Vec<End> {
     let kinds = [
         Ending::Met,
@@ -234,7 +234,7 @@ fn payloads_and_results_of_several_jobs_come_in_order() {
         let all = [Some(bytes("out")), None, Some(bytes("in")), None];
         assert_eq!(read(store, 9), all);
         assert_eq!(read(store, 2), all[..2]);
-        // Whether or not all were taken, the next turn is stored.
+        // The next turn is stored whether or not the read consumed all rows.
         commit(store, vec![fresh(&plain_job(5))]).unwrap();
         assert_eq!(read(store, 9), all);
     });

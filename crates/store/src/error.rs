@@ -1,4 +1,4 @@
-//! What can go wrong with the file. Every text says what was tried, on which file, and what to do about it.
+//! Storage errors. Each message names the operation, the file and the fix.
 
 use rusqlite::ErrorCode;
 use rusqlite::ffi::SQLITE_IOERR_SHMSIZE;
@@ -6,65 +6,59 @@ use std::error::Error;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The program whose commands see to the data file: this one.
+/// Returns the name of the current program, for the commands that messages suggest.
 #[must_use]
 pub fn program() -> &'static str {
     let name = std::env::current_exe().ok().and_then(|path| Some(path.file_stem()?.to_owned()));
     if name.is_some_and(|name| name == "onceover") { "onceover" } else { "onceoverd" }
 }
 
-/// A failure of the store. `operation` completes "cannot …", as in `write to`.
+/// A storage error. `operation` is the verb that follows "cannot" in the message, such as `write to`.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// No space.
+    /// The disk is full.
     #[error("cannot {operation} {file}: the disk is full. Free some disk space and try again.", file = .file.display())]
     Full {
-        /// What was tried.
+        /// The verb for the message, such as `write to`.
         operation: &'static str,
-        /// On which file.
         file: PathBuf,
     },
-    /// Another program holds SQLite's lock for longer than the store waits.
+    /// Another program held SQLite's lock for longer than the busy timeout.
     #[error(
         "cannot {operation} {file}: the database is locked by another program, such as DB Browser with uncommitted \
          changes. Click Write Changes in that program or close it, then try again.",
         file = .file.display()
     )]
     Busy {
-        /// What was tried.
+        /// The verb for the message, such as `write to`.
         operation: &'static str,
-        /// On which file.
         file: PathBuf,
     },
-    /// Another broker runs with this file.
+    /// Another broker is using this file.
     #[error(
         "cannot open {file}: another broker{holder} is using it and holds the lock {lock}. Stop that broker, or \
          choose another data folder.",
         file = .file.display(), lock = .lock.display(), holder = .process.map(|id| format!(" (process {id})")).unwrap_or_default()
     )]
     InUse {
-        /// The database.
         file: PathBuf,
-        /// The file whose lock says so.
         lock: PathBuf,
-        /// The process that holds it, where it can be told.
+        /// The ID of the process that holds the lock, if known.
         process: Option<u32>,
     },
-    /// The file is damaged, or a row in it cannot be true.
+    /// The file is corrupt, or contains an invalid row.
     #[error(
         "cannot {operation} {file}: {what}. Restore a backup with `{program} restore FILE`, or start with empty \
          queues with `{program} reset`. Both commands keep the old file.",
         file = .file.display(), program = program()
     )]
     Corrupt {
-        /// What was tried.
         operation: &'static str,
-        /// On which file.
         file: PathBuf,
-        /// What is wrong; for a row, its table and number.
+        /// Describes the problem. For a row, includes its table and number.
         what: String,
     },
-    /// The parts of the file do not fit together, as in a copy that was made while somebody wrote it.
+    /// The file is inconsistent, for example because it was copied during a write.
     #[error(
         "cannot open {file}: the database is corrupt, or was copied without its -wal file while a broker was running \
          ({what}). Restore another backup with `{program} restore FILE`, or start with empty queues with `{program} \
@@ -72,87 +66,80 @@ pub enum StoreError {
         file = .file.display(), program = program()
     )]
     Torn {
-        /// The database.
         file: PathBuf,
-        /// The first fault that was found.
+        /// The first problem found.
         what: String,
     },
-    /// A newer version wrote it.
+    /// A newer version of Onceover wrote the file.
     #[error(
         "cannot open {file}: it was written by a newer version of Onceover in format {found}, and this version \
          supports formats up to {known}. Upgrade Onceover, or choose another data folder. The file was not changed.",
         file = .file.display()
     )]
     NewerSchema {
-        /// The database.
         file: PathBuf,
-        /// Its format.
+        /// The file's format version.
         found: u32,
-        /// The newest format this program knows.
+        /// The newest format version that this program supports.
         known: u32,
     },
-    /// Something lies where a new file was requested.
+    /// The path for a new file already exists.
     #[error("{file} already exists and was not overwritten. Choose another name.", file = .file.display())]
     Exists {
-        /// What lies there.
+        /// The requested target.
         file: PathBuf,
     },
-    /// There is nothing to copy.
+    /// The file to copy is missing or empty.
     #[error("{file} is missing or empty.", file = .file.display())]
     Missing {
-        /// Where it should be.
+        /// The database or backup to copy from.
         file: PathBuf,
     },
-    /// The data file cannot take its own place.
+    /// The backup to restore is the current database.
     #[error("{file} is the current database. Specify a backup file instead.", file = .file.display())]
     Itself {
-        /// The data file.
+        /// The database, not the path given for the backup.
         file: PathBuf,
     },
-    /// Some other program wrote it.
+    /// Another program wrote the file.
     #[error("cannot open {file}: {what}. Choose another file or data folder. The file was not changed.", file = .file.display())]
     NotOurs {
         file: PathBuf,
-        /// What it is instead.
+        /// Describes what was found instead.
         what: String,
     },
-    /// bunqueue wrote it.
+    /// The file is a bunqueue database.
     #[error(
         "cannot open {file}: it is a bunqueue database. Choose another file or data folder, then import it with \
          `{program} import {file}`. The file was not changed.", program = program(),
         file = .file.display()
     )]
     ForeignBunqueue { file: PathBuf },
-    /// The file no longer lies under its name, and what does must not be touched.
+    /// The open database is no longer at its path, and any file there must not be modified.
     #[error("cannot {operation} {file}: {what}", file = .file.display())]
     Displaced {
-        /// What was tried.
         operation: &'static str,
-        /// On which file.
         file: PathBuf,
-        /// What became of it, and what to do.
+        /// Describes what happened and how to fix it.
         what: &'static str,
     },
-    /// The file or its folder may not be written.
+    /// The file or its folder is not writable.
     #[error(
         "cannot {operation} {file}: permission denied. Give the current user read and write access to the file and \
          its folder, or choose another data folder.",
         file = .file.display()
     )]
     ReadOnly {
-        /// What was tried.
+        /// The verb for the message, such as `write to`.
         operation: &'static str,
-        /// On which file.
         file: PathBuf,
     },
-    /// Anything else the operating system or SQLite refuses.
+    /// Any other operating system or SQLite error.
     #[error("cannot {operation} {file}: {source}. Check the disk and the folder, then try again.", file = .file.display())]
     Io {
-        /// What was tried.
         operation: &'static str,
-        /// On which file.
         file: PathBuf,
-        /// The cause.
+        /// The underlying I/O or SQLite error.
         source: Box<dyn Error + Send + Sync>,
     },
 }
@@ -171,7 +158,7 @@ impl StoreError {
 
     pub(crate) fn from_sqlite(operation: &'static str, file: &Path, source: rusqlite::Error) -> StoreError {
         let file = file.to_owned();
-        // SQLite reports no cause if it cannot write the log's index, which it does only to allocate disk space.
+        // SQLite reports no cause if it cannot write the WAL index, which it does only to allocate disk space.
         let is_index_full = source.sqlite_error().is_some_and(|error| error.extended_code == SQLITE_IOERR_SHMSIZE);
         match source.sqlite_error_code() {
             _ if is_index_full => StoreError::Full { operation, file },
@@ -180,7 +167,7 @@ impl StoreError {
             Some(ErrorCode::ReadOnly | ErrorCode::PermissionDenied | ErrorCode::AuthorizationForStatementDenied) => {
                 StoreError::ReadOnly { operation, file }
             }
-            // A constraint fails when a row is already there that the engine knows nothing of: somebody else wrote it.
+            // A constraint fails if a row exists that the engine does not know about, which means that another program wrote it.
             Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::ConstraintViolation) => {
                 StoreError::Corrupt { operation, file, what: source.to_string() }
             }

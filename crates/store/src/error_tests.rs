@@ -1,4 +1,4 @@
-//! Which causes become which failures, and that every text is complete.
+//! Tests how causes map to errors, and that every message is complete.
 
 use super::StoreError;
 use rusqlite::ffi;

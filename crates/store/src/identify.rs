@@ -1,5 +1,5 @@
-//! Finds out what lies at a path without changing it. Only the first bytes are read, and of another program's SQLite
-//! file the list of tables, in SQLite's immutable mode, which takes no lock, writes nothing and leaves no files behind.
+//! Identifies the file at a path without changing it. Reads the header and, for another program's SQLite database, the table names. That
+//! uses SQLite's immutable mode, which takes no lock, writes nothing and creates no files.
 
 use crate::error::StoreError;
 use crate::lock_file::beside;
@@ -17,25 +17,25 @@ const WRITE_MODE_AT: usize = 18;
 const FORMAT_AT: usize = 60;
 const APPLICATION_AT: usize = 68;
 
-/// Tables that bunqueue's files have in all versions. All three are needed: many programs have `jobs` and `migrations`.
+/// Tables that exist in every version of a bunqueue database. All three must match: many programs have `jobs` and `migrations`.
 const BUNQUEUE_TABLES: [&str; 3] = ["jobs", "migrations", "job_results"];
 
-/// How much of another program's write-ahead log is searched: tables are created first, so they stand near its start.
+/// How much of another program's write-ahead log is searched. Tables are created first, so they appear near the start.
 const LOG_BYTES_READ_MAX: u64 = 4 * 1024 * 1024;
 
-/// What a path holds, when it may be used.
+/// The contents of a usable path.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Found {
-    /// Nothing, or an empty file.
+    /// A missing or empty file.
     Nothing,
-    /// A file of ours in a format we know.
+    /// An Onceover database in a supported format.
     Ours,
 }
 
-/// Says what lies at `file`, or why it must not be used.
+/// Identifies `file`, or returns an error that explains why it cannot be used.
 pub(crate) fn identify(file: &Path) -> Result<Found, StoreError> {
-    // Checked before the header is read: another broker that is just starting writes its file first and its log second.
-    // In the other order we could read an empty file, then find the new log and take it for a leftover.
+    // Check this before reading the header, because a broker that is starting writes its database first and its WAL second. In the other
+    // order we could read an empty file, then find the new WAL and mistake it for a leftover.
     let leftovers = refuse_leftovers(file);
     let header = match read_header(file) {
         Ok(header) => header,
@@ -59,7 +59,7 @@ pub(crate) fn identify(file: &Path) -> Result<Found, StoreError> {
     Ok(Found::Ours)
 }
 
-/// Whether the file's header says that it uses a write-ahead log.
+/// Returns whether the file's header indicates WAL mode.
 pub(crate) fn is_in_log_mode(file: &Path) -> bool {
     read_header(file).is_ok_and(|header| header.get(WRITE_MODE_AT) == Some(&2))
 }
@@ -79,9 +79,8 @@ fn number_at(header: &[u8], at: usize) -> u32 {
     u32::from_be_bytes(bytes)
 }
 
-/// For a missing or empty database: refuses a log that lies beside it, which SQLite would play into the new database.
-/// With a `.lock` file there the log is ours, and `set_log_aside` moves it away later. Without one nobody can tell
-/// whose it is.
+/// Rejects a WAL or journal next to a missing or empty database, because SQLite would replay it into the new database. If a `.lock` file
+/// exists, the log is Onceover's and `set_log_aside` moves it later. Otherwise its owner is unknown.
 fn refuse_leftovers(file: &Path) -> Result<(), StoreError> {
     if beside(file, ".lock").exists() {
         return Ok(());
@@ -99,14 +98,14 @@ fn refuse_leftovers(file: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Whether bunqueue's tables are in the file or, when bunqueue was killed or still runs, in its log.
+/// Looks for bunqueue's tables in the file, and in its WAL in case bunqueue was killed or is still running.
 fn is_bunqueue(file: &Path) -> bool {
     table_names(file).is_ok_and(|names| BUNQUEUE_TABLES.iter().all(|table| names.iter().any(|name| name == table)))
         || log_makes_tables(&beside(file, "-wal")).unwrap_or(false)
 }
 
-/// Opens the file for reading, without its log. It must not be open elsewhere in this process: closing it here would
-/// release the locks that SQLite holds there.
+/// Opens the file read-only, ignoring its WAL. The file must not be open elsewhere in this process: closing this connection would release
+/// the other connection's locks.
 pub fn open_alone(file: &Path) -> rusqlite::Result<Connection> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     // In a URI, a relative path would be read as starting at the root.
@@ -130,7 +129,7 @@ fn log_makes_tables(log: &Path) -> io::Result<bool> {
     }))
 }
 
-/// A file name as an SQLite URI; every byte outside a small safe set is written as `%XX`.
+/// Converts a path to an SQLite URI, percent-encoding every byte outside a small safe set.
 pub fn file_uri(file: &Path) -> String {
     let mut uri = String::from("file://");
     let bytes = file.as_os_str().as_encoded_bytes();

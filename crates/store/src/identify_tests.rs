@@ -1,4 +1,4 @@
-//! Files that are not ours are named for what they are, and not touched.
+//! Tests that other programs' files are identified and left unchanged.
 
 use super::{Found, identify};
 use crate::error::StoreError;
@@ -23,7 +23,7 @@ fn contents(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     entries.map(|entry| (entry.file_name().into_string().unwrap(), fs::read(entry.path()).unwrap())).collect()
 }
 
-/// Tries to open `file` and returns the refusal's text, after making sure that nothing in the folder has changed.
+/// Returns the error from opening the database, and asserts that nothing in the folder changed.
 fn refused(folder: &Folder) -> StoreError {
     let before = contents(folder.path());
     let error = SqliteStore::open(&folder.file()).unwrap_err();
@@ -122,7 +122,7 @@ fn a_newer_format_that_is_only_in_the_log_is_refused() {
     Box::new(SqliteStore::open(&folder.file()).unwrap()).close().unwrap();
     let newer = Connection::open(folder.file()).unwrap();
     newer.pragma_update(None, "user_version", NEWEST + 1).unwrap();
-    // A copy of what a kill leaves behind: the header in the main file still shows the old format.
+    // Copy the files as a kill would leave them: the header in the main file still has the old format.
     let killed = Folder::new();
     for suffix in ["", "-wal"] {
         fs::copy(beside(&folder.file(), suffix), beside(&killed.file(), suffix)).unwrap();

@@ -1,8 +1,8 @@
-//! The end of the log of adds, kept in the file from one run of the broker to the next. Its texts are for the broker to read.
+//! Persists the newest entries of the add log across restarts. The entries are opaque to this crate.
 
 use rusqlite::Connection;
 
-/// Puts the texts in the place of those that are there.
+/// Replaces the stored entries.
 pub(crate) fn write(conn: &mut Connection, texts: &[String]) -> rusqlite::Result<()> {
     let all = conn.transaction()?;
     all.execute("DELETE FROM last_adds", [])?;
@@ -12,7 +12,7 @@ pub(crate) fn write(conn: &mut Connection, texts: &[String]) -> rusqlite::Result
     all.commit()
 }
 
-/// Takes the texts out of the file, in their order. A file that has none is not written to.
+/// Removes the entries and returns them in order. Does not write to the file if there are none.
 pub(crate) fn take(conn: &mut Connection) -> rusqlite::Result<Vec<String>> {
     let all = conn.transaction()?;
     let mut select = all.prepare("SELECT entry FROM last_adds ORDER BY number")?;

@@ -1,11 +1,11 @@
-//! The broker's file: the engine's rows written to SQLite and read back at start.
+//! Stores the engine's rows in SQLite and loads them at startup.
 //!
-//! It guarantees that the changes of one `commit` are in the file all together or not at all, that they survive a killed
-//! process from then on, and a power cut when `durable` was requested. It guarantees that a file which is not ours, or which a
-//! newer version wrote, is refused without a byte of it being changed.
+//! Each `commit` is atomic and survives a killed process. A `durable` commit also survives a power failure. A file that another program or
+//! a newer version wrote is rejected without being modified.
 //!
-//! It decides nothing: no query answers a client, there is no secondary index, and uniqueness and order live in the engine.
-//! Only what the engine does not hold is read back: old payloads and results, the history and the import log.
+//! The store makes no decisions: no query serves a client directly, there are no secondary indexes, and the engine enforces uniqueness and
+//! order. After startup, only data that the engine does not keep in memory is read: old payloads and results, the history and the import
+//! log.
 
 pub mod alerts;
 mod backup;
@@ -72,92 +72,90 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-/// Takes one changed row.
+/// Receives one changed row.
 pub type RowSink<'a> = dyn FnMut(Change<'_>) -> Result<(), StoreError> + 'a;
 
-/// Gives all changed rows of a turn to the sink it is called with, and ends early when the sink fails.
+/// Passes all changed rows of a turn to a sink, and stops at the sink's first error.
 pub type RowSource<'a> = dyn FnMut(&mut RowSink<'_>) -> Result<(), StoreError> + 'a;
 
-/// Payloads longer than this are written in pieces of so many bytes, before the commit of the rows that have them.
+/// Longer payloads are written in chunks of this size, before the commit of the rows that refer to them.
 pub const PIECE_BYTES: usize = 128 * 1024;
 
-/// What became of a load in parts.
+/// The outcome of an incremental load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loaded {
-    /// The parts were all there is.
+    /// All rows were loaded.
     Whole,
-    /// Rows were set aside, and others with them that were given already: it has to be read once more.
+    /// Unreadable rows were set aside, with related rows that may already have been returned. The caller must load again.
     SetAside,
 }
 
-/// What is stored of a job beside its row.
+/// A kind of blob that is stored for a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stored {
-    /// What it was added with.
     Payload,
-    /// What its worker returned.
     Result,
 }
 
-/// Where the rows of an engine are kept. One owner, one thread: the core's.
+/// Stores an engine's rows. Only the core's thread uses it.
 pub trait Storage: Send {
-    /// Everything that is stored. Payloads of live jobs are in memory, those of finished jobs and all results stay behind.
+    /// Loads all rows. Payloads of unfinished jobs are read into memory. Payloads of finished jobs and all results stay on disk.
     ///
-    /// A row that cannot be read is set aside in the file, with a remark.
+    /// An unreadable row is moved to the `set_aside` table and reported in a remark.
     ///
     /// # Errors
-    /// `Corrupt` when there are too many of them, and names the first.
+    /// `Corrupt` if too many rows are unreadable. The error names the first one.
     fn load(&mut self) -> Result<Snapshot, StoreError>;
 
-    /// The same in parts, so that a million jobs are not in memory twice, in the order that `Restoring` needs.
+    /// Loads the rows in batches, in the order that `Restoring` needs, so that a million jobs are not in memory twice.
     ///
     /// # Errors
-    /// As `load`.
+    /// Same as `load`.
     fn load_parts(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<Loaded, StoreError> {
         take(self.load()?);
         Ok(Loaded::Whole)
     }
 
-    /// Takes the file for writing, until the next commit or load. Whoever does so before deciding anything has nothing to take
-    /// back when it cannot be had.
+    /// Acquires the write lock until the next commit or load. Call this before changing the engine, so that there is nothing to undo if the
+    /// lock is unavailable.
     ///
     /// # Errors
-    /// `Busy` when another program writes to it, which is not waited for; otherwise as `commit_rows`. Nothing has happened.
+    /// `Busy`, without waiting, if another program is writing. Otherwise the same as `commit_rows`. Nothing has changed.
     fn begin(&mut self) -> Result<(), StoreError> {
         Ok(())
     }
 
-    /// Writes the rows that `rows` gives in one transaction, which survives a power cut when `durable`.
+    /// Writes `rows` in one transaction, which survives a power failure if `durable` is set.
     ///
     /// # Errors
-    /// Nothing of it is stored then, as far as the store can tell: the engine is ahead of the file and must be restored from it.
+    /// As far as the store can tell, nothing was stored. The engine is ahead of the file and must be restored from it.
     fn commit_rows(&mut self, durable: bool, rows: &mut RowSource<'_>) -> Result<(), StoreError>;
 
-    /// Writes what changed in `engine` since `Engine::committed` was called last; the caller calls it again after success.
+    /// Writes the changes since the last call of `Engine::committed`. The caller must call that again on success.
     ///
     /// # Errors
-    /// As `commit_rows`.
+    /// Same as `commit_rows`.
     fn commit(&mut self, engine: &Engine, durable: bool) -> Result<(), StoreError> {
         self.commit_rows(durable && engine.has_changes(), &mut |sink| engine.for_each_change(sink))
     }
 
-    /// Writes the next piece of a payload with the next commit, so that a later one that has the payload need not. Whether all of
-    /// it is written then; at once for one that has no more than [`PIECE_BYTES`]. A payload that nobody else holds any more is
-    /// forgotten, and its pieces deleted.
+    /// Adds the next chunk of a payload to the next commit, so that the job's own commit does not have to write it. Returns whether the
+    /// whole payload is staged, which is immediately true up to [`PIECE_BYTES`]. Once the last reference to a staged payload is dropped,
+    /// its chunks are deleted.
     ///
     /// # Errors
-    /// As `commit_rows`; what is staged is forgotten by the next load.
+    /// Same as `commit_rows`. The next load discards staged chunks.
     fn stage(&mut self, payload: &Payload) -> Result<bool, StoreError>;
 
-    /// Looks, once a second at most, whether the file still lies under its name. Every commit does the same.
+    /// Checks, at most once a second, that the file is still at its path. Every commit makes the same check.
     ///
     /// # Errors
-    /// It does not: a commit would be refused.
+    /// The file is no longer at its path, so a commit would fail.
     fn look(&mut self) -> Result<(), StoreError> {
         Ok(())
     }
 
-    /// How soon `look` is to be called again because it does something in small steps.
+    /// Returns how soon to call `look` again, if it has incremental work in progress.
     fn look_again_in(&self) -> Option<Duration> {
         None
     }
@@ -167,42 +165,42 @@ pub trait Storage: Send {
         None
     }
 
-    /// Writes a whole copy of what is committed to `target`, which must not exist yet. Everybody waits meanwhile; where other
-    /// connections are possible, use [`back_up`].
+    /// Copies the committed data to `target`, which must not exist. This blocks all requests, so use [`back_up`] if a second connection is
+    /// possible.
     ///
     /// # Errors
-    /// There is nothing new at `target`.
+    /// No file was created at `target`.
     fn back_up(&self, target: &Path) -> Result<(), StoreError> {
         Err(StoreError::from_io("write", target, std::io::Error::other("the data is not stored in a file")))
     }
 
-    /// Writes a mark that means nothing, to see whether commits succeed again after one failed.
+    /// Writes a dummy row to test whether commits succeed again after a failure.
     ///
     /// # Errors
-    /// As `commit_rows`.
+    /// Same as `commit_rows`.
     fn try_write(&mut self) -> Result<(), StoreError> {
         Ok(())
     }
 
-    /// What happened to the file that people must know although all goes on, since this was asked last.
+    /// Returns the warnings for the user about nonfatal file problems since the last call.
     fn take_remarks(&mut self) -> Vec<String> {
         Vec::new()
     }
 
-    /// The stored payload of a job, if it has one.
+    /// Reads a job's payload, if it has one.
     ///
     /// # Errors
     /// The file cannot be read.
     fn payload(&self, job: Generation) -> Result<Option<Payload>, StoreError>;
 
-    /// The stored result of a job, if it has one.
+    /// Reads a job's result, if it has one.
     ///
     /// # Errors
     /// The file cannot be read.
     fn result(&self, job: Generation) -> Result<Option<Payload>, StoreError>;
 
-    /// The payloads and results of several jobs, in this order, none where there is none; for less than one by one. `take` says
-    /// whether to go on.
+    /// Passes the requested payloads and results to `take` in order, with `None` for a missing one, until `take` returns false. This is
+    /// faster than reading them one by one.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -223,7 +221,7 @@ pub trait Storage: Send {
         Ok(())
     }
 
-    /// Keeps texts for the next start, in the place of those kept before.
+    /// Saves add log entries for the next start, replacing any saved earlier.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -231,7 +229,7 @@ pub trait Storage: Send {
         Ok(())
     }
 
-    /// Takes out what `keep_adds` kept, in its order.
+    /// Removes the entries that `keep_adds` saved, and returns them in order.
     ///
     /// # Errors
     /// The file cannot be read or written.
@@ -239,15 +237,15 @@ pub trait Storage: Send {
         Ok(Vec::new())
     }
 
-    /// Changes what is kept beside the engine's rows, between two commits. Another program that writes is not waited for.
+    /// Updates the history or the muted alerts between two commits. Does not wait for another program's lock.
     ///
     /// # Errors
-    /// The file cannot be written: nothing has changed.
+    /// The file cannot be written. Nothing has changed.
     fn record(&mut self, _record: Record<'_>) -> Result<(), StoreError> {
         Ok(())
     }
 
-    /// Fills a curve with what is recorded of a queue.
+    /// Fills a chart with a queue's history.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -255,7 +253,7 @@ pub trait Storage: Send {
         Ok(())
     }
 
-    /// The queues of which something is recorded at about this time.
+    /// Returns the queues that have history in approximately this time range.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -263,7 +261,7 @@ pub trait Storage: Send {
         Ok(BTreeSet::new())
     }
 
-    /// The causes of alarms that nobody wants to hear of.
+    /// Returns the muted alert causes.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -298,23 +296,22 @@ pub trait Storage: Send {
     /// Writes changes to the Redis keyspace in one transaction, between two commits of the engine.
     ///
     /// # Errors
-    /// Nothing was stored. `Busy` means that another program holds the lock, which is not waited for.
+    /// Nothing was stored. `Busy` is returned without waiting if another program holds the lock.
     fn commit_keyspace(&mut self, _changes: &[KeyspaceChange]) -> Result<(), StoreError> {
         Err(StoreError::from_io("write to", Path::new("this storage"), std::io::ErrorKind::Unsupported.into()))
     }
 
-    /// Bytes on disk, with what is not yet checkpointed into the main file.
+    /// Returns the size on disk, including the WAL.
     fn file_bytes(&self) -> u64;
 
-    /// Checkpoints everything into the one main file and lets go of it. Dropping the store does the same, without a word about
-    /// failures; nothing that was committed is lost either way.
+    /// Checkpoints the WAL and closes the file. Dropping the store does the same but ignores errors. Committed data is safe either way.
     ///
     /// # Errors
     /// The file cannot be written.
     fn close(self: Box<Self>) -> Result<(), StoreError>;
 }
 
-/// For an owner that changes from one storage to another while it runs.
+/// Lets the owner switch to another storage at run time.
 impl Storage for Box<dyn Storage> {
     fn load(&mut self) -> Result<Snapshot, StoreError> {
         (**self).load()

@@ -1,7 +1,7 @@
-//! All rows, read once at start.
+//! Loads all rows at startup.
 //!
-//! A row that cannot be read is returned as a fault that names table and row: a job is never left out without a word. Whether
-//! the rows fit together is for the engine to judge.
+//! An unreadable row is returned as a fault that names its table and row, so no job is dropped silently. The engine checks that the rows
+//! are consistent with each other.
 
 mod cells;
 mod taken;
@@ -29,8 +29,7 @@ use std::path::Path;
 use std::sync::Arc;
 use taken::{DeliveredList, TAKEN_LISTS, delivered_list};
 
-/// A payload is read only for jobs that may still be delivered, or whose next run needs it; of others it is enough to know
-/// that it is there.
+/// Reads the payload only if the job may still be delivered or its next run needs it. For other jobs, it only checks that a payload exists.
 const JOBS: &str = "
 SELECT generation, id, created_at_ms, payload_fingerprint, spec, has_custom_id, dedup_key,
     state, started_at_ms, completed_at_ms, last_heartbeat_at_ms, progress, extra, failed_attempts, stalls, priority, lifo,
@@ -43,8 +42,8 @@ SELECT generation, id, created_at_ms, payload_fingerprint, spec, has_custom_id, 
 FROM jobs LEFT JOIN job_states USING (generation) LEFT JOIN results USING (generation)
 ORDER BY generation";
 
-/// States of jobs that have disappeared from the file, which only another program can have done. Looked for at a start only: a
-/// change of a job writes a row of its own, and does not notice that the other one is gone.
+/// Finds state rows whose job is missing, which only another program can cause. This is checked only at startup: a job update writes its
+/// state row without noticing that the job row is gone.
 const STRAYS: &str = "
 SELECT generation FROM job_states WHERE generation NOT IN (SELECT generation FROM jobs) ORDER BY generation";
 
@@ -74,15 +73,15 @@ const COMPLETED_IDS: &str = "SELECT generation, id FROM completed_ids ORDER BY g
 const SCHEDULES: &str = "
 SELECT number, name, next_run_at_ms, executions, last_run, rule, payload FROM schedules ORDER BY number";
 
-/// Columns of a job's state behind the first.
+/// The number of `job_states` columns after `state`.
 const STATE_COLUMNS_LEFT: usize = 10;
 
 const READ: &str = "read";
 
-/// Rows of one part.
+/// Rows per batch.
 const PART: usize = 1_024;
 
-/// Reads everything, in one read transaction: settings first, then jobs, then keys. Returns what of it cannot be read.
+/// Reads settings, then jobs, then keys, in one transaction. Returns the unreadable rows.
 pub(crate) fn load(
     conn: &mut Connection,
     file: &Path,
@@ -130,7 +129,7 @@ pub(crate) fn load(
     Ok(faults)
 }
 
-/// All rows of a small table.
+/// Reads all rows of a small table.
 fn rows<T>(
     conn: &Connection,
     file: &Path,
@@ -174,7 +173,7 @@ fn in_parts<T>(
     Ok(())
 }
 
-/// A job, and the key that its row tells of.
+/// Reads a job, and its key if that is stored in the job's row.
 fn job(
     cells: &mut Cells<'_, '_>,
     taken: &HashMap<Generation, Timestamp>,
@@ -229,7 +228,7 @@ fn job(
     Ok((JobRow { job, queue }, key))
 }
 
-/// The last columns of a job, which tell of its payload.
+/// Reads the payload columns, which come last in a job's row.
 fn payload(cells: &mut Cells<'_, '_>, conn: &Connection, job: Generation, pieces: &mut Pieces) -> Result<Blob, String> {
     let (has_payload, payload) = (cells.take("has_payload")?, cells.value("payload")?);
     if let Some(number) = cells.take("in_pieces")? {
@@ -244,7 +243,7 @@ fn payload(cells: &mut Cells<'_, '_>, conn: &Connection, job: Generation, pieces
     }
 }
 
-/// The columns of `job_states`, which are NULL when the job waits as it was added, or runs since it was `taken`.
+/// Reads the `job_states` columns. They are NULL if the job is unchanged since it was added, or has been active since `taken`.
 fn job_state(cells: &mut Cells<'_, '_>, taken: Option<&Timestamp>, job: &mut Job) -> Result<(), String> {
     let Some(state) = cells.state()? else {
         cells.next += STATE_COLUMNS_LEFT;
@@ -372,7 +371,7 @@ fn end(cells: &mut Cells<'_, '_>, names: &mut Names) -> Result<EndRow, String> {
     Ok(EndRow { job, dependency, end: End { number, queue, ending } })
 }
 
-/// 0 when the engine has not reserved any numbers yet.
+/// Returns 0 if the engine has not reserved any numbers yet.
 fn reserved(conn: &Connection, file: &Path) -> Result<u64, StoreError> {
     let query = format!("SELECT name, value FROM meta WHERE name = '{RESERVED}'");
     let mut faults = Vec::new();
@@ -380,7 +379,7 @@ fn reserved(conn: &Connection, file: &Path) -> Result<u64, StoreError> {
         cells.take::<Arc<str>>("name")?;
         cells.number("value")
     })?;
-    // Without it numbers would be given out a second time.
+    // Without this row, numbers would be reused.
     if let Some(Fault { table, name, why, .. }) = faults.first() {
         let what = format!("table {table}, row {name}: {why}");
         return Err(StoreError::Corrupt { operation: READ, file: file.to_owned(), what });
@@ -388,7 +387,7 @@ fn reserved(conn: &Connection, file: &Path) -> Result<u64, StoreError> {
     Ok(found.first().copied().unwrap_or(0))
 }
 
-/// Names of queues, each of them once in memory however many jobs carry it.
+/// Interns queue names, so that all jobs of a queue share one string.
 #[derive(Default)]
 struct Names {
     known: HashSet<Arc<str>>,
@@ -405,10 +404,10 @@ impl Names {
     }
 }
 
-/// Most kinds of requests that are remembered while rows are read.
+/// The most job specs cached during a load.
 const SPECS_MAX: usize = 4_096;
 
-/// Requests by their text: most jobs of a queue have the same one, and it is read once.
+/// Caches job specs by their JSON. Most jobs of a queue have the same spec, so it is parsed once.
 #[derive(Default)]
 struct Specs {
     known: HashMap<String, Arc<JobSpec>>,

@@ -1,4 +1,4 @@
-//! A row that cannot be read is set aside, and named, and so is what is wrong with it.
+//! Tests that an unreadable row is set aside, and reported with its name and problem.
 
 use crate::samples::{Folder, fresh, full_job, full_key, put_key, settings};
 use crate::{SqliteStore, Storage, StoreError};
@@ -6,7 +6,7 @@ use onceover_engine::model::ids::Generation;
 use onceover_engine::model::rows::Change;
 use rusqlite::Connection;
 
-/// A store with one row of each kind, damaged behind its back.
+/// Creates a store with one row of each kind, then runs the SQL in `damage` on its file.
 fn damaged(folder: &Folder, damage: &str) -> SqliteStore {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     let (job, entry, queue) = (full_job(7), full_key(8, 7), settings());
@@ -24,13 +24,13 @@ fn damaged(folder: &Folder, damage: &str) -> SqliteStore {
     store
 }
 
-/// How many rows of each kind are loaded: jobs, keys, queues, completed ids.
+/// Returns the number of loaded jobs, keys, queues and completed IDs.
 fn sizes(store: &mut SqliteStore) -> [usize; 4] {
     let found = store.load().unwrap();
     [found.jobs.len(), found.keys.len(), found.queues.len(), found.completed_ids.len()]
 }
 
-/// What is told about the damaged row, which is set aside; nothing more is told at the next start.
+/// Returns the warning about the damaged row, and asserts that the next start does not repeat it.
 fn fault_after(damage: &str) -> String {
     let folder = Folder::new();
     let mut store = damaged(&folder, damage);

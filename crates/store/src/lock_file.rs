@@ -1,7 +1,7 @@
-//! One broker per file: a lock on `<file>.lock` beside the database, held while the store lives.
+//! Allows one broker per database, by locking `<file>.lock` for the lifetime of the store.
 //!
-//! The operating system lets go of it when the process ends, however it ends, so nothing is ever left locked. The lock file
-//! itself stays: removing it would let a third process lock a new file of that name while a second holds the old one.
+//! The operating system releases the lock however the process exits, so there are no stale locks. The lock file is never deleted: that
+//! would let a third process lock a new file with the same name while a second process holds the old one.
 
 use crate::error::StoreError;
 use std::fs::{File, OpenOptions, TryLockError};
@@ -10,20 +10,20 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-/// How often a lock is tried again that may be held by a mere check of it, and how long each check may take.
+/// The number of retries, and the delay between them, for a lock that another process may only be probing.
 const LOOKED_AT_MAX: usize = 5;
 const LOOK_TAKES: Duration = Duration::from_millis(10);
 
-/// Held until it is dropped.
+/// An exclusive lock that is released on drop.
 #[derive(Debug)]
 pub(crate) struct FileLock {
-    /// Held open: the open file is the lock.
+    /// The lock lasts as long as this file is open.
     held: File,
     path: PathBuf,
 }
 
 impl FileLock {
-    /// Takes the lock that belongs to `database`, or says who has it.
+    /// Acquires the lock for `database`, or returns an error that names the holder.
     pub(crate) fn take(database: &Path) -> Result<FileLock, StoreError> {
         let path = beside(database, ".lock");
         let failed = |cause| StoreError::from_io("lock", &path, cause);
@@ -42,13 +42,13 @@ impl FileLock {
         }
     }
 
-    /// Whether somebody has the lock that belongs to `database`. Nothing is made or changed.
+    /// Returns whether the lock for `database` is held, without creating or changing any file.
     pub(crate) fn is_held(database: &Path) -> bool {
         let found = File::open(beside(database, ".lock"));
         found.is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
     }
 
-    /// Whether others would find this lock: its file may have been deleted together with the database.
+    /// Returns whether the lock file is still at its path. It may have been deleted together with the database.
     pub(crate) fn is_in_place(&self) -> bool {
         #[cfg(unix)]
         {
@@ -70,7 +70,7 @@ impl Drop for FileLock {
     }
 }
 
-/// Tries again for a moment: [`FileLock::is_held`] may be looking.
+/// Retries briefly, because [`FileLock::is_held`] may be probing the lock.
 fn try_lock(file: &File) -> Result<(), TryLockError> {
     for _ in 0..LOOKED_AT_MAX {
         match file.try_lock() {
@@ -86,14 +86,14 @@ fn write_holder(file: &mut File) -> std::io::Result<()> {
     writeln!(file, "{}", std::process::id())
 }
 
-/// Only a hint for the error's text: where a locked file cannot be read, or was just emptied, the text does without.
+/// Reads the holder's process ID for the error message. Returns `None` if the locked file is unreadable or was just truncated.
 fn read_holder(file: &mut File) -> Option<u32> {
     let mut text = String::new();
     file.take(32).read_to_string(&mut text).ok()?;
     text.trim().parse().ok()
 }
 
-/// The path of a companion of `database`: its whole name with `suffix` behind it.
+/// Appends `suffix` to the full file name of `database`.
 #[must_use]
 pub fn beside(database: &Path, suffix: &str) -> PathBuf {
     let mut name = database.as_os_str().to_owned();
@@ -101,7 +101,7 @@ pub fn beside(database: &Path, suffix: &str) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// Options that create files which nobody else may read: payloads are none of the other accounts' business.
+/// Returns options that create files which only the current user can read, to keep payloads private.
 pub(crate) fn private() -> OpenOptions {
     let mut options = OpenOptions::new();
     #[cfg(unix)]

@@ -33,7 +33,6 @@ pub struct MemoryStore {
 }
 
 impl MemoryStore {
-    /// Creates an empty database.
     ///
     /// # Errors
     /// The system is out of memory.

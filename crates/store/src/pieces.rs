@@ -1,9 +1,8 @@
-//! Long payloads, written in pieces with the commits before that of the job that has them.
+//! Writes large payloads in chunks (pieces), over several commits before the job's own.
 //!
-//! A payload of 10 MiB is 2,500 pages, for which everybody would wait. In pieces, others have their turns in between, and the
-//! job's row has the number of its payload instead of the bytes. What no row refers to is deleted, a piece with each commit:
-//! payloads of jobs that are gone, of adds that came to nothing, and of a process that ended in the middle. Only jobs as they
-//! are added have payloads in pieces; results, changed data and schedules are written whole.
+//! Writing a 10 MiB payload (2,500 pages) at once would block all clients. With chunks, other turns run in between, and the job's row
+//! stores a payload number instead of the bytes. Each commit deletes one unreferenced chunk, left by a deleted job, an add that created no
+//! job, or an interrupted process. Only the payloads of new jobs are chunked. Results, updated payloads and schedules are written whole.
 
 use crate::PIECE_BYTES;
 use onceover_engine::model::ids::Generation;
@@ -20,25 +19,25 @@ const READ_PIECES: &str = "SELECT length, bytes FROM pieces WHERE number = ?1 OR
 const DELETE_PIECE: &str = "
 DELETE FROM pieces WHERE number = ?1 AND place = (SELECT max(place) FROM pieces WHERE number = ?1)";
 
-/// What is known of payloads in pieces. Made anew by every load, so that nothing of a failed commit stays.
+/// Tracks chunked payloads. Every load rebuilds it, which discards the state of a failed commit.
 #[derive(Debug, Default)]
 pub(crate) struct Pieces {
-    /// The last number given.
+    /// The last payload number assigned.
     last: i64,
-    /// Those that no row refers to yet.
+    /// Payloads that no row refers to yet.
     staged: Vec<Staged>,
-    /// Those of jobs.
+    /// Payload numbers by job.
     of: HashMap<Generation, i64>,
-    /// Numbers of those that nobody needs.
+    /// The numbers of payloads to delete.
     garbage: Vec<i64>,
 }
 
 #[derive(Debug)]
 struct Staged {
-    /// Known by its address, which no other payload has as long as this one stands here.
+    /// Identifies the payload by its address, which cannot be reused while this weak reference exists.
     payload: Weak<[u8]>,
     number: i64,
-    /// Bytes that are in the file.
+    /// Bytes written so far.
     written: usize,
 }
 
@@ -48,13 +47,13 @@ impl Staged {
     }
 }
 
-/// Whether both are the same payload, not only the same bytes.
+/// Compares payloads by address, not by content.
 pub(crate) fn is(known: &Weak<[u8]>, payload: &Payload) -> bool {
     std::ptr::addr_eq(known.as_ptr(), Arc::as_ptr(payload))
 }
 
 impl Pieces {
-    /// Writes the next piece. Whether that was the last, or all of it was there already.
+    /// Writes the next chunk, if any. Returns whether the whole payload has been written.
     pub(crate) fn stage(&mut self, conn: &Connection, payload: &Payload) -> rusqlite::Result<bool> {
         let at = self.staged.iter().position(|staged| staged.is(payload)).unwrap_or_else(|| {
             self.last += 1;
@@ -73,7 +72,7 @@ impl Pieces {
         Ok(*written == payload.len())
     }
 
-    /// What the new row of a job has for its payload.
+    /// Returns the `payload` column for a new job: the payload number if it is fully staged, otherwise its bytes or NULL.
     pub(crate) fn bind<'b>(&mut self, job: Generation, data: &'b Blob) -> ToSqlOutput<'b> {
         let payload = match data {
             Blob::InMemory(payload) => payload,
@@ -90,14 +89,14 @@ impl Pieces {
         }
     }
 
-    /// The job's row is gone, or has other bytes.
+    /// Marks a job's chunks for deletion, after the job was deleted or its payload changed.
     pub(crate) fn leave(&mut self, job: Generation) {
         if !self.of.is_empty() {
             self.garbage.extend(self.of.remove(&job));
         }
     }
 
-    /// Deletes a piece of what nobody needs, if there is any.
+    /// Deletes one unreferenced chunk, if there is one.
     pub(crate) fn sweep(&mut self, conn: &Connection) -> rusqlite::Result<()> {
         if !self.staged.is_empty() {
             let dropped = self.staged.extract_if(.., |staged| staged.payload.strong_count() == 0);
@@ -111,19 +110,19 @@ impl Pieces {
         Ok(())
     }
 
-    /// Before the jobs are read. Numbers go on from anywhere, so that none is given twice: a row that was set aside, or a damaged
-    /// one, may name a number that the table does not know any more.
+    /// Resets the state before jobs are loaded. Numbering starts at a random value to avoid reuse: a damaged or set-aside row may refer to
+    /// a number that is no longer in the table.
     pub(crate) fn begin_load(&mut self) {
         let anywhere = RandomState::new().build_hasher().finish() >> 2;
         *self = Pieces { last: anywhere.cast_signed(), ..Pieces::default() };
     }
 
-    /// A job that was read refers to a payload in pieces.
+    /// Records that a loaded job refers to a chunked payload.
     pub(crate) fn refers(&mut self, job: Generation, number: i64) {
         self.of.insert(job, number);
     }
 
-    /// After the jobs were read: the others are needed by nobody.
+    /// Marks the payloads that no loaded job refers to for deletion.
     pub(crate) fn end_load(&mut self, conn: &Connection) -> rusqlite::Result<()> {
         let mut numbers = conn.prepare("SELECT DISTINCT number FROM pieces")?;
         let needed: HashSet<i64> = self.of.values().copied().collect();
@@ -150,7 +149,7 @@ pub(crate) fn read(conn: &Connection, number: i64) -> rusqlite::Result<Payload> 
     Ok(bytes.into())
 }
 
-/// The payload that a cell has or refers to.
+/// Reads a payload that is stored inline or referenced by number.
 pub(crate) fn payload_of(conn: &Connection, cell: ValueRef<'_>) -> rusqlite::Result<Payload> {
     match cell {
         ValueRef::Integer(number) => read(conn, number),
@@ -158,7 +157,7 @@ pub(crate) fn payload_of(conn: &Connection, cell: ValueRef<'_>) -> rusqlite::Res
     }
 }
 
-/// The payload or result that a statement finds for a job.
+/// Runs a query for a job's payload or result.
 pub(crate) fn blob_of(
     conn: &Connection,
     statement: &mut rusqlite::CachedStatement<'_>,

@@ -1,4 +1,4 @@
-//! A payload in pieces is the job's as if it stood in its row, and nothing of one that nobody needs stays.
+//! Tests that a chunked payload behaves like an inline one, and that unreferenced chunks are deleted.
 
 use super::*;
 use crate::samples::{Folder, again, bytes, fresh, plain_job};
@@ -11,7 +11,7 @@ struct Stage {
     store: SqliteStore,
 }
 
-/// Three pieces, the last one short.
+/// Returns a payload of three chunks, the last of which is short.
 fn long(fill: u8) -> Payload {
     let bytes: Vec<u8> = (0..2 * PIECE_BYTES + 7).map(|at| fill ^ (at / 1_000) as u8).collect();
     bytes.into()
@@ -38,13 +38,13 @@ impl Stage {
         assert_eq!(whole, [false, false, true, true], "one piece at a time");
     }
 
-    /// Adds the job with its payload in pieces.
+    /// Adds a job with a chunked payload.
     fn add(&mut self, key: u64, data: &Payload) {
         self.stage(data);
         self.commit(vec![fresh(&job(key, data))]).unwrap();
     }
 
-    /// The next start, whatever the one before had in mind.
+    /// Simulates a restart, which discards all in-memory state.
     fn reopen(self) -> Stage {
         let Stage { folder, store } = self;
         drop(store);
@@ -65,7 +65,7 @@ impl Stage {
         self.read("SELECT count(*) FROM jobs WHERE typeof(payload) = 'integer'")
     }
 
-    /// Payloads of the jobs after a start.
+    /// Loads the jobs and returns their payloads.
     fn loaded(&mut self) -> Vec<(u64, Blob)> {
         self.store.load().unwrap().jobs.into_iter().map(|row| (row.job.key.0, row.job.data)).collect()
     }
@@ -170,7 +170,7 @@ fn a_failed_commit_takes_its_references_back() {
     stage.add(1, &kept);
     stage.stage(&data);
     let gone = Change::DeleteJob { key: Generation(1), keep_result: false };
-    // The same generation twice cannot be written.
+    // Inserting the same generation twice fails.
     let failed = stage.commit(vec![gone, fresh(&job(2, &data)), fresh(&job(2, &data))]);
     assert!(failed.is_err());
     assert!(matches!(&stage.loaded()[..], [(1, Blob::InMemory(bytes))] if *bytes == kept));
@@ -261,7 +261,7 @@ fn a_file_that_is_written_anew_between_two_pieces_has_both() {
     assert!(!stage.store.stage(&data).unwrap());
     stage.commit(Vec::new()).unwrap();
     std::fs::remove_file(stage.folder.file()).unwrap();
-    // A stage looks once a second at most; this does the same at once.
+    // `stage` checks the path at most once a second, so force the check.
     stage.store.leave_in_place().unwrap();
     assert!(!stage.store.stage(&data).unwrap());
     assert!(stage.store.stage(&data).unwrap());

@@ -1,9 +1,9 @@
-//! Whether an open database still lies under its name.
+//! Detects whether an open database is still at its path.
 //!
-//! SQLite goes on writing into a file that was deleted, renamed or replaced, and all of it would be gone at the next start
-//! without a word. So the name is compared with the open file, and the names of its two companions with what lay there: once a
-//! second, and at once when the file or its log has no name left, which every commit checks. On Windows an open database can
-//! be neither deleted nor renamed, so there is nothing to compare.
+//! SQLite keeps writing to a file that was deleted, renamed or replaced, and that data would be silently lost at the next start. So the
+//! database, `-wal` and `-shm` paths are compared with the files that were opened. This happens once a second, and immediately if the
+//! database or its WAL has been unlinked, which every commit checks. On Windows an open database cannot be deleted or renamed, so there is
+//! nothing to compare.
 
 use crate::lock_file::beside;
 use std::fs::{self, File};
@@ -11,28 +11,27 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// How often the names are looked up.
+/// How often the paths are checked.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// How a file stands to its name.
+/// The status of an open database relative to its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
-    /// All is as it was.
     InPlace,
-    /// It lies there, but its log or the log's index was deleted. Another one may lie in its place: SQLite tools make it.
+    /// The database is in place, but its WAL or WAL index was deleted. An SQLite tool may have created a new one since.
     CompanionGone,
-    /// It has no name any more, and nothing lies in its place.
+    /// The database was unlinked, and its path is unused.
     Deleted,
-    /// It has no name any more, and another file lies in its place.
+    /// The database was unlinked, and another file is at its path.
     Replaced,
-    /// It lies elsewhere.
+    /// The database is now at another path.
     Moved,
 }
 
-/// The names of an open database, and what lay there when it was opened.
+/// The paths of an open database, and the identities of the files at those paths when it was opened.
 #[derive(Debug)]
 pub(crate) struct Place {
-    /// Closed after the connection: to close it earlier would let go of SQLite's locks, which belong to the process.
+    /// Must be closed after the connection. Closing it earlier would release SQLite's locks, which are per process.
     held: File,
     log: Option<File>,
     file: PathBuf,
@@ -47,7 +46,7 @@ pub(crate) struct Place {
 type Identity = (u64, u64);
 
 impl Place {
-    /// Takes note of a database that a connection has just read, so that its companions are there.
+    /// Records the file identities. A connection must have read the database first, so that its `-wal` and `-shm` files exist.
     pub(crate) fn note(file: &Path) -> io::Result<Place> {
         let held = File::open(file)?;
         let mut companions = Vec::new();
@@ -62,7 +61,7 @@ impl Place {
         Ok(Place { held, log, file: file.to_owned(), companions, looked, look_every: LOOK_EVERY, is_new: false, last })
     }
 
-    /// The same as a moment ago, or a new look when that is long enough ago or was not good.
+    /// Returns the cached status if it is recent and `InPlace` and no file was unlinked. Otherwise checks again.
     pub(crate) fn look(&mut self) -> io::Result<Standing> {
         let is_named = has_name(&self.held) && self.log.as_ref().is_none_or(has_name);
         if is_named && self.last == Standing::InPlace && self.looked.elapsed() < self.look_every {
@@ -72,12 +71,11 @@ impl Place {
         self.look_now()
     }
 
-    /// Whether the last look was a new one.
+    /// Returns whether the last check bypassed the cache.
     pub(crate) fn was_looked_up(&self) -> bool {
         self.is_new
     }
 
-    /// A new look.
     pub(crate) fn look_now(&mut self) -> io::Result<Standing> {
         self.last = self.standing()?;
         (self.looked, self.is_new) = (Instant::now(), true);
@@ -111,13 +109,13 @@ fn has_name(_: &File) -> bool {
     true
 }
 
-/// What lies at a path; none when nothing does.
+/// Returns the device and inode of the file at `path`, or `None` if it is missing.
 #[cfg(unix)]
 fn identity(path: &Path) -> io::Result<Option<Identity>> {
     use std::os::unix::fs::MetadataExt;
     match fs::metadata(path) {
         Ok(found) => Ok(Some((found.dev(), found.ino()))),
-        // A folder on the way to it may have become a file.
+        // A parent folder may have been replaced by a file.
         Err(cause) if matches!(cause.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(None),
         Err(cause) => Err(cause),
     }
@@ -128,7 +126,7 @@ fn identity(path: &Path) -> io::Result<Option<Identity>> {
     fs::metadata(path).map(|_| None)
 }
 
-/// The open file, and how many names it has; none where that cannot be told.
+/// Returns the identity and link count of an open file, or `None` on platforms that do not provide them.
 #[cfg(unix)]
 fn open_identity(file: &File) -> io::Result<Option<(Identity, u64)>> {
     use std::os::unix::fs::MetadataExt;

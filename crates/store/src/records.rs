@@ -1,7 +1,7 @@
-//! What the file keeps beside the engine's rows: the history of queues, and which alarms are muted.
+//! Stores queue history and muted alerts, which are separate from the engine's rows.
 //!
-//! Each period has a ring of steps. So the table is bounded without anything being deleted by its age, and a clock that is ahead for
-//! a while costs only the steps that are written meanwhile.
+//! Each period is a ring of intervals. This bounds the table without deleting rows by age, so a clock that is temporarily ahead affects
+//! only the intervals written during that time.
 
 use onceover_engine::model::histogram::Histogram;
 use onceover_engine::model::history::{ALL_QUEUES, Counted, Curve, HISTORY_QUEUES_MAX, Period, Tally};
@@ -16,18 +16,18 @@ const COUNT: &str = "SELECT count(*) FROM history WHERE step_ms = ?1 AND slot = 
 const FREE_SLOT: &str = "DELETE FROM history WHERE step_ms = ?1 AND slot = ?2 AND at_ms != ?3";
 const TAKE_LATER: &str = "DELETE FROM history WHERE step_ms = ?1 AND at_ms > ?2 RETURNING *";
 
-/// A change of the records.
+/// A change to the history or the muted alerts.
 #[derive(Clone, Copy, Debug)]
 pub enum Record<'a> {
-    /// These are added to the history.
+    /// Counts to add to the history.
     Counted(&'a [Counted]),
-    /// The clock was set back to `now`: what is dated later goes back with it.
+    /// The clock was set back to `now`. Later history entries are shifted back with it.
     SetBack { now: Timestamp, by: Millis },
-    /// Alarms of this cause are not told any more, or again.
+    /// Mutes or unmutes the alerts with this cause.
     Muted { cause: &'a str, muted: bool },
 }
 
-/// In a transaction of its own.
+/// Applies a change in its own transaction.
 pub(crate) fn write(conn: &Connection, record: Record<'_>) -> Result<()> {
     let all = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
     match record {
@@ -49,7 +49,7 @@ pub(crate) fn write(conn: &Connection, record: Record<'_>) -> Result<()> {
     all.commit()
 }
 
-/// Fills a curve with what is stored of a queue.
+/// Fills a chart with a queue's history.
 pub(crate) fn read(conn: &Connection, queue: &str, curve: &mut Curve) -> Result<()> {
     let all = conn.unchecked_transaction()?;
     for step in 0..curve.tallies.len() {
@@ -58,7 +58,7 @@ pub(crate) fn read(conn: &Connection, queue: &str, curve: &mut Curve) -> Result<
     all.commit()
 }
 
-/// The queues in which something happened at about this time.
+/// Returns the queues that had activity in approximately this time range.
 pub(crate) fn queues(conn: &Connection, from: Timestamp, to: Timestamp) -> Result<BTreeSet<String>> {
     let (period, mut found) = (Period::MONTH, BTreeSet::new());
     let mut select = conn.prepare_cached(QUEUES)?;
@@ -74,7 +74,7 @@ pub(crate) fn muted_alarms(conn: &Connection) -> Result<Vec<String>> {
     conn.prepare_cached("SELECT cause FROM muted_alarms")?.query_map([], |row| row.get(0))?.collect()
 }
 
-/// Length, slot and beginning of the step that a moment lies in.
+/// Returns the length, ring slot and start of the interval that contains `at`.
 fn place(period: Period, at: Timestamp) -> [i64; 3] {
     [period.step.0, at.0.div_euclid(period.step.0).rem_euclid(period.kept()), period.step_of(at).0]
 }
@@ -115,7 +115,7 @@ fn set_back(conn: &Connection, period: Period, now: Timestamp, by: Millis) -> Re
     later.iter().try_for_each(|one| add(conn, period, one))
 }
 
-/// A cell that somebody has spoiled counts as nothing: no curve is worth an error.
+/// Reads an invalid column as zero, because a chart is not worth an error.
 fn tally(row: &Row<'_>) -> Tally {
     let count = |name| row.get::<_, i64>(name).unwrap_or_default().max(0).unsigned_abs();
     let durations = |name| Histogram::from_bytes(row.get_ref(name).ok()?.as_blob().ok()?);

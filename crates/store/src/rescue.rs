@@ -1,11 +1,11 @@
-//! What is done when the file was deleted, renamed or replaced while the broker runs.
+//! Handles a database that is deleted, renamed or replaced while the broker is running.
 //!
-//! A file that was deleted, or whose log was, is written anew from what the connection still holds, because then nothing that
-//! anybody else put there can be harmed. The new one has locks of its own: those of SQLite belong to the process and the file, so
-//! a second connection to the same file would lose them with the first, and a reader would take the log for a left one.
+//! If the database or its WAL was deleted, it is recreated from the open connection, which cannot overwrite anyone else's data. The new
+//! file has its own locks. SQLite's locks are per process and file, so a second connection to the same file would lose them when the first
+//! one closes, and a reader would treat the WAL as abandoned.
 //!
-//! A file that lies elsewhere, or in whose place another one lies, is left alone: commits are refused and the error says what to
-//! do. When the store is closed, nothing that was acknowledged is lost in either case.
+//! If the database was moved or replaced, nothing is modified: commits fail with an error that explains the fix. In both cases, closing the
+//! store preserves all acknowledged data.
 
 use crate::backup::{Draft, copy_whole, free_name, remove};
 use crate::checkpoint::checkpoint;
@@ -26,7 +26,7 @@ const LOG_DELETED: &str = "The database's -wal or -shm file was deleted while th
                            were recreated, and no data was lost.";
 
 impl SqliteStore {
-    /// Before a commit: the file lies under its name, or is written anew there.
+    /// Checks before a commit that the database is at its path, and recreates it if it was deleted.
     pub(crate) fn keep_in_place(&mut self) -> Result<(), StoreError> {
         let standing = self.place.look().map_err(|cause| StoreError::from_io("find", &self.file, cause))?;
         let displaced = |what| StoreError::Displaced { operation: "write to", file: self.file.clone(), what };
@@ -42,11 +42,11 @@ impl SqliteStore {
         }
     }
 
-    /// Before the end: what is only in an open file without a name gets one.
+    /// Saves any data that exists only in an unlinked file, before the store closes.
     pub(crate) fn leave_in_place(&mut self) -> Result<(), StoreError> {
         let standing = self.place.look_now().map_err(|cause| StoreError::from_io("find", &self.file, cause))?;
         match standing {
-            // The log is checkpointed into the file wherever it lies.
+            // The WAL is checkpointed into the file even if the file has moved.
             Standing::InPlace | Standing::Moved => Ok(()),
             Standing::CompanionGone => self.renew_log(),
             Standing::Deleted => self.write_deleted(),
@@ -71,7 +71,7 @@ impl SqliteStore {
     }
 
     fn renew_log(&mut self) -> Result<(), StoreError> {
-        // To copy a large file takes a while; what is only in a log without a name is in the file from now on.
+        // Copying a large file is slow, so first move the data from the unlinked WAL into the database.
         checkpoint(&self.conn);
         self.write_anew(LOG_DELETED)
     }
@@ -82,7 +82,7 @@ impl SqliteStore {
         let lock = if self.lock.is_in_place() { None } else { Some(FileLock::take(&self.file)?) };
         let draft = Draft::beside(&self.file, ".new");
         draft.fill(&self.conn, &self.file)?;
-        // SQLite would play the old file's log into the new one.
+        // SQLite would replay the old WAL into the new database.
         for suffix in ["-wal", "-shm"] {
             remove(&beside(&self.file, suffix)).map_err(failed)?;
         }

@@ -1,4 +1,4 @@
-//! A file that is deleted, renamed or replaced under the store.
+//! Tests deleting, renaming and replacing the file while the store is open.
 
 use crate::lock_file::beside;
 use crate::samples::{Folder, fresh, plain_job};
@@ -12,7 +12,7 @@ fn add(store: &mut SqliteStore, key: u64) -> Result<(), StoreError> {
     store.commit_rows(false, &mut |sink: &mut RowSink<'_>| sink(fresh(&job)))
 }
 
-/// A store with one job, and one more that is committed after `harm` and before the store looks again.
+/// Returns a store with two jobs. The second is committed after `harm` and before the next periodic path check.
 fn harmed(folder: &Folder, harm: impl Fn(&Path)) -> SqliteStore {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     store.place.look_every = Duration::MAX;
@@ -23,7 +23,7 @@ fn harmed(folder: &Folder, harm: impl Fn(&Path)) -> SqliteStore {
     store
 }
 
-/// A store with two jobs in whose file's place another one lies.
+/// Returns a store with two jobs, whose file has been replaced by another.
 fn replaced(folder: &Folder) -> SqliteStore {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, 1).unwrap();
@@ -33,7 +33,7 @@ fn replaced(folder: &Folder) -> SqliteStore {
     store
 }
 
-/// The jobs that the next start finds.
+/// Asserts which jobs the next start loads.
 #[track_caller]
 fn expect_jobs(file: &Path, jobs: u64) {
     let mut store = SqliteStore::open(file).unwrap();
@@ -57,7 +57,7 @@ fn a_deleted_file_is_written_anew() {
         assert!(remarks.len() == 1 && remarks[0].contains("recreated"), "{remarks:?}");
         assert!(matches!(SqliteStore::open(&folder.file()), Err(StoreError::InUse { .. })));
         add(&mut store, 4).unwrap();
-        // As a killed process leaves it.
+        // Copy the files as a killed process would leave them.
         let copy = Folder::new();
         for suffix in ["", "-wal"] {
             fs::copy(beside(&folder.file(), suffix), beside(&copy.file(), suffix)).unwrap();
@@ -82,7 +82,7 @@ fn a_deleted_log_is_begun_anew() {
         let mut store = harmed(&folder, |file| fs::remove_file(beside(file, suffix)).unwrap());
         add(&mut store, 3).unwrap();
         assert_eq!(store.take_remarks().len(), 1);
-        // First of all: to copy the file in this process lets go of the lock.
+        // Check this first, because copying the file in this process releases the lock.
         assert!(beside(&folder.file(), "-shm").exists());
         assert!(!can_lock_all_of_it(&folder.file()), "the lock that keeps others from removing the log is gone");
         let copy = Folder::new();
@@ -93,7 +93,7 @@ fn a_deleted_log_is_begun_anew() {
     }
 }
 
-/// Whether another process could take SQLite's exclusive lock, as it does to remove the log when it is the last reader.
+/// Returns whether another process could take SQLite's exclusive lock, as the last reader does to delete the WAL.
 fn can_lock_all_of_it(file: &Path) -> bool {
     let script =
         "import fcntl, sys; fcntl.lockf(open(sys.argv[1], 'r+b'), fcntl.LOCK_EX | fcntl.LOCK_NB, 510, 0x40000002)";

@@ -1,10 +1,10 @@
-//! Payloads and the secrets of webhooks are none of the other accounts' business, so nobody else may read the files. New ones are
-//! made so; one that was put back by a copy may have other rights.
+//! Keeps the database files private, because they contain payloads and webhook secrets. New files are created private, but a restored copy
+//! may have other permissions.
 
 use crate::lock_file::beside;
 use std::path::Path;
 
-/// Takes the rights of all other accounts away, and says so once.
+/// Removes group and other permissions. Returns a warning if any were removed.
 #[cfg(unix)]
 pub(crate) fn withdraw(file: &Path) -> Option<String> {
     use std::fs::{Permissions, set_permissions};
@@ -28,13 +28,13 @@ pub(crate) fn withdraw(file: &Path) -> Option<String> {
     })
 }
 
-/// Elsewhere a file has the rights of its folder.
+/// Does nothing: on other platforms, a file inherits the permissions of its folder.
 #[cfg(not(unix))]
 pub(crate) fn withdraw(_: &Path) -> Option<String> {
     None
 }
 
-/// Whose a database is, or is to be: an administrator may put one in place for the account that the broker runs under.
+/// Returns the owner of the database, or of its folder if it is missing. An administrator may restore it for the broker's account.
 #[cfg(unix)]
 pub(crate) fn owner(file: &Path) -> Option<(u32, u32)> {
     use std::os::unix::fs::MetadataExt;
@@ -42,7 +42,7 @@ pub(crate) fn owner(file: &Path) -> Option<(u32, u32)> {
     Some((found.uid(), found.gid()))
 }
 
-/// Only an administrator's program can do that, and only there it is needed.
+/// Changes the owner of the files. Only an administrator can do this, and no other user needs to.
 #[cfg(unix)]
 pub(crate) fn give_to(owner: Option<(u32, u32)>, files: &[&Path]) {
     let Some((user, group)) = owner else { return };

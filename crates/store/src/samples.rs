@@ -1,4 +1,4 @@
-//! Rows and folders for tests.
+//! Test fixtures: rows and temporary folders.
 
 use crate::{SimDisk, SqliteStore, Storage};
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
@@ -22,7 +22,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A folder of its own, removed at the end.
+/// A temporary folder that is removed on drop.
 pub(crate) struct Folder(PathBuf);
 
 impl Folder {
@@ -60,7 +60,7 @@ pub(crate) fn bytes(text: &str) -> Payload {
     Payload::from(text.as_bytes())
 }
 
-/// A job with nothing but what every job has.
+/// Returns a job with only the required fields.
 pub(crate) fn plain_job(key: u64) -> Job {
     let spec = JobSpec::new("mail", "send");
     Job {
@@ -91,7 +91,7 @@ pub(crate) fn plain_job(key: u64) -> Job {
     }
 }
 
-/// A job with everything a job can have, failed for good.
+/// Returns a permanently failed job with every optional field set.
 pub(crate) fn full_job(key: u64) -> Job {
     let plain = plain_job(key);
     let follower = Arc::clone(&plain.spec);
@@ -242,7 +242,7 @@ pub(crate) fn full_key(entry: u64, owner: u64) -> KeyEntry {
     }
 }
 
-/// A schedule by the calendar, with everything a schedule can have.
+/// Returns a cron schedule with every optional field set.
 pub(crate) fn full_schedule(number: u64) -> Schedule {
     let rule = Rule {
         name: format!("nightly {number} \u{e9}").into(),
@@ -284,23 +284,22 @@ pub(crate) fn settings() -> QueueSettings {
     QueueSettings { paused: true, stall, limits, dlq, rule: Some(Arc::new(rule)), place: 3 }
 }
 
-/// A job's first row.
+/// Returns the change that inserts a job.
 pub(crate) fn fresh(job: &Job) -> Change<'_> {
     let result = !matches!(job.result, Blob::Absent);
     Change::PutJob { job, queue: "mail", fresh: true, data: true, result, took_key: false, covered_by_list: false }
 }
 
-/// A job's later row.
+/// Returns the change that updates a job.
 pub(crate) fn again(job: &Job, data: bool, result: bool) -> Change<'_> {
     Change::PutJob { job, queue: "mail", fresh: false, data, result, took_key: false, covered_by_list: false }
 }
 
-/// The row of a key.
 pub(crate) fn put_key(entry: &KeyEntry) -> Change<'_> {
     Change::PutKey { entry, queue: "mail", covered_by_job: false }
 }
 
-/// An engine whose turns are written by both stores. The simulated one has a row of its own for every key and every state.
+/// An engine that commits to both the SQLite store and the simulated store, which has a separate row for every key and state.
 pub(crate) struct Twins {
     pub(crate) folder: Folder,
     pub(crate) sqlite: SqliteStore,
@@ -324,7 +323,7 @@ impl Twins {
         self.engine.check(self.now);
     }
 
-    /// Rows in the file, as another program sees them: of a table, and perhaps `WHERE` something.
+    /// Counts rows through a second connection. `of` is a table name with an optional `WHERE` clause.
     pub(crate) fn count(&self, of: &str) -> u32 {
         let tool = Connection::open(self.folder.file()).unwrap();
         tool.query_row(&format!("SELECT count(*) FROM {of}"), [], |row| row.get(0)).unwrap()

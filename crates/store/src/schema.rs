@@ -1,22 +1,22 @@
-//! The tables, as numbered steps. A step is never edited once it was released: a change is a new step at the end.
+//! The schema, as numbered migrations. Never edit a released migration: append a new one.
 //!
-//! Every table has an integer primary key that the engine assigns, apart from small ones of settings keyed by name, and none has
-//! a secondary index. Columns are named for a person who opens the file with an SQLite tool: moments are `…_at_ms`,
-//! milliseconds since 1970 in UTC. What few jobs have stands in columns of JSON text, NULL when there is nothing;
-//! log lines and stacks too, for a job has at most a hundred.
-//! The syntax is kept to what SQLite knows since 2019 (version 3.28), so that old tools can read the file, too.
+//! The engine's tables have integer primary keys that it assigns, except for small settings tables keyed by name. No table has a secondary
+//! index. Columns are named for people who open the file in an SQLite tool: timestamps are `…_at_ms`, in Unix milliseconds. Rarely used
+//! fields are stored in JSON columns, which are NULL when empty. That includes log lines and stack traces, because a job has at most a
+//! hundred.
+//! The schema uses only the syntax of SQLite 3.28 (2019), so that old tools can read the file.
 
 use crate::error::StoreError;
 use rusqlite::Connection;
 use std::path::Path;
 
-/// "Once" in the file's header: how our files are told from all others.
+/// "Once" in the file header, which identifies an Onceover database.
 pub(crate) const APPLICATION_ID: u32 = 0x4f6e_6365;
 
-/// The newest format this program knows.
+/// The newest format version that this program supports.
 pub const NEWEST: u32 = STEPS.len() as u32;
 
-/// Step n makes format n of format n - 1.
+/// Step n migrates format n - 1 to format n.
 const STEPS: &[&str] = &[
     FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
     FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17, FORMAT_18,
@@ -106,7 +106,7 @@ CREATE TABLE set_aside (                    -- rows that could not be read, for 
 );
 ";
 
-/// What differs from one job to the next leaves the request, so that all jobs of a kind have the same one.
+/// Moves per-job values out of `spec`, so that similar jobs have identical specs.
 const FORMAT_3: &str = "
 ALTER TABLE jobs ADD COLUMN has_custom_id INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE jobs ADD COLUMN dedup_key TEXT; -- the key it asked for, whether or not it owns it
@@ -187,7 +187,7 @@ CREATE TABLE webhooks (
 ) WITHOUT ROWID;
 ";
 
-/// A result may outlive its job: then a row here names the job's generation.
+/// A result may outlive its job, in which case a row in this table refers to the job's generation.
 const FORMAT_8: &str = "
 CREATE TABLE dependency_ends (              -- of jobs that have not completed: how what they depend on ended
     number INTEGER PRIMARY KEY,
@@ -200,7 +200,7 @@ CREATE TABLE dependency_ends (              -- of jobs that have not completed: 
 );
 ";
 
-/// What an add requested and what became of the job since stand apart: a job that waits as it was added has one slim row.
+/// Separates what an add requested from the job's later state, so that an unchanged waiting job needs only one small row.
 const FORMAT_9: &str = "
 CREATE TABLE job_states (                   -- what became of a job since it was added; no row: it waits as it was added
     generation INTEGER PRIMARY KEY,
@@ -258,13 +258,12 @@ FROM (
 );
 ";
 
-/// The steps of a job that was taken once and perhaps completed stand in its columns; `extra` is NULL then. It was NULL before
-/// when there were no steps.
+/// A NULL `extra` now means that the timeline follows from the start and completion columns. It previously meant an empty timeline.
 const FORMAT_10: &str = "
 UPDATE job_states SET extra = '{}' WHERE extra IS NULL AND (started_at_ms IS NOT NULL OR completed_at_ms IS NOT NULL);
 ";
 
-/// A job that takes its key as it is added tells of it in its own row.
+/// A job that acquires its key when it is added records the key in its own row.
 const FORMAT_11: &str = "
 ALTER TABLE jobs ADD COLUMN took_key INTEGER; -- 1: it owns its key since it was added, as its spec asks, unless dedup_keys says more
 CREATE VIEW key_overview AS                 -- for people: all keys that are held
@@ -278,7 +277,7 @@ FROM (SELECT *, CASE WHEN json_extract(spec, '$.dedup.keep_last') THEN NULL ELSE
 WHERE took_key = 1 AND generation + 1 NOT IN (SELECT entry FROM dedup_keys);
 ";
 
-/// Jobs that were delivered by one turn for the first time need no row each until something else becomes of them.
+/// Jobs that are first delivered in the same turn share one row until their state changes again.
 const FORMAT_12: &str = "
 CREATE TABLE taken_lists (                  -- jobs that are active since that moment, unless job_states has a row of them
     first_generation INTEGER PRIMARY KEY,
@@ -313,7 +312,7 @@ FROM (
 );
 ";
 
-/// A long payload is written before its job, in pieces.
+/// Large payloads are written in chunks before their job.
 const FORMAT_13: &str = "
 CREATE TABLE pieces (                       -- of payloads to which column payload of jobs refers by a number instead of bytes
     number INTEGER NOT NULL,
@@ -324,7 +323,7 @@ CREATE TABLE pieces (                       -- of payloads to which column paylo
 ) WITHOUT ROWID;
 ";
 
-/// The log of adds begins with what it had when the broker ended.
+/// Preserves the newest entries of the add log across a restart.
 const FORMAT_14: &str = "
 CREATE TABLE last_adds (                    -- the newest adds of the log; empty while a broker runs
     number INTEGER PRIMARY KEY,
@@ -387,7 +386,7 @@ CREATE TABLE redis_elements (
 ) WITHOUT ROWID;
 ";
 
-/// The format of an open file; 0 when it has no tables yet.
+/// Returns the format version, or 0 if the file has no tables yet.
 pub(crate) fn format(conn: &Connection, file: &Path) -> Result<u32, StoreError> {
     let read = conn.query_row("PRAGMA user_version", [], |row| row.get::<_, i64>(0));
     let found = read.map_err(|cause| StoreError::from_sqlite("open", file, cause))?;
@@ -398,7 +397,7 @@ pub(crate) fn format(conn: &Connection, file: &Path) -> Result<u32, StoreError> 
     })
 }
 
-/// Refuses a format that this program does not know.
+/// Rejects a format that is newer than this program supports.
 pub(crate) fn accept(found: u32, file: &Path) -> Result<(), StoreError> {
     if found <= NEWEST {
         return Ok(());
@@ -406,7 +405,7 @@ pub(crate) fn accept(found: u32, file: &Path) -> Result<(), StoreError> {
     Err(StoreError::NewerSchema { file: file.to_owned(), found, known: NEWEST })
 }
 
-/// Brings the file from format `from` to the newest one, each step in a transaction of its own.
+/// Migrates the file from format `from` to the newest one, with one transaction per step.
 pub(crate) fn migrate(conn: &mut Connection, from: u32, file: &Path) -> Result<(), StoreError> {
     for (done, step) in STEPS.iter().enumerate().skip(from as usize) {
         take_step(conn, step, done as u32 + 1).map_err(|cause| StoreError::from_sqlite("upgrade", file, cause))?;

@@ -1,4 +1,4 @@
-//! Files of earlier formats.
+//! Tests migrations from earlier formats.
 
 use super::*;
 use crate::samples::Folder;
@@ -9,7 +9,7 @@ use onceover_engine::model::job_spec::{Add, DedupRequest};
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// An empty file of that format.
+/// Creates an empty database in the given format.
 fn file_of(folder: &Folder, format: usize) -> Connection {
     let mut conn = Connection::open(folder.file()).unwrap();
     conn.pragma_update(None, "journal_mode", "wal").unwrap();

@@ -1,10 +1,9 @@
-//! Whether a database and the log beside it belong together.
+//! Checks that a database and its write-ahead log (WAL) belong together.
 //!
-//! SQLite plays any log that lies beside a database into it, also that of the file which lay there before, and damages it. And
-//! a database that was copied without its log lacks what stood in there, without a word. So a number stands in the table `meta`
-//! and grows by one whenever the log is about to be checkpointed, and by one when a new log begins. In the file itself, without
-//! its log, the number is odd as long as something is missing there. The second number is that of the file when its log began:
-//! a file with a smaller one is another, or an older copy of this one.
+//! SQLite replays any WAL that is next to a database, even one from a previous file at that path, which corrupts the database. And a
+//! database that was copied without its WAL silently loses data. To detect both cases, a counter in the `meta` table is incremented before
+//! each checkpoint and again when a new WAL starts. Read without the WAL, the counter is odd whenever the file is incomplete. A second
+//! value records the file's counter when the WAL started: a file with a smaller counter is a different database or an older copy.
 
 use crate::backup::remove;
 use crate::connect::{BUSY_WAIT, open_existing};
@@ -22,7 +21,7 @@ const READ: &str = "SELECT coalesce((SELECT value FROM meta WHERE name = 'log_be
     coalesce((SELECT value FROM meta WHERE name = 'log'), 0)";
 const WRITE: &str = "REPLACE INTO meta (name, value) VALUES ('log_begun_at', ?1), ('log', ?2)";
 
-/// Of a database; 0 in those that have none yet.
+/// The two counters of a database. Both are 0 until they are first written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Numbers {
     log_begun_at: i64,
@@ -38,24 +37,24 @@ impl Numbers {
         conn.prepare_cached(WRITE)?.execute(params![self.log_begun_at, self.now]).map(drop)
     }
 
-    /// The next odd number. The first one is any, so that those of two databases have nothing in common.
+    /// Advances to the next odd value. The first value is random, so that the counters of two databases do not overlap.
     fn unmerged(self) -> Numbers {
         let now = if self.now == 0 { (RandomState::new().hash_one(0) >> 2).cast_signed() } else { self.now + 1 };
         Numbers { now: now | 1, ..self }
     }
 }
 
-/// Before the log is checkpointed: a copy of the file that is made meanwhile is told to be one.
+/// Marks the file as incomplete before a checkpoint, so that a copy made during the checkpoint can be detected.
 pub(crate) fn announce(conn: &Connection) -> rusqlite::Result<()> {
     at_once(conn, || Numbers::read(conn)?.unmerged().write(conn))
 }
 
-/// Checkpoints the log and begins a new one. False when somebody still reads the log: then it goes on.
+/// Checkpoints the WAL and starts a new one. Returns false if a reader is still using the WAL, which then continues.
 pub(crate) fn seal(conn: &Connection, merge: impl FnOnce(&Connection) -> bool) -> rusqlite::Result<bool> {
     at_once(conn, || {
         let unmerged = Numbers::read(conn)?.unmerged();
         unmerged.write(conn)?;
-        // Nobody else writes, so that the file is now what it was at this very number.
+        // There is no other writer, so the checkpointed file matches exactly this counter value.
         let is_merged = merge(conn);
         let log_begun_at = if is_merged { unmerged.now } else { unmerged.log_begun_at };
         Numbers { log_begun_at, now: unmerged.now + 1 }.write(conn)?;
@@ -63,13 +62,13 @@ pub(crate) fn seal(conn: &Connection, merge: impl FnOnce(&Connection) -> bool) -
     })
 }
 
-/// Before the end: the file lacks nothing once the log is checkpointed.
+/// Makes the counter even, so that the file counts as complete once the WAL is checkpointed.
 pub(crate) fn settle(conn: &Connection) -> rusqlite::Result<()> {
     let Numbers { log_begun_at, now } = Numbers::read(conn)?;
     if now % 2 == 1 { at_once(conn, || Numbers { log_begun_at, now: now + 1 }.write(conn)) } else { Ok(()) }
 }
 
-/// It can wait until another program is done with the file; those who wait for an answer cannot.
+/// Runs `work` without a busy timeout, so that clients do not have to wait for another program's lock.
 pub(crate) fn at_once<T>(conn: &Connection, work: impl FnOnce() -> rusqlite::Result<T>) -> rusqlite::Result<T> {
     conn.busy_timeout(Duration::ZERO)?;
     let done = work();
@@ -77,35 +76,35 @@ pub(crate) fn at_once<T>(conn: &Connection, work: impl FnOnce() -> rusqlite::Res
     done
 }
 
-/// What lies beside a database.
+/// The status of the WAL next to a database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Log {
-    /// Its log, or nothing, and nothing is missing.
+    /// The WAL matches, or there is no WAL and the database is complete.
     Fits,
-    /// The log of another database, or of this one at another time.
+    /// The WAL belongs to another database, or to this one at another time.
     Strange,
-    /// Nothing, but something is missing.
+    /// There is no WAL, and the database is incomplete.
     Missing,
 }
 
-/// Checks a database that nobody in this process has open. Neither file is changed.
+/// Checks the WAL of a database that is not open in this process. Changes neither file.
 pub(crate) fn log_of(file: &Path) -> Log {
     let alone = open_alone(file).and_then(|conn| Numbers::read(&conn));
     let has_log = beside(file, "-wal").metadata().is_ok_and(|found| found.len() > 0);
     match alone {
-        // Damaged, perhaps because it was copied while pages were written.
+        // The file is damaged, perhaps because it was copied during a write.
         Err(_) if !has_log && is_in_log_mode(file) => Log::Missing,
         Err(_) => Log::Fits,
         Ok(alone) if !has_log && alone.now % 2 == 1 => Log::Missing,
         Ok(_) if !has_log => Log::Fits,
-        // Whole copies are made in the old mode, and we write in no other than the log's.
+        // Backups use rollback journal mode and the broker writes only in WAL mode, so this WAL cannot belong to the file.
         Ok(_) if !is_in_log_mode(file) => Log::Strange,
         Ok(alone) => match with_log(file).and_then(|conn| Numbers::read(&conn)) {
             // Equal numbers prove nothing: a log of a file with another page layout may not have replaced the page that holds them.
             Ok(both) if both == alone && is_damaged_by_log(file) => Log::Strange,
             Ok(both) if (both.log_begun_at..=both.now).contains(&alone.now) => Log::Fits,
             Ok(_) => Log::Strange,
-            // All that was read is sound in the file, so the log's pages are those of another one.
+            // The same read succeeded without the WAL, so the WAL's pages belong to another database.
             Err(cause) => match cause.sqlite_error_code() {
                 Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::Unknown) => Log::Strange,
                 _ => Log::Fits,
@@ -129,14 +128,14 @@ fn quick_check(conn: Connection) -> rusqlite::Result<String> {
 
 fn with_log(file: &Path) -> rusqlite::Result<Connection> {
     let conn = open_existing(file)?;
-    // It leaves nothing in memory that is shared.
+    // Exclusive mode avoids creating shared memory.
     conn.pragma_update_and_check(None, "locking_mode", "EXCLUSIVE", |_| Ok(()))?;
-    // Else the log would be checkpointed now.
+    // Otherwise closing the connection would checkpoint the WAL.
     conn.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
     Ok(conn)
 }
 
-/// Moves what lies beside a missing or another database out of SQLite's way. Says where it is now.
+/// Renames a leftover WAL or journal so that SQLite does not replay it. Returns its new path.
 pub(crate) fn set_log_aside(file: &Path) -> Result<Option<PathBuf>, StoreError> {
     let failed = |cause| StoreError::from_io("move aside the write-ahead log of", file, cause);
     let mut moved = None;
@@ -156,7 +155,7 @@ pub(crate) fn set_log_aside(file: &Path) -> Result<Option<PathBuf>, StoreError> 
     Ok(moved)
 }
 
-/// Refuses a copy whose pages are of different moments.
+/// Rejects a copy whose pages are from different points in time.
 pub(crate) fn refuse_torn(file: &Path) -> Result<(), StoreError> {
     match open_alone(file).and_then(quick_check) {
         Ok(verdict) if verdict == "ok" => Ok(()),

@@ -1,4 +1,4 @@
-//! The log that lies beside a file is told from those of others.
+//! Tests that a database's own WAL is distinguished from other WALs.
 
 use super::*;
 use crate::samples::{Folder, fresh, plain_job};
@@ -9,7 +9,7 @@ fn add(store: &mut SqliteStore, key: u64) {
     store.commit_rows(false, &mut |sink: &mut RowSink<'_>| sink(fresh(&job))).unwrap();
 }
 
-/// A database as a killed process leaves it.
+/// Copies the database as a killed process would leave it.
 fn crashed(store: &SqliteStore) -> Folder {
     let folder = Folder::new();
     for suffix in ["", "-wal"] {
@@ -30,7 +30,7 @@ fn its_own_log_fits_at_every_moment() {
             assert_eq!(log_of(&crashed(&store).file()), Log::Fits);
         }
         if key % 4 == 0 {
-            // Between the last commit of a log and the first of the next.
+            // Runs between the last commit of one WAL and the first commit of the next.
             let merge = |conn: &Connection| {
                 assert_eq!(log_of(&crashed(&store).file()), Log::Fits);
                 let merged = crate::checkpoint::checkpoint(conn).is_some_and(|(pages, merged)| pages == merged);
@@ -48,7 +48,7 @@ fn the_log_of_a_later_time_is_strange_and_a_missing_one_is_missed() {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, 1);
     let copy = folder.path().join("copy");
-    // Page for page, as SQLite's own copies are.
+    // Copy page by page, as SQLite's own backups do.
     let mut target = Connection::open(&copy).unwrap();
     rusqlite::backup::Backup::new(&store.conn, &mut target)
         .unwrap()

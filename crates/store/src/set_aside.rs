@@ -1,19 +1,19 @@
-//! Rows that cannot be read are moved to the table `set_aside`, so that one damaged row does not stop the whole broker.
-//! Each is kept there as the SQL statement that would put it back.
+//! Moves unreadable rows to the `set_aside` table, so that one damaged row does not stop the broker. Each row is stored as the SQL
+//! statement that would restore it.
 //!
-//! Nothing is thrown away: a job goes with its payload and result, and with the keys that it alone kept alive. A key
-//! with a window of its own stays until that ends, unless only the job's row recorded it and the request in that row
-//! cannot be read. More than a few damaged rows mean a damaged file, which is refused.
+//! Nothing is discarded: a job is moved with its payload, its result and its keys that have no TTL. A key with a TTL is held until it
+//! expires, unless it was recorded only in the job's row and that row's spec is unreadable. A file with too many damaged rows is rejected
+//! as corrupt.
 
 use crate::error::StoreError;
 use rusqlite::types::Value;
 use rusqlite::{Connection, params};
 use std::path::Path;
 
-/// Rows that are set aside at most; with more the file is refused.
+/// A file with more unreadable rows than this is rejected.
 const ROWS_MAX: usize = 100;
 
-/// A key with a window may be recorded in its job's row only (`took_key`). It gets a row of its own first.
+/// Gives a key with a TTL its own row if it is recorded only in its job's row (`took_key`).
 const KEEP_WINDOW: &str = "
 INSERT INTO dedup_keys (entry, queue, key, is_payload_hash, owner_generation, owner_id, ttl_ms, expires_at_ms,
     registered_at_ms)
@@ -24,20 +24,20 @@ WHERE generation = ?1 AND took_key = 1 AND generation + 1 NOT IN (SELECT entry F
     AND CASE WHEN json_valid(spec) THEN json_extract(spec, '$.dedup.ttl') NOT NULL
         AND json_extract(spec, '$.dedup.keep_last') IS NOT 1 END";
 
-/// After `KEEP_WINDOW`: otherwise the key would be recorded twice once the job's row is put back.
+/// Runs after `KEEP_WINDOW`. Without it, restoring the job's row would record the key twice.
 const TOLD_ELSEWHERE: &str = "
 UPDATE jobs SET took_key = 0 WHERE generation = ?1 AND generation + 1 IN (SELECT entry FROM dedup_keys)";
 
-/// The pieces of a job's payload.
+/// Selects the chunks of a job's payload.
 const ITS_PIECES: &str = "number = (SELECT payload FROM jobs WHERE generation = ?1 AND typeof(payload) = 'integer')";
 
 /// A row that cannot be read.
 #[derive(Debug)]
 pub(crate) struct Fault {
     pub(crate) table: &'static str,
-    /// Its primary key.
+    /// The row's primary key.
     pub(crate) row: Value,
-    /// The same, for people.
+    /// The primary key as text, for messages.
     pub(crate) name: String,
     pub(crate) why: String,
 }
@@ -48,7 +48,7 @@ impl Fault {
     }
 }
 
-/// Moves the rows, all or none, and returns what people must be told.
+/// Moves the rows in one transaction, and returns a warning for the user.
 pub(crate) fn set_aside(conn: &mut Connection, file: &Path, faults: &[Fault]) -> Result<String, StoreError> {
     let Some(first) = faults.first() else { return Ok(String::new()) };
     let more = match faults.len() - 1 {
@@ -101,7 +101,7 @@ fn move_all(conn: &mut Connection, faults: &[Fault]) -> rusqlite::Result<()> {
 fn move_rows(conn: &Connection, table: &str, which: &str, row: &Value, why: &str) -> rusqlite::Result<()> {
     let mut columns = conn.prepare("SELECT name FROM pragma_table_info(?1)")?;
     let columns: Vec<String> = columns.query_map([table], |row| row.get(0))?.collect::<Result<_, _>>()?;
-    // SQLite's `quote` ends a text at its first NUL, so such a text is written in hexadecimal.
+    // SQLite's `quote` truncates text at the first NUL, so such text is written in hexadecimal.
     let cell = |name: &String| {
         format!(
             "CASE WHEN typeof({name}) = 'text' AND instr({name}, char(0)) > 0 \

@@ -1,7 +1,7 @@
-//! `SimStore`: the store's contract in memory, for tests that need failing commits, crashes and power cuts on purpose.
+//! An in-memory store for tests that inject commit failures, crashes and power failures.
 //!
-//! A `SimDisk` outlives the stores opened on it, as a disk outlives processes. What `SqliteStore` does not keep is not kept
-//! here either: deliveries, lock tokens, and the payloads of finished jobs at loading.
+//! A `SimDisk` outlives the stores opened on it, as a disk outlives processes. Like `SqliteStore`, it does not store deliveries or lock
+//! tokens, and does not load the payloads of finished jobs.
 
 use crate::error::StoreError;
 use crate::pieces::is;
@@ -23,22 +23,20 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 pub enum CommitFailure {
     /// The disk is full: nothing is stored.
     Refused,
-    /// After this many rows the next one cannot be written: nothing is stored.
+    /// The write fails after this many rows. Nothing is stored.
     Torn(usize),
-    /// Everything is stored, and yet the commit reports an error; as when the process dies between commit and answer.
+    /// Everything is stored, but the commit returns an error, as if the process died between the commit and the response.
     StoredAllTheSame,
 }
 
-/// How many commits were stored.
+/// Counts of stored commits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CommitCount {
-    /// All of them.
     pub all: u64,
-    /// Those that asked to be durable.
     pub durable: u64,
 }
 
-/// What the stores opened on it have written. Clones are the same disk.
+/// A simulated disk. Clones share the same data.
 #[derive(Clone, Debug, Default)]
 pub struct SimDisk {
     disk: Arc<Mutex<Disk>>,
@@ -47,7 +45,7 @@ pub struct SimDisk {
 #[derive(Debug, Default)]
 struct Disk {
     rows: Rows,
-    /// As they stood after the last durable commit.
+    /// The rows as of the last durable commit.
     rows_on_platter: Rows,
     in_use: bool,
     commit_failure: Option<CommitFailure>,
@@ -56,7 +54,7 @@ struct Disk {
     commits: CommitCount,
 }
 
-/// Rows are shared between copies, so that a copy per commit costs little.
+/// Rows are shared between clones, so that cloning on every commit is cheap.
 #[derive(Clone, Debug, Default)]
 struct Rows {
     jobs: BTreeMap<Generation, Arc<JobRow>>,
@@ -74,10 +72,10 @@ struct Rows {
 }
 
 impl SimDisk {
-    /// A store on this disk.
+    /// Opens a store on this disk.
     ///
     /// # Errors
-    /// `InUse` while another one lives.
+    /// `InUse` if another store is open.
     pub fn open(&self) -> Result<SimStore, StoreError> {
         let mut disk = self.lock();
         if std::mem::replace(&mut disk.in_use, true) {
@@ -87,33 +85,31 @@ impl SimDisk {
         Ok(SimStore { disk: self.clone(), staged: Vec::new(), has_begun: false })
     }
 
-    /// Lets the next commit fail, once.
     pub fn fail_next_commit(&self, how: CommitFailure) {
         self.lock().commit_failure = Some(how);
     }
 
-    /// Takes back what `fail_next_commit` requested.
+    /// Cancels `fail_next_commit`.
     pub fn fail_no_commit(&self) {
         self.lock().commit_failure = None;
     }
 
-    /// From now on another program writes to it, or no longer.
+    /// Sets whether another program holds the write lock.
     pub fn set_busy(&self, is_busy: bool) {
         self.lock().is_busy = is_busy;
     }
 
-    /// Lets the next load fail, once.
     pub fn fail_next_load(&self) {
         self.lock().load_fails = true;
     }
 
-    /// Takes back what was committed after the last durable commit. The stores that live are not told.
+    /// Discards everything committed after the last durable commit. Open stores are not notified.
     pub fn cut_power(&self) {
         let mut disk = self.lock();
         disk.rows = disk.rows_on_platter.clone();
     }
 
-    /// Commits stored since the disk was made.
+    /// Returns the commits stored since the disk was created.
     pub fn commits(&self) -> CommitCount {
         self.lock().commits
     }
@@ -123,13 +119,12 @@ impl SimDisk {
     }
 }
 
-/// A store on a `SimDisk`.
 #[derive(Debug)]
 pub struct SimStore {
     disk: SimDisk,
-    /// Long payloads, and how many bytes of each would be written.
+    /// Large payloads, with the number of bytes staged for each.
     staged: Vec<(Weak<[u8]>, usize)>,
-    /// The file is its own until the next commit.
+    /// Whether this store holds the write lock, which lasts until the next commit.
     has_begun: bool,
 }
 
@@ -161,7 +156,7 @@ impl Storage for SimStore {
         Ok(disk.rows.snapshot())
     }
 
-    /// It takes as many calls as there are pieces, and may fail as a commit does.
+    /// Takes one call per chunk, and can fail like a commit.
     fn stage(&mut self, payload: &Payload) -> Result<bool, StoreError> {
         if payload.len() <= PIECE_BYTES {
             return Ok(true);
@@ -278,7 +273,7 @@ impl Rows {
                 self.keys.insert(entry.entry, Arc::new(row));
             }
             Change::DeleteKey(entry) => drop(self.keys.remove(&entry)),
-            // Every key and every state of a job has a row of its own here.
+            // This store has a separate row for every key and every job state.
             Change::DropDeliveredKey(_) | Change::PutDelivered { .. } | Change::DeleteDelivered(_) => {}
             Change::PutQueue { name, settings } => drop(self.queues.insert(Arc::from(name), settings.clone())),
             Change::DeleteQueue(name) => drop(self.queues.remove(name)),
@@ -377,7 +372,7 @@ fn put_blob(blobs: &mut BTreeMap<Generation, Payload>, key: Generation, blob: &B
     }
 }
 
-/// What errors call this disk.
+/// Returns the path shown in error messages.
 fn name() -> PathBuf {
     PathBuf::from("the simulated disk")
 }

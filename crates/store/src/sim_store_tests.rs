@@ -1,4 +1,4 @@
-//! The failures that can be asked for.
+//! Tests failure injection.
 
 use super::{CommitCount, CommitFailure, SimDisk, SimStore};
 use crate::samples::{fresh, plain_job};

@@ -1,45 +1,44 @@
-//! Space inside the file that nothing stands in any more goes back to the disk.
+//! Returns the database's free pages to the file system.
 //!
-//! That is done a little at a time, and some is kept, because the next jobs need it. The pages at the end of the file move into
-//! free ones, for which SQLite has to know who refers to a page. In files from before that was set it does not; such a file
-//! is written anew at the start when little stands in it.
+//! This is done in small steps, and some free pages are kept for new jobs. SQLite moves pages from the end of the file into free ones,
+//! which requires `auto_vacuum` to track the references to each page. An older file without that setting is rewritten at startup if it is
+//! small enough.
 
 use rusqlite::Connection;
 use std::time::Duration;
 
-/// SQLite's number for "when asked to".
+/// The value of `PRAGMA auto_vacuum` for incremental mode.
 const INCREMENTAL: i64 = 2;
 
-/// Pages that move at a time, half a MiB of them: some milliseconds.
+/// Pages moved per step (512 KiB), which takes a few milliseconds.
 const STEP_PAGES: i64 = 128;
 
-/// Between two steps.
 pub(crate) const STEP_EVERY: Duration = Duration::from_millis(50);
 
-/// Free pages that are kept in any case, 1 MiB of them, and one for so many that are in use.
+/// The free pages to keep: 1 MiB, plus one for every `USED_FOR_ONE_KEPT` pages in use.
 const KEPT_PAGES: i64 = 256;
 const USED_FOR_ONE_KEPT: i64 = 4;
 
-/// A file with no more pages in use, 32 MiB of them, is written anew in less time than a start takes anyway.
+/// Up to this many used pages (32 MiB), rewriting a file takes less time than the rest of startup.
 const REWRITTEN_PAGES_MAX: i64 = 8_192;
 
-/// What becomes of free space.
+/// The result of one vacuum step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Space {
-    /// There is none to give back.
+    /// There was nothing to reclaim.
     Kept,
-    /// Some was given back, and there is more.
+    /// Some space was reclaimed, and more remains.
     Giving,
-    /// The last of it was given back.
+    /// The remaining space was reclaimed.
     Given,
 }
 
-/// Before the first table is made.
+/// Enables incremental vacuum. Must run before the first table is created.
 pub(crate) fn prepare_new(conn: &Connection) -> rusqlite::Result<()> {
     conn.pragma_update(None, "auto_vacuum", INCREMENTAL)
 }
 
-/// Copies that are made over this connection can give space back, whatever the file can. True when that can, too.
+/// Enables incremental vacuum for copies made through this connection. Returns whether the file itself already has it.
 pub(crate) fn prepare_copies(conn: &Connection) -> rusqlite::Result<bool> {
     let mode: i64 = conn.pragma_query_value(None, "auto_vacuum", |row| row.get(0))?;
     if mode != INCREMENTAL {
@@ -48,7 +47,7 @@ pub(crate) fn prepare_copies(conn: &Connection) -> rusqlite::Result<bool> {
     Ok(mode == INCREMENTAL)
 }
 
-/// At a start, before anybody waits for an answer.
+/// Rewrites a small file to enable incremental vacuum. Runs at startup, before any client is waiting.
 pub(crate) fn prepare_old(conn: &Connection) -> rusqlite::Result<()> {
     if !prepare_copies(conn)? && pages(conn)?.0 <= REWRITTEN_PAGES_MAX {
         conn.execute_batch("VACUUM")?;
@@ -56,7 +55,7 @@ pub(crate) fn prepare_old(conn: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
-/// One step.
+/// Runs one incremental vacuum step.
 pub(crate) fn give_back(conn: &Connection) -> rusqlite::Result<Space> {
     let (used, free) = pages(conn)?;
     let more = free - (KEPT_PAGES + used / USED_FOR_ONE_KEPT);
@@ -69,7 +68,7 @@ pub(crate) fn give_back(conn: &Connection) -> rusqlite::Result<Space> {
     Ok(if more > STEP_PAGES { Space::Giving } else { Space::Given })
 }
 
-/// In use, and free.
+/// Returns the numbers of used and free pages.
 fn pages(conn: &Connection) -> rusqlite::Result<(i64, i64)> {
     let number = |query| conn.prepare_cached(query)?.query_row([], |row| row.get::<_, i64>(0));
     let free = number("PRAGMA freelist_count")?;

@@ -1,4 +1,4 @@
-//! Free space goes back in steps that are bounded, in new files and in old ones.
+//! Tests that free space is reclaimed in bounded steps, in new and old files.
 
 use super::*;
 use crate::connect::open_existing;
@@ -7,13 +7,13 @@ use crate::{SqliteStore, Storage};
 
 const ROWS: i64 = 2_000;
 
-/// So many pages are in use, then free.
+/// Fills about `ROWS` pages, then frees most of them.
 fn fill_and_empty(conn: &Connection) {
     conn.execute_batch("CREATE TABLE filler (number INTEGER PRIMARY KEY, bytes BLOB)").unwrap();
     let rows = "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ?1)
         INSERT INTO filler SELECT i, randomblob(4000) FROM n";
     conn.execute(rows, [ROWS]).unwrap();
-    // Some of the last pages stay, and have to move.
+    // Keep some pages at the end, so that they have to move.
     conn.execute("DELETE FROM filler WHERE number < ?1", [ROWS - 100]).unwrap();
 }
 

@@ -1,7 +1,7 @@
-//! `SqliteStore`: one file, one connection, one transaction per commit.
+//! The SQLite store, which runs each commit as one transaction on one connection.
 //!
-//! The file is in WAL mode, so any SQLite tool can read it while the broker runs. A commit reaches the operating system before
-//! it is answered and so survives a killed process; `durable` commits also wait for the disk.
+//! The file is in WAL mode, so any SQLite tool can read it while the broker runs. A commit reaches the operating system before the response
+//! is sent, so it survives a killed process. A `durable` commit is also synced to disk.
 
 use crate::checkpoint::Checkpoints;
 use crate::connect::{connect_in_place, create, create_folder, real_path};
@@ -32,28 +32,28 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Parts that were read and wait to be taken in.
+/// The most batches that the reader thread can queue during a load.
 const PARTS_AHEAD_MAX: usize = 4;
 
 const BEGIN: &str = "BEGIN IMMEDIATE";
 pub(crate) const PAYLOAD: &str = "SELECT payload FROM jobs WHERE generation = ?1 AND payload IS NOT NULL";
 pub(crate) const RESULT: &str = "SELECT result FROM results WHERE generation = ?1";
 
-/// Nobody reads the row; `replace` makes SQLite write a page.
+/// The row is never read. `REPLACE` forces SQLite to write a page.
 const MARK: &str = "REPLACE INTO meta (name, value) VALUES ('last_try', unixepoch())";
 
 /// A database file, open and locked against other brokers.
 #[derive(Debug)]
 pub struct SqliteStore {
-    /// Closed before the file and the lock are let go: fields are dropped in this order.
+    /// Field order matters: connections must be dropped before the file handle and the lock.
     pub(crate) checkpoints: Checkpoints,
     pub(crate) conn: Connection,
     pub(crate) place: Place,
     pub(crate) file: PathBuf,
     access: Access,
-    /// There is more free space to give back.
+    /// The time of the last vacuum step, if there is more space to reclaim.
     gave_space_at: Option<Instant>,
-    /// SQLite's own, for durable commits. It locks nothing in this file, so that another handle does no harm.
+    /// The WAL, for syncing durable commits. SQLite takes no locks on this file, so a second handle is safe.
     log: File,
     scratch: Scratch,
     pieces: Pieces,
@@ -62,21 +62,21 @@ pub struct SqliteStore {
 }
 
 impl SqliteStore {
-    /// Opens `file`, or creates it with its folder, readable by this account only.
+    /// Opens `file`. If it is missing, creates it and its folder, readable only by the current user.
     ///
     /// # Errors
-    /// `InUse`, `NotOurs`, `ForeignBunqueue`, `NewerSchema` and `ReadOnly` leave the file as it was.
+    /// `InUse`, `NotOurs`, `ForeignBunqueue`, `NewerSchema` and `ReadOnly` leave the file unchanged.
     pub fn open(file: &Path) -> Result<SqliteStore, StoreError> {
         SqliteStore::open_as(file, volume::access)
     }
 
-    /// As [`SqliteStore::open`], with what `access` says of the file's folder.
+    /// Works like [`SqliteStore::open`], but calls `access` to choose the access mode.
     ///
     /// # Errors
-    /// As [`SqliteStore::open`].
+    /// Same as [`SqliteStore::open`].
     pub fn open_as(file: &Path, access: impl FnOnce(&Path) -> Access) -> Result<SqliteStore, StoreError> {
         let file = real_path(file).map_err(|cause| StoreError::from_io("open", file, cause))?;
-        // A file that must not be used is refused before so much as a lock file is put beside it.
+        // Reject an unusable file before creating anything next to it, even a lock file.
         identify(&file)?;
         create_folder(&file).map_err(|cause| StoreError::from_io("create the folder for", &file, cause))?;
         let (access, lock) = (access(&file), FileLock::take(&file)?);
@@ -101,19 +101,19 @@ impl SqliteStore {
         Ok(store)
     }
 
-    /// The database file, as an absolute path.
+    /// Returns the absolute path of the database.
     pub fn file(&self) -> &Path {
         &self.file
     }
 
-    /// Goes on with the file that lies under the name now.
+    /// Connects to the file that is now at the database's path.
     pub(crate) fn reconnect(&mut self) -> Result<(), StoreError> {
         let (conn, checkpoints, place) = connect_in_place(&self.file, self.access)?;
         (self.checkpoints, self.conn, self.place, self.log) = (checkpoints, conn, place, open_log(&self.file)?);
         Ok(())
     }
 
-    /// A step, when one is due. Whether there is something to give back is asked once a second.
+    /// Runs a vacuum step if one is due. Checks for free space once a second.
     pub(crate) fn give_back_space(&mut self) {
         let is_due = self.gave_space_at.is_some_and(|at| at.elapsed() >= STEP_EVERY);
         if !is_due && !self.place.was_looked_up() {
@@ -124,12 +124,12 @@ impl SqliteStore {
             Ok(Space::Kept) => {}
             Ok(Space::Giving) => self.gave_space_at = Some(Instant::now()),
             Ok(Space::Given) => self.checkpoints.hurry(),
-            // The next commit tells when the file cannot be written.
+            // If the file is not writable, the next commit reports it.
             Err(error) => tracing::debug!(%error, "cannot reclaim free space in the database"),
         }
     }
 
-    /// Begins what the next commit ends, unless that was done.
+    /// Begins the transaction for the next commit, unless one is open.
     fn take(&mut self, begin: impl FnOnce(&Connection) -> rusqlite::Result<()>) -> Result<(), StoreError> {
         if !self.conn.is_autocommit() {
             return Ok(());
@@ -138,9 +138,9 @@ impl SqliteStore {
         begin(&self.conn).map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
     }
 
-    /// What was begun and not committed is not wanted any more.
+    /// Rolls back the open transaction, if any.
     fn abandon(&self) -> Result<(), StoreError> {
-        // SQLite ends some transactions by itself when they fail.
+        // SQLite rolls back automatically after some errors.
         if !self.conn.is_autocommit() {
             run(&self.conn, "ROLLBACK").map_err(self.unread())?;
         }
@@ -168,13 +168,13 @@ impl Storage for SqliteStore {
         Ok(all)
     }
 
-    /// Rows are read and decoded by a thread of their own while those before are taken in.
+    /// Reads and decodes rows on a separate thread while `take` processes earlier batches.
     fn load_parts(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<Loaded, StoreError> {
         self.abandon()?;
         let SqliteStore { conn, file, pieces, .. } = self;
         let faults = thread::scope(|scope| {
             let (parts, read) = mpsc::sync_channel(PARTS_AHEAD_MAX);
-            // When nobody takes parts any more, the other side is unwinding.
+            // A send fails only if the receiving thread is unwinding.
             let reader = scope.spawn(move || load::load(conn, file, pieces, &mut |part| drop(parts.send(part))));
             read.into_iter().for_each(take);
             reader.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
@@ -200,8 +200,8 @@ impl Storage for SqliteStore {
             rows(&mut |change| writer.write(&change))?;
             drop(writer);
             pieces.sweep(conn).and_then(|()| run(conn, "COMMIT")).map_err(failed)?;
-            // What PRAGMA synchronous=FULL does. That has to be set before the transaction begins, but whether the commit is durable
-            // is known only now.
+            // Equivalent to `PRAGMA synchronous=FULL`. That must be set before the transaction begins, but whether the commit is durable is
+            // known only now.
             if durable { log.sync_data().map_err(|cause| StoreError::from_io("write to", file, cause)) } else { Ok(()) }
         };
         match write() {
@@ -259,7 +259,7 @@ impl Storage for SqliteStore {
         self.blob(RESULT, job)
     }
 
-    /// In one transaction: to begin and to end one costs as much as to find the row.
+    /// Uses one transaction, because beginning and ending one costs as much as finding a row.
     fn read(
         &self,
         wanted: &[(Stored, Generation)],
@@ -348,21 +348,21 @@ impl Storage for SqliteStore {
     }
 }
 
-/// A connection has made it.
+/// Opens the WAL, which a connection must already have created.
 fn open_log(file: &Path) -> Result<File, StoreError> {
     File::options().write(true).open(beside(file, "-wal")).map_err(|cause| StoreError::from_io("open", file, cause))
 }
 
-/// A statement without values and rows.
+/// Runs a statement that has no parameters and returns no rows.
 fn run(conn: &Connection, statement: &str) -> rusqlite::Result<()> {
     conn.prepare_cached(statement)?.execute([]).map(drop)
 }
 
-/// Before the first connection: makes the database when there is none, and sees to what others did to it since the last time.
-/// Says what people must know.
+/// Creates the database if it is missing, and handles external changes since the last run. Runs before the first connection. Returns
+/// warnings for the user.
 fn prepare(file: &Path) -> Result<Vec<String>, StoreError> {
     let mut remarks = Vec::new();
-    // Once more: until the lock was taken another broker may have been at work here.
+    // Check again, because another broker may have changed the file before the lock was acquired.
     if identify(file)? == Found::Nothing {
         if let Some(kept) = set_log_aside(file)? {
             let kept = kept.display();

@@ -1,4 +1,4 @@
-//! The file itself: how it is made, locked, synchronised and closed, and what a killed process leaves behind.
+//! Tests how the file is created, locked, synced and closed, and what a killed process leaves behind.
 
 use super::SqliteStore;
 use crate::connect::create;
@@ -69,7 +69,7 @@ fn only_durable_commits_wait_for_the_disk() {
     assert_eq!(log.len(), beside(&folder.file(), "-wal").metadata().unwrap().len());
     add(&mut store, &plain_job(1), true).unwrap();
     assert!(store.log.metadata().unwrap().len() > log.len(), "what is waited for is the log that SQLite writes");
-    // Nobody can wait for this one.
+    // Syncing a pipe always fails.
     let (_reader, writer) = std::io::pipe().unwrap();
     store.log = std::os::fd::OwnedFd::from(writer).into();
     add(&mut store, &plain_job(2), false).unwrap();
@@ -119,7 +119,7 @@ fn a_link_to_the_file_is_the_file() {
     assert!(matches!(SqliteStore::open(&link), Err(StoreError::InUse { .. })));
 }
 
-/// Takes the right to write from `path` for one attempt to open the file.
+/// Removes write permission from `path` for one attempt to open the database.
 #[cfg(unix)]
 fn refused_without_right(folder: &Folder, path: &Path, mode: u32, mode_after: u32) -> StoreError {
     use std::os::unix::fs::PermissionsExt;
@@ -184,10 +184,10 @@ fn a_file_locked_by_another_program_fails_the_commit() {
     add(&mut store, &plain_job(1), false).unwrap();
 }
 
-/// Names the file when this test binary runs as the process that is going to be killed.
+/// The environment variable that passes the database path to the child process in the kill test.
 const VICTIM: &str = "ONCEOVER_STORE_TEST_VICTIM";
 
-/// Commits one job after the other and says each number once it is committed. Does nothing as a test of its own.
+/// Commits jobs in a loop and prints each number after its commit. Does nothing when run as an ordinary test.
 #[test]
 fn victim_of_the_kill_test() {
     let Some(file) = std::env::var_os(VICTIM) else { return };
@@ -238,7 +238,7 @@ fn without_shared_memory_everything_works_but_for_other_readers() {
     assert!(!beside(&folder.file(), "-shm").exists(), "{:?}", folder.names());
     assert_eq!(store.load().unwrap().jobs.len(), 49);
     store.back_up(&folder.path().join("copy")).unwrap();
-    // As a killed process leaves it.
+    // Copy the files as a killed process would leave them.
     let crashed = Folder::new();
     for suffix in ["", "-wal"] {
         fs::copy(beside(&folder.file(), suffix), beside(&crashed.file(), suffix)).unwrap();

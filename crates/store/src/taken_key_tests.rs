@@ -1,4 +1,4 @@
-//! A key that its job took as it was added stands in the job's row; whatever becomes of either, the file tells what is held.
+//! Tests keys that are stored in their job's row. The file must record which keys are held after any change to the job or the key.
 
 use crate::Storage;
 use crate::samples::Twins;
@@ -16,7 +16,7 @@ use rusqlite::Connection;
 use std::sync::Arc;
 
 impl Twins {
-    /// One turn of a command, after so many milliseconds. Returns the job that it names.
+    /// Advances the clock by `later` ms and runs one command as a turn. Returns the job ID in the response.
     fn step(&mut self, later: i64, command: Command) -> Option<JobId> {
         self.now = self.now.plus(Millis(later));
         let mut effects = Effects::default();
@@ -36,7 +36,7 @@ impl Twins {
         self.step(1, Command::Push { add, replay_of: None }).unwrap()
     }
 
-    /// Takes the next job and completes it.
+    /// Pulls the next job and completes it.
     fn work(&mut self, remove: bool) {
         let (queue, count, bulk, group) = (Arc::from("mail"), 1, false, None);
         let (timeout, lock_ttl) = (Millis(0), Millis(0));
@@ -49,7 +49,7 @@ impl Twins {
         self.step(1, Command::Key(KeyCommand::RemoveDeduplicationKey { queue: "mail".into(), key: key.into() }));
     }
 
-    /// What is held according to both stores, and how many keys have a row of their own in the file.
+    /// Asserts which keys both stores hold, and how many keys have their own row in the file.
     #[track_caller]
     fn holds(&mut self, held: &[&str], own_rows: u32) {
         let (found, expected) = (plain(self.sqlite.load().unwrap()), plain(self.sim.load().unwrap()));
@@ -58,7 +58,7 @@ impl Twins {
         assert_eq!((self.count("key_overview"), self.count("dedup_keys")), (held.len() as u32, own_rows));
     }
 
-    /// The file is read by a new engine, which writes what follows from that, and nothing does.
+    /// Restores a new engine from the file, commits, and asserts the held keys.
     #[track_caller]
     fn restart(&mut self, held: &[&str], own_rows: u32) {
         let rows = self.sqlite.load().unwrap();
@@ -68,7 +68,7 @@ impl Twins {
     }
 }
 
-/// In order of registration, without what is not stored.
+/// Returns the keys in registration order, without the data that is not stored.
 fn plain(rows: Snapshot) -> Vec<(KeyEntry, Arc<str>)> {
     let row = |KeyRow { mut entry, queue }| {
         if entry.stats_to_store().is_none() {
@@ -128,7 +128,7 @@ fn a_key_that_ended_does_not_come_back_with_its_job() {
     twins.step(10, Command::Query(Query::ListQueues));
     twins.holds(&[], 0);
     twins.restart(&[], 0);
-    // The jobs still wait; the keys are taken by others.
+    // The old jobs are still waiting, and new jobs acquire the keys.
     twins.add("released", DedupRequest::default());
     twins.add("window", window(10));
     twins.holds(&["released", "window"], 0);
@@ -194,7 +194,7 @@ fn a_window_outlives_its_unreadable_job() {
     };
     assert_eq!(held(&mut twins), ["other", "window"]);
     assert_eq!(twins.sqlite.take_remarks().len(), 1);
-    // Put back and repaired, all is as it was.
+    // Restoring and repairing the rows brings back the original state.
     let aside = "SELECT group_concat(statement, ' ') FROM set_aside";
     let statements: String = tool.query_row(aside, [], |row| row.get(0)).unwrap();
     tool.execute_batch(&format!("{statements} {}", damage("has_custom_id = 0"))).unwrap();

@@ -1,4 +1,4 @@
-//! Jobs that one turn took for the first time stand in a list; whatever becomes of them, the file tells where they stand.
+//! Tests the list rows of jobs that were first delivered in the same turn. The file must record their states after any change.
 
 use crate::Storage;
 use crate::samples::{Twins, bytes};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 const CLIENT: Origin = Origin::Client { conn: ConnId(1), request: 1 };
 
 impl Twins {
-    /// Carries out commands without writing anything. Returns the jobs that were handed out.
+    /// Runs commands without committing. Returns the delivered jobs.
     fn handle(&mut self, commands: Vec<Command>) -> Vec<JobId> {
         let mut effects = Effects::default();
         self.engine.tick(self.now, &mut effects);
@@ -37,7 +37,7 @@ impl Twins {
         jobs
     }
 
-    /// The jobs of both stores are the same. The file has so many lists, and so many jobs with a state of their own.
+    /// Asserts that both stores have the same jobs, and checks the numbers of list rows and state rows.
     #[track_caller]
     fn check(&mut self, lists: u32, states: u32) {
         assert_eq!(plain(self.sqlite.load().unwrap()), plain(self.sim.load().unwrap()));
@@ -105,7 +105,7 @@ fn new_jobs_may_stand_in_a_list_and_older_ones_beside_it() {
     commands.push(pull(5));
     let jobs = twins.turn(commands);
     twins.check(1, 0);
-    // Two turns of the engine before one commit: what was taken later has a row of its own.
+    // Two engine turns before one commit: the job that is pulled later gets its own row.
     twins.turn(adds(6));
     twins.handle(vec![pull(5)]);
     twins.now = twins.now.plus(Millis(1));

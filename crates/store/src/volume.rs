@@ -1,20 +1,20 @@
-//! Where processes that have the same file open see the same memory, which SQLite's log needs.
+//! Detects file systems without the shared memory that SQLite's WAL needs.
 //!
-//! SQLite does not find out: on a network folder or a folder of the host in a container it uses the log as ever, and the file is
-//! damaged as soon as two connections disagree about what is in it. So the file system is asked for its kind.
+//! SQLite does not detect them. On a network share, or a host folder mounted in a container, it uses the WAL as usual, and the file is
+//! corrupted once two connections disagree about its contents. So this module checks the file system type.
 
 use std::path::Path;
 
 /// How a database is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Other programs can read it meanwhile.
+    /// Other programs can read the database while it is open.
     Shared,
-    /// Nobody else can open it, not even to read: it works without shared memory.
+    /// No other program can open the database, even to read. This mode needs no shared memory.
     Exclusive,
 }
 
-/// By the numbers that statfs(2) gives. Those of FUSE may well be local, but nothing tells.
+/// File system types from `statfs(2)`. A FUSE file system may be local, but there is no way to tell.
 const WITHOUT_SHARED_MEMORY: [(u32, &str); 13] = [
     (0x6969, "NFS"),
     (0x517b, "SMB"),
@@ -31,12 +31,12 @@ const WITHOUT_SHARED_MEMORY: [(u32, &str); 13] = [
     (0x0bd0_0bd0, "Lustre"),
 ];
 
-/// What to call a file system of this kind when connections to a file on it may not share memory.
+/// Returns the name of the file system type if it may not support shared memory.
 pub(crate) fn without_shared_memory(kind: u32) -> Option<&'static str> {
     WITHOUT_SHARED_MEMORY.iter().find(|(number, _)| *number == kind).map(|(_, name)| *name)
 }
 
-/// How the database in this folder is to be opened.
+/// Chooses the access mode from the file system of the database's folder.
 pub(crate) fn access(file: &Path) -> Access {
     match file.parent().and_then(kind).and_then(without_shared_memory) {
         None => Access::Shared,
@@ -49,7 +49,7 @@ pub(crate) fn access(file: &Path) -> Access {
 
 #[cfg(target_os = "linux")]
 fn kind(folder: &Path) -> Option<u32> {
-    // The kernel's numbers have 32 bits, whatever the type's width is here.
+    // The kernel's values have 32 bits, regardless of the width of this type.
     rustix::fs::statfs(folder).ok().map(|found| found.f_type as u32)
 }
 

@@ -1,7 +1,6 @@
-//! One changed row to one or a few statements, all of them prepared once and kept.
+//! Writes each changed row with one or a few cached prepared statements.
 //!
-//! Structures are taken apart field by field, so that a field
-//! added to the engine does not compile until it is stored or left out on purpose.
+//! Structs are destructured exhaustively, so that a new engine field does not compile until it is stored or explicitly ignored.
 
 mod job_rows;
 
@@ -22,7 +21,7 @@ use std::path::Path;
 
 pub(crate) use job_rows::{state_text, told_by_columns};
 
-/// The row of `meta` with the last `Change::Reserve`.
+/// The `meta` row that stores the last `Change::Reserve`.
 pub(crate) const RESERVED: &str = "numbers_reserved_below";
 
 const PUT_KEY: &str = "
@@ -30,7 +29,7 @@ INSERT OR REPLACE INTO dedup_keys (entry, queue, key, is_payload_hash, owner_gen
     registered_at_ms, tally)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)";
 
-/// Of a key that was requested by name, and that nothing has happened to yet.
+/// For an explicit key (not a payload hash) that has no statistics to store yet.
 const PUT_PLAIN_KEY: &str = "
 INSERT OR REPLACE INTO dedup_keys (entry, queue, key, is_payload_hash, owner_generation, owner_id, ttl_ms, expires_at_ms,
     registered_at_ms)
@@ -78,7 +77,7 @@ const DELETE_SCHEDULE: &str = "DELETE FROM schedules WHERE number = ?1";
 const DELETE_WEBHOOK: &str = "DELETE FROM webhooks WHERE id = ?1";
 const DELETE_COMPLETED_ID: &str = "DELETE FROM completed_ids WHERE generation = ?1";
 
-/// Buffers that are filled anew for each row and keep their memory.
+/// Buffers that are reused for each row to avoid allocations.
 #[derive(Debug, Default)]
 pub(crate) struct Scratch {
     first: Vec<u8>,
@@ -86,14 +85,14 @@ pub(crate) struct Scratch {
     spec: SpecTexts,
 }
 
-/// Writes rows into the transaction that is open on its connection.
+/// Writes rows in the connection's open transaction.
 pub(crate) struct Writer<'s> {
     statements: Statements<'s>,
     scratch: &'s mut Scratch,
     pieces: &'s mut Pieces,
 }
 
-/// The statements of a turn: each is looked up once, not for every row.
+/// Caches the statements of a turn, so that each is looked up once instead of once per row.
 struct Statements<'s> {
     conn: &'s Connection,
     file: &'s Path,
@@ -101,7 +100,7 @@ struct Statements<'s> {
 }
 
 impl<'s> Writer<'s> {
-    /// For a connection with a transaction begun; its file is for the texts of errors.
+    /// Creates a writer. `conn` must have an open transaction. `file` is used only in error messages.
     pub(crate) fn new(
         conn: &'s Connection,
         file: &'s Path,
@@ -111,7 +110,6 @@ impl<'s> Writer<'s> {
         Writer { statements: Statements { conn, file, ready: Vec::new() }, scratch, pieces }
     }
 
-    /// Writes or deletes one row.
     pub(crate) fn write(&mut self, change: &Change<'_>) -> Result<(), StoreError> {
         match *change {
             Change::PutJob { job, queue: _, fresh, data, result, took_key, covered_by_list } => {
@@ -202,7 +200,7 @@ impl<'s> Writer<'s> {
         self.statements.run(PUT_KEY, values).map(drop)
     }
 
-    /// A firing writes what it changes; the payload may be large.
+    /// Writes only the fields that a run changes, unless `whole` is set, because the payload may be large.
     fn put_schedule(&mut self, schedule: &Schedule, whole: bool) -> Result<(), StoreError> {
         let Schedule { id, rule, data, next_run, executions, last } = schedule;
         let last = last.as_ref().map(|last| json(&mut self.scratch.second, last));
@@ -271,7 +269,6 @@ impl<'s> Writer<'s> {
     }
 }
 
-/// A rate's two columns.
 fn rate_cells(rate: Option<Rate>) -> (Option<i64>, Option<i64>) {
     (rate.map(|rate| row_id(rate.max)), rate.map(|rate| rate.duration.0))
 }
@@ -279,10 +276,10 @@ fn rate_cells(rate: Option<Rate>) -> (Option<i64>, Option<i64>) {
 const WRITE: &str = "write to";
 
 impl Statements<'_> {
-    /// Runs one with these values. How many rows it changed.
+    /// Runs a statement and returns the number of changed rows.
     fn run(&mut self, statement: &'static str, values: &[&dyn ToSql]) -> Result<usize, StoreError> {
         let failed = |cause| StoreError::from_sqlite(WRITE, self.file, cause);
-        // The same text at another address would only be looked up once more.
+        // Comparing addresses is enough: the same SQL at another address only costs one more lookup.
         let place = match self.ready.iter().position(|(text, _)| std::ptr::eq(*text, statement)) {
             Some(place) => place,
             None => {
@@ -294,7 +291,6 @@ impl Statements<'_> {
     }
 }
 
-/// An ending as the file spells it.
 fn ending_text(ending: &Ending) -> &'static str {
     match ending {
         Ending::Met => MET,
@@ -311,7 +307,7 @@ pub(crate) const CONTINUED: &str = "continued";
 pub(crate) const IGNORED: &str = "ignored";
 pub(crate) const DROPPED: &str = "dropped";
 
-/// A generation, an entry or the number after the last one as a row id.
+/// Converts a generation, an entry ID or another counter to an SQLite integer.
 pub(crate) fn row_id(number: u64) -> i64 {
     i64::try_from(number).expect("numbers are given out one by one from 1, so they stay below 2^63")
 }
@@ -325,7 +321,7 @@ impl ToSql for Json<'_> {
     }
 }
 
-/// An id as text, bound without a copy of ours.
+/// A job ID as text, bound without an allocation.
 enum IdText<'i> {
     Uuid([u8; 36]),
     Text(&'i str),

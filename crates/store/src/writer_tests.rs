@@ -1,4 +1,4 @@
-//! How rows look to a person who opens the file, and that few statements serve all of them.
+//! Tests how rows appear in an SQLite tool, and that a few statements cover all of them.
 
 use super::job_rows::{DELETE_JOB, INSERT_JOB, UPDATE_PAYLOAD};
 use super::state_text;
@@ -10,7 +10,7 @@ use onceover_engine::model::key::{KeyCounters, KeyEntry};
 use onceover_engine::time::Timestamp;
 use rusqlite::Connection;
 
-/// What `query` gives on a second connection while the store is open, cells divided by `|`.
+/// Runs `query` on a second connection while the store is open. Columns are separated by `|`.
 fn seen(folder: &Folder, query: &str) -> String {
     let tool = Connection::open(folder.file()).unwrap();
     let mut statement = tool.prepare(query).unwrap();

@@ -8,12 +8,12 @@ use rusqlite::{Connection, ErrorCode, OpenFlags, Row, TransactionBehavior, param
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Alerts kept per server. Those that ended first are deleted first.
+/// Alerts kept per server. The alerts that ended earliest are deleted first.
 pub const ALERTS_MAX: usize = 1_000;
-/// Servers with data in one file. The one that was written to the longest ago is deleted first.
+/// Servers with data in one file. The least recently written server is deleted first.
 pub(super) const SERVERS_MAX: usize = 50;
 
-/// It does not end in `.db`, because scripts find the broker's database by that extension.
+/// The name does not end in `.db`, because scripts find the broker's database by that extension.
 pub(super) const FILE_NAME: &str = "onceover-alerts.dat";
 /// "OncA" in the file's header.
 const APPLICATION_ID: u32 = 0x4f6e_6341;
@@ -88,7 +88,6 @@ impl LoggedAlert {
                 || (self.started_at < other.ended_at && other.started_at < self.ended_at))
     }
 
-    /// Combines two overlapping records.
     pub fn merge(&mut self, other: &LoggedAlert) {
         if (other.started_at, !other.is_start_known) < (self.started_at, !self.is_start_known) {
             (self.started_at, self.is_start_known) = (other.started_at, other.is_start_known);
@@ -320,7 +319,7 @@ fn prepare(mut conn: Connection) -> Result<Connection, Cause> {
     conn.pragma_update(None, "foreign_keys", true)?;
     if is_empty(&conn)? {
         let transaction = conn.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        // Another process may have been faster.
+        // Another process may have created the tables in the meantime.
         if is_empty(&transaction)? {
             transaction.execute_batch(SCHEMA)?;
             transaction.pragma_update(None, "application_id", APPLICATION_ID)?;

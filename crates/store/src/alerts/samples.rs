@@ -1,4 +1,4 @@
-//! What was observed of a server's queues, in the intervals of the history charts.
+//! Samples of a server's queues, in the intervals of the history charts.
 
 use onceover_engine::model::history::{ALL_QUEUES, HISTORY_QUEUES_MAX, Period};
 use onceover_engine::time::Timestamp;
@@ -122,7 +122,7 @@ pub(super) fn read(conn: &Connection, server: i64, period: Period, queue: Option
     Ok(samples)
 }
 
-/// Each resolution is stored as a ring, so a clock that is ahead for a while costs only the intervals that are written meanwhile.
+/// Stores each resolution as a ring, so a clock that is temporarily ahead affects only the intervals written during that time.
 pub(super) fn save(conn: &Connection, server: i64, samples: &Samples) -> Result<()> {
     let mut is_counted_twice = false;
     if let Some((from, until)) = samples.counted_range {

@@ -1,4 +1,4 @@
-//! The cells of a row, each read as the type that it holds. Errors name the column.
+//! Typed access to the columns of a row. Errors name the column.
 
 use super::{Names, Specs};
 use crate::writer::state_text;
@@ -15,14 +15,14 @@ use std::sync::Arc;
 const STATES: [StoredState; 5] =
     [StoredState::Queued, StoredState::Blocked, StoredState::Active, StoredState::Completed, StoredState::Failed];
 
-/// A row, read from left to right: looking columns up by name costs more than reading them.
+/// A row that is read from left to right, because looking up a column by name costs more than reading it.
 pub(super) struct Cells<'row, 'stmt> {
     pub(super) row: &'row Row<'stmt>,
     pub(super) next: usize,
 }
 
 impl<'row> Cells<'row, '_> {
-    /// The row's name in error messages: its first column.
+    /// Returns the first column, which identifies the row in error messages.
     pub(super) fn row_name(&self) -> String {
         self.row.get::<_, i64>(0).map(|id| id.to_string()).or_else(|_| self.row.get(0)).unwrap_or_default()
     }
@@ -41,13 +41,11 @@ impl<'row> Cells<'row, '_> {
         self.row.get_ref(self.next - 1).map_err(|cause| format!("column {column}: {cause}"))
     }
 
-    /// Text or NULL, borrowed from SQLite without a copy.
     pub(super) fn text_or_null(&mut self, column: &'static str) -> Result<Option<&'row str>, String> {
         let value = self.value(column)?;
         value.as_str_or_null().map_err(|cause| format!("column {column}: {cause}"))
     }
 
-    /// Text, borrowed from SQLite without a copy.
     pub(super) fn text(&mut self, column: &'static str) -> Result<&'row str, String> {
         let value = self.value(column)?;
         value.as_str().map_err(|cause| format!("column {column}: {cause}"))
@@ -58,7 +56,7 @@ impl<'row> Cells<'row, '_> {
         u64::try_from(found).map_err(|_| format!("column {column}: {found} is negative"))
     }
 
-    /// A number of at least `min`, or NULL.
+    /// Reads a number that is at least `min`, or NULL.
     pub(super) fn maybe(&mut self, column: &'static str, min: i64) -> Result<Option<u64>, String> {
         match self.take::<Option<i64>>(column)? {
             Some(found) if found < min => Err(format!("column {column}: {found} is less than {min}")),
@@ -66,7 +64,7 @@ impl<'row> Cells<'row, '_> {
         }
     }
 
-    /// A rate from two columns, which must both be set or both be NULL.
+    /// Reads a rate from two columns, which must both be set or both be NULL.
     pub(super) fn rate(&mut self, max: &'static str, duration: &'static str) -> Result<Option<Rate>, String> {
         match (self.maybe(max, 0)?, self.maybe(duration, 1)?) {
             (Some(max), Some(duration)) => Ok(Some(Rate { max, duration: Millis(duration.cast_signed()) })),
@@ -85,14 +83,14 @@ impl<'row> Cells<'row, '_> {
         self.text(column).map(JobId::parse)
     }
 
-    /// None when the column is NULL.
+    /// Returns `None` if the column is NULL.
     pub(super) fn state(&mut self) -> Result<Option<StoredState>, String> {
         let Some(text) = self.text_or_null("state")? else { return Ok(None) };
         let known = STATES.into_iter().find(|state| state_text(*state) == text);
         known.map(Some).ok_or_else(|| format!("column state: unknown state '{text}'"))
     }
 
-    /// JSON text; NULL is read as JSON's null.
+    /// Parses JSON text. NULL is read as JSON `null`.
     pub(super) fn json<T: DeserializeOwned>(&mut self, column: &'static str) -> Result<T, String> {
         let text: Option<Arc<str>> = self.take(column)?;
         serde_json::from_str(text.as_deref().unwrap_or("null")).map_err(|cause| format!("column {column}: {cause}"))

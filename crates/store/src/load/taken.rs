@@ -8,7 +8,6 @@ use std::collections::HashMap;
 pub(super) const TAKEN_LISTS: &str =
     "SELECT first_generation, at_ms, generations FROM taken_lists ORDER BY first_generation";
 
-/// A row of the table.
 pub(super) struct DeliveredList {
     pub(super) first: Generation,
     at: Timestamp,
@@ -16,7 +15,7 @@ pub(super) struct DeliveredList {
 }
 
 impl DeliveredList {
-    /// When each job was delivered.
+    /// Maps each job to its delivery time.
     pub(super) fn by_job(lists: Vec<DeliveredList>) -> HashMap<Generation, Timestamp> {
         lists
             .into_iter()

@@ -1,7 +1,7 @@
-//! The rows of a job: its request in `jobs`, its state in `job_states` as soon as that has changed, and its result.
+//! Writes a job's rows: its spec in `jobs`, its state in `job_states` once that changes, and its result.
 //!
-//! Every column that is written makes an add slower, and most jobs need only a few. So the usual rows have statements
-//! of their own, which leave out columns with default values.
+//! Every written column slows down an add, and most jobs need only a few. So the common cases have their own statements, which omit columns
+//! with default values.
 
 use super::{DELETE_RESULT, IdText, Json, PUT_RESULT, WRITE, Writer, json, row_id};
 use crate::error::StoreError;
@@ -13,17 +13,17 @@ use onceover_engine::time::Timestamp;
 use rusqlite::params;
 use std::sync::Arc;
 
-/// Not `INSERT OR REPLACE`: a generation that is there already is an error.
+/// Not `INSERT OR REPLACE`, because a duplicate generation is an error.
 pub(super) const INSERT_JOB: &str = "
 INSERT INTO jobs (generation, id, created_at_ms, payload_fingerprint, spec, payload, has_custom_id, dedup_key, took_key)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)";
 
-/// For a job with a generated id and a key.
+/// For a job with a generated ID and a key.
 const INSERT_KEYED_JOB: &str = "
 INSERT INTO jobs (generation, id, created_at_ms, payload_fingerprint, spec, payload, dedup_key, took_key)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)";
 
-/// For a job with a generated id and no key.
+/// For a job with a generated ID and no key.
 const INSERT_PLAIN_JOB: &str = "
 INSERT INTO jobs (generation, id, created_at_ms, payload_fingerprint, spec, payload) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
 
@@ -32,8 +32,7 @@ INSERT OR REPLACE INTO job_states (generation, state, started_at_ms, completed_a
     failed_attempts, stalls, priority, lifo, run_at_ms)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)";
 
-/// The state of most jobs, here and in `PUT_COMPLETED`: delivered once, unchanged since the request, and without a
-/// heartbeat or progress in between.
+/// This and `PUT_COMPLETED` cover most jobs: delivered once, with unchanged options and no heartbeat or progress update.
 const PUT_TAKEN: &str = "
 INSERT OR REPLACE INTO job_states (generation, state, started_at_ms, last_heartbeat_at_ms, progress)
 VALUES (?1, 'active', ?2, ?2, 0.0)";
@@ -49,19 +48,18 @@ pub(super) const UPDATE_PAYLOAD: &str = "UPDATE jobs SET payload = ?2, payload_f
 pub(super) const DATE_JOB: &str = "UPDATE jobs SET created_at_ms = ?2 WHERE generation = ?1";
 
 pub(super) const DELETE_JOB: &str = "DELETE FROM jobs WHERE generation = ?1";
-/// With 0 instead of 1 the row keeps its length, so SQLite does not write its payload anew.
+/// Using 0 instead of NULL keeps the row's length, so SQLite does not rewrite the payload.
 pub(super) const DROP_TAKEN_KEY: &str = "UPDATE jobs SET took_key = 0 WHERE generation = ?1 AND took_key = 1";
 const DELETE_STATE: &str = "DELETE FROM job_states WHERE generation = ?1";
 
-/// Requests whose JSON is kept, at most.
 const SPECS_KEPT_MAX: usize = 16;
 
-/// The JSON of the latest requests, to write each only once: jobs that request the same share one `JobSpec`, and
-/// usually come in a row or take turns with a few others.
+/// Caches the JSON of recent specs, to serialize each only once. Jobs with the same options share one `JobSpec`, and usually arrive
+/// consecutively or interleaved with a few others.
 #[derive(Debug, Default)]
 pub(super) struct SpecTexts {
     kept: Vec<(Arc<JobSpec>, Vec<u8>)>,
-    /// The one to be replaced next.
+    /// The index of the next entry to evict.
     oldest: usize,
 }
 
@@ -74,7 +72,7 @@ impl SpecTexts {
         Json(&self.kept[at].1)
     }
 
-    /// Keeps the JSON of a request and returns its index in `kept`.
+    /// Serializes and caches a spec, and returns its index in `kept`.
     fn write(&mut self, spec: &Arc<JobSpec>) -> usize {
         let mut text = Vec::new();
         json(&mut text, &**spec);
@@ -90,7 +88,7 @@ impl SpecTexts {
     }
 }
 
-/// The job has no row yet.
+/// Marks a job that has no row yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Fresh {
     /// The row also records that the job owns its key.
@@ -115,7 +113,7 @@ struct State<'a> {
     extra: &'a Extra,
     attempts: u32,
     stall_count: u32,
-    /// Here and below, none = as the request says.
+    /// In this field and the next two, `None` means the value from the spec.
     priority: Option<i32>,
     lifo: Option<bool>,
     run_at: Option<Timestamp>,
@@ -165,7 +163,7 @@ impl State<'_> {
         }
     }
 
-    /// `extra`, unless it follows from the other columns.
+    /// Returns `extra`, unless it can be derived from the other columns.
     fn extra_to_store(&self) -> Option<&Extra> {
         let Extra { timeline, rare } = self.extra;
         let mut steps = told_by_columns(self.started_at, self.completed_at);
@@ -173,7 +171,7 @@ impl State<'_> {
         (!told || rare.is_some()).then_some(self.extra)
     }
 
-    /// No attempt failed, and nothing differs from the request.
+    /// Returns whether the job has no failed attempts or stalls and still matches its spec.
     fn is_plain(&self) -> bool {
         self.attempts == 0
             && self.stall_count == 0
@@ -183,7 +181,7 @@ impl State<'_> {
     }
 }
 
-/// The timeline of a job that was delivered once and perhaps completed, made from its columns.
+/// Derives the timeline of a job that was delivered once, and possibly completed, from its columns.
 pub(crate) fn told_by_columns(
     started_at: Option<Timestamp>,
     completed_at: Option<Timestamp>,
@@ -204,8 +202,7 @@ impl Writer<'_> {
             self.insert_job(job, fresh)?;
         }
         let fresh = fresh.is_some();
-        // Only a new job can do without a state row. One that is again as it was added is rare, so its row is kept up
-        // to date and not deleted.
+        // Only a new job can omit its state row. A job rarely returns to its initial state, so its row is then updated instead of deleted.
         if state && !(fresh && job.is_as_added()) {
             self.put_state(job.key, &State::of(job))?;
         }
@@ -281,7 +278,7 @@ impl Writer<'_> {
             self.pieces.leave(job.key);
             return Ok(());
         }
-        // Only another program can have taken it away; going on would lose the job at the next start without a word.
+        // Only another program can have deleted the row. Continuing would silently lose the job at the next start.
         let what = format!("table jobs, row {}: the row is missing from the database", job.key.0);
         Err(StoreError::Corrupt { operation: WRITE, file: self.statements.file.to_owned(), what })
     }
@@ -316,12 +313,11 @@ fn payload(blob: &Blob) -> Option<&[u8]> {
     }
 }
 
-/// SQLite has signed integers only, so the same 64 bits are stored as one.
+/// Reinterprets the 64 bits as signed, because SQLite has no unsigned integers.
 fn signed(fingerprint: u64) -> i64 {
     fingerprint.cast_signed()
 }
 
-/// A state as the file spells it.
 pub(crate) fn state_text(state: StoredState) -> &'static str {
     match state {
         StoredState::Queued => "queued",
