@@ -1,14 +1,14 @@
 //! Canonical JSON of a MessagePack payload, and its SHA-256: the deduplication key of `hash: true`.
 //!
-//! The form is RFC 8785: members sorted by the UTF-16 code units of their names, ECMAScript number and text forms, no
-//! white space. Added for what MessagePack has beyond JSON:
+//! The form is RFC 8785: fields sorted by the UTF-16 code units of their names, ECMAScript number and string formats, and no whitespace.
+//! These rules cover what MessagePack adds to JSON:
 //!
-//! - integers are written with all their digits, so that two of them never merge;
-//! - `undefined` members are left out, `undefined` in arrays is null, and so are NaN and the infinities;
-//! - binary is the text `data:` + base64; other extension values are the text `ext:<type>:` + base64;
-//! - of members with the same name the last one counts.
+//! - integers keep all their digits, so that distinct integers never collide;
+//! - `undefined` fields are omitted; `undefined` in an array, NaN and the infinities become null;
+//! - binary becomes the string `data:` + base64, and other extension values become `ext:<type>:` + base64;
+//! - if a field name is duplicated, the last value wins.
 //!
-//! Text that is not UTF-8 has no canonical form and is refused, because replacing bytes would merge different payloads.
+//! Invalid UTF-8 has no canonical form and is rejected, because replacing bytes would make different payloads collide.
 
 use crate::long_integer::{self, IMPRECISE_FROM};
 use crate::msgpack::read::{Reader, Token, key_text};
@@ -19,16 +19,14 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::ops::Range;
 
-/// Why there is no canonical form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CanonicalError {
-    /// The bytes are not exactly one MessagePack value.
     #[error("payload is not one MessagePack value")]
     Malformed,
-    /// A text or member name is not valid UTF-8.
+    /// A string or field name is not valid UTF-8.
     #[error("payload contains text that is not UTF-8")]
     NotText,
-    /// The JSON text would be longer than the caller wants to pay for.
+    /// The JSON would exceed the caller's size limit.
     #[error("canonical JSON is too long")]
     TooLong,
 }
@@ -39,15 +37,15 @@ impl From<Malformed> for CanonicalError {
     }
 }
 
-/// The canonical JSON text of one MessagePack value. A payload that is `undefined` reads as null.
+/// Converts one MessagePack value to canonical JSON. An `undefined` payload becomes null.
 ///
 /// # Errors
-/// [`CanonicalError`]; `TooLong` as soon as the text has passed `json_bytes_max` bytes by more than one scalar value.
+/// [`CanonicalError`]. `TooLong` is returned once the output exceeds `json_bytes_max` by more than one scalar value.
 pub fn canonical_json(payload: &[u8], json_bytes_max: usize) -> Result<String, CanonicalError> {
     Canonical::of(payload, json_bytes_max).map(|canonical| canonical.json)
 }
 
-/// The lower-case hexadecimal SHA-256 of the canonical JSON text.
+/// Returns the SHA-256 of the canonical JSON, in lowercase hexadecimal.
 ///
 /// # Errors
 /// [`CanonicalError::Malformed`] and [`CanonicalError::NotText`].
@@ -55,23 +53,22 @@ pub fn canonical_hash(payload: &[u8]) -> Result<String, CanonicalError> {
     Ok(sha256(&canonical_json(payload, usize::MAX)?))
 }
 
-/// The lower-case hexadecimal SHA-256 of a text.
+/// Returns the SHA-256 in lowercase hexadecimal.
 pub(crate) fn sha256(text: &str) -> String {
     let digest = Sha256::digest(text.as_bytes());
     let hex = |nibble: u8| char::from(b"0123456789abcdef"[usize::from(nibble)]);
     digest.iter().flat_map(|byte| [hex(byte >> 4), hex(byte & 0x0f)]).collect()
 }
 
-/// A member as it stands in the JSON text: its name, and where `"name":value` lies.
+/// A field's name, and the range of its `"name":value` in the output.
 struct Member<'a> {
     name: Cow<'a, str>,
     span: Range<usize>,
 }
 
-/// A canonical JSON text.
 pub(crate) struct Canonical {
     pub(crate) json: String,
-    /// The smallest magnitude among its floats of 2^53 or more, which may be integers that have lost digits.
+    /// The smallest magnitude among floats of 2^53 or more, which may be integers that have lost digits.
     pub(crate) least_imprecise: Option<f64>,
     json_bytes_max: usize,
 }
@@ -130,8 +127,7 @@ impl Canonical {
         Ok(())
     }
 
-    /// Writes the members in the order in which they come, then puts their texts in order. The count is not believed
-    /// until the members have been read, so no space is reserved by it.
+    /// Writes the fields in input order, then sorts the output. `count` is untrusted, so it is not used to reserve memory.
     fn object(&mut self, count: u32, reader: &mut Reader<'_>, depth: usize) -> Result<(), CanonicalError> {
         self.json.push('{');
         let start = self.json.len();
@@ -151,7 +147,7 @@ impl Canonical {
             }
             members.push(Member { name, span: member_start..self.json.len() });
         }
-        // A stable sort, so that of equal names the last one sent is the last one here.
+        // The sort is stable, so duplicate names keep their input order.
         members.sort_by(|a, b| utf16_order(&a.name, &b.name));
         let mut sorted = String::with_capacity(self.json.len() - start + members.len());
         for (index, member) in members.iter().enumerate() {
@@ -194,7 +190,7 @@ impl Canonical {
     }
 }
 
-/// A JSON text of `prefix` and the base64 of `bytes`, without its quotation marks.
+/// Returns `prefix` followed by the base64 of `bytes`, without quotes.
 pub(crate) fn base64(prefix: &str, bytes: &[u8]) -> String {
     let mut text = prefix.to_owned();
     BASE64_STANDARD.encode_string(bytes, &mut text);
@@ -205,8 +201,8 @@ fn deeper(depth: usize) -> Result<usize, CanonicalError> {
     if depth < DEPTH_MAX { Ok(depth + 1) } else { Err(CanonicalError::Malformed) }
 }
 
-/// The order of UTF-16 code units. It is that of the bytes of UTF-8, but that characters beyond U+FFFF (first byte 0xf0 and
-/// above) come before U+E000 to U+FFFF (0xee and 0xef).
+/// Compares strings by UTF-16 code units. This matches UTF-8 byte order, except that characters above U+FFFF (first byte 0xf0 or higher)
+/// sort before U+E000 to U+FFFF (0xee and 0xef).
 pub(crate) fn utf16_order(a: &str, b: &str) -> Ordering {
     let rank = |byte: u8| if matches!(byte, 0xee | 0xef) { byte | 0x10 } else { byte };
     a.bytes().map(rank).cmp(b.bytes().map(rank))

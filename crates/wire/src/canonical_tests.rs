@@ -1,4 +1,4 @@
-//! Canonical JSON and its hash, against the shared vectors and for what JSON lacks.
+//! Tests canonical JSON and its hash against the shared vectors, and with values that JSON does not have.
 
 use crate::canonical::{CanonicalError, canonical_hash, canonical_json};
 use crate::msgpack::{DEPTH_MAX, write};

@@ -1,4 +1,4 @@
-//! PUSH and PUSHB: every option, every text of a refusal.
+//! Tests every option and error message of `PUSH` and `PUSHB`.
 
 use crate::decode::decode;
 use crate::testing::{ask, command, hex, pack, refusal, unpack};
@@ -11,7 +11,7 @@ use onceover_engine::time::{Millis, Timestamp};
 use serde_json::{Value as Json, json};
 use std::sync::Arc;
 
-/// A PUSH to queue `q` with these further fields.
+/// Builds a `PUSH` to queue `q` with extra fields.
 fn push(fields: &Json) -> Json {
     let mut request = json!({"cmd": "PUSH", "queue": "q", "name": "n"});
     request.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
@@ -170,7 +170,7 @@ fn bad_options_are_named_with_the_known_texts() {
         (json!({"groupId": "a\0"}), "groupId must not contain NUL characters"),
         (json!({"groupId": "g", "priority": -1}), "group.priority must be an integer between 0 and 2097151"),
         (json!({"groupMaxSize": 0}), "group.maxSize must be a positive safe integer"),
-        // The order of checks is part of the texts.
+        // The validation order determines which error is reported.
         (json!({"maxAttempts": "x", "delay": "x"}), "delay must be a number"),
         (json!({"name": null, "ttl": -1}), "ttl must be at least 0"),
     ] {
@@ -225,7 +225,7 @@ fn the_payload_can_be_the_key() {
     let expected = "a3424541d61275908fee2830bc2ebdbad4c40bf901690794e85f521eadb631df";
     assert_eq!(key(json!({"data": {"userId": 42}, "dedup": {"hash": true}})), expected);
     assert_eq!(key(json!({"dedup": {"hash": true}})), key(json!({"data": null, "dedup": {"hash": true}})));
-    // Neither the name nor the envelope it came in counts.
+    // Neither the name nor its envelope affects the hash.
     let legacy = json!({"name": {"$undefined": true}, "data": {"userId": 42, "name": "n"}, "dedup": {"hash": true}});
     assert_eq!(key(legacy), expected);
 }
@@ -355,7 +355,7 @@ fn older_clients_put_the_name_into_the_data() {
     assert_eq!(legacy(json!("text")), ("default".to_owned(), json!("text")));
     let empty = json!({"cmd": "PUSH", "queue": "q", "data": {"name": ""}});
     assert_eq!(refusal(&empty), "Job name must be a non-empty string of at most 256 characters");
-    // With a name of its own the data stays as it is.
+    // If the add has its own name, the payload is unchanged.
     assert_eq!(unpack(add(&json!({"data": {"name": "d"}})).data.as_deref().unwrap()), json!({"name": "d"}));
 }
 

@@ -1,4 +1,4 @@
-//! Questions about the broker as a whole, and each bad field.
+//! Tests decoding of the monitoring commands, including each invalid field.
 
 use crate::decode::decode;
 use crate::request::{Monitor, Request};

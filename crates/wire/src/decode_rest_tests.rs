@@ -1,4 +1,4 @@
-//! Questions, changes of a job, whole queues, dead letters, configuration.
+//! Tests decoding of queries, job changes, queue commands, dead letter commands and configuration.
 
 use crate::testing::{command, refusal};
 use onceover_engine::api::command::{
@@ -20,14 +20,14 @@ fn claim(token: Option<&str>) -> Claim {
     Claim { id: id(), token: token.map(str::to_owned) }
 }
 
-/// Each request becomes the command beside it.
+/// Asserts that each request decodes to its paired command.
 fn check(cases: Vec<(Json, Command)>) {
     for (request, expected) in cases {
         assert_eq!(command(&request), expected, "{request}");
     }
 }
 
-/// Each request is answered with the text beside it.
+/// Asserts that each request fails with its paired message.
 fn check_refused(cases: Vec<(Json, &str)>) {
     for (request, text) in cases {
         assert_eq!(refusal(&request), text, "{request}");

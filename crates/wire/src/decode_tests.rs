@@ -1,4 +1,4 @@
-//! Frames to requests: the worked example, what is no command, echoed numbers, protocol 2, mutated frames.
+//! Tests frame decoding: the documented example, invalid commands, echoed request IDs, protocol 2 and mutated frames.
 
 use crate::decode::decode;
 use crate::msgpack::DEPTH_MAX;
@@ -6,7 +6,7 @@ use crate::request::{DecodeErrorKind, Request};
 use crate::testing::{Random, ask, hex, pack, refusal, unpack};
 use serde_json::json;
 
-/// The answer's text and the echoed number of a frame that is not understood.
+/// Returns the error message and the echoed request ID for an invalid frame.
 fn broken(bytes: &str) -> (String, Option<String>) {
     let decoded = decode(&hex(bytes));
     let error = decoded.result.expect_err("a broken frame");
@@ -58,7 +58,7 @@ fn frames_that_are_no_command_are_told_apart() {
         ("82 a3 636d64 a0 a5 7265714964 c0", command, None),
         ("81 a3 636d64 90", command, None),
         ("81 c4 01 61 00", command, None),
-        // {reqId: "7", data: {[]: 0}}, and the same cut short.
+        // {reqId: "7", data: {[]: 0}}, followed by a truncated version.
         ("82 a5 7265714964 a1 37 a4 64617461 81 90 00", "data has a list or an object as a key", Some("\"7\"")),
         ("82 a5 7265714964 a1 37 a4 64617461 81", format, Some("\"7\"")),
         ("82 a5 7265714964 d4 00 00 a4 64617461 81", format, None),
@@ -113,7 +113,7 @@ fn identifiers_that_are_not_utf8_refuse_the_frame() {
     let decoded = decode(&frame);
     let error = decoded.result.unwrap_err();
     assert_eq!((error.text.as_str(), error.kind), ("Invalid command format", DecodeErrorKind::BadFrame));
-    // The number is known here, and without it the client would wait for its timeout.
+    // The request ID is readable here. Without it, the client would wait until it timed out.
     assert!(decoded.req_id.is_some());
 }
 

@@ -1,4 +1,4 @@
-//! Webhooks on the wire: each command, each bad field, and where each kind of URL leads.
+//! Tests decoding of each webhook command, each invalid field, and the classification of URLs.
 
 use crate::decode::decode;
 use crate::request::Request as Decoded;

@@ -1,4 +1,4 @@
-//! What workers send: pulls, acknowledgements, failures, renewals, registration.
+//! Tests decoding of the worker commands: pulls, acknowledgments, failures, renewals and registration.
 
 use crate::testing::{ask, command, hex, refusal};
 use onceover_engine::api::command::Command;

@@ -1,4 +1,4 @@
-//! Answers with jobs: the record of 47 keys, dead letters, names for protocol-2 clients.
+//! Tests responses that contain jobs: the 47-key record, dead letters, and job names for protocol-2 clients.
 
 use crate::encode::{EncodeCtx, encode_reply};
 use crate::testing::{pack, unframe};
@@ -178,7 +178,7 @@ fn questions_add_state_and_outcome() {
     assert_eq!(encoded(&Reply::Jobs(vec![done]), false)["jobs"][0]["state"], json!("completed"));
 }
 
-/// A job that failed twice and is a dead letter.
+/// Returns a job that failed twice and became a dead letter.
 fn dead() -> JobRecord {
     let mut dead = record(spec());
     dead.state = JobState::Failed;

@@ -1,4 +1,4 @@
-//! Answers and events in their exact shapes, but for those with jobs.
+//! Tests the exact shapes of responses and events, except those that contain jobs.
 
 use crate::encode::{EncodeCtx, encode_error, encode_event, encode_hello, encode_pong, encode_reply};
 use crate::request::ReqId;
@@ -17,7 +17,7 @@ use serde_json::{Value as Json, json};
 const NOW: f64 = 1_796_010_604_288.0;
 const AT: Timestamp = Timestamp(1_796_010_604_288);
 
-/// The answer without a request number.
+/// Encodes a response without a request ID.
 fn encoded(reply: &Reply) -> Json {
     let mut out = BytesMut::new();
     encode_reply(&mut out, None, reply, EncodeCtx::default());

@@ -1,19 +1,19 @@
-//! The older envelope: protocol-2 clients send a job's name inside its data and look for it there.
+//! Supports protocol-2 clients, which send and expect a job's name inside its payload.
 //!
-//! [`lift`] takes the name out of the data of an add, [`restore`] puts it back into what such a client is sent. Both
-//! work on the raw bytes of the map; the other members are copied as they are.
+//! [`lift`] extracts the name from an add's payload, and [`restore`] puts it back in responses to such clients. Both work on the raw bytes
+//! of the map and copy the other fields unchanged.
 
 use crate::msgpack::write;
 use crate::msgpack::{Map, Raw, Value};
 use bytes::BytesMut;
 
 const NAME: &[u8] = b"name";
-/// Where protocol-2 clients put data that is not a map.
+/// The field in which protocol-2 clients wrap a payload that is not a map.
 const PAYLOAD: &str = "payload";
 
-/// Finds a name in the data of an add that has none of its own, and the data without it.
+/// Splits the payload of an unnamed add into the job name and the remaining fields.
 ///
-/// None when there is no `name` member or it is not text: then it is ordinary data.
+/// Returns `None` if `name` is missing or is not a string, in which case it is ordinary data.
 #[must_use]
 pub fn lift<'a>(map: Map<'a>) -> Option<(&'a [u8], BytesMut)> {
     let is_name = |key: &Raw<'_>| key.value() == Value::Str(NAME);
@@ -28,10 +28,10 @@ pub fn lift<'a>(map: Map<'a>) -> Option<(&'a [u8], BytesMut)> {
     Some((name, data))
 }
 
-/// Appends job data as a protocol-2 client expects it: the name is a member of the map, and what is not a map is
-/// wrapped as `{name, payload}`.
+/// Appends a payload as a protocol-2 client expects it: the name is a field of the map, and any other value is wrapped as `{name,
+/// payload}`.
 ///
-/// Data that has a `name` of its own stays as it is, because overwriting it would lose a value of the user's.
+/// A payload that already has a `name` is left unchanged, because overwriting it would lose user data.
 pub fn restore(out: &mut BytesMut, name: &str, data: Option<&[u8]>) {
     let value = data.and_then(|data| Raw::parse(data).ok()).map_or(Value::Absent, Raw::value);
     let data = data.unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Names lifted out of job data and put back.
+//! Tests extracting the job name from a payload and putting it back.
 
 use crate::envelope::{lift, restore};
 use crate::msgpack::{Raw, Value};

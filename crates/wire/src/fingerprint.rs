@@ -1,9 +1,8 @@
-//! A number that two payloads share when they say the same, however each client wrote it: integers of any width and integral
-//! floats, members in any order, short and long headers.
+//! Fingerprints a payload independently of its encoding: integer width, integral floats, field order and header size do not matter.
 //!
-//! It tells whether a repeated add carried other data, so it is made for every add: one pass, no allocation. It is no proof of
-//! equality and keeps nobody out who looks for a collision. Of members sent twice all count, so such data seem to differ
-//! from what they mean. It is made where everybody waits, so data of very many values is told by its bytes alone.
+//! The fingerprint shows whether a duplicate had a different payload, so it is computed for every add, in one pass and without allocating.
+//! It does not prove equality and is not collision-resistant. Duplicated fields all count, so such a payload differs from its logical
+//! value. Fingerprinting blocks all clients, so a payload with very many values is hashed as raw bytes.
 
 use crate::long_integer;
 use crate::msgpack::read::{Token, key_text};
@@ -11,10 +10,10 @@ use crate::msgpack::{DEPTH_MAX, EXT_UNDEFINED, Malformed, Reader};
 use rustc_hash::FxHasher;
 use std::hash::Hasher;
 
-/// Elements and members that are read one by one, some 0.1 ms. However data is written, it has as many.
+/// The most elements and fields that are hashed individually (about 0.1ms). The count does not depend on the encoding.
 pub(crate) const VALUES_MAX: u32 = 10_000;
 
-/// What a value is, so that `[]`, `{}`, `""` and `0` are not the same.
+/// A type tag, so that `[]`, `{}`, `""` and `0` hash differently.
 #[derive(Clone, Copy)]
 enum Kind {
     Nil = 1,
@@ -28,7 +27,7 @@ enum Kind {
     Map,
 }
 
-/// The fingerprint of one payload; of bytes that are no value, or one of more than 10,000 values, that of the bytes.
+/// Fingerprints a payload. Hashes the raw bytes if it is malformed or has more than 10,000 values.
 #[must_use]
 pub fn fingerprint(payload: &[u8]) -> u64 {
     let mut hasher = FxHasher::default();
@@ -56,7 +55,7 @@ fn add<'a>(
         hasher.write(bytes);
     };
     match token {
-        // An element that is undefined is null in JSON; a member never comes here.
+        // An undefined element is null in JSON. Undefined fields are skipped before this point.
         Token::Nil | Token::Ext(EXT_UNDEFINED, _) => hasher.write_u64(Kind::Nil as u64),
         Token::Bool(value) => hasher.write_u64(Kind::Bool as u64 | u64::from(value) << 8),
         Token::Int(value) => integer(hasher, value),
@@ -87,7 +86,7 @@ fn add<'a>(
     Ok(())
 }
 
-/// How many members are there, and a sum over them, which no order changes.
+/// Returns the number of fields and an order-independent sum of their hashes.
 fn members(
     count: u32,
     reader: &mut Reader<'_>,
@@ -112,7 +111,7 @@ fn members(
     Ok((members, sum))
 }
 
-/// Sums of what a multiplication alone has stirred would cancel out too easily.
+/// Mixes the bits further, because sums of purely multiplicative hashes cancel out too easily.
 fn mixed(mut value: u64) -> u64 {
     value = (value ^ value >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     value = (value ^ value >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -126,13 +125,13 @@ fn as_64_bits(digits: &str) -> Option<i128> {
 
 fn integer(hasher: &mut FxHasher, value: i128) {
     hasher.write_u64(Kind::Integer as u64);
-    // Whole numbers of 64 bits, signed or not, differ in these bits or in their sign.
+    // The low 64 bits and the sign distinguish all `i64` and `u64` values.
     hasher.write_u64(value as u64);
     hasher.write_u8(u8::from(value < 0));
 }
 
 fn float(hasher: &mut FxHasher, value: f64) {
-    // 2^64; floats of this size and beyond have no integer encoding to be equal to.
+    // 2^64. Floats of this size or larger have no equivalent integer encoding.
     const LIMIT: f64 = 18_446_744_073_709_551_616.0;
     if value.fract() == 0.0 && value.abs() < LIMIT {
         return integer(hasher, value as i128);

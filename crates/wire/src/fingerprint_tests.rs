@@ -1,4 +1,4 @@
-//! The same data written differently, and different data.
+//! Tests fingerprints of equal data in different encodings, and of different data.
 
 use crate::fingerprint::{VALUES_MAX, fingerprint};
 use crate::testing::{Random, hex};
@@ -7,7 +7,7 @@ use std::collections::HashSet;
 #[test]
 fn the_same_data_have_one_fingerprint_however_they_are_written() {
     let cases: [&[&str]; 9] = [
-        // 5 in every width and as floats of both.
+        // 5 in every integer and float width.
         &[
             "05",
             "cc05",
@@ -83,7 +83,7 @@ fn different_data_have_different_ones() {
         "ce",
     ];
     let prints: HashSet<u64> = cases.iter().map(|bytes| fingerprint(&hex(bytes))).collect();
-    // -1 stands there twice, once as a long integer.
+    // -1 appears twice, once as a 64-bit integer.
     assert_eq!(prints.len(), cases.len() - 1);
 }
 
@@ -93,7 +93,7 @@ fn small_differences_show() {
     let mut prints = HashSet::new();
     let mut count = 0;
     for _ in 0..200 {
-        // {"a": x, "b": y, "c": z} with small numbers, each another one.
+        // {"a": x, "b": y, "c": z} with small numbers, varying one at a time.
         let values: Vec<u8> = (0..3).map(|_| random.below(128) as u8).collect();
         for at in 0..3 {
             for other in 0..=127_u8 {
@@ -122,7 +122,7 @@ fn arbitrary_bytes_never_panic() {
 
 #[test]
 fn very_many_values_are_told_by_their_bytes() {
-    /// `count` ones in an array, each written short or long.
+    /// Fingerprints an array of `count` ones, each encoded as `one`.
     fn ones(count: u32, one: &[u8]) -> u64 {
         let mut bytes = vec![0xdd];
         bytes.extend(count.to_be_bytes());

@@ -1,10 +1,10 @@
-//! Frames: any chunking gives the same ones, bounds, what a refused one costs.
+//! Tests that framing is independent of chunking, and checks the size limits and the cost of a rejected frame.
 
 use crate::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, oversize_error, write_frame};
 use crate::testing::Random;
 use bytes::BytesMut;
 
-/// What a decoder said, in words that own their bytes.
+/// An owned copy of a decoder result.
 #[derive(Debug, PartialEq, Eq)]
 enum Seen {
     Payload(Vec<u8>),

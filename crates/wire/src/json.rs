@@ -1,11 +1,11 @@
-//! MessagePack as JSON and JSON as MessagePack, for the HTTP interface and for webhooks.
+//! Converts between MessagePack and JSON, for the HTTP API and webhooks.
 //!
-//! Members keep their order. What JSON cannot say is written as JavaScript would: `undefined` members are left out and
-//! `undefined` elsewhere is null, as are NaN and the infinities; a `Date` is its ISO text; binary is its base64 behind `data:`,
-//! another extension its base64 behind `ext:<type>:`. Bytes that are not UTF-8 are replaced, because a text for people is better than none.
+//! Fields keep their order. Values that JSON lacks are written as JavaScript would write them: `undefined` fields are omitted, any other
+//! `undefined`, NaN and the infinities become null, and a `Date` becomes an ISO string. Binary becomes `data:` + base64, and other
+//! extensions become `ext:<type>:` + base64. Invalid UTF-8 is replaced, because lossy text is more useful than none.
 //!
-//! In JSON input, integers of 2^53 or more keep their digits (see [`crate::long_integer`]), and half of a surrogate pair becomes a
-//! replacement character.
+//! In JSON input, integers of 2^53 or more keep their digits (see [`crate::long_integer`]), and an unpaired surrogate becomes a replacement
+//! character.
 
 use crate::canonical::base64;
 use crate::long_integer::{self, NumberLiterals};
@@ -17,10 +17,10 @@ use serde::ser::{SerializeMap, SerializeSeq};
 use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;
 
-/// The largest integer up to which a double counts exactly.
+/// A double represents every integer up to this value exactly.
 const EXACT: u64 = 1 << 53;
 
-/// A MessagePack value that is written as JSON.
+/// Serializes a MessagePack value as JSON.
 #[derive(Clone, Copy, Debug)]
 pub struct AsJson<'a>(pub Raw<'a>);
 
@@ -29,12 +29,12 @@ impl Serialize for AsJson<'_> {
         match self.0.value() {
             Value::Absent | Value::Nil => to.serialize_unit(),
             Value::Bool(value) => to.serialize_bool(value),
-            // Both signs: a tree holds 64 bits of either, and no more can come.
+            // The value always fits in either `i64` or `u64`.
             Value::Int(value) => match i64::try_from(value) {
                 Ok(value) => to.serialize_i64(value),
                 Err(_) => to.serialize_u64(value as u64),
             },
-            // JSON has one kind of number, and clients count with integers where a double holds one.
+            // JSON has one number type, and clients expect an integer wherever a double holds one exactly.
             Value::Float(value) if value.fract() == 0.0 && value.abs() <= EXACT as f64 => {
                 to.serialize_i64(value as i64)
             }
@@ -62,14 +62,14 @@ impl Serialize for AsJson<'_> {
     }
 }
 
-/// The JSON text of one MessagePack value. Bytes that are none read as null.
+/// Converts one MessagePack value to JSON text. Malformed input becomes null.
 #[must_use]
 pub fn to_json(value: &[u8]) -> String {
     let raw = Raw::parse_answer(value).ok();
     raw.and_then(|raw| serde_json::to_string(&AsJson(raw)).ok()).unwrap_or_else(|| "null".to_owned())
 }
 
-/// The same as a tree; bytes that are none are null.
+/// Converts one MessagePack value to a JSON value. Malformed input becomes null.
 #[must_use]
 pub fn to_tree(value: &[u8]) -> serde_json::Value {
     let raw = Raw::parse_answer(value).ok();
@@ -87,12 +87,12 @@ pub fn from_json(text: &[u8]) -> Result<BytesMut, serde_json::Error> {
     })
 }
 
-/// An answer of the HTTP interface as a tree, with the deepest payload in it.
+/// Parses an HTTP API response, allowing enough depth for the most deeply nested payload.
 ///
 /// # Errors
-/// The text is not exactly one JSON value, or is nested deeper than answers are.
+/// The text is not exactly one JSON value, or is nested deeper than any valid response.
 pub fn read_answer(text: &[u8]) -> Result<serde_json::Value, serde_json::Error> {
-    // A tree is built by recursion, so its depth has to be known before.
+    // Building the value is recursive, so check the depth first.
     packed(text, DEPTH_MAX + ANSWER_LEVELS_MAX)?;
     let mut json = serde_json::Deserializer::from_slice(text);
     json.disable_recursion_limit();
@@ -112,7 +112,7 @@ fn packed(text: &[u8], depth_max: usize) -> Result<BytesMut, serde_json::Error> 
     Ok(out)
 }
 
-/// The text with replacement characters for half ones, which a text has that was cut within an emoji; none if it has none.
+/// Replaces unpaired surrogate escapes, which occur when a string is cut inside an emoji. Returns `None` if there are none.
 fn whole_characters(text: &[u8]) -> Option<Vec<u8>> {
     let unit = |text: &[u8]| {
         let digits = text.strip_prefix(b"\\u")?.get(..4)?;
@@ -127,24 +127,24 @@ fn whole_characters(text: &[u8]) -> Option<Vec<u8>> {
                 whole[at + 2..at + 6].copy_from_slice(b"fffd");
                 (at, halves) = (at + 6, halves + 1);
             }
-            // Of another escape the second character may be a backslash itself.
+            // Skip both characters of any other escape, because the second may also be a backslash.
             Some(_) | None => at += if whole[at] == b'\\' { 2 } else { 1 },
         }
     }
     (halves > 0).then_some(whole)
 }
 
-/// Appends a tree of JSON. Integers beyond 2^53 are written as int64 or uint64, so that they keep their digits.
+/// Appends a JSON value. Integers beyond 2^53 are written as int64 or uint64, so that they keep their digits.
 pub fn write_json(out: &mut BytesMut, value: &serde_json::Value) {
-    // What is in memory has been bounded, and may stand in something of ours.
+    // No depth limit: a value in memory was already checked, and may be wrapped in a response.
     let writing = Writing { out, literals: &mut None, depth_left: usize::MAX };
     value.deserialize_any(writing).expect("a tree in memory can be written as it stands");
 }
 
-/// Appends what it is shown.
+/// A Serde visitor that appends each value as MessagePack.
 struct Writing<'o, 't> {
     out: &'o mut BytesMut,
-    /// Of the text that is being parsed; `None` for a tree.
+    /// The number literals of the text being parsed, or `None` for an in-memory value.
     literals: &'o mut Option<NumberLiterals<'t>>,
     depth_left: usize,
 }
@@ -167,7 +167,7 @@ impl Writing<'_, '_> {
         self.out.put_u64(value as u64);
     }
 
-    /// For what stands in an array or a map.
+    /// Returns the remaining depth for the contents of an array or a map.
     fn deeper<E: serde::de::Error>(&self) -> Result<usize, E> {
         self.depth_left.checked_sub(1).ok_or_else(|| E::custom(format_args!("a value {}", Malformed::Depth)))
     }

@@ -1,17 +1,17 @@
-//! How long a payload is as JSON text, counted without writing it.
+//! Computes a payload's length as JSON without serializing it.
 //!
-//! The text is the one of `canonical.rs`, with one exception: of members with the same name each one counts here. Takes no
-//! memory, reads each byte once and ends early, so that a payload that is too large costs no more than one that is not.
+//! The length matches the output of `canonical.rs`, except that every duplicated field counts. Counting needs no buffer, reads each byte
+//! once and stops at the limit, so an oversized payload costs no more than a valid one.
 
 use crate::canonical::CanonicalError;
 use crate::long_integer;
 use crate::msgpack::read::{Reader, Token, key_text};
 use crate::msgpack::{DEPTH_MAX, EXT_UNDEFINED};
 
-/// The length in UTF-16 units, as JavaScript counts, of at most `units_max`.
+/// Returns the length in UTF-16 units, as JavaScript counts it, up to `units_max`.
 ///
 /// # Errors
-/// [`CanonicalError`]; `TooLong` as soon as it is clear.
+/// [`CanonicalError`]. `TooLong` is returned as soon as the limit is exceeded.
 pub fn json_units(payload: &[u8], units_max: usize) -> Result<usize, CanonicalError> {
     let mut reader = Reader::new(payload);
     let mut counter = Counter { units: 0, units_max };
@@ -67,7 +67,7 @@ impl Counter {
                 continue;
             }
             members += 1;
-            // A comma in front of every member but the first, and the colon.
+            // The colon, and a comma before every field but the first.
             self.add(1 + usize::from(members > 1))?;
             self.text(&name)?;
             self.token(token, reader, depth_left)?;
@@ -88,7 +88,7 @@ impl Counter {
     }
 }
 
-/// UTF-16 units, escapes included, that each byte of a UTF-8 text stands for; those of a character are counted at its first.
+/// The UTF-16 units, including escapes, that each UTF-8 byte contributes. A character is counted at its first byte.
 const UNITS: [u8; 256] = {
     let mut units = [1; 256];
     let mut byte = 0;
@@ -105,12 +105,12 @@ const UNITS: [u8; 256] = {
     units
 };
 
-/// Characters of an integer.
+/// Returns the length of an integer in decimal, including its sign.
 fn digits(number: i128) -> usize {
     number.unsigned_abs().checked_ilog10().map_or(1, |log| log as usize + 1) + usize::from(number < 0)
 }
 
-/// A prefix and base64, in quotes.
+/// Returns the length of a quoted string with a prefix and base64 data.
 fn base64(prefix: usize, bytes: &[u8]) -> usize {
     2 + prefix + bytes.len().div_ceil(3) * 4
 }

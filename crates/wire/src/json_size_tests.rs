@@ -1,4 +1,4 @@
-//! The counted length is that of the text that is written.
+//! Tests that the computed length matches the serialized JSON.
 
 use crate::canonical::{CanonicalError, canonical_json, utf16_order};
 use crate::json_size::json_units;
@@ -44,7 +44,7 @@ fn every_kind_of_value_counts_as_it_is_written() {
         let payload = hex(bytes);
         assert_eq!(units(&payload), written(&payload), "{bytes}");
     }
-    // Keys that are not text have the text of a property name.
+    // Non-string keys are converted to JavaScript property names.
     let keys = hex("85 01 01 cb3ff8000000000000 02 c3 03 c0 04 c2 05");
     assert_eq!(units(&keys), written(&keys));
 }
@@ -59,9 +59,9 @@ fn arbitrary_bytes_count_as_they_are_written() {
         let Ok(raw) = Reader::new(&bytes).raw() else { continue };
         let payload = raw.bytes();
         match (units(payload), written(payload)) {
-            // A name twice is written once.
+            // A duplicated name is written only once.
             (Ok(units), Ok(written)) => assert!(units >= written, "seed {seed}"),
-            // Of two mistakes another one may be seen first.
+            // If there are two errors, the functions may report different ones.
             (Err(_), Err(_)) => {}
             (counted, written) => panic!("seed {seed}: {counted:?}, {written:?}"),
         }
@@ -74,7 +74,7 @@ fn arbitrary_bytes_count_as_they_are_written() {
 fn it_ends_as_soon_as_it_is_too_long() {
     assert_eq!(json_units(&pack(&json!([1, 2, 3])), 7), Ok(7));
     assert_eq!(json_units(&pack(&json!([1, 2, 3])), 6), Err(CanonicalError::TooLong));
-    // What follows is not read any more, broken as it is.
+    // The malformed bytes after the limit are never read.
     assert_eq!(json_units(&[&pack(&json!(["x".repeat(100)]))[..], b"\xc1"].concat(), 50), Err(CanonicalError::TooLong));
     let lie = hex("dd ffffffff");
     assert_eq!(json_units(&lie, 1_000), Err(CanonicalError::TooLong));

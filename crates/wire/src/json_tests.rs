@@ -39,7 +39,7 @@ fn a_time_is_a_double_on_the_wire_and_an_integer_in_json() {
 #[test]
 fn what_javascript_would_change_is_changed() {
     for (sent, read) in [
-        // Texts that were cut within an emoji: halves alone, in the wrong order, behind a backslash, before a whole one.
+        // Strings cut inside an emoji: surrogates alone, in the wrong order, after a backslash, and before a complete pair.
         (r#""a\ud83d""#, "\"a\u{fffd}\""),
         (r#""\udE00\ud83d""#, "\"\u{fffd}\u{fffd}\""),
         (r#""\\ud83d \ud83d""#, "\"\\\\ud83d \u{fffd}\""),
@@ -57,7 +57,7 @@ fn json_may_be_as_deep_as_messagepack() {
         let error = from_json(nested(depth).as_bytes()).unwrap_err().to_string();
         assert!(error.starts_with("a value is nested deeper than 512 levels"), "{error}");
     }
-    // The deepest payload can be read in an answer that holds it.
+    // A response that wraps the deepest allowed payload can still be read.
     let answer = nested(DEPTH_MAX + 4);
     assert_eq!(read_answer(answer.as_bytes()).unwrap().to_string(), answer);
     assert!(read_answer(nested(1_000_000).as_bytes()).is_err());

@@ -1,11 +1,10 @@
-//! Bytes to engine commands and back.
+//! Decodes bytes into engine commands, and encodes the responses.
 //!
-//! The only crate that knows MessagePack and the frame format. It does no I/O, keeps no time and holds no state beyond
-//! the unfinished frame of a [`frame::FrameDecoder`]: a connection feeds it bytes and writes what it returns.
+//! This is the only crate that implements MessagePack and the frame format. It does no I/O and has no clock. The only input that it buffers
+//! is the unfinished frame in a [`frame::FrameDecoder`]: a connection feeds it bytes and writes what it returns.
 //!
-//! Payloads (job data, results) are never parsed on their way through; they are spans of bytes that are spliced back
-//! into replies as they came. What arbitrary bytes can cause is bounded: no panic, nesting limited, memory in
-//! proportion to the bytes that arrived.
+//! Payloads (job data and results) are not deserialized. They are byte spans that are copied into responses. Arbitrary input cannot cause a
+//! panic, nesting is limited, and memory use is proportional to the bytes received.
 
 pub mod canonical;
 pub mod decode;

@@ -14,13 +14,13 @@ use std::fmt::Write as _;
 
 /// The extension type, from the range that MessagePack reserves. Its byte, 0xc1, is neither a type byte nor part of UTF-8 text.
 pub const LONG_INTEGER: i8 = -63;
-/// 2^53. From here on, one double stands for several integers.
+/// 2^53. From this value on, several integers map to the same double.
 pub const IMPRECISE_FROM: f64 = 9_007_199_254_740_992.0;
 /// Digits of 2^53.
 const DIGITS_MIN: usize = 16;
 /// Digits of the largest double.
 const DIGITS_MAX: usize = 309;
-/// Bytes shown of the path of a rounded number.
+/// The path of a rounded number is truncated to this length.
 const PATH_BYTES_MAX: usize = 256;
 
 /// Returns the digits, with their sign, if an extension value is a long integer.
@@ -41,7 +41,6 @@ pub fn nearest(kind: i8, bytes: &[u8]) -> Option<f64> {
     digits(kind, bytes)?.parse().ok()
 }
 
-/// Appends a long integer.
 pub fn write(out: &mut BytesMut, digits: &str) {
     out.put_u8(0xc8);
     out.put_u16(digits.len() as u16);
@@ -49,7 +48,7 @@ pub fn write(out: &mut BytesMut, digits: &str) {
     out.put_slice(digits.as_bytes());
 }
 
-/// Finds how the numbers of a JSON text were written: `serde_json` hands out integers beyond 64 bits as doubles only.
+/// Recovers the number literals of a JSON text, because `serde_json` returns integers beyond 64 bits only as doubles.
 #[derive(Debug)]
 pub struct NumberLiterals<'t> {
     /// The text after the last literal that was looked up.
@@ -102,7 +101,7 @@ impl<'t> NumberLiterals<'t> {
     }
 }
 
-/// Returns an add's payload with the long integers that were sent. `stored` is the whole payload, which the add log may have cut.
+/// Returns an add's payload with its original long integers. `stored` must be the whole payload, which the add log may have truncated.
 #[must_use]
 pub fn exact_payload<'p>(add: &Add, stored: &'p [u8]) -> Cow<'p, [u8]> {
     restore(stored, add.notes.as_ref().map_or(&[], |notes| &notes.long_integers))
@@ -138,7 +137,7 @@ pub(crate) fn notes(stored: &[u8], long_integers: Vec<LongInteger>) -> AddNotes 
     AddNotes { long_integers, rounded, ..AddNotes::default() }
 }
 
-/// Calls `found` with the path, the digits and the stored digits of each long integer that a double cannot hold.
+/// Calls `found` with the path, the original digits and the stored digits of each long integer that a double cannot hold.
 pub fn for_each_rounded(value: &[u8], found: &mut dyn FnMut(&str, &str, &str)) {
     // Parsing bounds the depth of the recursion.
     if value.contains(&LONG_INTEGER.cast_unsigned()) && Raw::parse(value).is_ok() {

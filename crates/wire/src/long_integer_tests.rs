@@ -1,4 +1,4 @@
-//! Long integers on their way from JSON to an add.
+//! Tests long integers from JSON input to the decoded add.
 
 use crate::canonical::canonical_json;
 use crate::decode;
@@ -26,7 +26,7 @@ fn digits_are_found_among_strings_and_other_numbers() {
 
 #[test]
 fn the_payload_is_rounded_and_the_add_keeps_the_digits() {
-    // Without a name of its own, the add takes `name` out of the data, which moves the numbers.
+    // An add without a name extracts `name` from the payload, which shifts the numbers' offsets.
     let add =
         add(r#""data": {"name": "n", "a": [9007199254740992, 9007199254740993], "b": 9007199254740995}"#).unwrap();
     let stored = add.data.as_deref().unwrap();

@@ -1,8 +1,7 @@
-//! Markers: the fields in a job's data from which clients read its links (`__parentId`, `__parentQueue`,
-//! `__childrenIds`).
+//! Markers are the payload fields from which clients read a job's links: `__parentId`, `__parentQueue` and `__childrenIds`.
 //!
-//! The client wrote them when it added the job. Once a link has changed they are out of date, so they are replaced
-//! whenever the job is sent; the stored payload stays as it came.
+//! The client writes them when it adds the job. They become stale when a link changes, so they are replaced whenever the job is sent. The
+//! stored payload is not modified.
 
 use crate::encode::{write_id, write_ids};
 use crate::msgpack::{Raw, Value, write};
@@ -11,14 +10,11 @@ use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::links::Links;
 use std::sync::Arc;
 
-/// Names the parent.
 pub const PARENT_ID: &str = "__parentId";
-/// Names the parent's queue.
 pub const PARENT_QUEUE: &str = "__parentQueue";
-/// Lists the children.
 pub const CHILDREN_IDS: &str = "__childrenIds";
 
-/// The job's data with up-to-date markers; none = send it as it is stored. Data that is no map has no markers.
+/// Returns the payload with updated markers, or `None` to send it as stored. Only a map can have markers.
 #[must_use]
 pub fn marked(job: &Job) -> Option<Blob> {
     let links = job.changed_links()?;
@@ -27,7 +23,7 @@ pub fn marked(job: &Job) -> Option<Blob> {
     let asked = job.spec.rare.as_deref();
     let had_parent = asked.is_some_and(|rare| rare.parent_id.is_some());
     let had_children = asked.is_some_and(|rare| !rare.children_ids.is_empty());
-    // Clients also write markers of links that the broker does not know, such as those of a chain. These stay.
+    // Keep the markers of links that the broker does not track, such as those of a chain.
     let new_parent = links.parent.as_ref().zip(links.parent_queue.as_ref());
     let parent_changes = new_parent.is_some() || (had_parent && links.parent.is_none());
     let children_change = !links.children.is_empty() || had_children;

@@ -1,11 +1,11 @@
-//! MessagePack's own extension for moments, which the TypeScript client makes of every `Date`.
+//! The MessagePack timestamp extension, which the TypeScript client uses for every `Date`.
 
 use chrono::{DateTime, Datelike, SecondsFormat};
 
-/// The type of the extension.
+/// The extension type.
 pub const MOMENT: i8 = -1;
 
-/// Seconds since 1970 and nanoseconds, from the extension's three lengths.
+/// Parses any of the extension's three formats into Unix seconds and nanoseconds.
 #[must_use]
 pub fn parts(bytes: &[u8]) -> Option<(i64, u32)> {
     match bytes.len() {
@@ -22,13 +22,13 @@ pub fn parts(bytes: &[u8]) -> Option<(i64, u32)> {
     }
 }
 
-/// Whether it is a moment: clients refuse a whole frame over one that is not, which JavaScript makes of an invalid `Date`.
+/// Returns whether the timestamp is valid. An invalid `Date` produces an invalid one, which makes clients reject the whole frame.
 #[must_use]
 pub fn is_valid(bytes: &[u8]) -> bool {
     parts(bytes).is_some_and(|(_, nanos)| nanos < 1_000_000_000)
 }
 
-/// The moment as JavaScript writes it in JSON, `2026-12-24T09:00:00.000Z`. None when it is none, as of an invalid `Date`.
+/// Formats the timestamp as JavaScript does in JSON, such as `2026-12-24T09:00:00.000Z`. Returns `None` if it is invalid.
 #[must_use]
 pub fn to_iso(bytes: &[u8]) -> Option<String> {
     let (seconds, nanos) = parts(bytes)?;
@@ -39,7 +39,7 @@ pub fn to_iso(bytes: &[u8]) -> Option<String> {
     }
 }
 
-/// Milliseconds since 1970 of a moment that is written with its time zone, as JSON has it.
+/// Parses an RFC 3339 timestamp, which must have a time zone offset, into Unix milliseconds.
 #[must_use]
 pub fn from_text(text: &[u8]) -> Option<i64> {
     let text = std::str::from_utf8(text).ok()?;

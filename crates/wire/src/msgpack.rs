@@ -1,37 +1,36 @@
-//! MessagePack in place: values are read where they lie in the frame, nothing is built.
+//! Zero-copy MessagePack: values are read directly from the frame, without building a tree.
 //!
-//! [`Reader`] steps through bytes of any origin: it never panics, never allocates and never nests deeper than
-//! [`DEPTH_MAX`]. [`Raw`] is the span of exactly one value that a reader has already walked through; everything that
-//! is asked of it afterwards cannot fail for reasons of form.
+//! [`Reader`] accepts untrusted bytes: it never panics, never allocates and never nests deeper than [`DEPTH_MAX`]. [`Raw`] is the span of
+//! exactly one value that a reader has validated, so later operations on it cannot fail because of malformed input.
 //!
-//! Texts are handed out as bytes. Whether they are UTF-8 is asked only where a request field is read, because payloads
-//! travel through the broker as they came. The writer is in [`mod@write`], maps of request fields in `decode::fields`.
+//! Strings are returned as bytes. The reader does not check UTF-8, because payloads pass through the broker, so request fields are checked
+//! when they are read. The writer is in [`mod@write`], and the getters for request fields are in `decode::fields`.
 
 pub mod read;
 pub mod write;
 
 pub use read::{Array, Map, Raw, Reader, Token, Value};
 
-/// Deepest nesting of arrays and maps, the outermost counted as 1. The decoders of clients take twice as much, and answers wrap
-/// a payload into more.
+/// The maximum nesting of arrays and maps, counting the outermost as 1. Client decoders accept twice as much, which leaves room for the
+/// levels that a response adds.
 pub const DEPTH_MAX: usize = 512;
 
-/// Levels that an answer has around a payload, at most.
+/// The most nesting levels that a response adds around a payload.
 pub const ANSWER_LEVELS_MAX: usize = 16;
 
 /// Extension type that JavaScript clients use for `undefined`. It means "absent" wherever it occurs.
 pub const EXT_UNDEFINED: i8 = 0;
 
-/// Why bytes cannot be taken as one value. `Display` goes on behind the name of what they are.
+/// Why bytes are not one valid value. The `Display` text is meant to follow the name of the input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
-    /// Cut short, or an unassigned type byte.
+    /// The input is truncated, or has an unassigned type byte.
     #[error("is not one MessagePack value")]
     Bytes,
-    /// More than [`DEPTH_MAX`].
+    /// The nesting exceeds [`DEPTH_MAX`].
     #[error("is nested deeper than {DEPTH_MAX} levels")]
     Depth,
-    /// A map's key that no text can stand for.
+    /// A map key has no string form.
     #[error("has a list or an object as a key")]
     Key,
 }

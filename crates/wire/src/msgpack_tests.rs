@@ -1,4 +1,4 @@
-//! Reading and writing MessagePack: every encoding, what is malformed, the forms that clients need.
+//! Tests reading and writing MessagePack: every encoding, malformed input, and the encodings that clients need.
 
 use crate::msgpack::write::{self, MapWriter};
 use crate::msgpack::{DEPTH_MAX, Malformed, Raw, Reader, Value};
@@ -204,7 +204,7 @@ fn map_writers_count_their_keys_also_nested() {
     assert_eq!(out, hex(expected));
 }
 
-/// Reads everything there is to read, as a consumer of unknown payloads would.
+/// Reads every nested value, as a consumer of unknown payloads would.
 fn visit(raw: Raw<'_>) -> usize {
     match raw.value() {
         Value::Array(array) => array.iter().map(visit).sum(),
@@ -221,7 +221,7 @@ fn arbitrary_bytes_never_panic() {
         let mut random = Random::new(seed);
         let length = random.below(40);
         let mut bytes = random.bytes(length);
-        // Half of the cases favour containers and short texts, which random bytes rarely complete.
+        // Half of the cases favor containers and short strings, which random bytes rarely complete.
         if seed % 2 == 0 {
             for byte in &mut bytes {
                 *byte = [0x81, 0x92, 0xa1, 0x61, 0x01, 0xc4, 0xd4, 0xde, 0xdc, 0x00][*byte as usize % 10];

@@ -1,14 +1,14 @@
-//! What a request looks like, for people who search a mistake in it.
+//! Summarizes a request for debugging.
 
 use crate::msgpack::{Raw, Value};
 use std::fmt::Write as _;
 
-/// Fields that are named; a request has fewer.
+/// The most fields listed. A valid request has fewer.
 const NAMES_MAX: usize = 40;
-/// Characters of a name or value.
+/// Names and values are truncated to this length.
 const TEXT_CHARS_MAX: usize = 60;
 
-/// The names of a request's fields, with the values of `cmd` and `queue` only: any other could be a secret. None when the
+/// Lists a request's field names. Includes only the values of `cmd` and `queue`, because any other could be a secret. Returns `None` if the
 /// frame is not a map.
 #[must_use]
 pub fn outline(frame: &[u8]) -> Option<String> {

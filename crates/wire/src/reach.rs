@@ -1,16 +1,16 @@
-//! Where a host or an address leads: to the world, to this machine, or to the network around it.
+//! Classifies a host or an IP address as public, on this machine, or on a private network.
 //!
-//! Checked twice, because a name may lead anywhere: the host in the URL when a webhook is added, and every address that
-//! the name resolves to when the webhook is called.
+//! A name can resolve to any address, so there are two checks: the URL's host when a webhook is added, and every resolved address when the
+//! webhook is called.
 
 use onceover_engine::model::webhook::Reach;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use url::Host;
 
-/// Names by which a container reaches the machine that it runs on.
+/// Names that a container uses to reach its host.
 const HOST_OF_A_CONTAINER: [&str; 3] = ["host.docker.internal", "gateway.docker.internal", "host.containers.internal"];
 
-/// Where the host in a URL leads. The URL parser has already turned numbers in any spelling into addresses.
+/// Classifies a URL's host. The URL parser has already converted every numeric notation to an IP address.
 #[must_use]
 pub fn of_host(host: &Host<&str>) -> Reach {
     match host {
@@ -31,11 +31,10 @@ pub fn of_host(host: &Host<&str>) -> Reach {
     }
 }
 
-/// Metadata services of clouds, which give out a machine's credentials. Most clouds use a link-local address instead.
+/// Cloud metadata services, which hand out the machine's credentials. Most clouds use a link-local address instead.
 const METADATA: [IpAddr; 2] =
     [IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)), IpAddr::V6(Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254))];
 
-/// Where an address leads.
 #[must_use]
 pub fn of_ip(ip: IpAddr) -> Reach {
     match ip {
@@ -72,7 +71,7 @@ fn of_ipv6(ip: Ipv6Addr) -> Reach {
     match ip.segments()[0] {
         0xfc00..=0xfdff => Reach::UniqueLocal,
         0xfe80..=0xfebf => Reach::LinkLocal,
-        // NAT64 and 6to4, which lead to the IPv4 address inside them; old site-local addresses; multicast.
+        // NAT64 and 6to4 (which route to an embedded IPv4 address), deprecated site-local addresses, and multicast.
         0x0064 | 0x2002 | 0xfec0..=0xffff => Reach::Private,
         _ => Reach::World,
     }

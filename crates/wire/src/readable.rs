@@ -1,10 +1,9 @@
-//! Payloads that every client can read.
+//! Normalizes payloads so that every client can decode them.
 //!
-//! Payloads travel as they came, but decoders differ: Python's refuses a whole frame over a key that is not text, a text that is
-//! not UTF-8 or a moment that is none, so that one such job would keep its worker from all others. Nor does any other language
-//! know JavaScript's `undefined`: what it makes of that cannot be written as JSON. What is not like that is written anew when it
-//! arrives: keys as texts, with replacement characters, an invalid `Date` as null, and `undefined` as JSON has it.
-//! Long integers become doubles.
+//! Payloads usually pass through unchanged, but decoders differ. Python's rejects a whole frame for a non-string key, invalid UTF-8 or an
+//! invalid timestamp, so one such job would block its worker from all other jobs. Other languages also decode JavaScript's `undefined` to a
+//! value that cannot be serialized as JSON. Such payloads are rewritten on arrival: keys become strings, invalid UTF-8 is replaced, an
+//! invalid `Date` becomes null, and `undefined` is handled as in JSON. Long integers become doubles.
 
 use crate::long_integer;
 use crate::moment::{self, MOMENT};
@@ -14,7 +13,7 @@ use bytes::{BufMut, BytesMut};
 use onceover_engine::model::add_notes::LongInteger;
 use std::borrow::Cow;
 
-/// The payload, written anew if some client could not read it. Appends the long integers that it replaces to `long`.
+/// Returns the payload, rewritten if some client could not decode it. Appends the long integers that it replaces to `long`.
 pub fn readable<'a>(payload: Raw<'a>, long: &mut Vec<LongInteger>) -> Cow<'a, [u8]> {
     if is_readable(&mut Reader::new(payload.bytes())) {
         return Cow::Borrowed(payload.bytes());
@@ -24,7 +23,7 @@ pub fn readable<'a>(payload: Raw<'a>, long: &mut Vec<LongInteger>) -> Cow<'a, [u
     Cow::Owned(out.to_vec())
 }
 
-/// Reads the next value. Its depth was checked when it was walked through for the first time.
+/// Checks the next value. Its depth was already validated when it was first parsed.
 fn is_readable(reader: &mut Reader<'_>) -> bool {
     if let Some(text) = reader.short_text() {
         return is_text(text);
@@ -46,7 +45,7 @@ fn is_name(reader: &mut Reader<'_>) -> bool {
 }
 
 fn is_text(text: &[u8]) -> bool {
-    // Nearly every name is, which takes a quarter of the time to find out.
+    // Nearly all names are ASCII, which is four times faster to check.
     text.is_ascii() || std::str::from_utf8(text).is_ok()
 }
 
@@ -78,7 +77,7 @@ fn rewrite(reader: &mut Reader<'_>, out: &mut BytesMut, long: &mut Vec<LongInteg
     }
 }
 
-/// Without those that are `undefined`.
+/// Rewrites a map, omitting `undefined` fields.
 fn rewrite_members(reader: &mut Reader<'_>, count: u32, out: &mut BytesMut, long: &mut Vec<LongInteger>) {
     let begun = write::begin_map(out);
     let mut written = 0;
@@ -122,7 +121,7 @@ mod readable_tests {
                 b"\x82\x01\xa4gold\xc3\x81\xc0\xa4caf\xe9".to_vec(),
                 json!({"1": "gold", "true": {"null": "caf\u{fffd}"}}),
             ),
-            // Bytes and a moment as keys; an invalid moment, which JavaScript writes with one byte.
+            // Binary and timestamp keys, and an invalid timestamp, which JavaScript encodes as one byte.
             (b"\x81\xc4\x01a\x01".to_vec(), json!({"data:YQ==": 1})),
             (b"\x81\xd6\xff\0\0\0\0\x01".to_vec(), json!({"1970-01-01T00:00:00.000Z": 1})),
             (b"\x92\xd4\xff\xff\x07".to_vec(), json!([null, 7])),
@@ -133,7 +132,7 @@ mod readable_tests {
 
     #[test]
     fn what_stands_beside_it_is_copied() {
-        // A moment beside a key that is a number.
+        // A timestamp next to a map with a numeric key.
         let sent = b"\x92\x81\x01\x02\xd6\xff\x01\x02\x03\x04";
         assert!(readable(Raw::parse(sent).unwrap(), &mut Vec::new()).ends_with(&sent[4..]));
     }

@@ -1,6 +1,6 @@
-//! What one request frame turned out to be: [`Decoded`].
+//! The result of decoding a request frame: [`Decoded`].
 //!
-//! The types that pass between this crate and a connection. No logic beyond the texts of errors.
+//! These types pass between this crate and a connection. They have no logic apart from error messages.
 
 use onceover_engine::api::command::Command;
 use serde::{Deserialize, Serialize};
@@ -8,11 +8,11 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
-/// The request's own number, kept as the MessagePack bytes of its value: it goes back with the type it came with.
+/// A request ID, kept as MessagePack bytes so that it is echoed with its original type.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ReqId(Bytes);
 
-/// Short ids, which is all the clients make, stay inline.
+/// Stores short IDs inline, which covers all IDs that clients generate.
 #[derive(Clone, PartialEq, Eq)]
 enum Bytes {
     Inline { length: u8, bytes: [u8; INLINE_BYTES] },
@@ -33,7 +33,7 @@ impl ReqId {
         }
     }
 
-    /// The MessagePack value.
+    /// Returns the encoded MessagePack value.
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
         match &self.0 {
@@ -49,29 +49,27 @@ impl fmt::Debug for ReqId {
     }
 }
 
-/// A request that can be carried out.
+/// A valid request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
-    /// Hello: who is there.
     Hello,
     Ping,
     Auth {
-        /// The secret, empty when none came.
+        /// Empty if no token was sent.
         token: String,
     },
-    /// SubscribeEvents: from now on this queue's events, instead of another queue's.
+    /// `SubscribeEvents`, which replaces any previous subscription.
     Subscribe {
         queue: Arc<str>,
     },
-    /// UnsubscribeEvents.
     Unsubscribe,
-    /// A question about the broker as a whole, which the engine alone cannot answer.
+    /// A broker-wide query that the engine cannot answer alone.
     Monitor(Monitor),
-    /// Everything that the engine answers.
+    /// A command that the engine handles.
     Engine(Command),
 }
 
-/// What can be asked about the broker as a whole.
+/// A broker-wide query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Monitor {
     Stats,
@@ -79,35 +77,34 @@ pub enum Monitor {
     Metrics,
     QueueMetrics {
         queue: Arc<str>,
-        /// Final failures instead of completions.
+        /// Counts permanent failures instead of completions.
         failed: bool,
-        /// The first minute, 0 = the newest.
+        /// The first minute, where 0 is the newest.
         start: usize,
-        /// The last one; none = the oldest.
+        /// The last minute. `None` means the oldest.
         end: Option<usize>,
     },
     Prometheus,
     StorageStatus,
     CompactMemory,
-    /// DashboardOverview.
+    /// `DashboardOverview`.
     Overview,
-    /// DashboardQueues.
+    /// `DashboardQueues`.
     Queues,
-    /// DashboardQueue.
+    /// `DashboardQueue`.
     Queue {
         queue: Arc<str>,
-        /// Jobs to show of each state; none = no jobs.
+        /// The number of jobs to return per state. `None` returns no jobs.
         jobs: Option<usize>,
     },
-    /// TrimEvents. No journal of events is kept, so there is nothing to remove.
+    /// Does nothing, because the broker keeps no event log.
     TrimEvents,
-    /// ListAdds: the log of adds, newest first.
+    /// `ListAdds`, which returns the add log, newest first.
     Adds {
-        /// Those of this queue only.
         queue: Option<Arc<str>>,
-        /// Those with smaller numbers.
+        /// Only adds with a lower number.
         before: Option<u64>,
-        /// Those with greater numbers.
+        /// Only adds with a higher number.
         after: Option<u64>,
         limit: usize,
         /// Start with the oldest add in the range instead of the newest.
@@ -115,48 +112,44 @@ pub enum Monitor {
     },
 }
 
-/// One request frame, decoded as far as it goes.
+/// A request frame, decoded as far as possible.
 #[derive(Clone, Debug)]
 pub struct Decoded {
-    /// To be echoed in the reply; none when there was none, or when the frame was too broken to say.
+    /// The ID to echo in the response. `None` if it was missing or unreadable.
     pub req_id: Option<ReqId>,
-    /// The command's name, for logs; known commands are borrowed.
+    /// The command name, for logs. Names of known commands are borrowed.
     pub cmd: Option<Cow<'static, str>>,
-    /// What is asked, or what to answer instead.
     pub result: Result<Request, DecodeError>,
-    /// This frame shows that its connection speaks protocol 2: a name inside the data, or an id that only those clients
-    /// make. The connection remembers it, see [`crate::encode::EncodeCtx`].
+    /// The frame shows that the client uses protocol 2: it has a job name inside the payload, or an ID that only those clients generate.
+    /// The connection remembers this (see [`crate::encode::EncodeCtx`]).
     pub protocol2: bool,
     /// Job options in the request that the broker does not know.
     pub unknown_options: Vec<String>,
 }
 
-/// A request that cannot be carried out. `Display` is the answer's text.
+/// An invalid request. `Display` gives the error message for the response.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[error("{text}")]
 pub struct DecodeError {
-    /// The answer's text.
     pub text: String,
-    /// What kind of mistake it was.
     pub kind: DecodeErrorKind,
-    /// What could be read of an add that is refused, so that it can be shown.
+    /// The readable fields of a rejected add, for display.
     pub add: Option<Box<RefusedAdd>>,
 }
 
-/// How far the request was understood.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecodeErrorKind {
     /// Not one MessagePack value, nesting too deep, or an identifier that is not UTF-8.
     BadFrame,
-    /// No map, or a map without a command.
+    /// The frame is not a map, or has no command.
     BadCommand,
-    /// A command that this broker does not have.
+    /// The command is unknown.
     Unknown,
-    /// A field is missing or not as it must be.
+    /// A field is missing or invalid.
     Invalid,
 }
 
-/// The add inside a refused PUSH or PUSHB, as far as it could be read. Texts are shown, not used.
+/// The readable fields of the add in a rejected `PUSH` or `PUSHB`. They are used only for display.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedAdd {
     pub queue: Option<String>,

@@ -1,4 +1,4 @@
-//! The key that a queue's rule gives to an add: equal for two adds that the rule takes for the same.
+//! Derives an add's deduplication key from its queue's rule. Adds that the rule considers duplicates get the same key.
 
 use crate::canonical::{Canonical, sha256};
 use crate::field_path::field_at;
@@ -7,18 +7,18 @@ use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::deduplication_rule::{DeduplicationRule, key_of_rule};
 use std::sync::Arc;
 
-/// What is longer than its hash is replaced by it.
+/// Text that is longer than its hash is replaced by the hash.
 const TEXT_BYTES_MAX: usize = 64;
-/// Data that is absent reads as null, as with `hash: true`.
+/// A missing payload counts as null, as with `hash: true`.
 const NIL: &[u8] = &[0xc0];
 
-/// The key of an add with this job name and these MessagePack data. Jobs of different names do different things, so they are
-/// never the same.
+/// Returns the key for an add with this job name and MessagePack payload. Jobs with different names do different work, so they are never
+/// duplicates.
 ///
-/// `data` must hold the digits that were sent, see [`crate::long_integer::exact_payload`].
+/// `data` must contain the original digits of long integers (see [`crate::long_integer::exact_payload`]).
 ///
 /// # Errors
-/// Why the rule cannot be applied. Such an add creates a job of its own.
+/// The rule cannot be applied, in which case the add creates a new job.
 pub fn rule_key(rule: &DeduplicationRule, name: &str, data: Option<&[u8]>) -> Result<String, SkipCause> {
     let data = data.unwrap_or(NIL);
     let mut text = serde_json::to_string(name).map_err(|_| SkipCause::NotText)?;

@@ -1,4 +1,4 @@
-//! Which adds have one key, and which have none.
+//! Tests which adds share a key, and which get no key.
 
 use crate::rule_key;
 use crate::testing::pack;

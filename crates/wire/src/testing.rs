@@ -1,4 +1,4 @@
-//! What the tests of this crate share: a seeded random source, JSON to MessagePack, hexadecimal bytes.
+//! Shared test helpers: a seeded random number generator, JSON to MessagePack conversion, and hexadecimal parsing.
 
 use crate::decode::decode;
 use crate::frame::{FrameDecoder, NextFrame};
@@ -8,7 +8,7 @@ use bytes::BytesMut;
 use onceover_engine::api::command::Command;
 use serde_json::Value as Json;
 
-/// A small deterministic random source (xorshift64*), so that a failing seed replays.
+/// A small deterministic generator (xorshift64*), so that a failing seed can be replayed.
 pub struct Random(u64);
 
 impl Random {
@@ -23,7 +23,6 @@ impl Random {
         self.0.wrapping_mul(0x2545_f491_4f6c_dd1d)
     }
 
-    /// A number below `bound`.
     pub fn below(&mut self, bound: usize) -> usize {
         (self.next() >> 33) as usize % bound
     }
@@ -33,7 +32,7 @@ impl Random {
     }
 }
 
-/// A JSON value as MessagePack. An object `{"$undefined": true}` becomes extension type 0.
+/// Encodes JSON as MessagePack. The object `{"$undefined": true}` becomes extension type 0.
 pub fn pack(json: &Json) -> Vec<u8> {
     let mut out = BytesMut::new();
     pack_into(&mut out, json);
@@ -66,13 +65,13 @@ fn pack_into(out: &mut BytesMut, json: &Json) {
     }
 }
 
-/// Bytes from hexadecimal text with any white space.
+/// Parses hexadecimal text, ignoring whitespace.
 pub fn hex(text: &str) -> Vec<u8> {
     let digits: Vec<char> = text.chars().filter(|c| !c.is_whitespace()).collect();
     digits.chunks(2).map(|pair| u8::from_str_radix(&pair.iter().collect::<String>(), 16).unwrap()).collect()
 }
 
-/// A MessagePack value as JSON. Floats stay floats (`1.0` is not `1`), so that number forms can be compared.
+/// Decodes MessagePack to JSON. Floats stay floats (`1.0` is not `1`), so that number encodings can be compared.
 pub fn unpack(bytes: &[u8]) -> Json {
     unpack_value(Raw::parse(bytes).expect("one MessagePack value"))
 }
@@ -93,7 +92,7 @@ fn unpack_value(raw: Raw<'_>) -> Json {
     }
 }
 
-/// The one frame in `bytes`, as JSON.
+/// Decodes the only frame in `bytes` to JSON.
 pub fn unframe(bytes: &[u8]) -> Json {
     let mut decoder = FrameDecoder::new();
     decoder.feed(bytes);
@@ -104,12 +103,12 @@ pub fn unframe(bytes: &[u8]) -> Json {
     json
 }
 
-/// What a request decodes to: the command, or the answer's text.
+/// Decodes a request, or returns its error message.
 pub fn ask(request: &Json) -> Result<Request, String> {
     decode(&pack(request)).result.map_err(|error| error.text)
 }
 
-/// The engine command of a request that must be right.
+/// Decodes a request that must be a valid engine command.
 pub fn command(request: &Json) -> Command {
     match ask(request) {
         Ok(Request::Engine(command)) => command,
@@ -117,7 +116,7 @@ pub fn command(request: &Json) -> Command {
     }
 }
 
-/// The answer's text of a request that must be wrong.
+/// Returns the error message for a request that must be invalid.
 pub fn refusal(request: &Json) -> String {
     match ask(request) {
         Err(text) => text,

@@ -1,7 +1,7 @@
-//! PUSH and PUSHB: one job each, or a batch of them.
+//! Decodes `PUSH` (one job) and `PUSHB` (a batch).
 //!
-//! Checks follow the order in which bunqueue makes them, so that of several mistakes the same one is named. A batch is
-//! checked as a whole before the engine sees any of it; a mistake in it is named as `jobs[i]: …`.
+//! Validation follows bunqueue's order, so that both report the same error if a request has several. A batch is fully validated before the
+//! engine sees any of it, and its errors are prefixed with `jobs[i]: …`.
 
 use super::fields::{Fields, Places, utf8};
 use super::unknown::{self, Nested};
@@ -20,13 +20,12 @@ use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, Group, JobSpe
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
-/// The MessagePack form of nil.
 const NIL: &[u8] = &[0xc0];
 
-/// 2^64. A float up to here may be a rounded 64-bit ID; a larger one is hashed as the quantity that RFC 8785 takes it for.
+/// 2^64. A float up to this value may be a rounded 64-bit ID. A larger one is hashed as an ordinary RFC 8785 number.
 const ROUNDED_ID_MAX: f64 = 18_446_744_073_709_551_616.0;
 
-/// Fields that have nothing to do with [`RareOptions`].
+/// Fields that are not part of [`RareOptions`].
 const PLAIN: Places = Places::of(&[
     "cmd",
     "reqId",
@@ -159,7 +158,7 @@ pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, known: &unknown::Kn
     Ok(Add { spec, custom_id, dedup_key, data, notes })
 }
 
-/// What an add requests besides queue, name and rare options.
+/// An add's options, excluding the queue, the name and the rare options.
 #[derive(PartialEq)]
 struct Options {
     dedup: DedupRequest,
@@ -174,8 +173,7 @@ struct Options {
 }
 
 impl Options {
-    /// The request of the add before, if that was the same: most adds of a client are. Otherwise a new one, for the adds that
-    /// follow.
+    /// Reuses the previous add's spec if it is identical, which is the common case. Otherwise builds a new spec and caches it.
     fn shared(self, queue: &str, name: &str, hints: &mut Hints) -> Arc<JobSpec> {
         let before = hints.spec.as_ref();
         if let Some(before) = before
@@ -226,7 +224,7 @@ impl Options {
     }
 }
 
-/// Options that few jobs have, except those whose place in the order of checks is fixed.
+/// Reads the rarely used options, except those with a fixed position in the validation order.
 fn rare(fields: &Fields<'_>) -> Result<RareOptions> {
     let owned = |texts: Vec<&str>| texts.into_iter().map(str::to_owned).collect();
     Ok(RareOptions {
@@ -250,13 +248,13 @@ fn rare(fields: &Fields<'_>) -> Result<RareOptions> {
     })
 }
 
-/// The text of a field that says what is known already, so that it needs no second look.
+/// Returns `known` if the field equals it, so that the field need not be validated again.
 fn known_text<'a>(field: Option<Raw<'_>>, known: Option<&'a str>) -> Option<&'a str> {
     let (field, known) = field.zip(known)?;
     matches!(field.value(), Value::Str(text) if text == known.as_bytes()).then_some(known)
 }
 
-/// The queue's name; most often that of the add before.
+/// Reads the queue name, skipping validation if it matches the previous add.
 fn queue_text<'a>(fields: &Fields<'a>, before: Option<&'a JobSpec>) -> Result<&'a str> {
     match known_text(fields.raw("queue"), before.map(|before| &*before.queue)) {
         Some(queue) => Ok(queue),
@@ -264,8 +262,8 @@ fn queue_text<'a>(fields: &Fields<'a>, before: Option<&'a JobSpec>) -> Result<&'
     }
 }
 
-/// The job's name, in the named field, and its data, with the name taken out of the data where an older client put it.
-/// `known` is a good name. The data's long integers are appended to `long`.
+/// Reads the job name from `field`, and the payload. Extracts the name from the payload if an older client put it there. `known` is an
+/// already validated name. Appends the payload's long integers to `long`.
 pub fn name_and_data<'a>(
     fields: &Fields<'a>,
     field: &str,
@@ -313,9 +311,8 @@ pub fn backoff(fields: &Fields<'_>, nested: &mut Nested) -> Result<Backoff> {
     })
 }
 
-/// The key an add requests: `uniqueKey`, then `dedup.key`, then the hash of the payload, then
-/// `fallback`. And what is to be done about it. `dedup` may also be called as clients call the option: `deduplication`, with
-/// its key in `id`.
+/// Reads the deduplication key and options. The key is the first of `uniqueKey`, `dedup.key`, the payload hash and `fallback`. The
+/// client-side names `deduplication` and `id` are accepted as aliases for `dedup` and `key`.
 pub fn dedup(
     fields: &Fields<'_>,
     data: Option<&[u8]>,
@@ -336,7 +333,7 @@ pub fn dedup(
     let keep_last = options.has_option("keepLastIfActive")?;
     let (key, from_hash) = match unique_key.or(key).as_deref() {
         Some(key) => (Arc::from(key), false),
-        // Data that is absent reads as null in JSON.
+        // A missing payload is hashed as JSON null.
         None if hash => (payload_hash(data.unwrap_or(NIL), long)?, true),
         None => match fallback {
             Some(key) => (Arc::from(key), false),
@@ -354,7 +351,7 @@ fn dedup_options<'a>(fields: &Fields<'a>) -> Result<Option<Fields<'a>>> {
     }
 }
 
-/// Hashes a stored payload with the digits that were sent.
+/// Hashes a stored payload, using the original digits of its long integers.
 fn payload_hash(data: &[u8], long: &[LongInteger]) -> Result<Arc<str>> {
     let canonical = Canonical::of(&long_integer::restore(data, long), usize::MAX)
         .map_err(|_| DecodeError::invalid("Job data must be JSON serializable"))?;
@@ -366,7 +363,6 @@ fn payload_hash(data: &[u8], long: &[LongInteger]) -> Result<Arc<str>> {
     }
 }
 
-/// The group whose lane the job waits in.
 fn group(fields: &Fields<'_>) -> Result<Option<Group>> {
     let Some(raw) = fields.raw("groupId") else { return Ok(None) };
     Ok(Some(Group { id: super::group::group_id(fields, raw.value())?, max_size: None }))
@@ -378,7 +374,7 @@ fn group_max_size(fields: &Fields<'_>) -> Result<Option<u64>> {
     size.map_err(|_| DecodeError::invalid("group.maxSize must be a positive safe integer"))
 }
 
-/// In a group the lower number goes first, and the range is another one.
+/// Reads the priority. In a group, the range is different and lower numbers run first.
 fn priority(fields: &Fields<'_>, grouped: bool) -> Result<i32> {
     let value = match fields.integer(if grouped { &n::GROUP_PRIORITY } else { &n::PRIORITY }) {
         Err(_) if grouped => {
@@ -389,7 +385,7 @@ fn priority(fields: &Fields<'_>, grouped: bool) -> Result<i32> {
     Ok(value.unwrap_or(0) as i32)
 }
 
-/// The parent's queue, if the data names the same parent as `parentId` and a queue: a child says twice that it joins a parent.
+/// Returns the parent's queue from the payload markers. A child joins a parent only if the markers and `parentId` name the same one.
 fn parent_queue(fields: &Fields<'_>) -> Result<Option<Arc<str>>> {
     let Some(parent) = fields.ident("parentId")? else { return Ok(None) };
     let Some(Value::Map(data)) = fields.given("data") else { return Ok(None) };

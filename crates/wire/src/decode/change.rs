@@ -1,4 +1,4 @@
-//! Changes of one job: progress, data, priority, place, logs, its key.
+//! Decodes commands that change one job: its progress, payload, priority, state, logs or key.
 
 use super::fields::Fields;
 use super::names::{self, claim};

@@ -1,4 +1,4 @@
-//! Dead letters: what there is, what becomes of it, and what is set about it (docs/queues.md, "Dead letters").
+//! Decodes commands that list, retry, remove and configure dead letters (docs/queues.md, "Dead letters").
 
 use super::fields::Fields;
 use super::{Hints, Result, engine, names};
@@ -37,7 +37,7 @@ pub fn config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     letters(DeadLetterCommand::Config { queue: names::queue(fields)? })
 }
 
-/// Numbers below their least are taken for it, as 2.9.5 does; of `maxAge` nil means never, unlike absent.
+/// Raises numbers to their minimum, as bunqueue 2.9.5 does. A nil `maxAge` means no expiry, which differs from omitting it.
 pub fn set_config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let queue = names::queue(fields)?;
     let config = fields.map("config", "config.")?.ok_or_else(|| fields.required("config"))?;
@@ -56,12 +56,12 @@ pub fn set_config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     letters(DeadLetterCommand::Configure { queue, patch })
 }
 
-/// The field `filter`. Zero and empty texts mean "not set", as in 2.9.5.
+/// Reads `filter`. Zero and empty strings mean "not set", as in bunqueue 2.9.5.
 fn filter(fields: &Fields<'_>) -> Result<Option<DlqFilter>> {
     let Some(filter) = fields.map("filter", "filter.")? else { return Ok(None) };
     let moment = |field| Ok(filter.timestamp(field)?.filter(|at| at.0 != 0));
     let limit = filter.count("limit")?.filter(|limit| *limit > 0);
-    // What is due for a retry or past its age is retried or removed before anybody can ask.
+    // Nothing can match these flags: jobs that are due for a retry or have expired are handled before any query runs.
     let none_can_match = filter.is_set("retriable")? | filter.is_set("expired")?;
     Ok(Some(DlqFilter {
         reason: filter.filled_text("reason")?.map(str::to_owned),

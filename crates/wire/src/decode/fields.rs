@@ -1,8 +1,8 @@
-//! The fields of a request: typed getters, with the exact texts of what is wrong.
+//! Typed getters for the fields of a request, with their exact error messages.
 //!
-//! `undefined` (extension type 0) is a field that is not there. Identifiers must be UTF-8, otherwise the whole frame is
-//! refused: replacing bytes would make two ids one. Texts for people ([`Fields::prose`]) are read with replacement
-//! characters instead, because losing a FAIL over its message would be worse.
+//! `undefined` (extension type 0) counts as a missing field. An identifier that is not UTF-8 fails the whole frame, because replacing bytes
+//! could make two IDs collide. Human-readable text ([`Fields::prose`]) is decoded with replacement characters instead, because losing a
+//! `FAIL` over its message would be worse.
 //!
 //! The `schema` module lists which fields each command has.
 
@@ -21,25 +21,24 @@ type Result<T> = std::result::Result<T, DecodeError>;
 /// The fields of one map.
 pub struct Fields<'a> {
     entries: Vec<Entry<'a>>,
-    /// The places of all names that are there, so that most of the many names that are not need no search.
+    /// The hash slots of all names that are present, so that most lookups of missing fields need no search.
     present: Places,
-    /// Put in front of names in texts, such as `dedup.`.
+    /// The prefix for field names in error messages, such as `dedup.`.
     path: &'static str,
 }
 
 struct Entry<'a> {
     name: &'a [u8],
-    /// Of the name: it is compared first.
+    /// The name's hash slot, which is compared before the name.
     place: u8,
     value: Raw<'a>,
 }
 
-/// A set of places of names, see [`place`].
+/// A bit set of name hash slots. See [`place`].
 #[derive(Clone, Copy)]
 pub struct Places(u128);
 
 impl Places {
-    /// The places of some names.
     pub const fn of(names: &[&str]) -> Places {
         let (mut places, mut at) = (0, 0);
         while at < names.len() {
@@ -50,7 +49,7 @@ impl Places {
     }
 }
 
-/// Names for [`Fields::has_only`]. Of two names with the same place it keeps one, so it can lack a name but never has a wrong one.
+/// Names for [`Fields::has_only`]. It keeps one name per hash slot, so false negatives are possible but false positives are not.
 pub struct NameSet([&'static [u8]; 128]);
 
 impl FromIterator<&'static str> for NameSet {
@@ -71,7 +70,7 @@ impl<'a> Fields<'a> {
         Ok(fields)
     }
 
-    /// The fields of a whole frame, none when it is not a map. Reads each byte once.
+    /// Reads the fields of a whole frame in one pass. Returns `None` if it is not a map.
     pub fn of_frame(frame: &'a [u8]) -> Result<Option<Fields<'a>>> {
         let mut reader = Reader::new(frame);
         match Fields::read(&mut reader)? {
@@ -80,13 +79,13 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The fields of the map that comes next; none, and the reader stands anywhere, when it is not one.
+    /// Reads the fields of the next map. If the next value is not a map, returns `None` and leaves the reader at an unspecified position.
     pub fn read(reader: &mut Reader<'a>) -> Result<Option<Fields<'a>>> {
         let Ok(Token::Map(count)) = reader.token() else { return Ok(None) };
         if count as usize > FIELDS_MAX {
             return Err(too_many("a request or job"));
         }
-        // A field takes two bytes at least: a number of them that was only announced takes no memory.
+        // A field takes at least two bytes, so a false count cannot cause a large allocation.
         let believable = (count as usize).min(reader.rest().len() / 2);
         let mut fields = Fields::empty(believable, "");
         for _ in 0..count {
@@ -100,7 +99,7 @@ impl<'a> Fields<'a> {
         Fields { entries: Vec::with_capacity(capacity), present: Places(0), path }
     }
 
-    /// A key that is not text has no name: it has a text form, but none that a field is called by.
+    /// Adds a field. Ignores keys that are not strings, because they cannot match any field name.
     #[inline]
     fn push(&mut self, name: Option<&'a [u8]>, value: Raw<'a>) {
         let Some(name) = name else { return };
@@ -117,8 +116,8 @@ impl<'a> Fields<'a> {
         self.entries.retain(|earlier| earlier.name != name);
     }
 
-    /// Whether the field is certainly not there. Most options of most requests are not: getters ask this first, and are
-    /// inlined up to here, so that for a name known to the compiler it is one comparison.
+    /// Returns true if the field is definitely missing, as most options are. Getters call this first and are inlined up to this point, so a
+    /// constant name costs one comparison.
     #[inline]
     fn lacks(&self, name: &str) -> bool {
         #[cfg(test)]
@@ -126,7 +125,7 @@ impl<'a> Fields<'a> {
         self.present.0 & (1 << place(name.as_bytes())) == 0
     }
 
-    /// Whether there is a field at another place than these.
+    /// Returns whether any field has a hash slot outside `places`.
     #[inline]
     pub fn go_beyond(&self, places: Places) -> bool {
         self.present.0 & !places.0 != 0
@@ -138,12 +137,11 @@ impl<'a> Fields<'a> {
         self.entries.iter().all(|entry| names.0[usize::from(entry.place)] == entry.name)
     }
 
-    /// Returns the names and values of all fields.
     pub fn entries(&self) -> impl Iterator<Item = (&'a [u8], Raw<'a>)> {
         self.entries.iter().map(|entry| (entry.name, entry.value))
     }
 
-    /// The field as it was sent; of fields sent twice the last one counts.
+    /// Returns the field as it was sent. If it is duplicated, the last value wins.
     #[inline]
     pub fn raw(&self, name: &str) -> Option<Raw<'a>> {
         if self.lacks(name) { None } else { self.search(name) }
@@ -155,13 +153,13 @@ impl<'a> Fields<'a> {
         Some(found.value)
     }
 
-    /// The field, unless it is nil.
+    /// Returns the field unless it is nil.
     #[inline]
     pub fn given(&self, name: &str) -> Option<Value<'a>> {
         self.raw(name).filter(|raw| !raw.is_nil()).map(Raw::value)
     }
 
-    /// Whether JavaScript would take the field for true.
+    /// Returns whether the field is truthy in JavaScript.
     pub fn truthy(&self, name: &str) -> bool {
         match self.raw(name).map_or(Value::Absent, Raw::value) {
             Value::Absent | Value::Nil | Value::Bool(false) | Value::Int(0) => false,
@@ -172,13 +170,13 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Whether an option is set: a boolean, false unless given.
+    /// Reads a boolean that defaults to false.
     #[inline]
     pub fn is_set(&self, name: &str) -> Result<bool> {
         Ok(self.flag(name)?.unwrap_or(false))
     }
 
-    /// A boolean; nil and absent are none.
+    /// Reads a boolean. Returns `None` if it is nil or missing.
     #[inline]
     pub fn flag(&self, name: &str) -> Result<Option<bool>> {
         if self.lacks(name) { Ok(None) } else { self.some_flag(name) }
@@ -209,7 +207,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A text, possibly empty; nil and absent are none.
+    /// Reads a string, which may be empty. Returns `None` if it is nil or missing.
     pub fn text(&self, name: &str) -> Result<Option<&'a str>> {
         match self.given(name) {
             None => Ok(None),
@@ -218,12 +216,12 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A text of which empty means none.
+    /// Reads a string, treating an empty one as missing.
     pub fn filled_text(&self, name: &str) -> Result<Option<&'a str>> {
         Ok(self.text(name)?.filter(|text| !text.is_empty()))
     }
 
-    /// A text for people. Bytes that are not UTF-8 are replaced.
+    /// Reads human-readable text, replacing invalid UTF-8.
     pub fn prose(&self, name: &str) -> Result<Option<String>> {
         match self.given(name) {
             None => Ok(None),
@@ -232,7 +230,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A text or an integer, which stands for its decimal digits; nil, absent and empty are none.
+    /// Reads a string, or an integer as its decimal digits. Returns `None` if it is nil, missing or empty.
     #[inline]
     pub fn ident(&self, name: &str) -> Result<Option<Cow<'a, str>>> {
         if self.lacks(name) { Ok(None) } else { self.some_ident(name) }
@@ -248,7 +246,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Reads an ID that is the named field or one of its elements. Refuses a float that may be a rounded integer.
+    /// Reads an ID from the named field or one of its elements. Rejects a float that may be a rounded integer.
     #[inline]
     pub fn exact_ident(&self, name: &str, value: Value<'a>) -> Result<Option<Cow<'a, str>>> {
         match value {
@@ -268,7 +266,7 @@ impl<'a> Fields<'a> {
         self.entries.iter().map(|entry| String::from_utf8_lossy(entry.name))
     }
 
-    /// As [`Fields::ident`], and there must be one.
+    /// Works like [`Fields::ident`], but fails if there is no value.
     pub fn required_ident(&self, name: &str) -> Result<Cow<'a, str>> {
         self.ident(name)?.ok_or_else(|| self.required(name))
     }
@@ -277,7 +275,7 @@ impl<'a> Fields<'a> {
         self.required_ident(name).map(|text| JobId::parse(&text))
     }
 
-    /// Reads a number as its table entry says. Nil and absent are none.
+    /// Reads and validates a number according to its schema entry. Returns `None` if it is nil or missing.
     #[inline]
     pub fn number(&self, field: &Number) -> Result<Option<f64>> {
         if self.lacks(field.name) { Ok(None) } else { self.some_number(field) }
@@ -313,26 +311,26 @@ impl<'a> Fields<'a> {
         Ok(self.number(field)?.map(|number| number.round() as i64))
     }
 
-    /// A duration in milliseconds, fractions rounded down.
+    /// Reads a duration in milliseconds, rounded down.
     #[inline]
     pub fn millis(&self, field: &Number) -> Result<Option<Millis>> {
         Ok(self.number(field)?.map(|number| Millis(number.floor() as i64)))
     }
 
-    /// A timestamp in milliseconds since the epoch, fractions rounded down.
+    /// Reads a timestamp in Unix milliseconds, rounded down.
     #[inline]
     pub fn timestamp(&self, field: &Number) -> Result<Option<Timestamp>> {
         Ok(self.number(field)?.map(|number| Timestamp(number.floor() as i64)))
     }
 
-    /// How many of something, rounded down; what is not positive is 0.
+    /// Reads a count, rounded down. Negative values become 0.
     pub fn count(&self, name: &str) -> Result<Option<usize>> {
         let Some(value) = self.given(name) else { return Ok(None) };
         let number = value.number().ok_or_else(|| self.must_be(name, "a number"))?;
         Ok(Some(number as usize))
     }
 
-    /// An array of bounded length; nil and absent are none.
+    /// Reads an array of at most `LIST_ENTRIES_MAX` elements. Returns `None` if it is nil or missing.
     pub fn list(&self, name: &str) -> Result<Option<Array<'a>>> {
         match self.given(name) {
             None => Ok(None),
@@ -344,12 +342,11 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// An array that must be there.
     pub fn required_list(&self, name: &str) -> Result<Array<'a>> {
         self.list(name)?.ok_or_else(|| self.required(name))
     }
 
-    /// An array of ids: texts, or integers for their digits. Nil and absent are empty.
+    /// Reads an array of IDs, given as strings or integers. A nil or missing field counts as empty.
     #[inline]
     pub fn job_ids(&self, name: &str) -> Result<Vec<JobId>> {
         if self.lacks(name) { Ok(Vec::new()) } else { self.some_job_ids(name) }
@@ -359,7 +356,7 @@ impl<'a> Fields<'a> {
         self.each(name, |value| Ok(self.exact_ident(name, value)?.map(|text| JobId::parse(&text))))
     }
 
-    /// An array of texts; nil and absent are empty.
+    /// Reads an array of strings. A nil or missing field counts as empty.
     #[inline]
     pub fn texts(&self, name: &str) -> Result<Vec<&'a str>> {
         if self.lacks(name) { Ok(Vec::new()) } else { self.some_texts(name) }
@@ -381,7 +378,7 @@ impl<'a> Fields<'a> {
         Ok(items)
     }
 
-    /// A map; nil and absent are none. `path` is how its members are called in texts.
+    /// Reads a nested map. Returns `None` if it is nil or missing. `path` prefixes its field names in error messages.
     #[inline]
     pub fn map(&self, name: &str, path: &'static str) -> Result<Option<Fields<'a>>> {
         match self.given(name) {
@@ -391,12 +388,10 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The text for a field that is not what it must be.
     pub fn must_be(&self, name: &str, what: &str) -> DecodeError {
         DecodeError::invalid(format!("{}{name} must be {what}", self.path))
     }
 
-    /// The text for a field that is not there.
     pub fn required(&self, name: &str) -> DecodeError {
         DecodeError::invalid(format!("{}{name} is required", self.path))
     }
@@ -413,7 +408,7 @@ fn too_many(what: &str) -> DecodeError {
     DecodeError::invalid(format!("{what} must have at most {FIELDS_MAX} fields"))
 }
 
-/// One of 128 places, by length, first and last letter. The factors are such that no two options of an add share one.
+/// Hashes a name to one of 128 slots by its length, first byte and last byte. The factors give every add option its own slot.
 #[inline]
 const fn place(name: &[u8]) -> u8 {
     let [first, ..] = *name else { return 0 };
@@ -421,7 +416,7 @@ const fn place(name: &[u8]) -> u8 {
     (name.len() as u8).wrapping_add(first.wrapping_mul(74)).wrapping_add(last.wrapping_mul(85)) & 127
 }
 
-/// Text as identifier or an integer as its digits; none for other types.
+/// Converts a string or an integer to an identifier. Returns `None` for other types.
 pub fn ident(value: Value<'_>) -> Result<Option<Cow<'_, str>>> {
     match value {
         Value::Str(text) => utf8(text).map(|text| Some(Cow::Borrowed(text))),
@@ -433,7 +428,6 @@ pub fn ident(value: Value<'_>) -> Result<Option<Cow<'_, str>>> {
     }
 }
 
-/// Text that must be UTF-8.
 pub fn utf8(text: &[u8]) -> Result<&str> {
     std::str::from_utf8(text).map_err(|_| DecodeError::bad_frame())
 }
@@ -443,7 +437,7 @@ mod place_tests {
     use super::place;
     use std::collections::BTreeMap;
 
-    /// An option that shared the place of one that [`super::Fields::go_beyond`] looks for would not be seen.
+    /// [`super::Fields::go_beyond`] would miss an option that shared its slot with another.
     #[test]
     fn every_option_of_an_add_has_a_place_of_its_own() {
         let mut by_place: BTreeMap<u8, &str> = BTreeMap::new();

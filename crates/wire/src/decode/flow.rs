@@ -1,7 +1,7 @@
-//! Trees of jobs: PUSHF and what reads or changes links (docs/queues.md, "Flows").
+//! Decodes `PUSHF` and the commands that read or change flow links (docs/queues.md, "Flows").
 //!
-//! The form of each job of a PUSHF is checked here, and that its data names the same links as its options; whether the links
-//! make a tree is for the engine.
+//! This module validates each job of a `PUSHF`, and checks that its payload and its options name the same links. The engine checks that the
+//! links form a tree.
 
 use super::add::{add, with_add};
 use super::fields::{Fields, utf8};
@@ -35,7 +35,7 @@ fn flow(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
     if jobs.len() > FLOW_JOBS_MAX {
         return invalid(format!("flow exceeds the {FLOW_JOBS_MAX} job limit"));
     }
-    // The answer holds the jobs too, and must fit into a frame: nothing is made that could not be told of.
+    // The response includes the jobs and must fit in one frame, so reject a flow whose response could not be sent.
     let request_bytes = fields.raw("jobs").map_or(0, |raw| raw.bytes().len());
     if request_bytes + jobs.len() * FLOW_RECORD_BYTES_MAX > ANSWER_BYTES_MAX {
         return invalid("flow data is too large (max 64MB per atomic batch)");
@@ -70,7 +70,7 @@ fn job(fields: &Fields<'_>, hints: &mut Hints) -> Result<Planned> {
     }
 }
 
-/// The id that a client made for a job.
+/// Reads the ID that the client assigned to a job.
 fn planned_id<'a>(fields: &Fields<'a>) -> Result<&'a str> {
     let Some(Value::Str(bytes)) = fields.raw("id").map(Raw::value) else {
         return invalid("flow job id must be a string");
@@ -85,7 +85,7 @@ fn planned_id<'a>(fields: &Fields<'a>) -> Result<&'a str> {
     }
 }
 
-/// What an add inside a flow must be beyond what every add must be.
+/// Applies the extra validation for an add inside a flow.
 fn check_input(input: &Fields<'_>, id: &str) -> Result<()> {
     if input.given("customId").is_some_and(|custom| custom != Value::Str(id.as_bytes())) {
         return invalid(format!("custom id does not match planned id: {id}"));
@@ -135,12 +135,12 @@ fn is_id(value: Value<'_>) -> bool {
     std::str::from_utf8(bytes).is_ok_and(|id| !id.is_empty() && !names::longer_than(id, ID_CHARS_MAX))
 }
 
-/// Clients read a job's links in its data, so that must name the same ones.
+/// Checks that each payload's markers match the job's links, because clients read the links from the payload.
 fn check_markers(jobs: &[Planned]) -> Result<()> {
     let queues: HashMap<&JobId, &Arc<str>> = jobs.iter().map(|job| (&job.id, &job.add.spec.queue)).collect();
     for Planned { id, add } in jobs {
         let Some(rare) = add.spec.rare.as_deref() else { continue };
-        // A parent that is not in the flow is the engine's to refuse.
+        // The engine rejects a parent that is not in the flow.
         if let Some((parent, queue)) = rare.parent_id.as_ref().and_then(|parent| queues.get_key_value(parent))
             && rare.parent_queue.as_ref() != Some(*queue)
         {

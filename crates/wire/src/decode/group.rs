@@ -1,4 +1,4 @@
-//! The group commands, and what a pull says about groups (docs/queues.md, "Groups").
+//! Decodes the group commands and the group options of a pull (docs/queues.md, "Groups").
 
 use super::fields::{Fields, utf8};
 use super::{Hints, Result, engine, names};
@@ -77,7 +77,7 @@ fn of(fields: &Fields<'_>, about: impl FnOnce(&Fields<'_>) -> Result<GroupAction
     engine(Command::Group(GroupCommand::Of { queue, group, about: about(fields)? }))
 }
 
-/// The value of a field `groupId`.
+/// Validates the value of a `groupId` field.
 pub fn group_id(fields: &Fields<'_>, value: Value<'_>) -> Result<Arc<str>> {
     let Value::Str(text) = value else { return Err(fields.must_be("groupId", "a string")) };
     let text = utf8(text)?;
@@ -91,7 +91,7 @@ pub fn group_id(fields: &Fields<'_>, value: Value<'_>) -> Result<Arc<str>> {
     Ok(Arc::from(text))
 }
 
-/// The field `group` of a pull.
+/// Reads the `group` field of a pull.
 pub fn wants(fields: &Fields<'_>) -> Result<Option<Arc<GroupWants>>> {
     let Some(raw) = fields.raw("group") else { return Ok(None) };
     let Value::Map(map) = raw.value() else { return Err(fields.must_be("group", "an object")) };

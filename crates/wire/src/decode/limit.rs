@@ -1,8 +1,8 @@
-//! Rate and concurrency of a queue (docs/queues.md, "Limits").
+//! Decodes a queue's rate and concurrency limits (docs/queues.md, "Limits").
 //!
-//! A limit of 0 stops the queue, as it does with 2.9.5: clients do not look at the answer of these commands, so that a refusal
-//! would let jobs run which somebody meant to stop. For the same reason less than 0 is 0, and parts are taken as 2.9.5 takes
-//! them: a bucket that never holds a whole token gives nothing, and half a job more than one may run is a second one.
+//! A limit of 0 stops the queue, as in bunqueue 2.9.5. Clients ignore the responses to these commands, so an error would let jobs run that
+//! the user meant to stop. For the same reason, negative limits become 0 and fractions behave as in 2.9.5: a rate is rounded down, because
+//! a job needs a whole token, and a concurrency is rounded up.
 
 use super::fields::Fields;
 use super::{Hints, Result, engine, names};
@@ -13,7 +13,6 @@ use onceover_engine::api::command::{Command, LimitCommand};
 use onceover_engine::model::settings::Rate;
 use onceover_engine::time::Millis;
 
-/// A rate's time when it is not given.
 const DURATION_DEFAULT: Millis = Millis(1_000);
 
 pub fn set_rate(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
@@ -43,7 +42,7 @@ pub fn get(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Limit(LimitCommand::Get { queue, max_jobs }))
 }
 
-/// A time above 0. Parts of a millisecond count as a whole one, so that no job comes sooner than asked.
+/// Reads a positive duration. Rounds up to whole milliseconds, so that no job runs earlier than requested.
 fn time(fields: &Fields<'_>, field: &Number) -> Result<Option<Millis>> {
     match fields.number(field)? {
         Some(time) if time > 0.0 => Ok(Some(Millis(time.ceil() as i64))),
@@ -52,7 +51,7 @@ fn time(fields: &Fields<'_>, field: &Number) -> Result<Option<Millis>> {
     }
 }
 
-/// The field `limit`, from 0: a number, also one written as text.
+/// Reads `limit` as a number or a numeric string. Negative values become 0.
 fn limit(fields: &Fields<'_>) -> Result<f64> {
     let number = match fields.given("limit") {
         Some(Value::Str(text)) => std::str::from_utf8(text).ok().and_then(|text| text.trim().parse().ok()),

@@ -1,4 +1,4 @@
-//! Whole queues, stall configuration, and what concerns the connection itself.
+//! Decodes queue-wide commands, the stall configuration and connection commands.
 
 use super::fields::Fields;
 use super::{Hints, Result, engine, names};
@@ -9,7 +9,7 @@ use onceover_engine::api::command::{ChunkedCommand, Command, Query, QueueCommand
 use onceover_engine::model::job_state::CleanState;
 use onceover_engine::time::Millis;
 
-/// Jobs that one Clean removes when it does not say.
+/// The number of jobs that `Clean` removes if the request has no limit.
 const CLEAN_LIMIT_DEFAULT: usize = 1000;
 
 pub fn hello(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
@@ -21,7 +21,7 @@ pub fn ping(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 }
 
 pub fn auth(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    // A token of a wrong type is a wrong token, not a malformed request: nobody is told more than "Invalid token".
+    // A token of the wrong type counts as a wrong token, not a malformed request, so the client learns only "Invalid token".
     let token = fields.text("token").ok().flatten().unwrap_or_default().to_owned();
     Ok(Request::Auth { token })
 }
@@ -69,7 +69,7 @@ pub fn clean(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let queue = names::queue(fields)?;
     let grace = fields.millis(&n::CLEAN_GRACE)?.ok_or_else(|| fields.required("grace"))?;
     let limit = match fields.given("limit").and_then(Value::number) {
-        // No limit is not "all": 2.9.5 removes nothing then, and a client that errs must not lose more than it meant.
+        // A non-finite limit removes nothing, as in bunqueue 2.9.5, so that a client bug cannot delete more jobs than intended.
         Some(limit) if !limit.is_finite() => 0,
         Some(_) | None => fields.count("limit")?.unwrap_or(CLEAN_LIMIT_DEFAULT),
     };
@@ -79,7 +79,7 @@ pub fn clean(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 fn clean_state(text: Option<&str>) -> CleanState {
     match text {
         None => CleanState::AnyPending,
-        // What counts as paused while a queue is paused is waiting otherwise.
+        // Paused jobs are the waiting jobs of a paused queue.
         Some("waiting" | "wait" | "paused") => CleanState::Waiting,
         Some("prioritized") => CleanState::Prioritized,
         Some("delayed") => CleanState::Delayed,
@@ -116,7 +116,7 @@ pub fn set_stall_config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Queue(QueueCommand::SetStallConfig { queue, patch }))
 }
 
-/// A number from 0, also one written as text.
+/// Reads a non-negative number or numeric string.
 fn from_zero(fields: &Fields<'_>, name: &str) -> Result<Option<f64>> {
     let number = match fields.given(name) {
         None => return Ok(None),

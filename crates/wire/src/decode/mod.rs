@@ -1,8 +1,8 @@
-//! Frames to requests: a table from command name to a function, one file per family.
+//! Decodes frames into requests, using a table of commands and one file per command family.
 //!
-//! Everything about the form of a request is checked here, with the texts that bunqueue clients know; what depends on
-//! the state of queues and jobs is left to the engine. Unknown job options are reported, unknown commands are answered as
-//! such, and no bytes can make decoding panic or take memory out of proportion.
+//! This module validates the form of a request, with the error messages that bunqueue clients expect. Checks that depend on queue or job
+//! state are left to the engine. Unknown job options are reported, and unknown commands return an error. No input can cause a panic or a
+//! disproportionate allocation.
 
 mod add;
 mod change;
@@ -34,22 +34,22 @@ use std::sync::{Arc, LazyLock};
 
 type Result<T> = std::result::Result<T, DecodeError>;
 
-/// What decoding noticed besides the command.
+/// State that is passed to and from the function that decodes a command.
 struct Hints {
     /// The frame can only come from a protocol-2 client.
     protocol2: bool,
-    /// A batch of more jobs is not decoded now.
+    /// Larger batches are deferred instead of decoded.
     batch_max: usize,
-    /// It had more.
+    /// The batch exceeded `batch_max`.
     put_off: bool,
-    /// What the last plain add requested.
+    /// The spec of the last add without rare options.
     spec: Option<Arc<JobSpec>>,
     unknown_options: Vec<String>,
 }
 
 type Decode = fn(&Fields<'_>, &mut Hints) -> Result<Request>;
 
-/// Every command, in the order of their names.
+/// Every command, sorted by name.
 const COMMANDS: &[(&str, Decode)] = &[
     ("ACK", work::ack),
     ("ACKB", work::ack_bulk),
@@ -166,27 +166,27 @@ const COMMANDS: &[(&str, Decode)] = &[
     ("WaitJob", query::wait),
 ];
 
-/// The names of all commands, for tools that try each of them.
+/// Returns all command names, for tools that test each command.
 pub fn command_names() -> impl ExactSizeIterator<Item = &'static str> {
     COMMANDS.iter().map(|(name, _)| *name)
 }
 
-/// Decodes one payload of a request frame.
+/// Decodes the payload of one request frame.
 #[must_use]
 pub fn decode(frame: &[u8]) -> Decoded {
     Decoder::default().decode(frame, usize::MAX).expect("no batch has more jobs than there are numbers")
 }
 
-/// Decodes the frames of one connection. What it remembers decides nothing: an add that requests the same as the one before
-/// shares that request, for a client's jobs are mostly of one kind.
+/// Decodes the frames of one connection. Its only state is a cache: consecutive adds with the same options share one spec, because a
+/// client's jobs are mostly alike.
 #[derive(Debug, Default)]
 pub struct Decoder {
     spec: Option<Arc<JobSpec>>,
 }
 
 impl Decoder {
-    /// Decodes one payload, unless it is a batch of more than `batch_max` jobs: a job takes a client one byte and decoding some
-    /// hundred nanoseconds and bytes, so whoever has no time for that decodes such a frame elsewhere.
+    /// Decodes one payload, or returns `None` for a batch of more than `batch_max` jobs. A job can cost the client one byte but take
+    /// hundreds of nanoseconds and bytes to decode, so a latency-sensitive caller decodes such frames elsewhere.
     #[must_use]
     pub fn decode(&mut self, frame: &[u8], batch_max: usize) -> Option<Decoded> {
         match Fields::of_frame(frame) {
@@ -226,7 +226,7 @@ impl Decoder {
     }
 }
 
-/// The command, if it is one of ours.
+/// Looks up the frame's command. Returns `None` if it is unknown.
 fn command(fields: &Fields<'_>) -> Option<(&'static str, Decode)> {
     static PLACES: LazyLock<FxHashMap<&[u8], usize>> =
         LazyLock::new(|| COMMANDS.iter().enumerate().map(|(at, (name, _))| (name.as_bytes(), at)).collect());
@@ -234,7 +234,7 @@ fn command(fields: &Fields<'_>) -> Option<(&'static str, Decode)> {
     PLACES.get(name).map(|at| COMMANDS[*at])
 }
 
-/// The command as text, none when it is missing or what JavaScript takes for false.
+/// Returns the command name, or `None` if it is missing or falsy in JavaScript.
 fn command_name<'a>(fields: &Fields<'a>) -> Option<Cow<'a, str>> {
     match fields.given("cmd")? {
         Value::Str([]) => None,
@@ -244,7 +244,7 @@ fn command_name<'a>(fields: &Fields<'a>) -> Option<Cow<'a, str>> {
     }
 }
 
-/// Whether an id says that a Python, Rust or PHP client made it; these speak protocol 2.
+/// Detects the Python, Rust and PHP clients, which use protocol 2, by the prefixes of their IDs.
 fn comes_from_protocol2(fields: &Fields<'_>) -> bool {
     ["reqId", "owner", "workerId"].iter().any(|field| match fields.given(field) {
         Some(Value::Str(id)) => id.starts_with(b"py-") || id.starts_with(b"rust-") || id.starts_with(b"php-"),
@@ -252,7 +252,6 @@ fn comes_from_protocol2(fields: &Fields<'_>) -> bool {
     })
 }
 
-/// Shorthand for the functions of the families.
 fn engine(command: Command) -> Result<Request> {
     Ok(Request::Engine(command))
 }

@@ -1,14 +1,14 @@
-//! Questions about the broker as a whole.
+//! Decodes the broker-wide monitoring commands.
 
 use super::fields::Fields;
 use super::{Hints, Result, names};
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, Monitor, Request};
 
-/// Jobs of each state that DashboardQueue shows when it does not say, and at most.
+/// The default and maximum number of jobs per state that `DashboardQueue` returns.
 const JOBS_DEFAULT: usize = 10;
 const JOBS_MAX: usize = 50;
-/// Adds that ListAdds shows when it does not say, and at most.
+/// The default and maximum number of adds that `ListAdds` returns.
 const ADDS_DEFAULT: usize = 100;
 const ADDS_MAX: usize = 1_000;
 
@@ -58,7 +58,7 @@ pub fn adds(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     }))
 }
 
-/// The fields are checked although nothing is ever removed, so that a mistake is found here and not on another server.
+/// Validates the fields even though nothing is removed, so that a client bug shows up here and not first on another server.
 pub fn trim_events(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     names::queue(fields)?;
     let most = fields.raw("maxLength").map(Raw::value).and_then(Value::integer);

@@ -1,4 +1,4 @@
-//! Values that several commands check alike: queue names, job names, payloads.
+//! Validation shared by several commands: queue names, job names and payloads.
 
 use super::Result;
 use super::fields::{Fields, utf8};
@@ -14,18 +14,17 @@ use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::Payload;
 use std::sync::Arc;
 
-/// The field `queue`, as every command with a queue checks it.
+/// Reads and validates the `queue` field.
 pub fn queue(fields: &Fields<'_>) -> Result<Arc<str>> {
     queue_text(fields).map(Arc::from)
 }
 
-/// The same, as it stands in the frame.
+/// Reads and validates the `queue` field without copying it.
 pub fn queue_text<'a>(fields: &Fields<'a>) -> Result<&'a str> {
     let name = fields.text("queue")?.unwrap_or_default();
     check_queue(name).map(|()| name)
 }
 
-/// Whether a text can name a queue.
 pub fn check_queue(name: &str) -> Result<()> {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-' | b'.' | b':');
     if name.is_empty() {
@@ -39,7 +38,6 @@ pub fn check_queue(name: &str) -> Result<()> {
     }
 }
 
-/// A job's name from the value of its field.
 pub fn job_name(value: Value<'_>) -> Result<&str> {
     let text = match value {
         Value::Str(text) => utf8(text)?,
@@ -53,15 +51,15 @@ pub fn job_name(value: Value<'_>) -> Result<&str> {
     Ok(text)
 }
 
-/// Counts as JavaScript does, in UTF-16 units, and stops early.
+/// Compares the length in UTF-16 units, as JavaScript counts it. Stops at the limit.
 pub fn longer_than(text: &str, chars_max: usize) -> bool {
-    // A UTF-16 unit takes at most three bytes of UTF-8 and at least one.
+    // A UTF-16 unit takes one to three bytes in UTF-8.
     text.len() > chars_max && text.encode_utf16().take(chars_max + 1).count() > chars_max
 }
 
-/// Refuses a payload whose JSON text is longer than clients may send.
+/// Rejects a payload whose JSON form exceeds the size limit.
 pub fn check_payload(raw: Raw<'_>) -> Result<()> {
-    // The longest text that a byte can become is six units: a control character, escaped.
+    // A byte expands to at most six units, as an escaped control character.
     const UNITS_PER_BYTE_MAX: usize = 6;
     if raw.bytes().len() <= PAYLOAD_JSON_UNITS_MAX / UNITS_PER_BYTE_MAX {
         return Ok(());
@@ -69,7 +67,7 @@ pub fn check_payload(raw: Raw<'_>) -> Result<()> {
     let units = match json_units(raw.bytes(), PAYLOAD_JSON_UNITS_MAX) {
         Ok(units) => units,
         Err(CanonicalError::TooLong) => usize::MAX,
-        // Text that is not UTF-8 travels on as it is; its bytes are counted instead.
+        // A payload with invalid UTF-8 is accepted, so count its bytes instead.
         Err(CanonicalError::NotText | CanonicalError::Malformed) => raw.bytes().len(),
     };
     if units > PAYLOAD_JSON_UNITS_MAX {
@@ -78,7 +76,7 @@ pub fn check_payload(raw: Raw<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Copies a payload out of the read buffer: a slice of it would keep the whole buffer alive for one small job.
+/// Copies a payload out of the read buffer, because a slice would keep the whole buffer alive for one small job.
 pub fn payload(raw: Raw<'_>) -> Payload {
     add_payload(raw, &mut Vec::new())
 }
@@ -88,14 +86,13 @@ pub fn add_payload(raw: Raw<'_>, long: &mut Vec<LongInteger>) -> Payload {
     Arc::from(&*readable(raw, long))
 }
 
-/// The fields `id` and `token`. An empty token is none.
+/// Reads `id` and `token`. An empty token counts as missing.
 pub fn claim(fields: &Fields<'_>) -> Result<Claim> {
     let id = fields.job_id("id")?;
     let token = fields.filled_text("token")?.map(str::to_owned);
     Ok(Claim { id, token })
 }
 
-/// The id of a job that may be missing.
 pub fn optional_job_id(fields: &Fields<'_>, name: &str) -> Result<Option<JobId>> {
     Ok(fields.ident(name)?.map(|text| JobId::parse(&text)))
 }

@@ -1,4 +1,4 @@
-//! Questions: jobs, states, results, counts, logs, keys, figures. Nothing here changes anything.
+//! Decodes read-only queries for jobs, states, results, counts, logs, keys and metrics.
 
 use super::fields::Fields;
 use super::{Hints, Result, engine, names};
@@ -12,9 +12,8 @@ use onceover_engine::model::job_state::{JobState, ListState};
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
-/// Wait of a WaitJob that does not say.
 const WAIT_TIMEOUT_DEFAULT: Millis = Millis(30_000);
-/// Jobs or keys on a page whose size is not given.
+/// The default number of jobs or keys per page.
 const PAGE_DEFAULT: usize = 100;
 
 pub fn job(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
@@ -56,7 +55,7 @@ pub fn jobs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     }
     engine(Command::Query(Query::GetJobs {
         queue,
-        // Beside a known state an unknown one adds nothing; alone it must not read as "all".
+        // An unknown state is ignored next to a known one. On its own, it must not be read as "all states".
         unknown_state: unknown && states.is_empty(),
         states,
         offset: fields.count("offset")?.unwrap_or(0),
@@ -65,7 +64,7 @@ pub fn jobs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     }))
 }
 
-/// The field `state`, one text or an array of them; nil, "" and an empty array name none.
+/// Reads `state` as a string or an array of strings. Nil, an empty string and an empty array all give an empty list.
 fn state_texts<'a>(fields: &Fields<'a>) -> Result<Vec<&'a str>> {
     match fields.given("state") {
         Some(Value::Array(_)) => fields.texts("state"),
@@ -105,8 +104,7 @@ pub fn deduplication_job_id(fields: &Fields<'_>, _: &mut Hints) -> Result<Reques
     engine(Command::Query(Query::GetDeduplicationJobId { queue, key: deduplication_key(fields)? }))
 }
 
-/// The field `deduplicationId`: a key as an add names it. The empty text is no key, so nobody ever holds it; asking for it is
-/// no error.
+/// Reads `deduplicationId`. An empty string is accepted, although no job can hold that key.
 pub fn deduplication_key(fields: &Fields<'_>) -> Result<Arc<str>> {
     let is_text = fields.raw("deduplicationId").is_some_and(|field| matches!(field.value(), Value::Str(_)));
     match fields.ident("deduplicationId")? {
@@ -133,7 +131,7 @@ pub fn deduplication_keys(fields: &Fields<'_>, _: &mut Hints) -> Result<Request>
     }))
 }
 
-/// With neither `queue` nor `type` the broker's totals, else those of one queue.
+/// Requests the broker's totals if both `queue` and `type` are missing, and otherwise the metrics of one queue.
 pub fn metrics(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let kind = fields.given("type");
     if fields.given("queue").is_none() {
@@ -153,7 +151,7 @@ pub fn metrics(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     Ok(Request::Monitor(Monitor::QueueMetrics { queue, failed, start, end }))
 }
 
-/// A place in a series; -1, where it is allowed, is none.
+/// Reads an index into a metrics series. Returns `None` for -1, where that is allowed.
 fn place(fields: &Fields<'_>, name: &str, least: i64) -> Result<Option<usize>> {
     let Some(value) = fields.raw(name).map(Raw::value) else { return Ok(None) };
     match value.integer() {

@@ -1,4 +1,4 @@
-//! The `repeat` option of an add: a job that makes its successor when it completes.
+//! Decodes the `repeat` option of an add, which makes a job create its successor when it completes.
 
 use super::Result;
 use super::fields::Fields;
@@ -10,7 +10,7 @@ use onceover_engine::time::calendar::Pattern;
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// Whether there is a zone of that name is for the engine to say, which has the rules.
+/// Reads `repeat`. The engine validates the time zone name, because it has the time zone rules.
 pub fn repeat(fields: &Fields<'_>) -> Result<Option<Repeat>> {
     let Some(options) = fields.map("repeat", "repeat.")? else { return Ok(None) };
     if options.given("every").is_some() == options.given("pattern").is_some() {
@@ -37,7 +37,7 @@ fn timing(options: &Fields<'_>) -> Result<Timing> {
         return Pattern::parse(text, zone).map(Timing::Calendar).map_err(bad);
     }
     match options.number(&n::REPEAT_EVERY) {
-        // Less than a millisecond is not zero, which would be no interval.
+        // Use at least 1ms, because zero would mean no interval.
         Ok(Some(every)) if every > 0.0 => Ok(Timing::Every(Millis((every.floor() as i64).max(1)))),
         Ok(_) | Err(_) => Err(options.must_be("every", "a positive finite number")),
     }
@@ -54,8 +54,7 @@ fn moment(options: &Fields<'_>, field: &Number) -> Result<Option<Timestamp>> {
     options.timestamp(field).map_err(|_| options.must_be(field.name, "a finite timestamp"))
 }
 
-/// A repeating job cannot have a fixed id, which its successor could not take, nor relations, which that would not
-/// inherit.
+/// Rejects a repeating job with a custom ID, which its successor could not reuse, or with links, which it would not inherit.
 pub fn check_alone(rare: &RareOptions, has_custom_id: bool) -> Result<()> {
     if has_custom_id {
         let text = "repeat jobs cannot use JobOptions.jobId; use repeat.jobId instead";

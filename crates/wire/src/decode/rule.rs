@@ -1,4 +1,4 @@
-//! Rules by which queues find repeats (docs/dedup.md, "Rules").
+//! Decodes the commands for deduplication rules (docs/dedup.md, "Rules").
 
 use super::fields::Fields;
 use super::{Hints, Result, engine, names};
@@ -9,7 +9,7 @@ use onceover_engine::api::command::{Command, RuleCommand};
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
 use std::sync::Arc;
 
-/// Each option of a rule, with other words that people use for it, in lower case and without separators.
+/// Each rule option with its common synonyms, in lowercase and without separators.
 const OPTIONS: [(&str, &[&str]); 5] = [
     ("same", &["by", "field", "fields", "key", "keys", "match", "on", "part", "parts", "path", "paths"]),
     ("ttl", &["duration", "expire", "expires", "expiry", "period", "time", "timeout", "window", "within"]),
@@ -42,7 +42,7 @@ fn intended_option(name: &str) -> Option<&'static str> {
     found.map(|(option, _)| *option)
 }
 
-/// Refuses unknown fields whose loss would set another rule than the intended one.
+/// Rejects unknown fields if ignoring them would set a different rule than intended.
 fn check_names(fields: &Fields<'_>) -> Result<()> {
     for name in fields.names().filter(|name| !is_field(name)) {
         if let Some(option) = intended_option(&name) {

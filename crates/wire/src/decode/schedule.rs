@@ -1,7 +1,7 @@
-//! Cron, CronGet, CronList, CronDelete (docs/queues.md, "Schedules").
+//! Decodes `Cron`, `CronGet`, `CronList` and `CronDelete` (docs/queues.md, "Schedules").
 //!
-//! Everything but the name of the time zone, whose rules the engine has, is checked here. Where 2.9.5 takes anything (queue, jobOptions, an unknown zone beside an
-//! interval), the rules of an add hold here.
+//! Everything is validated here except the time zone name, which the engine checks. Where bunqueue 2.9.5 accepts any value (the queue,
+//! `jobOptions`, an unknown time zone with an interval), the rules for an add apply.
 
 use super::fields::Fields;
 use super::unknown::{self, Nested};
@@ -80,7 +80,7 @@ fn name(fields: &Fields<'_>) -> Result<Arc<str>> {
     Ok(Arc::from(&*name))
 }
 
-/// A pattern or an interval; of both, the pattern decides and the interval is only shown.
+/// Reads the cron pattern or the interval. If both are given, the pattern is used and the interval is only displayed.
 fn timing(fields: &Fields<'_>, timezone: Option<&str>) -> Result<(Timing, Option<Millis>)> {
     const NOT_POSITIVE: &str = "Cron repeatEvery must be a positive safe integer number of milliseconds";
     let every = match fields.integer(&n::SCHEDULE_EVERY) {
@@ -98,7 +98,7 @@ fn timing(fields: &Fields<'_>, timezone: Option<&str>) -> Result<(Timing, Option
     }
 }
 
-/// What each job gets besides its name, data, priority and key.
+/// Reads `jobOptions`, which covers everything except the job's name, payload, priority and key.
 fn job_options(fields: &Fields<'_>, job: JobSpec) -> Result<JobSpec> {
     let Some(options) = fields.map("jobOptions", "jobOptions.")? else { return Ok(job) };
     let rare = RareOptions {

@@ -1,14 +1,14 @@
-//! Answers to frames in which no command can be read.
+//! Builds the errors for frames without a readable command.
 //!
-//! Clients match answers by `reqId` only: a refusal without it leaves them waiting until they time out. So it is looked
-//! for even when another field cannot be read, and the refusal names that field.
+//! Clients match responses only by `reqId`, so an error without it leaves them waiting until they time out. This module therefore looks for
+//! `reqId` even if another field is unreadable, and names that field in the error.
 
 use super::fields::Fields;
 use crate::msgpack::read::Token;
 use crate::msgpack::{Raw, Reader, Value};
 use crate::request::{DecodeError, Decoded, ReqId};
 
-/// What to answer to a frame whose fields could not be read because of `error`.
+/// Builds the result for a frame whose fields could not be read because of `error`.
 pub fn refused(frame: &[u8], error: DecodeError) -> Decoded {
     let (mut req_id, mut cause) = (None, None);
     let mut reader = Reader::new(frame);
@@ -32,7 +32,7 @@ pub fn refused(frame: &[u8], error: DecodeError) -> Decoded {
     Decoded { req_id, ..without_command(cause.unwrap_or(error)) }
 }
 
-/// What to answer to a value that is no map: a bad frame if it is malformed or falsy in JavaScript, else a bad command.
+/// Builds the result for a value that is not a map: a bad frame if it is malformed or falsy in JavaScript, otherwise a bad command.
 pub fn no_map(frame: &[u8]) -> Decoded {
     without_command(match Raw::parse(frame).map(Raw::value) {
         Err(_) | Ok(Value::Absent | Value::Nil | Value::Bool(false) | Value::Int(0) | Value::Str([])) => {
@@ -44,7 +44,7 @@ pub fn no_map(frame: &[u8]) -> Decoded {
     })
 }
 
-/// What to answer to a map whose `cmd` is missing or falsy in JavaScript.
+/// Builds the result for a map whose `cmd` is missing or falsy in JavaScript.
 pub fn no_name(fields: &Fields<'_>) -> Decoded {
     let req_id = fields.raw("reqId").filter(|raw| matches!(raw.value(), Value::Str(_)));
     Decoded { req_id: req_id.map(|raw| ReqId::new(raw.bytes())), ..without_command(DecodeError::bad_command()) }

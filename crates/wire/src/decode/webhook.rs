@@ -1,4 +1,4 @@
-//! Commands about webhooks. This file finds out where a URL leads; whether it may be called is the engine's decision.
+//! Decodes the webhook commands. This module classifies the URL's host, and the engine decides whether it may be called.
 
 use super::fields::Fields;
 use super::{Hints, Result, engine, names};
@@ -33,7 +33,7 @@ pub fn add(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Webhook(WebhookCommand::Add(new)))
 }
 
-/// Checks a URL in bunqueue's order and with its messages, and returns where it leads.
+/// Validates a URL in bunqueue's order and with its messages, and classifies its host.
 fn reach_of(url: &str) -> Result<Reach> {
     if url.is_empty() {
         return Err(DecodeError::invalid("Webhook URL is required"));
@@ -45,14 +45,14 @@ fn reach_of(url: &str) -> Result<Reach> {
     if !matches!(url.scheme(), "http" | "https") {
         return Err(DecodeError::invalid("Webhook URL must use http or https protocol"));
     }
-    // Everybody who lists webhooks would see them, and they would not be sent with a call anyway.
+    // Credentials would be visible to anyone who lists webhooks, and would not be sent with a call anyway.
     if !url.username().is_empty() || url.password().is_some() {
         return Err(DecodeError::invalid("Webhook URL must not contain a user name or password"));
     }
     url.host().map(|host| reach::of_host(&host)).ok_or_else(|| DecodeError::invalid("Invalid URL format"))
 }
 
-/// Each event once, in the order in which they were named.
+/// Reads `events`, removing duplicates and keeping the order.
 fn events(fields: &Fields<'_>) -> Result<Vec<WebhookEvent>> {
     if fields.given("events").is_none() {
         return Err(fields.required("events"));

@@ -1,4 +1,4 @@
-//! What workers say: take jobs, finish them, keep them alive, register.
+//! Decodes the worker commands: pull, acknowledge, fail, heartbeat and register.
 
 use super::fields::{Fields, utf8};
 use super::names::{self, claim};
@@ -14,9 +14,8 @@ use onceover_engine::model::limits::STACK_LINES_MAX;
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
-/// Time to live of a lock whose taker does not say.
 const LOCK_TTL_DEFAULT: Millis = Millis(30_000);
-/// Longest JSON text that is made of a FAIL's error when that is not a text.
+/// The size limit for the JSON form of a `FAIL` error that is not a string.
 const ERROR_JSON_BYTES_MAX: usize = 64 * 1024;
 
 pub fn pull(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
@@ -47,7 +46,7 @@ fn take(fields: &Fields<'_>, count: u32, bulk: bool) -> Result<Pull> {
 pub fn ack(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let Claim { id, token } = claim(fields)?;
     let result = fields.raw("result").map(names::payload);
-    // Unlike the job's own option only `true` counts, so that a stray value does not lose a result.
+    // Unlike the job option, this accepts only `true`, so that an unexpected value cannot discard a result.
     let remove = fields.given("removeOnComplete") == Some(Value::Bool(true));
     engine(Command::Ack(Ack { id, token, result, remove }))
 }
@@ -85,7 +84,7 @@ pub fn fail(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     }))
 }
 
-/// The error as text. Clients may send anything; what is not text is shown as JSON.
+/// Converts the error to text. Clients may send any value, so non-strings are formatted as JSON.
 fn error_text(raw: Raw<'_>) -> Option<String> {
     match raw.value() {
         Value::Nil => None,
@@ -94,7 +93,7 @@ fn error_text(raw: Raw<'_>) -> Option<String> {
     }
 }
 
-/// Stack lines: of the texts the first hundred, trimmed, without empty ones.
+/// Reads the first 100 strings of `stack`, trims them and drops empty ones.
 fn stack(fields: &Fields<'_>) -> Vec<String> {
     let Some(Value::Array(lines)) = fields.given("stack") else { return Vec::new() };
     let texts = lines.iter().filter_map(|line| match line.value() {
@@ -143,7 +142,7 @@ fn renewals(fields: &Fields<'_>) -> Result<Vec<Renewal>> {
     Ok(renewals)
 }
 
-/// The elements of an array that stands beside the ids; what is missing is none, what is too much is dropped.
+/// Pads or truncates an array to the length of the ID list. Missing elements are `None`.
 fn parallel(list: Option<Array<'_>>, length: usize) -> Vec<Option<Raw<'_>>> {
     let given = list.into_iter().flat_map(Array::iter).map(Some);
     given.chain(std::iter::repeat(None)).take(length).collect()
@@ -158,7 +157,7 @@ fn job_ids<'a>(fields: &Fields<'a>, ids: Array<'a>) -> Result<Vec<JobId>> {
         .collect()
 }
 
-/// One of several tokens. An empty one is none.
+/// Reads one element of `tokens`. An empty token counts as missing.
 fn token(fields: &Fields<'_>, raw: Option<Raw<'_>>) -> Result<Option<String>> {
     match raw.map_or(Value::Absent, Raw::value) {
         Value::Absent | Value::Nil => Ok(None),

@@ -1,4 +1,4 @@
-//! Commands that make a job or a schedule anew in another broker, as MessagePack without the frame. Payloads stay byte for byte.
+//! Encodes unframed commands that recreate a job or a schedule on another broker. Payloads are copied byte for byte.
 
 use super::job::{backoff_config, millis, repeat};
 use super::write_id;
@@ -10,7 +10,7 @@ use onceover_engine::model::key::KeyEntry;
 use onceover_engine::model::schedule::{Schedule, Timing};
 use onceover_engine::time::{Millis, Timestamp};
 
-/// PUSHB of entries that [`batch_entry`] has written.
+/// Builds a `PUSHB` from entries encoded by [`batch_entry`].
 #[must_use]
 pub fn push_batch<'a>(queue: &str, entries: impl ExactSizeIterator<Item = &'a [u8]>) -> BytesMut {
     object(|map| {
@@ -20,19 +20,19 @@ pub fn push_batch<'a>(queue: &str, entries: impl ExactSizeIterator<Item = &'a [u
     })
 }
 
-/// A job that waits, with its id, its place in the order and the attempts that it has left. `key` is the one that it holds: it gets
-/// what is left of the window, and neither extends nor replaces what the other broker has.
+/// Encodes a waiting job with its ID, queue position and remaining attempts. `key` is the key that the job holds. It is sent with its
+/// remaining TTL, and neither extends nor replaces a key on the other broker.
 #[must_use]
 pub fn batch_entry(job: &Job, data: Option<&[u8]>, key: Option<&KeyEntry>, now: Timestamp) -> BytesMut {
     object(|map| {
         write_id(map.key("customId"), &job.id);
         map.str("name", &job.spec.name);
         given(map, "data", data, write::raw);
-        // Without it bunqueue answers before it writes.
+        // Without `durable`, bunqueue responds before it writes.
         map.bool("durable", true);
         map.int("priority", i64::from(job.priority));
         map.bool("lifo", job.lifo);
-        // On PostgreSQL a job without any delay goes to the end of the order.
+        // On PostgreSQL, a job with no delay goes to the end of the queue.
         let delay = job.run_at.since(job.created_at).clamp(Millis(1), Millis::YEAR);
         map.time("timestamp", job.run_at.0 - delay.0);
         millis(map.key("delay"), delay);
@@ -47,7 +47,7 @@ pub fn batch_entry(job: &Job, data: Option<&[u8]>, key: Option<&KeyEntry>, now: 
     })
 }
 
-/// Cron, for the runs that a schedule has left.
+/// Builds a `Cron` command for a schedule's remaining runs.
 #[must_use]
 pub fn cron(schedule: &Schedule) -> BytesMut {
     let (rule, spec) = (&schedule.rule, &schedule.rule.spec);
@@ -81,7 +81,7 @@ pub fn cron(schedule: &Schedule) -> BytesMut {
     })
 }
 
-/// What adds and schedules ask for alike.
+/// Writes the options that adds and schedules share.
 fn job_options(map: &mut MapWriter<'_>, spec: &JobSpec, attempts_used: u32) {
     map.int("maxAttempts", i64::from(spec.max_attempts.saturating_sub(attempts_used).max(1)));
     match spec.backoff.as_object {
@@ -114,7 +114,7 @@ fn object(members: impl FnOnce(&mut MapWriter<'_>)) -> BytesMut {
     out
 }
 
-/// Leaves out what is not given: bunqueue takes nil for a value.
+/// Omits a missing value, because bunqueue treats nil as a value.
 fn given<T>(map: &mut MapWriter<'_>, key: &str, value: Option<T>, write: impl FnOnce(&mut BytesMut, T)) {
     if let Some(value) = value {
         write(map.key(key), value);

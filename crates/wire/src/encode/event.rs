@@ -1,7 +1,7 @@
-//! Events: `{type: "event", event: {eventType, queue, jobId, timestamp, …}}`, without a request number.
+//! Encodes events as `{type: "event", event: {eventType, queue, jobId, timestamp, …}}`, without a request ID.
 //!
-//! `jobId` is always text and `timestamp` always a float64; the npm client drops its connection otherwise. Members that
-//! bunqueue does not send (`deduplicationId`, `strategy`) are ignored by its clients and help ours.
+//! `jobId` must be a string and `timestamp` a float64, or the npm client drops its connection. Fields that bunqueue does not send
+//! (`deduplicationId`, `strategy`) are for Onceover's clients, and bunqueue's clients ignore them.
 
 use super::job::millis;
 use super::write_id;
@@ -12,9 +12,9 @@ use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::model::job::Blob;
 use onceover_engine::time::Timestamp;
 
-/// Appends one event frame, the same for every subscriber.
+/// Appends one event frame, which is the same for every subscriber.
 ///
-/// An event whose data do not fit into a frame is sent without them.
+/// If the event does not fit in a frame, its details are omitted.
 pub fn encode_event(out: &mut BytesMut, event: &Event) {
     let framed = |out: &mut BytesMut, with_details: bool| {
         write_frame(out, |out| {
@@ -38,8 +38,8 @@ pub fn encode_event(out: &mut BytesMut, event: &Event) {
     }
 }
 
-/// Appends the last event of a subscription that the broker ends: `unsubscribed`, with the reason as its `error`. Bunqueue
-/// has none; its clients ignore types that they do not know.
+/// Appends the final event of a subscription that the broker ends: `unsubscribed`, with the reason in `error`. bunqueue has no such event,
+/// but its clients ignore unknown types.
 pub fn encode_unsubscribed(out: &mut BytesMut, queue: &str, at: Timestamp, error: &str) {
     let framed = write_frame(out, |out| {
         let mut map = MapWriter::begin(out);

@@ -1,4 +1,4 @@
-//! Counts, workers, configuration, totals: maps of small values.
+//! Encodes counts, workers, configuration and totals.
 
 use super::job::{millis, time};
 use crate::msgpack::write::{self, MapWriter};
@@ -8,7 +8,7 @@ use onceover_engine::model::settings::{DlqConfig, StallConfig};
 use onceover_engine::time::Timestamp;
 use std::sync::Arc;
 
-/// All reasons that clients know, whether or not this broker has them.
+/// All failure reasons that clients know, including those that this broker never uses.
 const REASONS: [&str; 7] =
     ["explicit_fail", "max_attempts_exceeded", "timeout", "stalled", "ttl_expired", "worker_lost", "unknown"];
 
@@ -26,7 +26,7 @@ pub fn counts(map: &mut MapWriter<'_>, counts: &JobCounts) {
 pub fn priority_counts(map: &mut MapWriter<'_>, queue: &str, counts: &[(i32, u64)]) {
     map.str("queue", queue);
     let out = map.key("counts");
-    // There are two million priorities, more than a MapWriter counts.
+    // There are two million possible priorities, which would overflow the 16-bit count of a `MapWriter`.
     write::map(out, counts.len());
     for (priority, count) in counts {
         write::str(out, &priority.to_string());
@@ -40,7 +40,7 @@ pub fn worker(data: &mut MapWriter<'_>, worker: &WorkerRecord) {
     worker_fields(data, worker);
 }
 
-/// `totals`: jobs completed and failed since the start, by all workers.
+/// Writes the worker list. `totals` has the numbers of jobs completed and failed by all workers since startup.
 pub fn workers(data: &mut MapWriter<'_>, workers: &[WorkerRecord], totals: [u64; 2], now: Timestamp) {
     data.list("workers", workers.iter(), |out, worker| listed_worker(out, worker, now));
     let total = |figure: fn(&WorkerRecord) -> u64| workers.iter().map(figure).fold(0, u64::saturating_add) as i64;
@@ -72,7 +72,7 @@ fn worker_fields(map: &mut MapWriter<'_>, worker: &WorkerRecord) {
     map.int("activeJobs", worker.active_jobs as i64);
     map.int("processedJobs", worker.processed as i64);
     map.int("failedJobs", worker.failed as i64);
-    // bunqueue never names one either.
+    // bunqueue never sets this either.
     map.nil("currentJob");
 }
 
@@ -87,7 +87,7 @@ pub fn dlq_stats(data: &mut MapWriter<'_>, queue: &Arc<str>, stats: &DlqStats) {
     drop(by_reason);
     map.map("byQueue").int(queue, stats.total as i64);
     map.int("pendingRetry", stats.pending_retry as i64);
-    // What is past its age is removed before anybody can ask.
+    // Expired dead letters are removed before any query runs.
     map.int("expired", 0);
     map.or_nil("oldestEntry", stats.oldest, time);
     map.or_nil("newestEntry", stats.newest, time);
@@ -108,8 +108,8 @@ pub fn stall_config(map: &mut MapWriter<'_>, config: &StallConfig) {
     millis(map.key("gracePeriod"), config.grace_period);
 }
 
-/// Stats reads `stats`, Metrics reads `metrics`; one answer serves both. Rates, latencies and sizes are not measured
-/// here and left out rather than sent as zeros.
+/// Writes one response for both `Stats` (`stats`) and `Metrics` (`metrics`). Rates, latencies and sizes are not measured here, so they are
+/// omitted instead of sent as zeros.
 pub fn broker_totals(map: &mut MapWriter<'_>, totals: &Totals, counts: &JobCounts) {
     let mut stats = map.map("stats");
     stats.int("waiting", counts.waiting as i64);

@@ -1,4 +1,4 @@
-//! Answers about trees of jobs (docs/queues.md, "Flows").
+//! Encodes the responses to flow commands (docs/queues.md, "Flows").
 
 use super::EncodeCtx;
 use super::job::{self, Extras};
@@ -19,9 +19,9 @@ pub fn answer(map: &mut MapWriter<'_>, answer: &FlowReply, ctx: EncodeCtx) {
     }
 }
 
-/// A parent may have more children than a `MapWriter` counts.
+/// Writes the map header directly, because the number of children can overflow the 16-bit count of a `MapWriter`.
 fn values_of_children(out: &mut BytesMut, values: &[ChildValue]) {
-    // A result that could not be read is left out.
+    // Omit results that could not be read.
     let found = |child: &&ChildValue| matches!(child.value, Blob::InMemory(_));
     write::map(out, values.iter().filter(found).count());
     for child in values.iter().filter(found) {
@@ -40,7 +40,7 @@ fn failures_of_children(out: &mut BytesMut, failures: &[ChildFailure]) {
     }
 }
 
-/// How a parent's clients call a child.
+/// Writes `queue:id`, which is how clients identify a child.
 fn write_name(out: &mut BytesMut, queue: &str, id: &JobId) {
     write::str(out, &format!("{queue}:{id}"));
 }

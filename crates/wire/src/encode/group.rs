@@ -1,4 +1,4 @@
-//! The answers to the group commands (docs/queues.md, "Groups").
+//! Encodes the responses to group commands (docs/queues.md, "Groups").
 
 use super::limit;
 use crate::msgpack::write::{self, MapWriter};

@@ -1,4 +1,4 @@
-//! The job record as clients see it (all 47 keys, in one place), dead letters, and what queries add to it.
+//! Encodes the job record (all 47 keys), the extra fields that queries add to it, and dead letters.
 
 use super::{EncodeCtx, write_id, write_ids};
 use crate::msgpack::write::{self, MapWriter, Pairs};
@@ -14,18 +14,18 @@ use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::LazyLock;
 
-/// What a query adds to the record.
+/// The extra fields that a query adds to the record.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Extras {
-    /// Nothing: a delivered job, a dead letter.
+    /// No extra fields, for a delivered job or a dead letter.
     None,
-    /// `returnvalue` and `failedReason` (GetJobByCustomId).
+    /// `returnvalue` and `failedReason`, for `GetJobByCustomId`.
     Outcome,
-    /// `state` too (GetJob, GetJobs).
+    /// The outcome and `state`, for `GetJob` and `GetJobs`.
     StateAndOutcome,
 }
 
-/// Options and state that only few jobs have.
+/// Options and state that few jobs have.
 struct Rare<'a> {
     options: &'a RareOptions,
     state: &'a RareState,
@@ -37,10 +37,10 @@ struct Rare<'a> {
 static NO_OPTIONS: LazyLock<RareOptions> = LazyLock::new(RareOptions::default);
 static NO_STATE: LazyLock<RareState> = LazyLock::new(RareState::default);
 
-/// The record has three runs of keys that only say what is rare. Each function writes one run.
+/// The record has three runs of keys for rare options and state. Each function writes one run.
 const RARE_RUNS: [fn(&mut MapWriter<'_>, &Rare<'_>); 3] = [spans, keeping_and_relations, messages];
 
-/// The same three runs for a job that has nothing rare. Their bytes never change, so they are encoded once.
+/// The three runs for a job without rare options or state. They are constant, so they are encoded once.
 static PLAIN_RUNS: LazyLock<[Pairs; 3]> = LazyLock::new(|| {
     let none = Rare { options: &NO_OPTIONS, state: &NO_STATE, depends_on: &[], children: &[], parent: None };
     RARE_RUNS.map(|run| Pairs::new(|map| run(map, &none)))
@@ -62,7 +62,6 @@ impl Rare<'_> {
     }
 }
 
-/// Appends one record.
 pub fn record(out: &mut BytesMut, record: &JobRecord, extras: Extras, ctx: EncodeCtx) {
     let job = &record.job;
     let rare = Rare::of(job);
@@ -104,7 +103,7 @@ fn identity(map: &mut MapWriter<'_>, job: &Job, ctx: EncodeCtx) {
         (Blob::InMemory(data), false) => map.raw("data", data),
         (Blob::InMemory(data), true) => envelope::restore(map.key("data"), &job.spec.name, Some(data)),
         (Blob::Absent, true) => envelope::restore(map.key("data"), &job.spec.name, None),
-        // The caller has already loaded payloads that were on disk; one that could not be read is left out.
+        // The caller has already loaded payloads from disk. A payload that could not be read is omitted.
         (Blob::Absent | Blob::OnDisk, _) => {}
     }
     map.or_nil("customId", job.has_custom_id.then_some(&job.id), write_id);
@@ -121,7 +120,7 @@ fn schedule(map: &mut MapWriter<'_>, record: &JobRecord) {
     map.time("lastHeartbeat", job.last_heartbeat.0);
     map.int("attempts", i64::from(job.attempts));
     map.int("stallCount", i64::from(job.stall_count));
-    // A completed job has done all of its work, whatever its worker last said; clients rely on it.
+    // Clients expect a completed job to have 100% progress, regardless of the worker's last report.
     let done = record.state == JobState::Completed;
     map.number("progress", if done { 100.0 } else { job.progress });
 }
@@ -174,7 +173,7 @@ fn keeping_and_relations(map: &mut MapWriter<'_>, rare: &Rare<'_>) {
 
 fn deduplication(map: &mut MapWriter<'_>, job: &Job) {
     let dedup = &job.spec.dedup;
-    // An absent uniqueKey would read as a key without a text in the npm client.
+    // The npm client would read a missing `uniqueKey` as a key with no value, so send nil.
     map.or_nil("uniqueKey", job.dedup_key.as_deref(), write::str);
     map.or_nil("deduplicationTtl", dedup.ttl, millis);
     map.bool("deduplicationExtend", dedup.extend);
@@ -239,7 +238,7 @@ fn timeline_entry(out: &mut BytesMut, entry: &TimelineEntry) {
     }
 }
 
-/// Appends one dead letter: the job and how it died.
+/// Appends a dead letter: the job and its failure details.
 pub fn dead_letter(out: &mut BytesMut, dead: &JobRecord, ctx: EncodeCtx) {
     let mut map = MapWriter::begin(out);
     record(map.key("job"), dead, Extras::None, ctx);
@@ -267,12 +266,10 @@ fn failed_attempt(out: &mut BytesMut, attempt: &FailedAttempt) {
     map.int("duration", duration.0);
 }
 
-/// A moment as a value.
 pub fn time(out: &mut BytesMut, at: Timestamp) {
     write::time(out, at.0);
 }
 
-/// A duration as a value.
 pub fn millis(out: &mut BytesMut, duration: Millis) {
     write::int(out, duration.0);
 }

@@ -1,4 +1,4 @@
-//! The answer to GetQueueLimits (docs/queues.md, "Limits").
+//! Encodes the response to `GetQueueLimits` (docs/queues.md, "Limits").
 
 use super::job::millis;
 use crate::msgpack::write::{self, MapWriter};
@@ -7,7 +7,7 @@ use onceover_engine::api::reply::LimitsReply;
 use onceover_engine::model::settings::Rate;
 use onceover_engine::time::Millis;
 
-/// What clients take for "no limit".
+/// The value that clients read as "no limit".
 const NO_LIMIT: Millis = Millis(-2);
 
 pub fn standing(data: &mut MapWriter<'_>, standing: &LimitsReply) {
@@ -18,14 +18,13 @@ pub fn standing(data: &mut MapWriter<'_>, standing: &LimitsReply) {
     limits.bool("maxed", standing.maxed);
 }
 
-/// `{max, duration}`.
 pub fn rate(out: &mut BytesMut, rate: Rate) {
     let mut map = MapWriter::begin(out);
     map.int("max", rate.max as i64);
     millis(map.key("duration"), rate.duration);
 }
 
-/// Milliseconds, -2 when nothing is limited.
+/// Writes a wait in milliseconds, or -2 if there is no limit.
 pub fn wait(map: &mut MapWriter<'_>, name: &str, wait: Option<Millis>) {
     millis(map.key(name), wait.unwrap_or(NO_LIMIT));
 }

@@ -1,8 +1,7 @@
-//! Answers and events to frames. Each function appends one whole frame, length included.
+//! Encodes responses and events. Each function appends one complete frame, including its length.
 //!
-//! Keys without a value are left out; nil stands only where clients need it (a job's nullable fields, an empty PULL, a
-//! free key). Timestamps are float64, counts are integers: see `msgpack::write`. Nothing is checked here: what the
-//! engine says is written down.
+//! Keys without a value are omitted. Nil is written only where clients need it (a job's nullable fields, an empty `PULL`, a key with no
+//! owner). Timestamps are float64 and counts are integers (see `msgpack::write`). The engine's output is not validated.
 
 pub mod command;
 mod event;
@@ -27,17 +26,17 @@ use onceover_engine::time::Timestamp;
 
 pub use event::{encode_event, encode_unsubscribed};
 
-/// The version of bunqueue whose protocol this is.
+/// The bunqueue version whose protocol this crate implements.
 pub const SPOKEN_VERSION: &str = "2.9.5";
 
-/// What an answer depends on besides its content.
+/// Per-connection state that affects encoding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EncodeCtx {
-    /// The connection has shown that it speaks protocol 2: job names are put back into job data (see `envelope`).
+    /// The client uses protocol 2, so job names are put back into payloads (see `envelope`).
     pub protocol2: bool,
 }
 
-/// Appends the answer to an engine command.
+/// Appends the response to an engine command.
 pub fn encode_reply(out: &mut BytesMut, req_id: Option<&ReqId>, reply: &Reply, ctx: EncodeCtx) {
     answer(out, req_id, |map| reply::reply(map, reply, ctx));
 }
@@ -47,7 +46,7 @@ pub fn encode_error(out: &mut BytesMut, req_id: Option<&ReqId>, text: &str) {
     answer(out, req_id, |map| reply::refusal(map, text));
 }
 
-/// Appends the answer to Hello. Clients look for bunqueue and the version whose protocol this is.
+/// Appends the response to `Hello`. Clients expect bunqueue's name and a matching version.
 pub fn encode_hello(out: &mut BytesMut, req_id: Option<&ReqId>) {
     answer(out, req_id, |map| {
         map.bool("ok", true);
@@ -59,7 +58,7 @@ pub fn encode_hello(out: &mut BytesMut, req_id: Option<&ReqId>) {
     });
 }
 
-/// Appends an answer made of the members of a tree, which must be an object. `ok` is put in front.
+/// Appends a response with `ok` followed by the fields of `body`, which must be an object.
 pub fn encode_figures(out: &mut BytesMut, req_id: Option<&ReqId>, body: &serde_json::Value) {
     answer(out, req_id, |map| {
         map.bool("ok", true);
@@ -69,7 +68,6 @@ pub fn encode_figures(out: &mut BytesMut, req_id: Option<&ReqId>, body: &serde_j
     });
 }
 
-/// Appends the answer to Ping.
 pub fn encode_pong(out: &mut BytesMut, req_id: Option<&ReqId>, now: Timestamp) {
     answer(out, req_id, |map| {
         map.bool("ok", true);
@@ -79,7 +77,7 @@ pub fn encode_pong(out: &mut BytesMut, req_id: Option<&ReqId>, now: Timestamp) {
     });
 }
 
-/// One frame with one map, the request's number last. An answer that has no frame form becomes an error.
+/// Writes one frame containing one map, with the request ID last. A response that is too large for a frame becomes an error.
 fn answer(out: &mut BytesMut, req_id: Option<&ReqId>, write: impl FnOnce(&mut MapWriter<'_>)) {
     let written = write_frame(out, |out| {
         let mut map = MapWriter::begin(out);
@@ -93,7 +91,7 @@ fn answer(out: &mut BytesMut, req_id: Option<&ReqId>, write: impl FnOnce(&mut Ma
     }
 }
 
-/// Appends an id as text, without an allocation.
+/// Appends an ID as a string, without allocating.
 pub(crate) fn write_id(out: &mut BytesMut, id: &JobId) {
     match id {
         JobId::Text(text) => write::str(out, text),
@@ -101,7 +99,6 @@ pub(crate) fn write_id(out: &mut BytesMut, id: &JobId) {
     }
 }
 
-/// Appends an array of ids.
 pub(crate) fn write_ids<'a>(out: &mut BytesMut, ids: impl ExactSizeIterator<Item = &'a JobId>) {
     write::array(out, ids.len());
     ids.for_each(|id| write_id(out, id));

@@ -1,4 +1,4 @@
-//! The answers to engine commands, one arm per shape.
+//! Encodes the responses to engine commands.
 
 use super::job::{self, Extras, millis, time};
 use super::{EncodeCtx, figures, flow, group, limit, rule, schedule, webhook, write_id, write_ids};
@@ -14,13 +14,12 @@ use onceover_engine::time::Timestamp;
 /// JavaScript's `undefined`.
 const UNDEFINED: [u8; 3] = [0xd4, EXT_UNDEFINED as u8, 0];
 
-/// `{ok: false, error}`.
 pub fn refusal(map: &mut MapWriter<'_>, text: &str) {
     map.bool("ok", false);
     map.str("error", text);
 }
 
-/// Everything of an answer but its request number.
+/// Writes the whole response except the request ID.
 pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
     map.bool("ok", !matches!(reply, Reply::Rejected(_)));
     match reply {
@@ -51,7 +50,7 @@ pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
         Reply::Result { id, key: _, result } => {
             write_id(map.key("id"), id);
             match result {
-                // bunqueue's command line looks whether there is such a member.
+                // bunqueue's CLI checks whether this field is present.
                 Blob::Absent if !ctx.protocol2 => map.raw("result", &UNDEFINED),
                 _ => blob(map, "result", result),
             }
@@ -92,7 +91,7 @@ pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
     }
 }
 
-/// An add, with what only our own tools look at: which rule returned another job, and which job was removed.
+/// Writes an add's response. Only Onceover's tools read `duplicate` (the matching strategy) and `replaced` (the removed job).
 fn added(map: &mut MapWriter<'_>, added: &Added) {
     write_id(map.key("id"), &added.id);
     if let Some(rule) = added.duplicate {
@@ -113,7 +112,7 @@ fn pulled(map: &mut MapWriter<'_>, delivered: Option<&Delivered>, locked: bool, 
 fn pulled_bulk(map: &mut MapWriter<'_>, delivered: &[Delivered], locked: bool, ctx: EncodeCtx) {
     map.list("jobs", delivered.iter(), |out, one| job::record(out, &one.record, Extras::None, ctx));
     if locked {
-        // Clients match tokens with jobs by position, so a missing one is an empty text.
+        // Clients match tokens to jobs by position, so a missing token is an empty string.
         map.list("tokens", delivered.iter(), |out, one| write::str(out, one.token.as_deref().unwrap_or_default()));
     }
 }
@@ -137,7 +136,7 @@ fn jobs(map: &mut MapWriter<'_>, records: &[JobRecord], extras: Extras, ctx: Enc
     map.list("jobs", records.iter(), |out, record| job::record(out, record, extras, ctx));
 }
 
-/// The jobs twice: some clients read `jobs`, others `entries`.
+/// Writes the jobs twice, because some clients read `jobs` and others read `entries`.
 fn dead_letters(map: &mut MapWriter<'_>, records: &[JobRecord], ctx: EncodeCtx) {
     jobs(map, records, Extras::None, ctx);
     map.list("entries", records.iter(), |out, dead| job::dead_letter(out, dead, ctx));
@@ -148,7 +147,7 @@ fn cleaned(map: &mut MapWriter<'_>, ids: &[JobId]) {
     write_ids(map.key("ids"), ids.iter());
 }
 
-/// A result: absent means that there is none, nil that the job completed with null.
+/// Writes a result. A missing field means that there is no result, and nil means that the result is null.
 fn blob(map: &mut MapWriter<'_>, key: &str, blob: &Blob) {
     match blob {
         Blob::InMemory(bytes) => map.raw(key, bytes),

@@ -1,4 +1,4 @@
-//! Rules by which queues find repeats, in the form in which they are set.
+//! Encodes deduplication rules in the same form that is used to set them.
 
 use super::job::millis;
 use crate::msgpack::write::MapWriter;

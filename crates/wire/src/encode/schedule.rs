@@ -1,4 +1,4 @@
-//! Schedules as clients see them: data, key and policies are not told, as in bunqueue.
+//! Encodes schedules for clients. As in bunqueue, the payload, key and policies are omitted.
 
 use super::job::{millis, time};
 use crate::msgpack::write::{self, MapWriter};

@@ -1,4 +1,4 @@
-//! Answers to commands about webhooks. None of them contains the secret.
+//! Encodes the responses to webhook commands. No response contains the secret.
 
 use super::job::time;
 use crate::msgpack::write::{self, MapWriter};
@@ -6,7 +6,7 @@ use bytes::BytesMut;
 use onceover_engine::api::reply::WebhookReply;
 use onceover_engine::model::webhook::Webhook;
 
-/// Writes the whole answer except `ok` and `reqId`.
+/// Writes the whole response except `ok` and `reqId`.
 pub fn answer(map: &mut MapWriter<'_>, answer: &WebhookReply) {
     let mut data = map.map("data");
     match answer {

@@ -1,7 +1,6 @@
-//! Reading: [`Reader`], the span [`Raw`] of one walked value, and what it shows ([`Value`]).
+//! The MessagePack reader: [`Reader`], the validated span [`Raw`], and its decoded [`Value`].
 //!
-//! Guarantees are stated in the parent module. It deliberately does not decide what a field may hold: that is the
-//! decoder's business.
+//! The parent module states the guarantees. The `decode` module, not this one, decides which values a field accepts.
 
 use super::{ANSWER_LEVELS_MAX, DEPTH_MAX, EXT_UNDEFINED, Malformed};
 use crate::canonical::base64;
@@ -9,22 +8,19 @@ use crate::long_integer;
 use crate::moment::{MOMENT, to_iso};
 use std::borrow::Cow;
 
-/// One step into a value: scalars as they are, containers by their element count with the elements to follow.
+/// A scalar, or the header of a container whose elements follow.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Token<'a> {
-    /// `nil`.
     Nil,
-    /// A boolean.
     Bool(bool),
     /// Any integer encoding, up to the full range of u64 and i64.
     Int(i128),
     /// float32 or float64.
     Float(f64),
-    /// Text, not checked for UTF-8.
+    /// A string, not validated as UTF-8.
     Str(&'a [u8]),
-    /// Binary.
     Bin(&'a [u8]),
-    /// An extension value and its type.
+    /// An extension's type and data.
     Ext(i8, &'a [u8]),
     /// An array and its number of elements.
     Array(u32),
@@ -32,20 +28,19 @@ pub enum Token<'a> {
     Map(u32),
 }
 
-/// A cursor over bytes of unknown quality.
+/// A cursor over untrusted bytes.
 #[derive(Debug, Clone)]
 pub struct Reader<'a> {
     rest: &'a [u8],
 }
 
 impl<'a> Reader<'a> {
-    /// Starts at the first byte.
     #[must_use]
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { rest: bytes }
     }
 
-    /// What has not been read yet.
+    /// Returns the unread bytes.
     #[must_use]
     pub fn rest(&self) -> &'a [u8] {
         self.rest
@@ -54,7 +49,7 @@ impl<'a> Reader<'a> {
     /// Reads one token. After an array or map its elements (keys and values alternating) follow.
     ///
     /// # Errors
-    /// [`Malformed::Bytes`] when they end too early or the type byte is unassigned (0xc1).
+    /// [`Malformed::Bytes`] if the input is truncated or the type byte is unassigned (0xc1).
     // Always inlined, so that callers that only need the type or the length do not pay for the value.
     #[inline(always)]
     pub fn token(&mut self) -> Result<Token<'a>, Malformed> {
@@ -99,10 +94,10 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Walks over one value, whatever it contains, and returns its span.
+    /// Validates one value, including its contents, and returns its span.
     ///
     /// # Errors
-    /// [`Malformed`] also for nesting beyond [`DEPTH_MAX`] and for map keys that are arrays or maps.
+    /// [`Malformed`] for invalid bytes, nesting beyond [`DEPTH_MAX`], or a map key that is an array or a map.
     pub fn raw(&mut self) -> Result<Raw<'a>, Malformed> {
         self.raw_within(DEPTH_MAX)
     }
@@ -115,11 +110,11 @@ impl<'a> Reader<'a> {
         Ok(Raw(&start[..walked_bytes]))
     }
 
-    /// Walks over one pair of the outermost map, and returns its key, if that is text, and its value. The map itself
-    /// counts as one level of [`DEPTH_MAX`].
+    /// Reads one pair of the outermost map. Returns the key, if it is a string, and the value. The map itself counts as one level of
+    /// [`DEPTH_MAX`].
     ///
     /// # Errors
-    /// [`Malformed`] as for [`Reader::raw`], and for a key that cannot be one.
+    /// [`Malformed`] as for [`Reader::raw`], or if the key is invalid.
     #[inline]
     pub fn pair(&mut self) -> Result<(Option<&'a [u8]>, Raw<'a>), Malformed> {
         let name = match self.short_text() {
@@ -129,7 +124,7 @@ impl<'a> Reader<'a> {
         Ok((name, self.raw_within(DEPTH_MAX - 1)?))
     }
 
-    /// A text of at most 31 bytes, as all field names are. None = something else comes next, and nothing was read.
+    /// Reads a fixstr (at most 31 bytes, like all field names). Returns `None` without advancing if the next value is anything else.
     #[inline]
     pub fn short_text(&mut self) -> Option<&'a [u8]> {
         let (tag @ 0xa0..=0xbf, rest) = self.rest.split_first()? else { return None };
@@ -138,7 +133,7 @@ impl<'a> Reader<'a> {
         Some(text)
     }
 
-    /// Any key but a short text; returned if it is text.
+    /// Reads a key that is not a fixstr, and returns it if it is a string.
     fn other_key(&mut self) -> Result<Option<&'a [u8]>, Malformed> {
         match self.token()? {
             Token::Str(name) => Ok(Some(name)),
@@ -147,8 +142,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Walks over one value, however deeply nested, for callers that look for what comes after it. A loop, not
-    /// recursion, so depth needs no stack.
+    /// Skips one value of any depth, so that the caller can read what follows. It is iterative, so depth uses no stack.
     pub fn skip(&mut self) -> Result<&'a [u8], Malformed> {
         let start = self.rest;
         let mut to_come = 1_u64;
@@ -163,7 +157,7 @@ impl<'a> Reader<'a> {
         Ok(&start[..start.len() - self.rest.len()])
     }
 
-    /// Walks over one value. The recursion is bounded by `depth_left`, not by the input.
+    /// Validates one value. `depth_left` bounds the recursion, regardless of the input.
     #[inline]
     fn walk(&mut self, depth_left: usize) -> Result<(), Malformed> {
         match self.short_text() {
@@ -207,7 +201,7 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
-    /// A length field of 1, 2 or 4 bytes, for `width` 0, 1 or 2.
+    /// Reads a length of 1, 2 or 4 bytes, for a `width` of 0, 1 or 2.
     fn length(&mut self, width: u8) -> Result<usize, Malformed> {
         Ok(match width {
             0 => usize::from(self.byte()?),
@@ -222,10 +216,10 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The text of a map key. Numbers, booleans and nil become the property names that JavaScript makes of them, all others
-/// the text that they have as values in canonical JSON.
+/// Converts a map key to a string. Numbers, booleans and nil become their JavaScript property names. Other types use the string that they
+/// have as values in canonical JSON.
 ///
-/// `None` for a token that cannot be a key.
+/// Returns `None` for a token that cannot be a key.
 #[must_use]
 pub fn key_text<'a>(token: Token<'a>) -> Option<Cow<'a, [u8]>> {
     Some(match token {
@@ -243,46 +237,42 @@ pub fn key_text<'a>(token: Token<'a>) -> Option<Cow<'a, [u8]>> {
     })
 }
 
-/// The bytes of exactly one value that a [`Reader`] has walked through.
+/// The bytes of exactly one value that a [`Reader`] has validated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Raw<'a>(&'a [u8]);
 
-/// What a [`Raw`] holds.
+/// The decoded form of a [`Raw`].
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Value<'a> {
-    /// Extension type 0: JavaScript's `undefined`, the same as a key that is not there.
+    /// JavaScript's `undefined` (extension type 0), which is equivalent to a missing key.
     Absent,
-    /// `nil`.
     Nil,
-    /// A boolean.
     Bool(bool),
-    /// Any integer.
     Int(i128),
-    /// Any float, also an integral one: use [`Value::number`] where the difference does not matter.
+    /// Any float, including an integral one. Use [`Value::number`] if the difference does not matter.
     Float(f64),
-    /// Text, not checked for UTF-8.
+    /// A string, not validated as UTF-8.
     Str(&'a [u8]),
-    /// Binary.
     Bin(&'a [u8]),
-    /// An extension value of another type than 0.
+    /// An extension value with a type other than 0.
     Ext(i8, &'a [u8]),
     Array(Array<'a>),
     Map(Map<'a>),
 }
 
 impl<'a> Raw<'a> {
-    /// Takes bytes that must be exactly one value.
+    /// Validates that the bytes are exactly one value.
     ///
     /// # Errors
-    /// [`Malformed`] as for [`Reader::raw`], and when bytes are left over.
+    /// [`Malformed`] as for [`Reader::raw`], or if there are trailing bytes.
     pub fn parse(bytes: &'a [u8]) -> Result<Self, Malformed> {
         Raw::parse_within(bytes, DEPTH_MAX)
     }
 
-    /// Takes an answer of a broker, which has the deepest payload inside of something else.
+    /// Parses a broker's response, allowing for the extra levels around the most deeply nested payload.
     ///
     /// # Errors
-    /// As for [`Raw::parse`].
+    /// Same as [`Raw::parse`].
     pub fn parse_answer(bytes: &'a [u8]) -> Result<Self, Malformed> {
         Raw::parse_within(bytes, DEPTH_MAX + ANSWER_LEVELS_MAX)
     }
@@ -293,26 +283,25 @@ impl<'a> Raw<'a> {
         if reader.rest().is_empty() { Ok(raw) } else { Err(Malformed::Bytes) }
     }
 
-    /// The bytes themselves, ready to be spliced into another message.
+    /// Returns the encoded bytes, which can be copied into another message.
     #[must_use]
     pub fn bytes(self) -> &'a [u8] {
         self.0
     }
 
-    /// Whether this is nil.
     #[must_use]
     pub fn is_nil(self) -> bool {
         self.0 == [0xc0]
     }
 
-    /// Whether this is JavaScript's `undefined`, extension type 0 of any length.
+    /// Returns whether this is JavaScript's `undefined`: extension type 0, with any length.
     #[must_use]
     #[inline]
     pub fn is_undefined(self) -> bool {
         matches!(self.0[0], 0xc7..=0xc9 | 0xd4..=0xd8) && self.value() == Value::Absent
     }
 
-    /// Reads the value. Does not walk into containers.
+    /// Decodes the value, but not the contents of a container.
     #[must_use]
     pub fn value(self) -> Value<'a> {
         let mut reader = Reader::new(self.0);
@@ -332,11 +321,11 @@ impl<'a> Raw<'a> {
 }
 
 impl Value<'_> {
-    /// The value as a double, for every numeric encoding. Integers beyond 2^53 are rounded.
+    /// Converts any numeric encoding to a double. Integers beyond 2^53 are rounded.
     #[must_use]
     pub fn number(self) -> Option<f64> {
         match self {
-            // A processor turns an i64 into a float in one instruction; for an i128 it needs some fifty.
+            // Converting an `i64` to a float takes one instruction. An `i128` takes about fifty.
             Value::Int(value) => Some(i64::try_from(value).map_or_else(|_| value as f64, |value| value as f64)),
             Value::Float(value) => Some(value),
             Value::Ext(kind, bytes) => long_integer::nearest(kind, bytes),
@@ -345,7 +334,7 @@ impl Value<'_> {
         }
     }
 
-    /// The value as an integer when it is one exactly, also when it was sent as an integral float.
+    /// Returns the value if it is an exact integer, even if it was sent as a float.
     #[must_use]
     pub fn integer(self) -> Option<i64> {
         match self {
@@ -358,14 +347,13 @@ impl Value<'_> {
     }
 }
 
-/// A float without a fraction as an integer, if it fits.
+/// Converts an integral float to an integer, if it fits.
 fn float_to_integer(value: f64) -> Option<i64> {
-    // 2^63 itself is a float and no i64; -2^63 is both.
+    // 2^63 is a float but not an `i64`. -2^63 is both.
     const LIMIT: f64 = 9_223_372_036_854_775_808.0;
     (value.fract() == 0.0 && (-LIMIT..LIMIT).contains(&value)).then_some(value as i64)
 }
 
-/// The elements of an array.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Array<'a> {
     body: &'a [u8],
@@ -373,32 +361,29 @@ pub struct Array<'a> {
 }
 
 impl<'a> Array<'a> {
-    /// Number of elements. Safe to allocate by: the elements have been walked through, so they exist.
+    /// Returns the number of elements. It is safe to use as an allocation size, because the elements have been validated.
     #[must_use]
     pub fn len(self) -> usize {
         self.count as usize
     }
 
-    /// Whether there is no element.
     #[must_use]
     pub fn is_empty(self) -> bool {
         self.count == 0
     }
 
-    /// A reader of the elements, for callers that read each of them anyway: [`Array::iter`] would walk over them twice.
+    /// Returns a reader for callers that parse every element anyway. [`Array::iter`] would traverse them twice.
     #[must_use]
     pub fn reader(self) -> Reader<'a> {
         Reader::new(self.body)
     }
 
-    /// The elements in order.
     pub fn iter(self) -> impl Iterator<Item = Raw<'a>> {
         let mut reader = Reader::new(self.body);
         (0..self.count).map(move |_| walked(&mut reader))
     }
 }
 
-/// The pairs of a map.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Map<'a> {
     body: &'a [u8],
@@ -406,19 +391,18 @@ pub struct Map<'a> {
 }
 
 impl<'a> Map<'a> {
-    /// Number of pairs; a key that occurs twice counts twice.
+    /// Returns the number of pairs, including duplicate keys.
     #[must_use]
     pub fn len(self) -> usize {
         self.count as usize
     }
 
-    /// Whether there is no pair.
     #[must_use]
     pub fn is_empty(self) -> bool {
         self.count == 0
     }
 
-    /// The pairs in order, keys as text. A key may occur more than once; the last pair counts.
+    /// Iterates over the pairs, with keys converted to strings. Keys may be duplicated, in which case the last pair takes precedence.
     pub fn iter(self) -> impl Iterator<Item = (Cow<'a, [u8]>, Raw<'a>)> {
         let mut reader = Reader::new(self.body);
         (0..self.count).map(move |_| {
@@ -427,19 +411,19 @@ impl<'a> Map<'a> {
         })
     }
 
-    /// The pairs in order with the keys as they were sent.
+    /// Iterates over the pairs, with keys in their original encoding.
     pub fn spans(self) -> impl Iterator<Item = (Raw<'a>, Raw<'a>)> {
         let mut reader = Reader::new(self.body);
         (0..self.count).map(move |_| (walked(&mut reader), walked(&mut reader)))
     }
 
-    /// The pairs in order, each with its key if that is text.
+    /// Iterates over the pairs, with `None` for a key that is not a string.
     pub fn named(self) -> impl Iterator<Item = (Option<&'a [u8]>, Raw<'a>)> {
         let mut reader = Reader::new(self.body);
         (0..self.count).map(move |_| reader.pair().expect("elements of a walked container are walked"))
     }
 
-    /// The value of the last pair with this key, `undefined` counting as no value.
+    /// Returns the value of the last pair with this key, or `None` if it is missing or `undefined`.
     #[must_use]
     pub fn get(self, key: &str) -> Option<Raw<'a>> {
         self.iter()

@@ -1,37 +1,35 @@
-//! Writing MessagePack in the forms that clients in all languages read correctly.
+//! Writes MessagePack in the encodings that clients in all languages read correctly.
 //!
-//! - Integers from -2^31 to 2^32-1 take their smallest integer form, because strict clients read counts with an
-//!   integer-only accessor. Everything else is a float64, because JavaScript clients turn 64-bit integers into BigInt.
-//! - Timestamps are always float64 ([`time`]); none of them fits 32 bits anyway.
-//! - A missing value has no key at all; nil is only written where a caller says so.
+//! - Integers from -2^31 to 2^32-1 use the smallest integer encoding, because strict clients read counts only as integers.
+//! - Other numbers are float64, because JavaScript clients turn 64-bit integers into `BigInt`.
+//! - Timestamps are always float64 ([`time`]). They do not fit in 32 bits anyway.
+//! - A missing value has no key. Nil is written only if the caller asks for it.
 //!
-//! Functions append to a `BytesMut` and cannot fail. Payload bytes are spliced in as they are ([`raw`]).
+//! All functions append to a `BytesMut` and cannot fail. Payload bytes are copied unchanged ([`raw`]).
 
 use bytes::{BufMut, BytesMut};
 
-/// The longest text whose length fits into the type byte.
+/// The longest string whose length fits in the type byte.
 const SHORT_TEXT_BYTES_MAX: usize = 31;
-/// A float64 with its type byte.
+/// The size of a float64, including its type byte.
 const FLOAT_BYTES: usize = 9;
-/// The longest pair that is written in one piece: a short key and a float64.
+/// The longest pair that is written with a single copy: a short key and a float64.
 const PAIR_BYTES_MAX: usize = 1 + SHORT_TEXT_BYTES_MAX + FLOAT_BYTES;
 const NIL: u8 = 0xc0;
 const FALSE: u8 = 0xc2;
 const TRUE: u8 = 0xc3;
 
-/// Appends nil.
 #[inline]
 pub fn nil(out: &mut BytesMut) {
     out.put_u8(NIL);
 }
 
-/// Appends a boolean.
 #[inline]
 pub fn bool(out: &mut BytesMut, value: bool) {
     out.put_u8(if value { TRUE } else { FALSE });
 }
 
-/// Appends an integer: smallest form between -2^31 and 2^32-1, float64 beyond.
+/// Appends the smallest integer encoding for values from -2^31 to 2^32-1, and a float64 otherwise.
 #[inline]
 pub fn int(out: &mut BytesMut, value: i64) {
     match value {
@@ -47,9 +45,9 @@ pub fn int(out: &mut BytesMut, value: i64) {
     }
 }
 
-/// Appends a number that may have a fraction: as an integer where it is one of the small ones, else as float64.
+/// Appends a number as an integer if it is integral and fits in 32 bits, and as a float64 otherwise.
 pub fn number(out: &mut BytesMut, value: f64) {
-    // Beyond the small integers `int` would write a float64 as well, so only they need the conversion.
+    // Outside this range `int` would also write a float64, so no conversion is needed.
     if value.fract() == 0.0 && (-2_147_483_648.0..=4_294_967_295.0).contains(&value) {
         int(out, value as i64);
     } else {
@@ -57,13 +55,12 @@ pub fn number(out: &mut BytesMut, value: f64) {
     }
 }
 
-/// Appends a time in milliseconds since the epoch, as float64 whatever its size.
+/// Appends a timestamp in Unix milliseconds, always as a float64.
 #[inline]
 pub fn time(out: &mut BytesMut, millis: i64) {
     float(out, millis as f64);
 }
 
-/// Appends a float64.
 #[inline]
 pub fn float(out: &mut BytesMut, value: f64) {
     out.extend_from_slice(&float_bytes(value));
@@ -75,18 +72,17 @@ fn float_bytes(value: f64) -> [u8; FLOAT_BYTES] {
     [0xcb, a, b, c, d, e, f, g, h]
 }
 
-/// Appends a text.
 #[inline]
 pub fn str(out: &mut BytesMut, text: &str) {
     str_bytes(out, text.as_bytes());
 }
 
-/// Appends a text that is already bytes, UTF-8 or not.
+/// Appends bytes as a string, without validating UTF-8.
 pub fn str_bytes(out: &mut BytesMut, text: &[u8]) {
     text_bytes(out, text);
 }
 
-/// The same for a text whose length is known at compile time, which makes it a few move instructions.
+/// Appends a string whose length is known at compile time, which takes only a few move instructions.
 #[inline]
 pub fn str_array<const N: usize>(out: &mut BytesMut, text: &[u8; N]) {
     text_bytes(out, text);
@@ -126,24 +122,23 @@ pub fn map(out: &mut BytesMut, count: usize) {
     }
 }
 
-/// Begins an array whose number of values is not known yet; [`end`] completes it with what is returned.
+/// Begins an array of unknown length. Pass the returned offset to [`end`].
 pub fn begin_array(out: &mut BytesMut) -> usize {
     tagged(out, 0xdd, [0; 4]);
     out.len() - 4
 }
 
-/// The same for a map and its number of pairs.
+/// Begins a map of unknown length. Pass the returned offset to `end`.
 pub fn begin_map(out: &mut BytesMut) -> usize {
     tagged(out, 0xdf, [0; 4]);
     out.len() - 4
 }
 
-/// Completes what was begun.
+/// Fills in the length of an array or a map.
 pub fn end(out: &mut BytesMut, begun: usize, count: u32) {
     out[begun..begun + 4].copy_from_slice(&count.to_be_bytes());
 }
 
-/// Appends an array of texts.
 pub fn strs<T: AsRef<str>>(out: &mut BytesMut, texts: &[T]) {
     array(out, texts.len());
     for text in texts {
@@ -157,10 +152,10 @@ fn tagged<const N: usize>(out: &mut BytesMut, tag: u8, bytes: [u8; N]) {
     out.extend_from_slice(&bytes);
 }
 
-/// Writes a map of text keys whose number is not known beforehand.
+/// Writes a map with string keys whose length is not known in advance.
 ///
-/// The header is a map16, as bunqueue writes it, completed when the writer is dropped. For maps with
-/// keys from data, which may be more than 65,535, write the header with [`map`] instead.
+/// The header is a map16, as in bunqueue, and is completed when the writer is dropped. If the keys come from data and may exceed 65,535,
+/// write the header with [`map`] instead.
 #[derive(Debug)]
 pub struct MapWriter<'w> {
     out: &'w mut BytesMut,
@@ -175,7 +170,7 @@ impl<'w> MapWriter<'w> {
         Self { count_at: out.len() - 2, out, count: 0 }
     }
 
-    /// Begins a pair; the caller appends exactly one value to what is returned.
+    /// Writes a key. The caller must append exactly one value to the returned buffer.
     ///
     /// Always inlined: the length of a literal key is known at compile time, so writing it takes a few move
     /// instructions. It matters because a job has 47 keys.
@@ -185,7 +180,7 @@ impl<'w> MapWriter<'w> {
         self.out
     }
 
-    /// A key and the bytes of its value in one piece.
+    /// Writes a key and an encoded value, with a single copy if the key is short.
     #[inline(always)]
     fn pair<const N: usize>(&mut self, key: &str, value: [u8; N]) {
         self.count += 1;
@@ -202,18 +197,15 @@ impl<'w> MapWriter<'w> {
         }
     }
 
-    /// A pair whose value is a map.
     pub fn map(&mut self, key: &str) -> MapWriter<'_> {
         MapWriter::begin(self.key(key))
     }
 
-    /// A pair with a boolean.
     #[inline(always)]
     pub fn bool(&mut self, key: &str, value: bool) {
         self.pair(key, [if value { TRUE } else { FALSE }]);
     }
 
-    /// A pair with an integer.
     #[inline(always)]
     pub fn int(&mut self, key: &str, value: i64) {
         match value {
@@ -222,30 +214,27 @@ impl<'w> MapWriter<'w> {
         }
     }
 
-    /// A pair with a number that may have a fraction.
     #[inline(always)]
     pub fn number(&mut self, key: &str, value: f64) {
         number(self.key(key), value);
     }
 
-    /// A pair with a time in milliseconds since the epoch.
+    /// Writes a timestamp in Unix milliseconds.
     #[inline(always)]
     pub fn time(&mut self, key: &str, millis: i64) {
         self.pair(key, float_bytes(millis as f64));
     }
 
-    /// A pair with a text.
     #[inline(always)]
     pub fn str(&mut self, key: &str, text: &str) {
         str(self.key(key), text);
     }
 
-    /// A pair with an array of texts.
     pub fn strs<T: AsRef<str>>(&mut self, key: &str, texts: &[T]) {
         strs(self.key(key), texts);
     }
 
-    /// A pair with an array, each element appended by `write`.
+    /// Writes an array, calling `write` for each element.
     pub fn list<T>(
         &mut self,
         key: &str,
@@ -257,24 +246,23 @@ impl<'w> MapWriter<'w> {
         items.for_each(|item| write(out, item));
     }
 
-    /// A pair with a value that is already MessagePack.
+    /// Writes a value that is already encoded.
     pub fn raw(&mut self, key: &str, value: &[u8]) {
         raw(self.key(key), value);
     }
 
-    /// Appends pairs that were encoded before.
+    /// Appends pre-encoded pairs.
     pub fn pairs(&mut self, pairs: &Pairs) {
         self.count += pairs.count;
         raw(self.out, &pairs.bytes);
     }
 
-    /// A pair with nil.
     #[inline(always)]
     pub fn nil(&mut self, key: &str) {
         self.pair(key, [NIL]);
     }
 
-    /// A pair that is always there: `write` for a value, nil for none.
+    /// Writes the value with `write`, or nil if it is `None`. The key is always present.
     #[inline(always)]
     pub fn or_nil<T>(&mut self, key: &str, value: Option<T>, write: impl FnOnce(&mut BytesMut, T)) {
         match value {
@@ -284,7 +272,7 @@ impl<'w> MapWriter<'w> {
     }
 }
 
-/// Pairs of a map that are always the same, encoded once.
+/// Constant map pairs that are encoded once.
 #[derive(Debug)]
 pub struct Pairs {
     bytes: BytesMut,
@@ -292,7 +280,7 @@ pub struct Pairs {
 }
 
 impl Pairs {
-    /// The pairs that `write` writes.
+    /// Captures the pairs that `write` produces.
     pub fn new(write: impl FnOnce(&mut MapWriter<'_>)) -> Pairs {
         let mut bytes = BytesMut::new();
         let mut map = MapWriter::begin(&mut bytes);

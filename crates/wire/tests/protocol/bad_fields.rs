@@ -1,52 +1,52 @@
-//! Every command and every field of it that can be wrong: an answer that names the field, and nothing has changed.
+//! Tests every invalid field of every command: the error must name the field, and nothing may change.
 
 use crate::bench::{Bench, merged};
 use onceover_wire::decode::command_names;
 use serde_json::{Value as Json, json};
 
-/// What a field must be.
+/// A constraint on a field.
 #[derive(Clone, Copy)]
 pub enum Must {
-    /// The name of a queue.
+    /// A queue name.
     Queue,
-    /// An identifier that must be there.
+    /// A required identifier.
     Id(&'static str),
-    /// An identifier that may be missing.
+    /// An optional identifier.
     MaybeId(&'static str),
     /// A number within bounds.
     Number(&'static str, i64, i64),
     /// An integer within bounds.
     Integer(&'static str, i64, i64),
-    /// An integer that counts something, with the words of the group commands.
+    /// A positive integer, with the error messages of the group commands.
     Positive(&'static str),
-    /// A number above 0, parts of one included.
+    /// A positive number, which may be a fraction.
     Time(&'static str),
-    /// The limit of a queue: a number, also one written as text.
+    /// A queue limit: a number or a numeric string.
     Limit,
     GroupId,
     AnyNumber(&'static str),
-    /// A field that must be there, whatever it is.
+    /// A required field of any type.
     There(&'static str),
     Text(&'static str),
-    /// A list of identifiers or texts.
+    /// A list of identifiers or strings.
     Texts(&'static str),
     /// Any list.
     List(&'static str),
-    /// True or false.
+    /// A boolean.
     Flag(&'static str),
-    /// A number from 0, also one written as text.
+    /// A non-negative number or numeric string.
     FromZero(&'static str),
-    /// A numeric job option, which may also be written as text.
+    /// A numeric job option, which may also be a numeric string.
     Loose(&'static str),
-    /// The same, from 0.
+    /// Like `Loose`, but non-negative.
     Duration(&'static str),
-    /// A number from 0 that must not be written as text.
+    /// A non-negative number, which may not be a string.
     Strict(&'static str),
     /// A boolean job option, which may also be 0 or 1.
     Switch(&'static str),
     /// A map.
     Object(&'static str),
-    /// A map whose members must be something themselves.
+    /// A map with constraints on its fields.
     Members(&'static str, &'static [Must]),
 }
 
@@ -57,7 +57,7 @@ const SAFE: i64 = 9_007_199_254_740_991;
 
 const STALL_CONFIG: &[Must] =
     &[Flag("enabled"), FromZero("stallInterval"), FromZero("maxStalls"), FromZero("gracePeriod")];
-/// How an add is matched with others, by either name of the option.
+/// The fields of `dedup` and its alias `deduplication`.
 const DEDUP: &[Must] = &[
     MaybeId("key"),
     MaybeId("id"),
@@ -67,12 +67,12 @@ const DEDUP: &[Must] = &[
     Switch("replace"),
     Switch("keepLastIfActive"),
 ];
-/// What a queue takes for a repeat. What its fields mean together is tested with the rule itself.
+/// The fields of a deduplication rule. Their combinations are tested with the rule itself.
 const RULE: &[Must] = &[Texts("same"), Number("ttl", 1, YEAR), Flag("extend"), Flag("replace"), Flag("mark")];
-/// The next runs of a job. Moments and patterns have texts of their own, which are tested where they are decoded.
+/// The fields of `repeat`. Timestamps and patterns have their own error messages, which the decoder's tests cover.
 const REPEAT: &[Must] =
     &[Text("tz"), Integer("limit", 0, SAFE), Integer("count", 0, SAFE), Flag("immediately"), MaybeId("jobId")];
-/// The jobs of a schedule.
+/// The job options of a schedule.
 const JOB_OPTIONS: &[Must] = &[
     Duration("timeout"),
     Loose("stallTimeout"),
@@ -82,7 +82,7 @@ const JOB_OPTIONS: &[Must] = &[
     Switch("removeOnComplete"),
     Switch("removeOnFail"),
 ];
-/// Which dead letters.
+/// The fields of a dead letter filter.
 const FILTER: &[Must] = &[
     Text("reason"),
     AnyNumber("olderThan"),
@@ -92,7 +92,7 @@ const FILTER: &[Must] = &[
     Flag("retriable"),
     Flag("expired"),
 ];
-/// What becomes of dead letters. Numbers that are too small are taken for the least.
+/// The dead letter configuration. Numbers that are too small are raised to the minimum.
 const DLQ_CONFIG: &[Must] = &[
     Flag("autoRetry"),
     AnyNumber("autoRetryInterval"),
@@ -141,14 +141,14 @@ const ADD: &[Must] = &[
     Switch("ignoreDependencyOnFailure"),
 ];
 
-/// Each command with a request that is right, and its fields.
+/// Returns a valid request for each command, with the constraints on its fields.
 pub fn table() -> Vec<(Json, Vec<Must>)> {
     let mut table = work();
     table.extend(of_one_job());
     table.extend(of_queues());
     table.extend(of_limits());
     table.extend(of_schedules());
-    // Metrics without a queue are the broker's; a token of a wrong type is a wrong token.
+    // `Metrics` without a queue returns the broker's totals. An `Auth` token of the wrong type is just a wrong token.
     let bare =
         ["Auth", "CronList", "Hello", "ListQueues", "ListWorkers", "Metrics", "Ping", "Stats", "UnsubscribeEvents"];
     table.extend(bare.map(|cmd| (json!({"cmd": cmd}), vec![])));
@@ -166,12 +166,12 @@ pub fn table() -> Vec<(Json, Vec<Must>)> {
         vec![Id("id"), There("enabled"), Flag("enabled")],
     ));
     table.push((json!({"cmd": "ListWebhooks"}), vec![]));
-    // What is wrong with its length is told in one sentence for all, which is tested where it is decoded.
+    // Every invalid `maxLength` gets the same message, which the decoder's tests cover.
     table.push((json!({"cmd": "TrimEvents", "queue": "q", "maxLength": 1}), vec![Queue]));
     table
 }
 
-/// Questions about one job, and its changes.
+/// Returns the commands that query or change one job.
 fn of_one_job() -> Vec<(Json, Vec<Must>)> {
     let of_job = |cmd: &str, more: &[Must]| (json!({"cmd": cmd, "id": "a"}), [&[Id("id")], more].concat());
     let with = |(request, fields): (Json, Vec<Must>), more: Json| (merged(request, more), fields);
@@ -203,14 +203,14 @@ fn of_one_job() -> Vec<(Json, Vec<Must>)> {
         of_job("GetIgnoredChildrenFailures", &[]),
         of_job("RemoveChildDependency", &[]),
         of_job("RemoveUnprocessedChildren", &[]),
-        // Its many fields are tried in `flows.rs`.
+        // `flows.rs` tests this command's many fields.
         (json!({"cmd": "PUSHF", "jobs": []}), vec![]),
         (json!({"cmd": "UpdateParent", "childId": "a", "parentId": "b"}), vec![Id("childId"), Id("parentId")]),
         (json!({"cmd": "GetJobByCustomId", "customId": "a"}), vec![Id("customId")]),
     ]
 }
 
-/// Whole queues, their finished jobs and their keys.
+/// Returns the commands for whole queues, their finished jobs and their keys.
 fn of_queues() -> Vec<(Json, Vec<Must>)> {
     let of_queue = |cmd: &str, more: &[Must]| (json!({"cmd": cmd, "queue": "q"}), [&[Queue], more].concat());
     let with = |(request, fields): (Json, Vec<Must>), more: Json| (merged(request, more), fields);
@@ -247,7 +247,7 @@ fn of_queues() -> Vec<(Json, Vec<Must>)> {
     table
 }
 
-/// Rates, concurrency, groups.
+/// Returns the commands for rate limits, concurrency and groups.
 fn of_limits() -> Vec<(Json, Vec<Must>)> {
     let limit = |cmd: &str, more: &[Must]| (json!({"cmd": cmd, "queue": "q", "limit": 5}), [&[Queue], more].concat());
     let group = |cmd: &str, more: &[Must]| {
@@ -273,7 +273,7 @@ fn of_limits() -> Vec<(Json, Vec<Must>)> {
     table
 }
 
-/// Schedules; their own texts are in `schedules`.
+/// Returns the schedule commands. `schedules` tests their specific error messages.
 fn of_schedules() -> Vec<(Json, Vec<Must>)> {
     let fields = vec![
         Queue,
@@ -296,7 +296,7 @@ fn of_schedules() -> Vec<(Json, Vec<Must>)> {
     [vec![(json!({"cmd": "Cron", "name": "s", "queue": "q", "repeatEvery": 5}), fields)], named.to_vec()].concat()
 }
 
-/// Adding, taking, finishing, keeping alive, registering.
+/// Returns the commands that add, pull, finish and renew jobs, and that register workers.
 fn work() -> Vec<(Json, Vec<Must>)> {
     let take = || {
         let waits = [Queue, Number("timeout", 0, 60_000), Text("owner"), Number("lockTtl", 0, SAFE)];
@@ -338,7 +338,7 @@ fn work() -> Vec<(Json, Vec<Must>)> {
     ]
 }
 
-/// What an object must have before its other members are looked at.
+/// Returns the fields that an object needs before its other fields are validated.
 fn least(object: &str) -> Json {
     match object {
         "repeat" => json!({"every": 5}),
@@ -347,7 +347,7 @@ fn least(object: &str) -> Json {
     }
 }
 
-/// Wrong values of a field and what each is answered with.
+/// Returns invalid values for a field, each with its expected error message.
 fn wrong(must: Must) -> Vec<(&'static str, Json, String)> {
     let undefined = || json!({"$undefined": true});
     let say = |name: &str, what: &str| format!("{name} must be {what}");
@@ -415,7 +415,7 @@ fn wrong(must: Must) -> Vec<(&'static str, Json, String)> {
     }
 }
 
-/// The same for the fields of limits and groups.
+/// Returns invalid values and error messages for the fields of limits and groups.
 fn wrong_of_limits(must: Must) -> Vec<(&'static str, Json, String)> {
     let undefined = || json!({"$undefined": true});
     let say = |name: &str, what: &str| format!("{name} must be {what}");

@@ -1,5 +1,5 @@
-//! A broker without sockets, files or a clock: requests as JSON go through decoding, engine and encoding, time passes when a
-//! test says so.
+//! A test broker without sockets, files or a real clock. JSON requests pass through the decoder, the engine and the encoder, and time
+//! advances only when a test says so.
 
 use bytes::BytesMut;
 use onceover_engine::api::effects::{Effects, Output};
@@ -15,20 +15,20 @@ use onceover_wire::request::Request;
 use serde_json::{Value as Json, json};
 use std::sync::Arc;
 
-/// When every test begins, in milliseconds.
+/// The start time of every test, in Unix milliseconds.
 pub const START: i64 = 1_700_000_000_000;
 
-/// One broker and what it said.
+/// A test broker and its recorded output.
 pub struct Bench {
     pub engine: Engine,
     now: i64,
     conn: u64,
-    /// Answers to requests that were parked, with the connection and `reqId` of each.
+    /// Responses to parked requests, each with its connection number.
     pub late: Vec<(u64, Json)>,
-    /// Events since they were last taken, in order; an answer stands among them as `"reply"`.
+    /// Events since they were last taken, in order. The string `"reply"` marks the position of a response.
     events: Vec<Json>,
     config: EngineConfig,
-    /// What the last start read.
+    /// The rows that the last start loaded.
     rows: Snapshot,
     /// Whether the engine's invariants are checked after every step, and its events are recorded.
     checked: bool,
@@ -47,13 +47,13 @@ impl Bench {
         bench
     }
 
-    /// From now on requests come over this connection.
+    /// Sends subsequent requests over this connection.
     pub fn conn(&mut self, conn: u64) -> &mut Bench {
         self.conn = conn;
         self
     }
 
-    /// Goes to a moment, in milliseconds after the start.
+    /// Sets the clock to `millis` after the start.
     pub fn at(&mut self, millis: i64) -> &mut Bench {
         self.now = START + millis;
         let mut effects = Effects::default();
@@ -62,7 +62,7 @@ impl Bench {
         self
     }
 
-    /// Goes to a moment as the core does: not past anything that is due on the way.
+    /// Advances the clock as the core does, stopping at every deadline on the way.
     pub fn through(&mut self, millis: i64) -> &mut Bench {
         while let Some(next) = self.engine.next_deadline().filter(|next| next.0 <= START + millis) {
             self.at(next.0 - START);
@@ -70,13 +70,13 @@ impl Bench {
         self.at(millis)
     }
 
-    /// Asks, and must be answered at once.
+    /// Sends a request that must get an immediate response.
     pub fn ask(&mut self, request: &Json) -> Json {
         let payload = pack(request);
         self.ask_bytes(&payload).unwrap_or_else(|| panic!("{request} was parked"))
     }
 
-    /// Asks; none = it is parked.
+    /// Sends an encoded request. Returns `None` if it is parked.
     pub fn ask_bytes(&mut self, payload: &[u8]) -> Option<Json> {
         let decoded = decode(payload);
         let req_id = decoded.req_id;
@@ -98,7 +98,7 @@ impl Bench {
         }
     }
 
-    /// Parks a request under a number by which its answer is found in `late`.
+    /// Sends a request that must be parked. Its response appears in `late` under `conn`.
     pub fn park(&mut self, conn: u64, request: &Json) -> &mut Bench {
         let was = std::mem::replace(&mut self.conn, conn);
         let answer = self.ask_bytes(&pack(request));
@@ -107,21 +107,21 @@ impl Bench {
         self
     }
 
-    /// The text of a refusal.
+    /// Sends a request that must fail, and returns the error message.
     pub fn refusal(&mut self, request: &Json) -> String {
         let answer = self.ask(request);
         assert_eq!(answer["ok"], false, "{request} was accepted: {answer}");
         answer["error"].as_str().expect("a refusal has a text").to_owned()
     }
 
-    /// Asks and must succeed.
+    /// Sends a request that must succeed.
     pub fn ok(&mut self, request: &Json) -> Json {
         let answer = self.ask(request);
         assert_eq!(answer["ok"], true, "{request}: {answer}");
         answer
     }
 
-    /// The result of a job; none is told as `undefined`.
+    /// Returns a job's result. The broker sends a missing result as `undefined`.
     pub fn result(&mut self, id: &str) -> Option<Json> {
         let answer = self.ok(&json!({"cmd": "GetResult", "id": id}));
         assert_eq!(answer["id"], id);
@@ -136,19 +136,19 @@ impl Bench {
         answer
     }
 
-    /// Adds a job to queue `q` with these further fields and answers its id.
+    /// Adds a job to queue `q` with extra fields, and returns its ID.
     pub fn push(&mut self, fields: Json) -> String {
         let answer = self.ok(&merged(json!({"cmd": "PUSH", "queue": "q"}), fields));
         text(&answer["id"])
     }
 
-    /// Takes a job from queue `q` with these further fields: its id and token, both empty when there is none.
+    /// Pulls from queue `q` with extra fields. Returns the job's ID and token, which are both empty if there is no job.
     pub fn pull(&mut self, fields: Json) -> (String, String) {
         let answer = self.ok(&merged(json!({"cmd": "PULL", "queue": "q"}), fields));
         (text(&answer["job"]["id"]), text(&answer["token"]))
     }
 
-    /// Takes a job with a lock of `ttl` milliseconds.
+    /// Pulls a job with a lock of `ttl` milliseconds.
     pub fn lock(&mut self, ttl: i64) -> (String, String) {
         self.pull(json!({"owner": "w", "lockTtl": ttl}))
     }
@@ -165,7 +165,6 @@ impl Bench {
         self.ok(&json!({"cmd": "GetJobCounts", "queue": "q"}))["counts"].clone()
     }
 
-    /// The connection ends.
     pub fn drop_conn(&mut self, conn: u64) -> &mut Bench {
         let mut effects = Effects::default();
         self.engine.disconnect(Timestamp(self.now), ConnId(conn), &mut effects);
@@ -173,7 +172,7 @@ impl Bench {
         self
     }
 
-    /// The broker stops without a word and starts again after `down` milliseconds.
+    /// Simulates a crash, and a restart after `down` milliseconds.
     pub fn restart(&mut self, down: i64) -> &mut Bench {
         self.now += down;
         let mut effects = Effects::default();
@@ -185,19 +184,19 @@ impl Bench {
         self.at(self.now - START)
     }
 
-    /// The clock, which had been ahead by `by` since it showed `since`, is put right.
+    /// Corrects a clock that has been ahead by `by` ms since it showed `since`.
     pub fn set_right(&mut self, since: i64, by: i64) -> &mut Bench {
         self.now -= by;
         self.engine.set_right(Timestamp(self.now), Timestamp(since), Millis(by));
         self.at(self.now - START)
     }
 
-    /// Events since the last look, as sent, without `timestamp` and `queue`.
+    /// Takes the recorded events, as sent but without `timestamp` and `queue`.
     pub fn events(&mut self) -> Vec<Json> {
         std::mem::take(&mut self.events).into_iter().filter(|event| event != "reply").collect()
     }
 
-    /// Types of the events since the last look, and `reply` where the answer stood.
+    /// Takes the recorded events and returns their types, with `reply` at the position of each response.
     pub fn order(&mut self) -> String {
         let word = |event: &Json| event["eventType"].as_str().or(event.as_str()).unwrap_or_default().to_owned();
         std::mem::take(&mut self.events).iter().map(word).collect::<Vec<_>>().join(" ")
@@ -238,7 +237,7 @@ impl Bench {
     }
 }
 
-/// Writes what an engine changed since it was made of `rows`.
+/// Applies the engine's changes to the `rows` that it was restored from.
 fn write(rows: &mut Snapshot, engine: &Engine) {
     let none: Result<(), ()> = engine.for_each_change(&mut |change| {
         match change {
@@ -251,7 +250,7 @@ fn write(rows: &mut Snapshot, engine: &Engine) {
                 rows.keys.retain(|row| row.entry.entry != entry.entry);
                 rows.keys.push(KeyRow { entry: entry.clone(), queue: Arc::from(queue) });
             }
-            // It comes with the job's row, which is whole here.
+            // The job's row, which is stored whole here, already has this change.
             Change::DateJob { .. } => {}
             Change::DropDeliveredKey(_) | Change::PutDelivered { .. } | Change::DeleteDelivered(_) => {}
             Change::DeleteKey(entry) => rows.keys.retain(|row| row.entry.entry != entry),
@@ -292,19 +291,19 @@ fn write(rows: &mut Snapshot, engine: &Engine) {
     rows.jobs.sort_by_key(|row| row.job.key);
 }
 
-/// A JSON text, empty for nil and for what is not there.
+/// Returns a JSON string, or an empty string for a null or missing value.
 pub fn text(value: &Json) -> String {
     value.as_str().unwrap_or_default().to_owned()
 }
 
-/// One object with the members of both.
+/// Merges the fields of two objects.
 pub fn merged(mut base: Json, more: Json) -> Json {
     let members = base.as_object_mut().expect("an object");
     members.extend(more.as_object().expect("an object").clone());
     base
 }
 
-/// A JSON value as MessagePack; `{"$undefined": true}` becomes extension type 0, `{"$nan": true}` the float of that name.
+/// Encodes JSON as MessagePack. `{"$undefined": true}` becomes extension type 0, and `{"$nan": true}` becomes NaN.
 pub fn pack(json: &Json) -> Vec<u8> {
     let mut out = BytesMut::new();
     pack_into(&mut out, json);
@@ -336,7 +335,7 @@ fn pack_into(out: &mut BytesMut, json: &Json) {
     }
 }
 
-/// The one frame in `bytes`, as JSON. Integers stay integers and floats floats.
+/// Decodes the only frame in `bytes` to JSON, keeping integers and floats distinct.
 fn unframe(bytes: &[u8]) -> Json {
     let mut decoder = FrameDecoder::new();
     decoder.feed(bytes);

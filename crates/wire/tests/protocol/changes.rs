@@ -1,10 +1,9 @@
-//! Changes of single jobs, and logs (docs/protocol.md, "Changing jobs"): for each state a job can be in, what each command
-//! does.
+//! Tests the effect of each job change and log command in every job state (docs/protocol.md, "Changing jobs").
 
 use crate::bench::{Bench, START, merged};
 use serde_json::{Value as Json, json};
 
-/// Brings a job `a` into a state. Its key is `k`.
+/// Creates job `a`, with key `k`, in the given state.
 pub fn in_state(state: &str) -> Bench {
     let mut bench = Bench::new();
     let base = json!({"jobId": "a", "uniqueKey": "k", "maxAttempts": 1});
@@ -35,7 +34,7 @@ pub fn in_state(state: &str) -> Bench {
 pub const STATES: [&str; 8] =
     ["waiting", "prioritized", "delayed", "waiting-children", "active", "completed", "failed", "unknown"];
 
-/// Asks the same of a job in every state. An outcome is the state after it, or the refusal's text.
+/// Sends the request for a job in each state. Each expected outcome is the resulting state or the error message.
 fn check(request: Json, wanted: [&str; 8]) {
     for (state, wanted) in STATES.into_iter().zip(wanted) {
         let mut bench = in_state(state);
@@ -45,7 +44,7 @@ fn check(request: Json, wanted: [&str; 8]) {
             None => bench.state("a"),
         };
         assert_eq!(outcome, wanted, "{request} in {state}");
-        // A refusal has changed nothing; the key is the live owner's.
+        // A rejected request changes nothing, and the job holds its key only while it is unfinished.
         let after = bench.state("a");
         let owner =
             bench.ok(&json!({"cmd": "GetDeduplicationJobId", "queue": "q", "deduplicationId": "k"}))["data"]["jobId"]

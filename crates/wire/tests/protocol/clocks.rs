@@ -1,4 +1,4 @@
-//! A clock that was ahead and is put right, while the broker runs or while it does not; and another time zone of the machine.
+//! Tests correcting a clock that was ahead, while the broker is running or stopped, and changing the machine's time zone.
 
 use crate::bench::{Bench, START, merged, text};
 use jiff::tz::TimeZone;
@@ -9,12 +9,12 @@ use serde_json::{Value as Json, json};
 const SECOND: i64 = 1_000;
 const MINUTE: i64 = 60_000;
 const HOUR: i64 = 3_600_000;
-/// When the clock is right, as the moments of a bench are counted: it begins with one that is ahead by so much.
+/// The correct time at the start, relative to the test clock, which begins two hours ahead.
 const RIGHT: i64 = -2 * HOUR;
 
 type PutRight = fn(&mut Bench);
 
-/// The ways in which a clock that was ahead since the start is put right.
+/// The ways to correct a clock that has been ahead since the start.
 const WAYS: [(&str, PutRight); 2] = [
     ("while nobody ran", |bench| _ = bench.restart(RIGHT)),
     ("while it ran", |bench| _ = bench.set_right(START, -RIGHT)),
@@ -24,7 +24,7 @@ fn waiting(bench: &mut Bench, queue: &str) -> Json {
     bench.ok(&json!({"cmd": "GetJobCounts", "queue": queue}))["counts"]["waiting"].clone()
 }
 
-/// What was requested comes `after` so much time by the right clock, and not before.
+/// Asserts that the requested event happens exactly `after` ms later by the corrected clock.
 fn comes(what: &str, after: i64, ask: impl Fn(&mut Bench), is_there: impl Fn(&mut Bench) -> bool) {
     for (way, put_right) in WAYS {
         let mut bench = Bench::new();
@@ -34,7 +34,7 @@ fn comes(what: &str, after: i64, ask: impl Fn(&mut Bench), is_there: impl Fn(&mu
         assert!(after == 0 || !is_there(&mut bench), "{what}: too early, put right {way}");
         bench.through(RIGHT + after);
         assert!(is_there(&mut bench), "{what}: not in time, put right {way}");
-        // What was put right stays so.
+        // The correction survives a restart.
         bench.restart(0);
         assert!(is_there(&mut bench), "{what}: forgotten after another start, put right {way}");
     }
@@ -116,7 +116,7 @@ fn nothing_lasts_longer_than_was_asked_for() {
             bench.ok(&json!({"cmd": "RateLimitGroup", "queue": "q", "groupId": "g", "duration": 5 * SECOND}));
         },
         |bench| {
-            // -2: nothing holds it back.
+            // -2 means that no limit applies.
             bench.ok(&json!({"cmd": "GetGroupRateLimitTtl", "queue": "q", "groupId": "g"}))["data"]["ttl"] == -2
         },
     );
@@ -193,7 +193,7 @@ fn planned(bench: &mut Bench) -> i64 {
     next_run(&bench.ok(&json!({"cmd": "CronGet", "name": "s"}))["cron"])
 }
 
-/// The bench begins at 22:13:20, which is 20:13:20 by the right clock.
+/// The test clock starts at 22:13:20, when the correct time is 20:13:20.
 #[test]
 fn times_of_day_follow_the_clock() {
     for (way, put_right) in WAYS {
@@ -221,7 +221,7 @@ fn a_clock_that_had_drifted_runs_nothing_twice() {
     }
 }
 
-/// Machines in these zones, by the difference to universal time in POSIX form, which counts westwards.
+/// Sets the machine's time zone from a POSIX rule, in which offsets west of UTC are positive.
 fn in_zone(name: &str, rule: &str) -> Zones {
     Zones { own: Zone::new(name, TimeZone::posix(rule).expect("a rule")), ..Zones::default() }
 }
@@ -231,7 +231,7 @@ fn another_zone_of_the_machine_counts_at_once() {
     let mut bench = Bench::new();
     let config = onceover_engine::EngineConfig { zones: in_zone("Berlin", "CET-1"), ..Default::default() };
     bench.engine = onceover_engine::Engine::new(config, 1);
-    // 9:00 is 10 h 46 m 40 s after the start in universal time.
+    // 9:00 UTC is 10h 46m 40s after the start.
     let nine = 10 * HOUR + 46 * MINUTE + 40 * SECOND;
     assert_eq!(schedule(&mut bench, json!({"schedule": "0 9 * * *"})), nine - HOUR);
     let abroad =

@@ -1,5 +1,5 @@
-//! Which commands there are: the 107 of bunqueue 2.9.5 and ours, which of them are answered, and `docs/commands.md`, which is
-//! written from the table of fields and from what each state accepts.
+//! Checks that all 107 bunqueue 2.9.5 commands and Onceover's own are handled. Also generates `docs/commands.md` from the field table and
+//! the commands that each job state accepts.
 //!
 //! Set `UPDATE_SNAPSHOTS=1` to rewrite the file.
 
@@ -90,12 +90,12 @@ fn document() -> String {
     text
 }
 
-/// In which states a job must be for a command about it, found by asking; nothing when that does not matter.
+/// Finds the job states in which a command succeeds by trying each one. Returns an empty string if the state does not matter.
 fn states_of(request: &Json) -> String {
     if request["id"] != "a" {
         return String::new();
     }
-    // No answer yet means that the request waits.
+    // No response means that the request is parked.
     let accepts = |state: &str| in_state(state).ask_bytes(&pack(request)).is_none_or(|answer| answer["ok"] == true);
     let states: Vec<&str> = STATES.into_iter().filter(|state| *state != "unknown" && accepts(state)).collect();
     let matters = !states.is_empty() && states.len() < STATES.len() - 1;
@@ -146,7 +146,7 @@ fn range(number: &Number) -> String {
     }
 }
 
-/// With commas between thousands.
+/// Formats a number with thousands separators.
 fn grouped(number: i64) -> String {
     let digits = number.unsigned_abs().to_string();
     let mut text = String::new();

@@ -1,5 +1,4 @@
-//! Dead letters: what is set about them, retries by themselves, age, number, questions and work by hand
-//! (docs/queues.md, "Dead letters").
+//! Tests dead letters: configuration, automatic retries, age and count limits, queries and manual actions (docs/queues.md, "Dead letters").
 
 use crate::bench::{Bench, START, merged, text};
 use serde_json::{Value as Json, json};
@@ -19,14 +18,14 @@ fn config(bench: &mut Bench) -> Json {
     bench.ok(&json!({"cmd": "GetDlqConfig", "queue": "q"}))["config"].clone()
 }
 
-/// Takes the next job of `q` and fails it for good.
+/// Pulls the next job from `q` and fails it permanently.
 fn fail(bench: &mut Bench) -> String {
     let (id, _) = bench.pull(json!({}));
     bench.ok(&json!({"cmd": "FAIL", "id": id, "error": "boom", "unrecoverable": true}));
     id
 }
 
-/// Adds a job and fails it for good.
+/// Adds a job and fails it permanently.
 fn bury(bench: &mut Bench, fields: Json) -> String {
     let id = bench.push(fields);
     assert_eq!(fail(bench), id);
@@ -39,7 +38,7 @@ fn entry(bench: &mut Bench, id: &str) -> Json {
     found.unwrap_or_else(|| panic!("{id} is no dead letter: {all}")).clone()
 }
 
-/// Ids of the dead letters that are meant, in order.
+/// Returns the IDs of the matching dead letters, in order.
 fn listed(bench: &mut Bench, more: Json) -> Vec<String> {
     let answer = bench.ok(&merged(json!({"cmd": "Dlq", "queue": "q"}), more));
     let ids = |of: &Json, id: fn(&Json) -> &Json| -> Vec<String> {
@@ -93,7 +92,7 @@ fn a_dead_letter_is_retried_by_itself_each_time_after_twice_as_long() {
     let second = entry(&mut bench, &id);
     assert_eq!(figures(&second), json!([1, at(1_000), at(3_500)]), "two seconds after the failure");
     assert_eq!(second["attempts"].as_array().map(Vec::len), Some(2), "the attempts before are kept");
-    // The broker is away when it is due.
+    // The broker is down when the retry is due.
     bench.restart(4_000);
     assert_eq!(bench.state(&id), "waiting");
     fail(&mut bench);
@@ -221,7 +220,7 @@ fn filters_hold_all_together_and_count_cuts_what_they_leave() {
     };
     assert_eq!(retry(&mut bench, json!({"jobId": "nobody"})), 0);
     assert_eq!(retry(&mut bench, json!({"count": 0})), 0);
-    // With a filter neither the job nor the number counts; with a job not the number.
+    // A filter overrides both `jobId` and `count`, and `jobId` overrides `count`.
     assert_eq!(retry(&mut bench, json!({"jobId": ids[0], "count": 0, "filter": {"olderThan": START + 10}})), 2);
     assert_eq!(retry(&mut bench, json!({"jobId": ids[3], "count": 0})), 1);
     assert_eq!(retry(&mut bench, json!({"jobId": {"$undefined": true}, "count": {"$undefined": true}})), 2);

@@ -1,9 +1,9 @@
-//! Order of delivery, delays, parked pulls, release when a connection ends (docs/protocol.md, "Connections").
+//! Tests delivery order, delays, parked pulls, and the release of jobs on disconnect (docs/protocol.md, "Connections").
 
 use crate::bench::{Bench, text};
 use serde_json::{Value as Json, json};
 
-/// The custom ids of the jobs that come out of queue `q`, in order.
+/// Pulls the jobs from queue `q` and returns their custom IDs in order.
 fn drained(bench: &mut Bench) -> String {
     let answer = bench.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 100}));
     let ids = answer["jobs"].as_array().expect("a list").iter().map(|job| text(&job["id"]));
@@ -57,7 +57,7 @@ fn a_delayed_job_is_visible_exactly_at_its_moment_and_wakes_who_waits() {
         (conn, &answer["job"]["id"], &answer["job"]["startedAt"]),
         (2, &json!("a"), &json!((crate::bench::START + 400) as f64))
     );
-    // A matured job comes before one that was added later and is due later.
+    // A delayed job that is now due comes before a job that was added later and is due later.
     let mut bench = Bench::new();
     bench.push(json!({"jobId": "soon", "delay": 10}));
     bench.at(5).push(json!({"jobId": "later", "delay": 6}));
@@ -65,7 +65,7 @@ fn a_delayed_job_is_visible_exactly_at_its_moment_and_wakes_who_waits() {
     assert_eq!(drained(&mut bench), "soon later now");
 }
 
-/// A queue in which nothing is ready, and what is there is job `a`.
+/// Creates a queue with no ready job. Its only job, if any, is `a`.
 fn nothing_ready(what: &str) -> Bench {
     let mut bench = Bench::new();
     let add = |more: Json| crate::bench::merged(json!({"jobId": "a", "backoff": 50, "maxAttempts": 3}), more);
@@ -103,7 +103,7 @@ fn nothing_ready(what: &str) -> Bench {
 fn everything_that_makes_a_job_ready_wakes_a_parked_pull() {
     let of_job = |cmd: &str| Some(json!({"cmd": cmd, "id": "a"}));
     let of_queue = |cmd: &str| Some(json!({"cmd": cmd, "queue": "q"}));
-    // What is there, what is asked, and how much time passes then.
+    // The initial state, the request, and the time that passes afterward.
     let cases = [
         ("no job", Some(json!({"cmd": "PUSH", "queue": "q", "jobId": "a"})), 0),
         ("no job", Some(json!({"cmd": "PUSHB", "queue": "q", "jobs": [{"customId": "a"}]})), 0),
@@ -207,7 +207,7 @@ fn a_connections_jobs_go_back_as_they_were_unless_the_lease_or_the_stall_detecti
         bench.at(10);
         let (_, token) = bench.pull(pull.clone());
         if renew {
-            // Over another connection: the renewal belongs to the lease.
+            // Renew over another connection, because a renewal belongs to the lease.
             bench.conn(9).ok(&json!({"cmd": "JobHeartbeat", "id": "a", "token": token}));
         }
         bench.events();
@@ -250,7 +250,7 @@ fn a_job_that_is_not_taken_in_time_is_dropped_at_the_next_millisecond() {
     bench.at(101);
     assert_eq!([bench.state("a"), bench.state("late"), bench.state("taken")], ["unknown", "unknown", "unknown"]);
     assert_eq!((bench.counts()["waiting"].clone(), bench.order()), (json!(0), "reply reply reply reply".to_owned()));
-    // Active jobs do not expire, but one that comes back too late does.
+    // An active job does not expire, but it does if it returns to the queue after its TTL.
     let mut bench = Bench::new();
     bench.push(json!({"jobId": "a", "ttl": 100}));
     bench.pull(json!({}));

@@ -1,5 +1,4 @@
-//! Where this broker deliberately does something else than bunqueue 2.9.5: tests of rows of
-//! docs/differences.md, or the place where they are.
+//! Tests the deliberate differences from bunqueue 2.9.5 in docs/differences.md. Some are tested elsewhere:
 //!
 //! - keys above 1,000, orphan keys, keys on retry and disconnect, windows: the dedup vectors, `scenario_tests`
 //! - released jobs and ChangeDelay wake parked pulls: `delivery`

@@ -1,10 +1,10 @@
-//! Completion, results, waits, dependencies, and what a restart leaves (docs/protocol.md, "Completion").
+//! Tests completion, results, waits, dependencies, and the state after a restart (docs/protocol.md, "Completion").
 
 use crate::bench::{Bench, START, merged};
 use onceover_engine::EngineConfig;
 use serde_json::{Value as Json, json};
 
-/// A bench with one active, unlocked job `a`.
+/// Creates a broker with one active, unlocked job `a`.
 fn active(fields: Json) -> Bench {
     let mut bench = Bench::new();
     bench.push(merged(json!({"jobId": "a"}), fields));
@@ -119,7 +119,7 @@ fn remove_on_complete_in_all_its_forms() {
         assert_eq!(bench.state("a"), if gone { "unknown" } else { "completed" }, "{option} {per_ack}");
         assert_eq!(bench.result("a").is_some(), !gone);
         assert_eq!(bench.events()[0]["eventType"], "completed");
-        // The id still satisfies a dependency.
+        // The ID still satisfies a dependency.
         bench.push(json!({"jobId": "b", "dependsOn": ["a"]}));
         assert_eq!(bench.state("b"), "waiting");
     }
@@ -162,7 +162,7 @@ fn a_wait_ends_when_the_job_does_however_that_is() {
         bench.ok(&merged(command.clone(), json!({"id": "a"})));
         assert_eq!(bench.late, [(2, wanted)], "{command}");
     }
-    // A failed attempt is not the end.
+    // A failed attempt does not finish the job.
     let mut bench = active(json!({}));
     bench.park(2, &json!({"cmd": "WaitJob", "id": "a", "timeout": 500}));
     bench.ok(&json!({"cmd": "FAIL", "id": "a"}));
@@ -254,7 +254,7 @@ fn a_restart_counts_an_attempt_and_a_stall_and_forgets_leases() {
     assert_eq!(bench.ok(&json!({"cmd": "IsPaused", "queue": "q"}))["paused"], true);
     assert_eq!(["waiting", "delayed"].map(|id| bench.state(id)), ["waiting", "delayed"]);
     assert_eq!(bench.job("delayed")["runAt"], json!((START + 100_000) as f64));
-    // Jobs that wait for the stopped broker's third stall are dead.
+    // A job fails permanently if the restart makes it reach its stall limit.
     bench.ok(&json!({"cmd": "SetStallConfig", "queue": "r", "config": {"maxStalls": 1}}));
     bench.ok(&json!({"cmd": "PUSH", "queue": "r", "jobId": "stalled"}));
     bench.ok(&json!({"cmd": "PULL", "queue": "r"}));

@@ -1,6 +1,6 @@
-//! Events (docs/protocol.md, "Events"): which, in what order, with which members, and before the answer that they belong to.
+//! Tests event types, order and fields, and that events precede their response (docs/protocol.md, "Events").
 //!
-//! The members of `failed`, `stalled`, `progress`, `completed` and `delayed` are tested where they come from.
+//! The fields of `failed`, `stalled`, `progress`, `completed` and `delayed` are tested with the commands that cause them.
 
 use crate::bench::Bench;
 use serde_json::{Value as Json, json};

@@ -1,10 +1,10 @@
-//! Links of jobs that change (docs/queues.md, "Flows"): joining, detaching, removing, parking, retrying.
+//! Tests changes to flow links: joining, detaching, removing, parking and retrying (docs/queues.md, "Flows").
 
 use crate::bench::{Bench, merged};
 use crate::flows::{complete, fail, failures, take, tree, values};
 use serde_json::{Value as Json, json};
 
-/// An add that joins parent `p` in `queue`.
+/// Builds an add that joins `parent` in `queue`.
 fn joining(id: &str, parent: &str, queue: &str) -> Json {
     json!({"cmd": "PUSH", "queue": "q2", "jobId": id, "parentId": parent,
         "data": {"__parentId": parent, "__parentQueue": queue}})

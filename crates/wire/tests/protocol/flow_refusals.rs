@@ -1,4 +1,4 @@
-//! What is wrong in a PUSHF (docs/queues.md, "Flows"): each mistake by its text, and nothing is made.
+//! Tests that each invalid `PUSHF` returns its error message and creates no job (docs/queues.md, "Flows").
 
 use crate::bench::{Bench, merged};
 use crate::flows::{complete, fail, node, push, tree};

@@ -1,10 +1,10 @@
-//! Trees of jobs (docs/queues.md, "Flows"): made at once, leaf first or by joining; what children and their failures mean
-//! for their parents; links that change.
+//! Tests flows (docs/queues.md, "Flows"): creating them atomically, leaf first or by joining, the effect of children and their failures on
+//! parents, and link changes.
 
 use crate::bench::{Bench, merged, text};
 use serde_json::{Value as Json, json};
 
-/// A job of a flow, with the markers that clients put into its data.
+/// Builds a flow job, with the markers that clients put in its payload.
 pub fn node(id: &str, queue: &str, parent: Option<(&str, &str)>, children: &[&str], more: Json) -> Json {
     let mut data = json!({"v": id});
     let mut input = json!({"name": "n"});
@@ -27,7 +27,7 @@ pub fn push(jobs: &[Json]) -> Json {
     json!({"cmd": "PUSHF", "jobs": jobs})
 }
 
-/// Parent `p` in queue `q` of `a` in `q2` and `b` in `q`, the children with these further fields.
+/// Builds a flow with parent `p` in queue `q`, child `a` in `q2` and child `b` in `q`. The arguments are extra fields for the children.
 pub fn tree(of_a: Json, of_b: Json) -> Json {
     let parent = Some(("p", "q"));
     push(&[
@@ -37,7 +37,7 @@ pub fn tree(of_a: Json, of_b: Json) -> Json {
     ])
 }
 
-/// Takes a job and answers its id, empty when there is none.
+/// Pulls a job and returns its ID, or an empty string if there is none.
 pub fn take(bench: &mut Bench, queue: &str) -> String {
     text(&bench.ok(&json!({"cmd": "PULL", "queue": queue}))["job"]["id"])
 }
@@ -47,7 +47,7 @@ pub fn complete(bench: &mut Bench, queue: &str, id: &str, more: Json) {
     bench.ok(&merged(json!({"cmd": "ACK", "id": id, "result": {"of": id}}), more));
 }
 
-/// The last failure of a job.
+/// Pulls a job and fails it permanently.
 pub fn fail(bench: &mut Bench, queue: &str, id: &str) {
     assert_eq!(take(bench, queue), id);
     bench.ok(&json!({"cmd": "FAIL", "id": id, "error": "no luck", "unrecoverable": true}));
@@ -96,7 +96,7 @@ fn a_parent_that_is_delayed_or_prioritized_is_so_after_its_children() {
     }
 }
 
-/// As the Python, Rust and PHP clients do it: the child first, its parent still to be named.
+/// Adds a child before its parent is known, as the Python, Rust and PHP clients do.
 fn pending(bench: &mut Bench, id: &str, more: Json) {
     let data = json!({"v": id, "__parentId": "pending", "__parentQueue": "q"});
     bench.push(merged(json!({"jobId": id, "queue": "q2", "parentId": "pending", "data": data}), more));

@@ -1,4 +1,4 @@
-//! The group commands, and what a pull says about groups (docs/queues.md, "Groups").
+//! Tests the group commands and the group options of a pull (docs/queues.md, "Groups").
 
 use crate::bench::{Bench, merged};
 use serde_json::{Value as Json, json};
@@ -19,7 +19,7 @@ fn add(bench: &mut Bench, ids: &[&str]) {
     }
 }
 
-/// The ids of what a pull of many gets.
+/// Returns the job IDs from a batch pull.
 fn take(bench: &mut Bench, group: Json) -> String {
     let answer = bench.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 100, "group": group}));
     let ids = answer["jobs"].as_array().expect("jobs").iter().map(|job| job["id"].as_str().expect("an id"));

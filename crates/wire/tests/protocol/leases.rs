@@ -1,4 +1,4 @@
-//! Locks, late answers, stalls and timeouts (docs/protocol.md, "Locks").
+//! Tests locks, late acknowledgments, stalls and timeouts (docs/protocol.md, "Locks").
 
 use crate::bench::{Bench, START, merged};
 use serde_json::{Value as Json, json};
@@ -117,7 +117,7 @@ fn renewals_move_the_end_and_keep_the_own_length() {
     bench.through(29_998).ok(&beat(&token));
     assert_eq!(bench.through(35_000).state("a"), "active", "6 s from the last, which gave no duration");
     assert_eq!(bench.through(40_000).state("a"), "waiting");
-    // A sign of life without the token does not renew.
+    // A heartbeat without the token does not renew the lock.
     let (mut bench, _) = locked(6_000, json!({}));
     bench.at(5_000).ok(&json!({"cmd": "JobHeartbeat", "id": "a"}));
     assert_eq!(bench.through(10_000).state("a"), "waiting");
@@ -181,12 +181,12 @@ fn a_late_result_counts_for_the_delivery_that_was_lost_last_and_for_no_other() {
     assert_eq!(bench.ok(&json!({"cmd": "FAIL", "id": "a", "token": token})), ignored);
     bench.ok(&json!({"cmd": "ACK", "id": "a", "token": token, "result": 5}));
     assert_eq!(bench.ok(&json!({"cmd": "GetResult", "id": "a"}))["result"], 5);
-    // Once it is taken again the earlier delivery has nothing to say.
+    // Once the job is pulled again, the earlier token is invalid.
     let (mut bench, token) = locked(500, json!({}));
     bench.through(5_000).lock(60_000);
     let refusal = "Invalid or expired lock token for job a";
     assert_eq!(bench.refusal(&json!({"cmd": "ACK", "id": "a", "token": token})), refusal);
-    // Neither does an ordinary failure leave one behind.
+    // An ordinary failure also invalidates the token.
     let (mut bench, token) = locked(500, json!({}));
     bench.ok(&json!({"cmd": "FAIL", "id": "a", "token": token}));
     assert_eq!(
@@ -221,7 +221,7 @@ fn signs_of_life_and_settings_keep_a_job_from_stalling() {
         let mut bench = Bench::new();
         bench.push(json!({"jobId": "a"}));
         bench.pull(json!({}));
-        // Between the two looks.
+        // Between the two stall checks.
         bench.through(37_000).ok(&sign);
         assert_eq!(bench.through(70_000).state("a"), "active", "{sign}");
         assert_eq!(bench.through(75_000).state("a"), "delayed", "{sign}");
@@ -299,7 +299,7 @@ fn workers_are_known_while_their_connection_is_and_they_speak() {
         "registeredAt": START as f64, "lastSeen": START as f64, "activeJobs": 0, "processedJobs": 0, "failedJobs": 0, "currentJob": null,
     });
     assert_eq!(bench.conn(5).ok(&register)["data"], wanted);
-    // The same again, from another connection: it owns the registration now, the name stays.
+    // Register again from another connection, which takes over the registration. The name is unchanged.
     let again = merged(register, json!({"name": "two", "queues": ["q", "r"], "concurrency": 4}));
     let data = bench.at(9).conn(6).ok(&again)["data"].clone();
     assert_eq!(

@@ -1,4 +1,4 @@
-//! Rate and concurrency of a queue (docs/queues.md, "Limits").
+//! Tests a queue's rate and concurrency limits (docs/queues.md, "Limits").
 
 use crate::bench::{Bench, merged};
 use serde_json::{Value as Json, json};

@@ -1,7 +1,7 @@
-//! The core commands as a client sees them, section by section of the protocol: the right answer, the events around it, and
-//! what a bad field is answered with. Time is virtual, so moments are tested to the millisecond.
+//! Tests the core commands from a client's point of view, by protocol section: responses, events, and errors for invalid fields. Time is
+//! virtual, so timing is tested to the millisecond.
 //!
-//! Not checked here: the form of an add (`decode_add_tests`), keys (the dedup vectors), sockets (`onceover-broker`).
+//! Tested elsewhere: add validation (`decode_add_tests`), keys (the deduplication vectors) and sockets (`onceover-broker`).
 
 mod bad_fields;
 mod bench;

@@ -1,7 +1,7 @@
-//! Frames as the PHP client 0.1.1 sends them, for every command that it uses: nothing that bunqueue 2.9.5 answers is refused.
+//! Tests the frames that the PHP client 0.1.1 sends: every request that bunqueue 2.9.5 accepts must be accepted.
 //!
-//! That client cannot run here, so its shapes are written down: missing options are left out, an array without members is a
-//! list even where a map is meant, ids that are numbers arrive as integers, and every `reqId` begins with `php-`.
+//! That client cannot run here, so its frames are reproduced: unset options are omitted, an empty array is a list even where a map is
+//! meant, numeric IDs arrive as integers, and every `reqId` starts with `php-`.
 
 use crate::bench::{Bench, merged, pack, text};
 use onceover_wire::decode;
@@ -14,7 +14,7 @@ fn as_php(command: Json) -> Json {
     merged(command, json!({"reqId": "php-1"}))
 }
 
-/// Every command in an order in which each has something to work on. `TOKEN` stands for the token of the last pull.
+/// Returns every command, ordered so that each has data to work on. `TOKEN` is a placeholder for the last pull's token.
 fn frames() -> Vec<Json> {
     let add = json!({
         "cmd": "PUSH", "queue": "q", "name": "mail", "data": {"user": 1}, "maxAttempts": 3, "jobId": "7", "uniqueKey": "k",
@@ -43,7 +43,7 @@ fn frames() -> Vec<Json> {
         register,
         pull,
         json!({"cmd": "Heartbeat", "id": WORKER, "activeJobs": 1, "processed": 0, "failed": 0}),
-        // A PHP array with the key "7" has the key 7.
+        // PHP converts the array key "7" to the integer 7.
         json!({"cmd": "JobHeartbeatB", "ids": [7], "tokens": ["TOKEN"]}),
         of_job("Progress", json!({"progress": 50, "message": "half"})),
         of_job("GetProgress", json!({})),
@@ -77,7 +77,7 @@ fn frames() -> Vec<Json> {
     ]
 }
 
-/// The same for whole queues, schedules, webhooks and figures; the queue is gone afterwards.
+/// Returns the commands for queues, schedules, webhooks and metrics. They leave the queue deleted.
 fn frames_of_queues() -> Vec<Json> {
     let of_queue = |cmd: &str| json!({"cmd": cmd, "queue": "q"});
     let cron = json!({
@@ -113,7 +113,7 @@ fn frames_of_queues() -> Vec<Json> {
     ]
 }
 
-/// The same with `TOKEN` replaced.
+/// Replaces the `TOKEN` placeholder.
 fn with_token(mut frame: Json, token: &str) -> Json {
     if frame["token"] == "TOKEN" {
         frame["token"] = json!(token);
@@ -135,12 +135,12 @@ fn every_command_of_the_php_client_is_answered() {
         assert!(decoded.protocol2, "its frames tell that it wants names inside the data: {frame}");
         match decoded.result {
             Ok(Request::Engine(_)) => {}
-            // The connection or the broker as a whole answers.
+            // The connection or the broker handles these, not the engine.
             Ok(_) => continue,
             Err(error) => panic!("{frame}: {error}"),
         }
         let answer = bench.ask(&frame);
-        // What is not there is told so by 2.9.5, too, and the client makes nothing of it.
+        // bunqueue 2.9.5 also returns "not found" errors, and the client tolerates them.
         let not_there = text(&answer["error"]).to_lowercase().contains("not found");
         assert!(answer["ok"] == true || not_there, "{frame}: {answer}");
         if let Some(given) = answer["tokens"][0].as_str() {
@@ -167,7 +167,7 @@ fn its_worker_reads_what_it_needs() {
     let token = text(&pulled["tokens"][0]);
     let renewed = bench.ok(&with_token(of("JobHeartbeatB"), &token));
     assert_eq!(renewed["data"]["count"], 1, "the id came as an integer");
-    // Anything in `data` but `applied: false` would be taken for nonsense.
+    // The client treats any `data` other than `applied: false` as invalid.
     assert_eq!(bench.ok(&with_token(of("ACK"), &token)), json!({"ok": true}));
     assert_eq!(bench.ok(&of("GetResult"))["result"], json!([]));
 }

@@ -1,9 +1,9 @@
-//! Questions about jobs and queues (docs/protocol.md, "Job record"): pages, counts, states, keys.
+//! Tests job and queue queries: pagination, counts, states and keys (docs/protocol.md, "Job record").
 
 use crate::bench::{Bench, START, text};
 use serde_json::{Value as Json, json};
 
-/// Jobs in every state; the id says which.
+/// Creates one job in each state, with the state as its ID.
 fn all_states() -> Bench {
     let mut bench = Bench::new();
     for (at, id) in ["completed", "failed", "active"].into_iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Whole queues and the registry of queues and workers (docs/queues.md, "Queues").
+//! Tests queue-wide commands, and the registries of queues and workers (docs/queues.md, "Queues").
 
 use crate::bench::{Bench, START, merged, text};
 use serde_json::{Value as Json, json};
@@ -22,7 +22,7 @@ fn owner(bench: &mut Bench, key: &str) -> Json {
 #[test]
 fn queues_are_listed_in_the_order_in_which_they_came_also_after_a_restart() {
     let mut bench = Bench::new();
-    // A queue that was only asked about is none.
+    // A pull alone does not register a queue.
     bench.park(9, &json!({"cmd": "PULL", "queue": "zoo", "timeout": 60_000}));
     for name in ["m", "a", "zoo", "b"] {
         bench.ok(&json!({"cmd": "PUSH", "queue": name, "delay": 900_000}));
@@ -119,7 +119,7 @@ fn clean_removes_what_is_in_the_state_and_old_enough_then_it_counts() {
         (json!({"grace": 0, "state": "active"}), vec![]),
         (json!({"grace": 0, "state": "waiting-children"}), vec![]),
         (json!({"grace": 0, "state": "nonsense"}), vec![]),
-        // The oldest of all is waiting; 2.9.5 would take that one.
+        // The oldest job overall is waiting, and bunqueue 2.9.5 would pick that one.
         (json!({"grace": 0, "state": "delayed", "limit": 1}), vec!["d1"]),
         (json!({"grace": 0, "state": "prioritized"}), vec!["p1"]),
         (json!({"grace": 60, "limit": 1.9}), vec!["w1"]),
@@ -266,7 +266,7 @@ fn silent_workers_are_stale_then_gone_and_totals_outlive_them() {
         listed["stats"],
         json!({"total": 2, "active": 1, "totalProcessed": 9, "totalFailed": 1, "activeJobs": 3, "concurrencySlots": 6})
     );
-    // The same worker, started anew, counts from 0.
+    // A restarted worker counts from 0 again.
     beat(&mut bench, 2, 0);
     assert_eq!(workers(bench.through(96_000))["stats"]["total"], 1, "v is gone after 90 s");
     bench.ok(&json!({"cmd": "UnregisterWorker", "workerId": "w"}));

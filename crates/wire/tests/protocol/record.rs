@@ -1,4 +1,4 @@
-//! The job record (docs/protocol.md, "Job record"): its keys, where they come from, and its timeline.
+//! Tests the job record: its keys, their sources, and its timeline (docs/protocol.md, "Job record").
 
 use crate::bench::{Bench, START, merged, pack};
 use serde_json::{Value as Json, json};
@@ -134,7 +134,7 @@ fn every_option_shows_in_the_record() {
     assert_eq!(bench.job(&id)["repeat"], json!({"every": 50, "limit": 3, "count": 0}));
 }
 
-/// The states of a timeline, with what is beside them.
+/// Returns each timeline entry's state, relative time, error and attempt.
 fn timeline(bench: &mut Bench, id: &str) -> Json {
     let job = bench.job(id);
     let entries = job["timeline"].as_array().expect("a list").iter();

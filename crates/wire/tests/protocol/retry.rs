@@ -3,7 +3,7 @@
 use crate::bench::{Bench, START, merged};
 use serde_json::{Value as Json, json};
 
-/// Shortest and longest wait before the next attempt, over `jobs` jobs, after `fails` failures.
+/// Returns the shortest and longest backoff among `jobs` jobs after `fails` failures.
 fn waits(backoff: &Json, fails: i64, jobs: u32) -> (i64, i64) {
     let (mut least, mut most) = (i64::MAX, 0);
     let mut bench = Bench::new();
@@ -25,7 +25,7 @@ fn waits(backoff: &Json, fails: i64, jobs: u32) -> (i64, i64) {
     (least, most)
 }
 
-/// The waits fill the range `[low, high)` of a base: nothing is outside, and the outer tenths are reached.
+/// Asserts that the backoffs cover the range from `low` to `high`: none is outside it, and both outer tenths are reached.
 fn check(backoff: &Json, fails: i64, low: i64, high: i64) {
     let (least, most) = waits(backoff, fails, 200);
     let tenth = (high - low) / 10;
@@ -172,7 +172,7 @@ fn a_repeating_job_makes_its_next_run_after_each_completion() {
         }
     }
     assert_eq!(runs, [0, 1, 2], "a limit of two successors is three executions");
-    // New data of a run that is over are the next one's.
+    // Updating the payload of a finished run changes the next pending run instead.
     let mut bench = Bench::new();
     let first = bench.push(json!({"repeat": {"every": 50}, "data": 1}));
     bench.pull(json!({}));

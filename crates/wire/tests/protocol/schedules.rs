@@ -1,5 +1,4 @@
-//! Schedules (docs/queues.md, "Schedules"), in virtual time: saving, firing, limits, overlap, restarts, and `repeat` of an
-//! add.
+//! Tests schedules in virtual time: saving, firing, limits, overlap, restarts and the `repeat` option (docs/queues.md, "Schedules").
 
 use crate::bench::{Bench, START, merged, text};
 use serde_json::{Value as Json, json};
@@ -8,7 +7,7 @@ const MINUTE: i64 = 60_000;
 const HOUR: i64 = 3_600_000;
 const DAY: i64 = 86_400_000;
 
-/// Saves the schedule `s` for queue `q` with these further fields.
+/// Saves schedule `s` for queue `q` with extra fields.
 fn save(bench: &mut Bench, fields: Json) -> Json {
     let request = merged(json!({"cmd": "Cron", "name": "s", "queue": "q", "data": {"n": 1}}), fields);
     bench.ok(&request)["cron"].clone()
@@ -22,7 +21,7 @@ fn executions(bench: &mut Bench) -> Json {
     get(bench)["executions"].clone()
 }
 
-/// Milliseconds from the start to the next run.
+/// Returns the milliseconds from the start to the next run.
 fn next_run(cron: &Json) -> i64 {
     cron["nextRun"].as_f64().expect("a float") as i64 - START
 }
@@ -231,7 +230,7 @@ fn immediately_is_now_and_then_as_the_timing_says() {
     assert_eq!(waiting(&mut bench), 1);
     let cron = get(&mut bench);
     assert_eq!((next_run(&cron), &cron["executions"]), (1_000, &json!(1)));
-    // The start is a second 20 of a minute.
+    // The test starts at second 20 of a minute.
     let request = json!({"cmd": "Cron", "name": "p", "queue": "p", "schedule": "* * * * *", "immediately": true});
     bench.ok(&request);
     let cron = bench.ok(&json!({"cmd": "CronGet", "name": "p"}))["cron"].clone();
@@ -314,7 +313,7 @@ fn a_lost_job_is_dropped_where_its_schedule_makes_another() {
 #[test]
 fn a_lost_job_is_put_back_like_any_other_in_every_other_case() {
     let mut bench = Bench::new();
-    // The text of a key means nothing.
+    // A key that looks like a schedule's gets no special treatment.
     let manual = bench.push(json!({"uniqueKey": "cron:x"}));
     bench.pull(json!({}));
     bench.drop_conn(1);
@@ -359,7 +358,7 @@ fn a_repeat_by_the_calendar() {
         shown,
         json!({"pattern": "0 3 * * *", "tz": "Europe/Berlin", "count": 0, "limit": 2, "immediately": true})
     );
-    // The start is 23:13:20 in Berlin, the next three o'clock 3 h 46 m 40 s later.
+    // The test starts at 23:13:20 in Berlin, so 03:00 is 3h 46m 40s later.
     let due = 3 * HOUR + 46 * MINUTE + 40_000;
     for (at, next) in [(0, due), (due, DAY + due)] {
         let (id, _) = bench.through(at).pull(json!({}));
@@ -397,7 +396,7 @@ fn a_repeat_with_a_beginning_and_an_end() {
 #[test]
 fn the_first_run_of_a_repeated_job_is_in_its_time() {
     let mut bench = Bench::new();
-    // Midnight is 1 h 46 m 40 s after the start.
+    // Midnight is 1h 46m 40s after the start.
     let midnight = HOUR + 46 * MINUTE + 40_000;
     for (repeat, due) in [
         (json!({"every": 5_000}), 0),

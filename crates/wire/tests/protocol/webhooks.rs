@@ -1,4 +1,4 @@
-//! The commands of webhooks: their answers, and that a secret is in none of them.
+//! Tests the responses to webhook commands, and that none contains the secret.
 
 use crate::bench::{Bench, START, merged};
 use serde_json::{Value as Json, json};
