@@ -1,7 +1,7 @@
-//! A running broker: started, asked to listen, stopped.
+//! Starts and stops a broker.
 //!
-//! It brings its own tokio runtime for sockets (two workers) and one thread for the core, so any host can own it, with or
-//! without a runtime of its own. Opening and listening are apart: the app must be able to show that a port is taken.
+//! A broker has its own tokio runtime for sockets (two workers) and one thread for the core, so its host does not need a runtime. Opening
+//! and listening are separate steps, so that the UI can report a port that is in use.
 
 use crate::common::access::Access;
 use crate::common::clock::TimeSource;
@@ -35,11 +35,11 @@ use std::time::{Duration, Instant};
 use tokio::runtime::{self, Runtime};
 use tokio::sync::{oneshot, watch};
 
-/// Tokio workers: they only move and decode bytes.
+/// Tokio worker threads. They only transfer and decode bytes.
 const NET_THREADS: usize = 2;
 /// Stack size of threads that handle payloads. In an unoptimized build, the most deeply nested payload needs more than the default.
 pub const STACK_BYTES: usize = 8 * 1024 * 1024;
-/// How often a stop looks whether the last connection has ended.
+/// How often shutdown checks whether the last connection has closed.
 const STOP_LOOK_EVERY: Duration = Duration::from_millis(2);
 
 /// A broker in this process. Dropping it stops it.
@@ -50,14 +50,14 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Opens the file and starts the core. No client can connect until [`BrokerHandle::listen`] was called.
+    /// Opens the database and starts the core. Clients cannot connect until [`BrokerHandle::listen`] is called.
     ///
-    /// Blocks while the file is read.
+    /// Blocks while the database is loaded.
     ///
     /// # Errors
-    /// The file is in use, cannot be used, or the system gives no threads.
+    /// The database is in use or unusable, the TLS files are invalid, or a thread cannot be started.
     pub fn open(config: BrokerConfig) -> Result<Broker, StartError> {
-        // Before the data is touched.
+        // Check the TLS files before touching the database.
         config.tls.as_ref().map(tls::check).transpose()?;
         if config.data == DataPlace::Memory {
             return Broker::with_storage(config, MemoryStore::new()?, DataPlace::Memory.file());
@@ -67,10 +67,10 @@ impl Broker {
         Broker::with_storage(config, store, file)
     }
 
-    /// As [`Broker::open`], with another storage; `file` is only shown.
+    /// Works like [`Broker::open`], with the given storage. `file` is only for display.
     ///
     /// # Errors
-    /// As [`Broker::open`].
+    /// See [`Broker::open`].
     pub fn with_storage<S: Storage + 'static>(
         config: BrokerConfig,
         storage: S,
@@ -90,10 +90,10 @@ impl Broker {
         Ok(Broker { handle, core: Some(core), runtime: Some(runtime) })
     }
 
-    /// Opens the file, starts the core and listens for clients.
+    /// Opens the database, starts the core and listens for clients.
     ///
     /// # Errors
-    /// As [`Broker::open`], or the address cannot be had.
+    /// [`Broker::open`] fails, or the address cannot be bound.
     pub fn start(config: BrokerConfig) -> Result<Broker, StartError> {
         let addr = config.addr();
         let broker = Broker::open(config)?;
@@ -104,19 +104,19 @@ impl Broker {
     /// Listens for clients; see [`BrokerHandle::listen`].
     ///
     /// # Errors
-    /// The address cannot be had.
+    /// The address cannot be bound.
     pub fn listen(&self, addr: SocketAddr) -> Result<SocketAddr, crate::common::error::ListenError> {
         self.handle.listen(addr)
     }
 
-    /// The way to ask and to act; it may outlive the broker.
+    /// Returns a handle for queries and commands, which may outlive the broker.
     #[must_use]
     pub fn handle(&self) -> BrokerHandle {
         self.handle.clone()
     }
 
-    /// Lets no client in any more, finishes what has arrived, lets the connections write their replies, checkpoints the file.
-    /// Blocks until then, a few seconds at most once the core has ended.
+    /// Stops accepting clients, finishes pending requests, lets connections write their responses, and checkpoints the database. Blocks
+    /// until done, which takes at most a few seconds once the core has stopped.
     pub fn stop(mut self) {
         self.shut_down();
     }
@@ -124,9 +124,9 @@ impl Broker {
     fn shut_down(&mut self) {
         let Some(core) = self.core.take() else { return };
         self.handle.shared().close_listener();
-        // When the core has ended by itself there is nothing to stop.
+        // The core may have stopped already.
         let _ = self.handle.shared().inbox.send(Message::Stop);
-        // The thread catches its own panics, so it always ends in order.
+        // The thread catches its own panics, so joining cannot fail.
         let _ = core.join();
         let hooks = std::mem::take(&mut self.handle.shared().state().stop_hooks);
         hooks.into_iter().for_each(|hook| hook());
@@ -147,7 +147,7 @@ impl Drop for Broker {
     }
 }
 
-/// A broker whose core does not run yet.
+/// A broker whose core has not started yet.
 pub(crate) struct Parts {
     pub(crate) runtime: Runtime,
     pub(crate) core: AnyCore,
@@ -179,7 +179,7 @@ impl Parts {
         let (sender, receiver) = watch::channel(0);
         runtime.spawn(pass_on(Arc::clone(&hints), sender));
         let to_core = inbox.clone();
-        // When the core has ended there is nothing to refresh.
+        // If the core has stopped, there is nothing to refresh.
         runtime.spawn(net::peer_process::find_all(found, move || to_core.send(Message::ChangedOutside).unwrap_or(())));
         let shared = Shared::new(inbox, listener, runtime.handle().clone(), receiver, engine, file, &config);
         core.publisher.event_feed = shared.event_feed.clone();
@@ -187,7 +187,7 @@ impl Parts {
         let to_core = shared.inbox.clone();
         let report = move |called| {
             let command = Box::new(Command::Webhook(called));
-            // When the core has ended there is nobody to count.
+            // If the core has stopped, the result is not counted.
             let _ = to_core.send(Message::Act { command, answer: oneshot::channel().0 });
         };
         let courier = Courier::new(runtime.handle().clone(), Arc::new(report), config.webhooks);
@@ -222,17 +222,17 @@ impl CoreThread {
         if let BrokerStatus::Failed { message, .. } = &ended {
             tracing::error!("{message}");
         }
-        // The status stands before the messages are dropped, so whoever waits for an answer learns the reason.
+        // Set the status before dropping the messages, so that waiting callers see the reason.
         self.handle.shared().end(ended);
         self.mailbox.close();
         self.hints.ended();
     }
 }
 
-/// A core on an open storage. Blocks while the rows are read.
+/// Opens a core on `storage`. Blocks while the rows are loaded.
 ///
 /// # Errors
-/// The rows cannot be read, or contradict each other.
+/// The rows cannot be read, or are inconsistent.
 pub(crate) fn open_core(
     storage: Box<dyn Storage>,
     engine: EngineConfig,
@@ -254,7 +254,7 @@ pub(crate) fn engine_config(config: &BrokerConfig) -> EngineConfig {
     }
 }
 
-/// From the operating system: the standard library seeds its hash maps with it.
+/// Returns a seed from the operating system's randomness, which the standard library uses to seed hash maps.
 pub(crate) fn random_seed() -> u64 {
     RandomState::new().hash_one(0x6f6e_6365_6f76_6572_u64)
 }

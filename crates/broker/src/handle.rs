@@ -1,4 +1,4 @@
-//! The way to ask a broker and to act on it, for the app and the HTTP interface. Cheap to clone, may outlive the broker.
+//! A handle that the UI and the HTTP API use to query and control a broker. It is cheap to clone, and may outlive the broker.
 
 use crate::common::client::RunMark;
 use crate::common::clock::{ClockOffset, TimeSource};
@@ -32,35 +32,33 @@ use tokio::io::DuplexStream;
 use tokio::runtime;
 use tokio::sync::{oneshot, watch};
 
-/// What of a batch is taken at a time when it comes over HTTP.
+/// The chunk size for batches that arrive over HTTP.
 const HTTP_PART: Size = Size { commands: TURN_COMMANDS_MAX, bytes: TURN_BYTES_MAX };
 
-/// What a broker does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BrokerStatus {
     /// Clients can connect.
     Listening {
-        /// The address really bound.
+        /// The address that was actually bound.
         addr: SocketAddr,
     },
-    /// It runs, but no client can connect.
+    /// The broker is running, but clients cannot connect.
     NotListening {
-        /// The address that was wanted.
+        /// The requested address.
         wanted: SocketAddr,
-        /// Why not; none when it was not tried yet.
+        /// `None` if listening has not been attempted yet.
         error: Option<ListenError>,
     },
-    /// It ended by a fault.
+    /// The broker stopped because of an error.
     Failed {
         /// What happened.
         message: String,
-        /// What to do.
+        /// What the user should do.
         remedy: String,
     },
     Stopped,
 }
 
-/// A broker, seen from its host.
 #[derive(Clone)]
 pub struct BrokerHandle(pub(crate) Arc<Shared>);
 
@@ -71,7 +69,7 @@ pub(crate) struct Shared {
     pub(crate) runtime: runtime::Handle,
     pub(crate) engine: EngineConfig,
     changes: watch::Receiver<u64>,
-    /// Of the newest answer.
+    /// The revision of the latest response.
     revision: AtomicU64,
     /// See [`BrokerHandle::data_id`].
     pub(crate) data_id: AtomicU64,
@@ -80,14 +78,14 @@ pub(crate) struct Shared {
     pub(crate) clock_offset: ClockOffset,
     pub(crate) event_feed: EventFeed,
     state: Mutex<State>,
-    /// Held by whoever changes the data for other data.
+    /// Held while the database is being replaced.
     pub(crate) switching: tokio::sync::Mutex<()>,
     pub(crate) data_version: watch::Sender<u64>,
 }
 
 pub(crate) struct State {
     pub(crate) open: Option<Open>,
-    /// The last address that was tried, and what came of it.
+    /// The last requested listen address. `error` is the result of that attempt.
     pub(crate) wanted: SocketAddr,
     pub(crate) error: Option<ListenError>,
     pub(crate) ended: Option<BrokerStatus>,
@@ -95,21 +93,21 @@ pub(crate) struct State {
     pub(crate) stop_hooks: Vec<Box<dyn FnOnce() + Send>>,
 }
 
-/// The data in use.
+/// The open database.
 #[derive(Clone)]
 pub(crate) struct Data {
-    /// As it was requested.
+    /// The location as it was requested.
     pub(crate) place: DataPlace,
-    /// The file, for people.
+    /// The file path, for display.
     pub(crate) file: PathBuf,
 }
 
-/// An address that clients can connect to.
+/// An active listen address.
 pub(crate) struct Open {
     pub(crate) addr: SocketAddr,
-    /// Never sent on: whoever drops it closes the address.
+    /// Never used to send. Dropping the senders closes the listeners.
     pub(crate) close: Vec<oneshot::Sender<()>>,
-    /// Ends when the address is free again.
+    /// Disconnects when the address is free again.
     pub(crate) closed: mpsc::Receiver<()>,
 }
 
@@ -122,7 +120,6 @@ impl BrokerHandle {
         &self.0
     }
 
-    /// What the broker does now.
     #[must_use]
     pub fn status(&self) -> BrokerStatus {
         let state = self.0.state();
@@ -133,19 +130,19 @@ impl BrokerHandle {
         }
     }
 
-    /// Asks something of the core, between two turns. `question` must be quick: everything waits for it.
+    /// Runs a query on the core between two turns. `question` must be fast, because it blocks all other work.
     ///
     /// # Errors
-    /// The broker has ended.
+    /// The broker has stopped, or the query panicked.
     pub async fn view<T: Send + 'static>(
         &self,
         question: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
     ) -> Result<T, BrokerDown> {
         let (answer, answered) = oneshot::channel();
         let view = move |core: &CoreView<'_>| {
-            // A question only looks, so a fault in it leaves the core whole; it must not stop the broker.
+            // Queries are read-only, so a panic leaves the core intact and must not stop the broker.
             let result = catch_unwind(AssertUnwindSafe(|| question(core))).map_err(|_| faulty());
-            // Whoever asked may have gone.
+            // The caller may have stopped waiting.
             let _ = answer.send((core.revision, result));
         };
         self.0.inbox.send(Message::View(Box::new(view))).map_err(|_| self.down())?;
@@ -154,10 +151,10 @@ impl BrokerHandle {
         result
     }
 
-    /// Does long work on a thread of its own, so that neither the core nor a connection waits for it.
+    /// Runs slow work on a blocking thread, so that it delays neither the core nor a connection.
     ///
     /// # Errors
-    /// The broker has ended, or the work panicked.
+    /// The broker has stopped, or the work panicked.
     pub async fn aside<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, BrokerDown> {
         self.0.runtime.spawn_blocking(work).await.map_err(|error| if error.is_panic() { faulty() } else { self.down() })
     }
@@ -173,23 +170,23 @@ impl BrokerHandle {
         self.0.runtime.spawn(task).await.map_err(|_| self.down())
     }
 
-    /// Does something, on the path that clients' commands take. The answer comes after the commit, payloads filled in.
+    /// Runs a command the same way as a client's. Returns after the commit, with the reply's payloads loaded.
     ///
     /// # Errors
-    /// The broker has ended, or the file cannot be written: then it did not happen.
+    /// The broker has stopped, or the database cannot be written. In the latter case, the command had no effect.
     pub async fn act(&self, command: Command) -> Result<Reply, BrokerDown> {
         self.begin(command).await.reply
     }
 
-    /// As [`BrokerHandle::act`], with what else is known of the command. It is on its way when this returns, so that commands
-    /// that are begun together share a commit.
+    /// Works like [`BrokerHandle::act`], but also returns the command's metadata. The command is queued before this returns, so that
+    /// commands started together share a commit.
     pub fn begin(&self, command: Command) -> impl Future<Output = Answered> + Send + use<> {
         let (answer, answered) = oneshot::channel();
         self.sent(Message::Act { command: self.with_keys(command), answer }, answered)
     }
 
-    /// As [`BrokerHandle::act`], for somebody who asked over HTTP, with what `tell` says of each add. A batch is taken in parts,
-    /// as one that comes by TCP is, so that others have their turns in between.
+    /// Works like [`BrokerHandle::act`] for an HTTP client, and also returns the result of `tell` for each add. Splits a batch into chunks,
+    /// as for TCP, so that other clients are served in between.
     pub async fn act_for_client<T>(
         &self,
         command: Command,
@@ -216,7 +213,7 @@ impl BrokerHandle {
             told.extend(decided.iter().map(&tell));
             match reply {
                 Ok(Reply::AddedBulk(part)) => added.extend(part),
-                // What came before a refusal stays, and the rest is not tried.
+                // Adds before a rejected one are kept, and the rest are skipped.
                 refused => return (refused, told),
             }
             if is_last {
@@ -232,7 +229,7 @@ impl BrokerHandle {
         self.sent(Message::InvalidAdd(Box::new(InvalidAdd { text, add, answer })), answered).await;
     }
 
-    /// How many connections the HTTP interface may have.
+    /// Returns the connection limit of the HTTP interface.
     #[must_use]
     pub fn http_connections_max(&self) -> usize {
         open_files::http_connections_max(self.0.listener.rules.conns_max)
@@ -243,7 +240,7 @@ impl BrokerHandle {
         self.sent(Message::Http { command: self.with_keys(command), place, answer }, answered)
     }
 
-    /// The add as the rule of its queue has it decided, for those who ask the engine what would become of it.
+    /// Applies the queue's deduplication rule to an add, for a dry run in the engine.
     #[must_use]
     pub fn under_rule(&self, add: Add) -> Add {
         self.0.listener.rules.rule_book.applied_to(add)
@@ -254,9 +251,9 @@ impl BrokerHandle {
         Box::new(command)
     }
 
-    /// Serves a client whose frames come inside of something else: what is written to the stream is what a client would send.
-    /// `ends` are the two addresses of its connection, the client's first. It has shown `token` there. None when there are too
-    /// many connections.
+    /// Serves a client whose frames are tunneled through another protocol. Write the client's frames to the returned stream. `ends` holds
+    /// the client's address and the local address, and `token` is the token that the client presented. Returns `None` at the connection
+    /// limit.
     #[must_use]
     pub fn connect_inside(&self, ends: (SocketAddr, SocketAddr), token: &str) -> Option<DuplexStream> {
         let _inside = self.0.runtime.enter();
@@ -268,7 +265,7 @@ impl BrokerHandle {
         message: Message,
         answered: oneshot::Receiver<Answered>,
     ) -> impl Future<Output = Answered> + Send + use<> {
-        // A core that has ended drops the message, and with it the other end of `answered`.
+        // A stopped core drops the message, and with it the sender of `answered`.
         let _ = self.0.inbox.send(message);
         let broker = self.clone();
         async move {
@@ -282,43 +279,43 @@ impl BrokerHandle {
     /// Sends an add many times, over in-process client connections.
     ///
     /// # Errors
-    /// Another run still sends, or the broker is not accepting clients.
+    /// Another run is still sending, or the broker is not accepting clients.
     pub fn start_run(&self, plan: RunPlan) -> Result<RunMark, StartRunError> {
         let BrokerStatus::Listening { .. } = self.status() else { return Err(StartRunError::NotListening) };
         let _inside = self.0.runtime.enter();
         run::start(&self.0.runs, &self.0.listener, plan)
     }
 
-    /// The last run.
+    /// Returns the progress of the most recent run.
     #[must_use]
     pub fn run(&self) -> Option<RunStats> {
         self.0.runs.stats()
     }
 
-    /// Ends a run before its time. False when it has ended already.
+    /// Stops a run early. Returns false if it has already finished.
     #[must_use]
     pub fn stop_run(&self, id: u64) -> bool {
         self.0.runs.stop(id)
     }
 
-    /// Forgets the log of adds. Jobs and keys stay as they are.
+    /// Clears the add log. Jobs and keys are not affected.
     ///
     /// # Errors
-    /// The broker has ended.
+    /// The broker has stopped.
     pub fn clear_log(&self) -> Result<(), BrokerDown> {
         self.0.inbox.send(Message::ClearLog).map_err(|_| self.down())
     }
 
-    /// Has the webhooks called that want to hear of alarms.
+    /// Calls the webhooks that subscribe to alerts.
     pub fn raise_alarm(&self, alarm: RaisedAlarm) {
-        // When the core has ended there are no webhooks.
+        // If the core has stopped, no webhooks are called.
         let _ = self.0.inbox.send(Message::Alarm(Box::new(AlarmMessage::Raised(alarm))));
     }
 
-    /// Keeps in the file whether alarms of a cause are told.
+    /// Saves in the database whether alerts with this cause are muted.
     ///
     /// # Errors
-    /// The broker has ended, or the file cannot be written.
+    /// The broker has stopped, or the database cannot be written.
     pub async fn mute_alarm(&self, cause: &'static str, muted: bool) -> Result<(), BrokerDown> {
         let (answer, answered) = oneshot::channel();
         self.0
@@ -328,7 +325,7 @@ impl BrokerHandle {
         answered.await.map_err(|_| self.down())?.map_err(|error| BrokerDown::Storage { message: error.to_string() })
     }
 
-    /// Does some work again and again, with pauses, for as long as the broker is there.
+    /// Runs `work` repeatedly, with `pause` between runs, until the broker stops.
     pub fn repeat<F: Future<Output = ()> + Send>(&self, pause: Duration, mut work: impl FnMut() -> F + Send + 'static) {
         self.0.runtime.spawn(async move {
             loop {
@@ -343,25 +340,24 @@ impl BrokerHandle {
         self.0.state().stop_hooks.push(Box::new(hook));
     }
 
-    /// Tells all windows that something they show has changed without the core's doing.
+    /// Notifies all UIs of a change that was made outside the core.
     pub fn changed_outside(&self) {
-        // When the core has ended there is nothing to refresh.
+        // If the core has stopped, there is nothing to refresh.
         let _ = self.0.inbox.send(Message::ChangedOutside);
     }
 
-    /// The revision of the newest answer that this broker gave to the app: what was done before has led to it.
+    /// Returns the revision of the latest response to the UI. It includes the effects of all earlier actions.
     #[must_use]
     pub fn revision(&self) -> u64 {
         self.0.revision.load(Ordering::Relaxed)
     }
 
-    /// The newest revision; changes ten times a second at most.
+    /// Subscribes to the latest revision, which is updated at most ten times per second.
     #[must_use]
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.0.changes.clone()
     }
 
-    /// What happens in the whole broker.
     #[must_use]
     pub fn event_feed(&self) -> &EventFeed {
         &self.0.event_feed
@@ -373,7 +369,6 @@ impl BrokerHandle {
         self.0.state().data.file.clone()
     }
 
-    /// When the broker was opened.
     #[must_use]
     pub fn started_at(&self) -> Timestamp {
         self.0.started_at
@@ -395,7 +390,7 @@ impl BrokerHandle {
     }
 }
 
-/// A question of the app that panicked.
+/// Returns the error for a query or task that panicked.
 fn faulty() -> BrokerDown {
     BrokerDown::Failed {
         message: "The request caused an internal error in the broker. See the log for details.".to_owned(),
@@ -435,19 +430,19 @@ impl Shared {
         }
     }
 
-    /// Nobody comes in any more.
+    /// Stops accepting connections.
     pub(crate) fn close_listener(&self) {
         let open = self.state().open.take();
         open.map(Open::close);
     }
 
-    /// The core has ended.
+    /// Closes the listener, and records why the core stopped.
     pub(crate) fn end(&self, ended: BrokerStatus) {
         self.close_listener();
         self.state().ended = Some(ended);
     }
 
-    /// The state is only replaced as a whole, so a panic elsewhere cannot leave it half changed.
+    /// Ignores poisoning: values are only replaced as a whole, so a panic cannot leave them half updated.
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -32,7 +32,7 @@ impl BrokerHandle {
         self.0.data_version.subscribe()
     }
 
-    /// Returns a function that announces other data. It must be called on the core's thread, so that no commit comes in between.
+    /// Returns a function that increments the data version. Call it on the core's thread, so that no commit can intervene.
     pub(crate) fn data_replacer(&self) -> impl FnOnce() + Send + use<> {
         let version = self.0.data_version.clone();
         move || version.send_modify(|version| *version += 1)

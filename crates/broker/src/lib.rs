@@ -1,9 +1,8 @@
-//! A running broker in a process: sockets in front, the engine and its file behind, one thread that owns both.
+//! Runs a broker in the current process: the sockets, and one thread that owns the engine and its database.
 //!
-//! Guarantees: no reply leaves before its effect is committed; commands of one connection take effect in the order in which
-//! they arrived; everything that a client can fill is bounded (see [`common::limits`]). The core ([`core::Core`]) has no
-//! thread, no socket and no clock, so a simulation can drive it. Decisions are the engine's, bytes are the wire's, SQL is the
-//! store's; what the app shows is made elsewhere from [`CoreView`].
+//! No response is sent before its effect is committed. A connection's commands take effect in the order in which they arrived. Every buffer
+//! that a client can fill is bounded (see [`common::limits`]). The core ([`core::Core`]) has no thread, socket or clock, so a simulation
+//! can drive it. Decisions belong to `engine`, encoding to `wire`, and SQL to `store`. Other crates build the UI's data from [`CoreView`].
 
 mod broker;
 pub mod common;

@@ -1,7 +1,6 @@
-//! Settings that change while the broker runs: where clients connect, who may, and which data it works on.
+//! Settings that can change at runtime: the listen address, the tokens and the database.
 //!
-//! Each either happens as a whole or leaves everything as it was. Nothing here is remembered: whoever changes a setting
-//! keeps it for the next start.
+//! Each change either succeeds completely or has no effect. Nothing is persisted here: the caller saves the setting for the next start.
 
 use crate::broker::open_core;
 use crate::common::access::check_tokens;
@@ -21,16 +20,15 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 
-/// How long an address that is let go of may take to be free; it takes microseconds.
+/// How long to wait for a closed address to become free. It normally takes microseconds.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl BrokerHandle {
-    /// Lets clients connect at `addr` (port 0 = any free port) and returns the address really bound. May be called again
-    /// for another address: clients that are connected stay, new ones find the new address only.
+    /// Listens on `addr` and returns the bound address. Port 0 selects any free port. Can be called again to change the address: existing
+    /// connections stay open, and new clients must use the new address.
     ///
     /// # Errors
-    /// The address cannot be had, or other machines could reach it and there is no token; an address that was open before
-    /// stays open.
+    /// The address cannot be bound, or it is reachable from other machines and no token is set. The previous address stays open.
     pub fn listen(&self, addr: SocketAddr) -> Result<SocketAddr, ListenError> {
         let mut state = self.0.state();
         if state.ended.is_some() {
@@ -51,27 +49,26 @@ impl BrokerHandle {
         Ok(bound)
     }
 
-    /// The tokens of which clients must know one; none = everybody may connect. They are secrets: show them to nobody who
-    /// could not change them.
+    /// Returns the valid tokens. If there are none, any client may connect. Show these secrets only to users who may change them.
     #[must_use]
     pub fn auth_tokens(&self) -> Vec<String> {
         self.0.listener.rules.access.tokens()
     }
 
-    /// Whether whoever shows this token may ask what clients may. Without tokens everybody may.
+    /// Returns whether `token` grants client access. Always true if no tokens are set.
     #[must_use]
     pub fn lets_in(&self, token: Option<&str>) -> bool {
         self.0.listener.rules.access.lets_in(token)
     }
 
-    /// From now on these tokens and no others. Clients that came in by a token that is not among them are closed at once,
-    /// and with the first token those that came in without one.
+    /// Replaces the tokens, and immediately disconnects clients that authenticated with a removed one. Setting the first token disconnects
+    /// the clients that connected without one.
     ///
     /// # Errors
-    /// A token that cannot be used, or the last one would go while other machines can connect.
+    /// A token is invalid, or the last token would be removed while other machines can connect.
     pub fn set_auth_tokens(&self, tokens: &[String]) -> Result<(), TokensError> {
         check_tokens(tokens)?;
-        // Held until the end, so that no address is opened meanwhile.
+        // Hold the lock until the end, so that the listen address cannot change in between.
         let state = self.0.state();
         match &state.open {
             Some(open) if tokens.is_empty() && !open.addr.ip().is_loopback() => {
@@ -80,25 +77,25 @@ impl BrokerHandle {
             Some(_) | None => {}
         }
         self.0.listener.rules.access.replace(tokens);
-        // When the core has ended, no clients are left.
+        // If the core has stopped, no clients are left.
         let _ = self.0.inbox.send(Message::AccessChanged(Arc::clone(&self.0.listener.rules.access)));
         Ok(())
     }
 
-    /// Whether clients must speak TLS. That does not change while the broker runs.
+    /// Returns whether clients must use TLS. This cannot change at runtime.
     #[must_use]
     pub fn uses_tls(&self) -> bool {
         self.0.listener.rules.tls.is_some()
     }
 
-    /// The certificate, for a link that leads here; none without TLS.
+    /// Returns the certificate details for a link to this broker, or `None` without TLS.
     #[must_use]
     pub fn certificate(&self) -> Option<Certificate> {
         self.0.listener.rules.tls.as_ref()?.certificate()
     }
 
-    /// Makes the TLS handshake with somebody who has connected to another port, such as that for HTTP. None when there is no
-    /// certificate, or when the handshake fails.
+    /// Performs the TLS handshake for a connection on another port, such as the HTTP port. Returns `None` if there is no certificate or the
+    /// handshake fails.
     pub async fn speak_tls(&self, socket: TcpStream) -> Option<impl AsyncRead + AsyncWrite + Unpin + Send + use<>> {
         let acceptor = self.0.listener.rules.tls.as_ref()?.acceptor().await;
         match handshake(&acceptor, socket).await {
@@ -110,26 +107,25 @@ impl BrokerHandle {
         }
     }
 
-    /// Reads the certificate and its key again, for the connections to come, and says in the log what came of it. They are looked
-    /// at now and then without that, too.
+    /// Reloads the certificate and key for new connections, and logs the result. The files are also checked periodically.
     ///
     /// # Errors
-    /// They cannot be used: new connections get the old ones.
+    /// The files are invalid. New connections keep using the previous certificate.
     pub fn renew_certificate(&self) -> Result<(), TlsError> {
         self.0.listener.rules.tls.as_ref().map_or(Ok(()), |tls| tls.read_again())
     }
 
-    /// Where the data is, as it was requested.
+    /// Returns the database location as it was requested.
     #[must_use]
     pub fn data_place(&self) -> DataPlace {
         self.0.state().data.place.clone()
     }
 
-    /// Opens other data and goes on with it. The clients' connections are closed as by a restart, after what they had sent
-    /// was answered from the data before; the log of adds begins anew, its numbers go on.
+    /// Switches to another database. Answers pending requests from the previous one, then closes the clients' connections, as a restart
+    /// does. The add log starts over, but its sequence numbers continue.
     ///
     /// # Errors
-    /// The other data cannot be used: the broker goes on with what it has.
+    /// The new database cannot be used. The broker keeps the current one.
     pub async fn open_data(&self, place: DataPlace) -> Result<(), DataError> {
         self.expect_file()?;
         let _alone = self.0.switching.lock().await;
@@ -144,7 +140,7 @@ impl BrokerHandle {
             let file = store.file().to_owned();
             Ok::<_, StartError>((open_core(Box::new(store), engine, time)?, file))
         };
-        // The runtime ends only with the broker.
+        // The runtime shuts down only with the broker.
         let opened = self.0.runtime.spawn_blocking(open).await.map_err(|_| self.down())?;
         let (core, file) = opened.inspect_err(|_| place.let_go())?;
         let (answer, answered) = oneshot::channel();
@@ -170,11 +166,11 @@ impl State {
 }
 
 impl Open {
-    /// Lets go of the address, and returns it once it is free.
+    /// Closes the listeners, waits until the address is free, and returns it.
     pub(crate) fn close(self) -> SocketAddr {
         let Open { addr, close, closed } = self;
         drop(close);
-        // Nothing is ever sent: its end is what is waited for.
+        // Nothing is ever sent. This waits for the senders to be dropped.
         let _ = closed.recv_timeout(CLOSE_TIMEOUT);
         addr
     }
@@ -202,11 +198,11 @@ impl Shared {
         Ok(Open { addr: bound, close: accepting.collect(), closed })
     }
 
-    /// Opens an address whose port is in the way because we have it ourselves, such as all addresses instead of loopback.
+    /// Listens on an address whose port this broker already holds, for example to switch from loopback to all addresses.
     fn open_instead(&self, state: &mut State, addr: SocketAddr) -> Result<Open, ListenError> {
         let before = state.open.take().map(Open::close);
         self.open(addr).inspect_err(|_| {
-            // It was ours a moment ago; should another program have been quicker, the status tells.
+            // Reopen the previous address. If another program has just taken it, the status reports that.
             state.open = before.and_then(|before| self.open(before).ok());
         })
     }

@@ -1,30 +1,29 @@
-//! What the system asks of the program that a broker runs in.
+//! Signal handling for the program that hosts a broker.
 //!
-//! Ctrl-C, a logout, `kill` and a closed terminal ask it to end. Its host then stops the broker in order, so that no job that
-//! a worker holds loses an attempt; by themselves these signals would end the process at once.
+//! Ctrl-C, logout, `kill` and closing the terminal would normally end the process immediately. Catching them lets the host stop the broker
+//! gracefully, so that active jobs do not lose an attempt.
 
 use std::io;
 
 /// What a signal requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asked {
-    /// To end in order.
+    /// Shut down gracefully.
     End,
-    /// SIGHUP without a terminal that could have been closed: services are asked so to read their files again.
+    /// Reload files. By convention, this is the meaning of SIGHUP for a service without a terminal.
     ReadAgain,
 }
 
-/// The signals, from the moment this was made.
+/// Receives the signals that arrive after its creation.
 #[cfg(unix)]
 #[derive(Debug)]
 pub struct Signals {
     interrupt: tokio::signal::unix::Signal,
     terminate: tokio::signal::unix::Signal,
-    /// None when whoever started the program wants it to outlive its terminal.
+    /// `None` if the program was started to outlive its terminal, as with `nohup`.
     hang_up: Option<tokio::signal::unix::Signal>,
     has_terminal: bool,
-    /// Only listened to so that it does not end the program: a write past the limit of file sizes then fails, and is
-    /// answered as a full disk is.
+    /// Caught only so that it does not end the process. A write past the file size limit then fails, and is handled like a full disk.
     _file_too_large: tokio::signal::unix::Signal,
 }
 
@@ -34,11 +33,11 @@ const SIGXFSZ: i32 = 25;
 
 #[cfg(unix)]
 impl Signals {
-    /// From now on they do not end the program by themselves. Must be called inside a tokio runtime, and before the data is
-    /// opened, so that none is missed.
+    /// Installs the handlers, so that the signals no longer end the process. Call this inside a tokio runtime, and before opening the
+    /// database, so that no signal is missed.
     ///
     /// # Errors
-    /// The system refuses.
+    /// A handler cannot be installed.
     pub fn listen() -> io::Result<Signals> {
         use tokio::signal::unix::{SignalKind, signal};
         Ok(Signals {
@@ -50,7 +49,7 @@ impl Signals {
         })
     }
 
-    /// Waits for the next one.
+    /// Waits for the next signal.
     pub async fn next(&mut self) -> Asked {
         let Signals { interrupt, terminate, hang_up, has_terminal, _file_too_large } = self;
         let hung_up = async {
@@ -67,7 +66,7 @@ impl Signals {
     }
 }
 
-/// `nohup` has the program ignore SIGHUP, and to listen to it would undo that. Only Linux tells.
+/// Returns whether SIGHUP is ignored, as under `nohup`. Installing a handler would undo that. Detectable only on Linux.
 #[cfg(unix)]
 fn outlives_terminal() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -76,7 +75,7 @@ fn outlives_terminal() -> bool {
     ignored.and_then(|bits| u64::from_str_radix(bits.trim(), 16).ok()).is_some_and(|bits| bits & 1 == 1)
 }
 
-/// What Windows sends instead: Ctrl-C, Ctrl-Break, a closed console, a logout, a shutdown.
+/// Receives the Windows equivalents: Ctrl-C, Ctrl-Break, console close, logoff and shutdown.
 #[cfg(windows)]
 #[derive(Debug)]
 pub struct Signals {
@@ -89,17 +88,17 @@ pub struct Signals {
 
 #[cfg(windows)]
 impl Signals {
-    /// From now on they do not end the program by themselves.
+    /// Installs the handlers, so that the events no longer end the process.
     ///
     /// # Errors
-    /// The system refuses.
+    /// A handler cannot be installed.
     pub fn listen() -> io::Result<Signals> {
         use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_logoff, ctrl_shutdown};
         let (interrupt, stop) = (ctrl_c()?, ctrl_break()?);
         Ok(Signals { interrupt, stop, close: ctrl_close()?, log_off: ctrl_logoff()?, shut_down: ctrl_shutdown()? })
     }
 
-    /// Waits for the next one.
+    /// Waits for the next event.
     pub async fn next(&mut self) -> Asked {
         tokio::select! {
             _ = self.interrupt.recv() => {}

@@ -1,6 +1,5 @@
-//! A broker without threads and file, for measuring: its turns run on the owner's thread while the owner waits for an
-//! answer, and each moves the clock on by 1 ms. So the instructions that a question takes can be counted, and are the
-//! same every time.
+//! A broker without threads or a database, for benchmarks. Its turns run on the caller's thread while the caller waits for a response, and
+//! each advances the clock by 1ms. This makes the instruction count of a query measurable and reproducible.
 
 use crate::broker::{Parts, engine_config};
 use crate::common::config::{BrokerConfig, DataPlace};
@@ -23,12 +22,11 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use tokio::runtime::{Builder, Runtime};
 
-/// Ids and moments are the same in every run: what their texts cost depends on them.
+/// IDs and timestamps are the same in every run, because the cost of formatting them depends on their values.
 const SEED: u64 = 1;
 const BEGINNING: Timestamp = Timestamp(1_800_000_000_000);
 
-/// A broker that stands still between two turns. It stores nothing, does not listen, and cannot switch to other
-/// data.
+/// A broker that does nothing between turns. It stores nothing, does not listen, and cannot switch databases.
 pub struct Stepped {
     core: AnyCore,
     mailbox: Arc<Mailbox>,
@@ -40,10 +38,10 @@ pub struct Stepped {
 }
 
 impl Stepped {
-    /// An empty one.
+    /// Creates an empty broker.
     ///
     /// # Errors
-    /// The system gives no threads.
+    /// The runtime cannot be created.
     pub fn new() -> Result<Stepped, StartError> {
         let config = BrokerConfig::new(DataPlace::File(PathBuf::new()));
         let engine = EngineConfig { hash_seed: u128::from(SEED), ..engine_config(&config) };
@@ -55,16 +53,16 @@ impl Stepped {
         Ok(Stepped { core, mailbox, outbox: Outbox::default(), now: BEGINNING, handle, _runtime: runtime })
     }
 
-    /// For questions and commands. They are only answered during [`Stepped::wait`].
+    /// Returns a handle whose queries and commands are processed only during [`Stepped::wait`].
     #[must_use]
     pub fn handle(&self) -> BrokerHandle {
         self.handle.clone()
     }
 
-    /// Runs turns until `answer` is there.
+    /// Runs turns until `answer` is ready.
     ///
     /// # Errors
-    /// As a turn of the core.
+    /// A turn failed.
     pub fn wait<T>(&mut self, answer: impl Future<Output = T>) -> Result<T, CoreFailure> {
         let mut answer = pin!(answer);
         loop {

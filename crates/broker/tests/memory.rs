@@ -11,7 +11,7 @@ use kit::{Client, connect, problem, start};
 use onceover_store::SimDisk;
 use serde_json::json;
 
-/// Resident memory of this process, in bytes.
+/// Returns the resident memory of this process.
 fn resident_bytes() -> usize {
     let pages = std::fs::read_to_string("/proc/self/statm").unwrap();
     pages.split(' ').nth(1).unwrap().parse::<usize>().unwrap() * 4096

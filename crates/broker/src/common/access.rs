@@ -1,46 +1,42 @@
-//! Who may send requests: the tokens that let clients in, which can change while clients are connected.
+//! Client authentication, with tokens that can change while clients are connected.
 //!
-//! Guarantees: a client that came in by a token that is not in the list any more, or without one before there were any,
-//! is found by [`Access::admits`] after [`Access::replace`] has returned, whatever it does meanwhile. Tokens are compared
-//! in constant time.
+//! Once [`Access::replace`] has returned, [`Access::admits`] rejects every client that authenticated with a removed token, or that
+//! connected without one before the first token was set, regardless of concurrent requests. Tokens are compared in constant time.
 
 use crate::common::client::Client;
 use crate::common::secret::same_secret;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 
-/// Tokens that may be set at the same time.
 pub const TOKENS_MAX: usize = 100;
 pub const TOKEN_BYTES_MAX: usize = 1_024;
 
-/// Why a list of tokens cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     #[error("too many tokens: {count} given, but the maximum is {TOKENS_MAX}.")]
     TooMany {
-        /// How many there were.
+        /// The number of tokens given.
         count: usize,
     },
-    /// Nothing to compare with.
     #[error("token {number} is empty.")]
     Empty {
-        /// Which, from 1.
+        /// Position in the list, from 1.
         number: usize,
     },
     #[error("token {number} is longer than {TOKEN_BYTES_MAX} bytes.")]
     TooLong {
-        /// Which, from 1.
+        /// Position in the list, from 1.
         number: usize,
     },
-    /// It could not stand in `AUTH_TOKENS`.
+    /// The token could not be written in `AUTH_TOKENS`.
     #[error("token {number} must not contain a comma, a space or a control character.")]
     Character {
-        /// Which, from 1.
+        /// Position in the list, from 1.
         number: usize,
     },
 }
 
-/// How a client came in: through no token, as none is required, or by a token's number.
+/// How a client was admitted: not yet (`OUTSIDE`), with no token required (`OPEN`), or by the token with this number.
 #[derive(Debug, Default)]
 pub struct Admission(AtomicU64);
 
@@ -48,7 +44,7 @@ const OUTSIDE: u64 = 0;
 const OPEN: u64 = 1;
 const FIRST_TOKEN: u64 = 2;
 
-/// The tokens; none = everybody may send requests.
+/// The valid tokens. If there are none, any client may send requests.
 #[derive(Debug, Default)]
 pub struct Access {
     list: RwLock<List>,
@@ -57,7 +53,7 @@ pub struct Access {
 #[derive(Debug)]
 struct List {
     tokens: Vec<Token>,
-    /// Numbers are never given twice, so a token that comes back does not bring back those who had it before.
+    /// Numbers are never reused, so adding a removed token again does not readmit its former clients.
     next_number: u64,
 }
 
@@ -74,7 +70,6 @@ struct Token {
 }
 
 impl Access {
-    /// These tokens, and no others.
     #[must_use]
     pub fn new(tokens: &[String]) -> Access {
         let access = Access::default();
@@ -82,19 +77,17 @@ impl Access {
         access
     }
 
-    /// Whether everybody may send requests.
     #[must_use]
     pub fn is_open(&self) -> bool {
         self.list().tokens.is_empty()
     }
 
-    /// All tokens, for whoever may change them.
     #[must_use]
     pub fn tokens(&self) -> Vec<String> {
         self.list().tokens.iter().map(|token| token.secret.clone()).collect()
     }
 
-    /// From now on these tokens. A token that was there before keeps its number, so its clients stay.
+    /// Replaces the tokens. A token that is in both lists keeps its number, so its clients stay connected.
     pub fn replace(&self, tokens: &[String]) {
         let mut list = self.list.write().unwrap_or_else(PoisonError::into_inner);
         let before = std::mem::take(&mut list.tokens);
@@ -111,9 +104,9 @@ impl Access {
         }
     }
 
-    /// A client comes. Whether it may send requests at once: nobody needs a token, or it has shown one elsewhere.
+    /// Admits a new client. Returns true if it may send requests now: no token is required, or it has already authenticated.
     pub fn enter(&self, client: &Client) -> bool {
-        // Noted under the lock: a list that is replaced afterwards finds it.
+        // Record the admission under the lock, so that it is visible after any later replacement of the list.
         let list = self.list();
         let shown = client.admission.get();
         let admission = match list.tokens.iter().find(|token| token.number == shown) {
@@ -125,16 +118,16 @@ impl Access {
         admission != OUTSIDE
     }
 
-    /// A client shows a token. A wrong one does not undo an earlier success.
+    /// Checks a client's token. A wrong token does not undo an earlier success.
     ///
-    /// Without tokens every client that has one is let in; bunqueue turns it away.
+    /// If no tokens are set, any token is accepted. bunqueue rejects it.
     pub fn authenticate(&self, client: &Client, guess: &str) -> bool {
         let list = self.list();
         if list.tokens.is_empty() {
             client.admission.set(OPEN);
             return true;
         }
-        // All of them are checked in any case, so the time tells nothing.
+        // Always compare all tokens, to avoid a timing leak.
         let matching = list.tokens.iter().fold(None, |found, token| {
             let same = same_secret(token.secret.as_bytes(), guess.as_bytes());
             if same { Some(token.number) } else { found }
@@ -145,17 +138,17 @@ impl Access {
         matching.is_some()
     }
 
-    /// Whether whoever shows this token may ask, without becoming a client.
+    /// Checks a token without admitting a client.
     #[must_use]
     pub fn lets_in(&self, token: Option<&str>) -> bool {
         let list = self.list();
-        // All of them are checked in any case, so the time tells nothing.
+        // Always compare all tokens, to avoid a timing leak.
         let guess = token.unwrap_or_default().as_bytes();
         let known = |found, token: &Token| found | same_secret(token.secret.as_bytes(), guess);
         list.tokens.is_empty() | list.tokens.iter().fold(false, known)
     }
 
-    /// Whether a client may stay: what let it in still holds, or it has not been let in yet and may still show a token.
+    /// Returns whether a client may stay connected: its admission is still valid, or it has yet to authenticate.
     #[must_use]
     pub fn admits(&self, client: &Client) -> bool {
         let list = self.list();
@@ -166,7 +159,7 @@ impl Access {
         }
     }
 
-    /// A list is only replaced as a whole, so a panic elsewhere cannot leave it half changed.
+    /// Ignores poisoning: the list is only replaced as a whole, so a panic cannot leave it half updated.
     fn list(&self) -> RwLockReadGuard<'_, List> {
         self.list.read().unwrap_or_else(PoisonError::into_inner)
     }
@@ -182,10 +175,10 @@ impl Admission {
     }
 }
 
-/// Whether a list of tokens can be set; what passes can also stand in `AUTH_TOKENS`.
+/// Validates a list of tokens. Valid tokens can also be written in `AUTH_TOKENS`.
 ///
 /// # Errors
-/// The first token that cannot be used, by its number.
+/// The list is too long, or a token is invalid. The error gives the position of the first such token.
 pub fn check_tokens(tokens: &[String]) -> Result<(), TokenError> {
     if tokens.len() > TOKENS_MAX {
         return Err(TokenError::TooMany { count: tokens.len() });

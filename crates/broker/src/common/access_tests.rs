@@ -1,4 +1,4 @@
-//! Who is let in, and who may stay when the tokens change.
+//! Tests of authentication, and of which clients stay connected when the tokens change.
 
 use super::*;
 use onceover_engine::model::ids::ConnId;

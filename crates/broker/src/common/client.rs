@@ -1,4 +1,4 @@
-//! Who is connected, as all parts of the broker know it.
+//! The identity of a connected client, shared by all parts of the broker.
 
 use crate::common::access::Admission;
 use crate::common::clock::wall_now;
@@ -8,43 +8,42 @@ use std::net::SocketAddr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Something a client's author should know of.
+/// A protocol problem to report to the client's developer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// A few words, such as `unknown command`.
     pub label: &'static str,
     /// One sentence.
     pub text: String,
-    /// The start of the frame; empty when it holds a secret or does not exist.
+    /// The start of the frame. Empty if it contains a secret, or if there is no frame.
     pub bytes: Vec<u8>,
 }
 
-/// What a connection of a run is known by.
+/// Identifies the load run that a connection belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunMark {
     /// The run's number, from 1.
     pub run: u64,
-    /// The logged add that it repeats.
+    /// The sequence number of the logged add that the run replays.
     pub origin: Option<u64>,
 }
 
-/// Label of a wrong token.
+/// The problem label for an invalid token.
 pub(crate) const REFUSED_AUTH: &str = "invalid token";
 
-/// Label of a client that sends more than it may.
+/// The problem label for a client that exceeds the rate limit.
 pub(crate) const TOO_FAST: &str = "rate limit";
 
-/// How a client's frames come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transport {
-    /// To the port for clients.
+    /// The TCP port for clients.
     Tcp,
-    /// Through the HTTP interface.
+    /// The HTTP interface.
     WebSocket,
 }
 
 impl Transport {
-    /// As dashboards call it.
+    /// Returns the name that dashboards use.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -54,32 +53,28 @@ impl Transport {
     }
 }
 
-/// A client's identity, shared by its connection and by what it did.
+/// A client's identity, shared by its connection and by the records of its actions.
 #[derive(Debug)]
 pub struct Client {
-    /// Its connection's number, from 1, never used twice while the process runs.
+    /// The connection's number, from 1. Never reused while the process runs.
     pub conn: ConnId,
-    /// The other end.
     pub peer: SocketAddr,
     pub transport: Transport,
     pub connected_at: Timestamp,
-    /// What let it in.
     pub(crate) admission: Admission,
     process: OnceLock<Process>,
     run: OnceLock<RunMark>,
     has_left: AtomicBool,
 }
 
-/// The program at the other end, when the system tells.
+/// The client's process, if the operating system reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Process {
-    /// Its process id.
     pub pid: u32,
     pub name: String,
 }
 
 impl Client {
-    /// A client that connects now.
     #[must_use]
     pub fn new(conn: ConnId, peer: SocketAddr) -> Client {
         Client {
@@ -94,54 +89,50 @@ impl Client {
         }
     }
 
-    /// The same, when its frames come so.
     #[must_use]
     pub(crate) fn inside_a_websocket(self) -> Client {
         Client { transport: Transport::WebSocket, ..self }
     }
 
-    /// The program at the other end. Not known in the first milliseconds, and never for another machine.
+    /// Returns the client's process. It is unknown for the first few milliseconds, and always for a remote client.
     #[must_use]
     pub fn process(&self) -> Option<&Process> {
         self.process.get()
     }
 
-    /// The program was found. A second answer changes nothing.
+    /// Sets the client's process. Later calls have no effect.
     pub fn found(&self, process: Process) {
-        // An earlier answer stands: the program at the other end of a connection does not change.
+        // The process behind a connection does not change.
         let _ = self.process.set(process);
     }
 
-    /// Whether both are connections of one program or, while it is not known, of one address.
+    /// Returns whether both connections come from the same process, or from the same IP address if neither process is known.
     pub(crate) fn is_of_the_program_of(&self, other: &Client) -> bool {
         let pid = |client: &Client| client.process().map(|process| process.pid);
         self.peer.ip() == other.peer.ip() && pid(self) == pid(other)
     }
 
-    /// The run of the app whose connection it is.
     #[must_use]
     pub fn run(&self) -> Option<RunMark> {
         self.run.get().copied()
     }
 
-    /// It is a connection of a run.
     pub fn belongs_to(&self, mark: RunMark) {
-        // Said once, before the connection is served.
+        // Called once, before the connection is served.
         let _ = self.run.set(mark);
     }
 
-    /// Its connection has ended.
     pub fn leaves(&self) {
         self.has_left.store(true, Ordering::Relaxed);
     }
 
-    /// Whether its connection is open, or was until some milliseconds ago.
+    /// Returns whether the connection is open. May remain true for a few milliseconds after it closes.
     #[must_use]
     pub fn is_there(&self) -> bool {
         !self.has_left.load(Ordering::Relaxed)
     }
 
-    /// `node #3`, or the address while the program is not known.
+    /// Returns a label such as `node #3`, with the address instead of the name if the process is unknown.
     #[must_use]
     pub fn label(&self) -> String {
         match self.process() {

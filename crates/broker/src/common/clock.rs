@@ -1,28 +1,28 @@
-//! The wall clock, as the broker goes by it.
+//! The broker's wall clock.
 //!
-//! Windows outlive the process, so moments are wall-clock. The clock follows the wall, but a little time is never taken back: where
-//! the wall is set back by seconds, it counts on. By more, and whenever it is set ahead, whoever reads it is told of a jump.
+//! TTLs outlive the process, so timestamps use wall-clock time. If the system clock is set back by a few seconds, this clock keeps counting
+//! forward. A larger step back, or a step forward beyond drift, is reported to the caller as a jump.
 
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// A difference between the wall and the time that passed which is worth a word; smaller ones are corrections of drift.
+/// The threshold for reporting a forward jump. Smaller differences from the elapsed time are drift corrections.
 const AHEAD_MIN: Duration = Duration::from_secs(2);
-/// A clock that is ahead by more is put right. What it dated meanwhile is dated anew then, which is much work for some seconds.
+/// The threshold for following the clock backward. That rewrites the affected timestamps, which is too expensive for a few seconds.
 const BACK_MIN: Duration = Duration::from_secs(10);
 
-/// The wall's time moved by another amount than the time that passed.
+/// A difference between the change in wall-clock time and the elapsed time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Jump {
-    /// It was set ahead, or the machine slept.
+    /// The clock was set forward, or the machine slept.
     Ahead(Millis),
-    /// It was put right.
+    /// The clock was ahead and has been corrected.
     Back {
         /// How far ahead it had been.
         by: Millis,
-        /// What it showed when that began, as far as anybody knows.
+        /// The best estimate of the clock's reading when the error began.
         since: Timestamp,
     },
 }
@@ -45,22 +45,22 @@ impl TimeSource {
     }
 }
 
-/// Gives the time of each turn. Owned by who drives the core.
+/// Supplies the time of each turn. Owned by the code that drives the core.
 #[derive(Debug)]
 pub struct Clock {
     source: TimeSource,
     last: Duration,
     last_read: Instant,
-    /// What it showed when it began, and how long the machine had slept by then.
+    /// The clock's initial reading. `slept` is the machine's total sleep time, as last read.
     began: Duration,
     slept: Duration,
-    /// It was set ahead: what it showed then, and by how much.
+    /// The reading after the clock was last set forward, and the size of that step.
     set_ahead: Option<(Duration, Duration)>,
     jump: Option<Jump>,
 }
 
 impl Clock {
-    /// A clock that goes on from `opened_at`, when the wall's time was used last.
+    /// Creates a clock that continues from `opened_at`, the last wall-clock time that was used.
     #[must_use]
     pub fn after(opened_at: Timestamp, source: TimeSource) -> Clock {
         let began = Duration::from_millis(u64::try_from(opened_at.0).unwrap_or(0));
@@ -71,7 +71,7 @@ impl Clock {
         Clock { source: TimeSource::System, last: wall, last_read: at, began: wall, slept, set_ahead: None, jump: None }
     }
 
-    /// The time: before an earlier answer only after a jump back.
+    /// Returns the current time, which decreases only after a backward jump.
     pub fn now(&mut self) -> Timestamp {
         match self.source {
             TimeSource::System => self.read(wall(), awake_now(), time_asleep),
@@ -79,13 +79,12 @@ impl Clock {
         }
     }
 
-    /// Whether there is a jump to be taken.
     #[must_use]
     pub fn has_jumped(&self) -> bool {
         self.jump.is_some()
     }
 
-    /// The last jump that was seen since this was asked.
+    /// Takes the last jump detected since the previous call.
     pub fn take_jump(&mut self) -> Option<Jump> {
         self.jump.take()
     }
@@ -101,7 +100,7 @@ impl Clock {
             self.set_ahead = (set > AHEAD_MIN).then_some((wall, set)).or(self.set_ahead);
             self.jump = Some(Jump::Ahead(millis(ahead)));
         } else if back > BACK_MIN {
-            // Either that is taken back, or it was wrong from the start.
+            // Either this undoes the forward step, or the clock was wrong from the start.
             let undone = self.set_ahead.take().filter(|(_, by)| *by + AHEAD_MIN >= back);
             let since = undone.map_or(self.began, |(since, _)| since);
             if undone.is_none() {
@@ -128,7 +127,7 @@ impl ClockOffset {
     }
 }
 
-/// The wall's time as it stands, for moments that are only shown.
+/// Returns the unadjusted system time, for timestamps that are only displayed.
 #[must_use]
 pub fn wall_now() -> Timestamp {
     timestamp(wall())
@@ -138,7 +137,7 @@ fn wall() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-/// How long the machine has slept since it was started: one clock of the system counts that, the other does not.
+/// Returns the machine's total sleep time since boot. `Boottime` includes it, and `Monotonic` does not.
 #[cfg(target_os = "linux")]
 fn time_asleep() -> Duration {
     use rustix::time::{ClockId, clock_gettime};
@@ -151,13 +150,13 @@ fn time_asleep() -> Duration {
     Duration::ZERO
 }
 
-/// A moment on a clock that stands still while the machine sleeps.
+/// Reads a clock that stops while the machine sleeps.
 #[cfg(not(windows))]
 fn awake_now() -> Instant {
     Instant::now()
 }
 
-/// The same on Windows, where the clock behind `Instant` goes on.
+/// Reads a clock that stops while the machine sleeps. On Windows, `Instant` keeps running.
 #[cfg(windows)]
 fn awake_now() -> Instant {
     use std::sync::LazyLock;

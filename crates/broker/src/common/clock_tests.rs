@@ -1,10 +1,10 @@
-//! The clock against a wall that jumps.
+//! Tests of jumps in the system clock.
 
 use super::*;
 
 const ASLEEP_AT_FIRST: Duration = Duration::from_secs(9);
 
-/// What a clock does that showed 100,000 s at its start. Each step is (wall, seconds since the start, seconds asleep since then).
+/// Runs a clock that starts at 100,000s. Each step is (wall time, time since the start, time asleep since the start), in seconds.
 fn steps(steps: &[(u64, u64, u64)]) -> Vec<(i64, Option<Jump>)> {
     let start = Instant::now();
     let mut clock = Clock::begin(Duration::from_secs(100_000), start, ASLEEP_AT_FIRST);

@@ -12,49 +12,44 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Port for clients when nothing else is said.
+/// The default TCP port for clients.
 pub const PORT_DEFAULT: u16 = 6789;
 
-/// Name of the data file inside a data folder.
 pub const DATA_FILE_NAME: &str = "onceover.db";
 
-/// Settings of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerConfig {
-    /// Where clients connect; loopback unless requested.
+    /// The listen address. Loopback by default.
     pub host: IpAddr,
-    /// Their port; 0 = any free one.
+    /// The port for clients. 0 selects any free port.
     pub port: u16,
-    /// Where the jobs are kept.
     pub data: DataPlace,
-    /// Clients must know one of these; none = everybody may connect.
+    /// Clients must present one of these. If empty, no authentication is required.
     pub auth_tokens: Vec<String>,
-    /// Clients must speak TLS; none = they speak plainly.
+    /// If set, clients must use TLS.
     pub tls: Option<TlsFiles>,
-    /// Connections served at the same time; fewer when the system's limit of open files does not allow them.
+    /// The maximum number of concurrent connections. Lowered if the system's open file limit is too small.
     pub connections_max: usize,
-    /// Bounds of each connection.
     pub connection: ConnSettings,
     /// Whether a deduplication window outlives its owner.
     pub dedup_window: DedupWindow,
-    /// Completed jobs kept, of all queues together; the oldest go first.
+    /// The maximum number of completed jobs across all queues. The oldest are deleted first.
     pub completed_max: usize,
-    /// Dead letters kept per queue.
+    /// The maximum number of dead letters per queue.
     pub failed_max: usize,
-    /// How webhooks are called.
     pub webhooks: WebhookSettings,
-    /// Words the decisions in `ListAdds`. Without it, adds are listed with only their decision codes.
+    /// Explains the decisions in `ListAdds`. Without it, adds are listed with only their decision codes.
     pub explainer: Option<Explainer>,
     /// The system clock, except in tests.
     pub time: TimeSource,
 }
 
-/// Bounds of one connection.
+/// Per-connection limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConnSettings {
-    /// Silence in the middle of a frame after which it is closed; none = it may last for ever.
+    /// Closes the connection after this much silence in the middle of a frame. `None` disables the timeout.
     pub partial_frame_timeout: Option<Duration>,
-    /// How fast frames may come; none = as fast as they can be taken.
+    /// `None` disables rate limiting.
     pub rate_limit: Option<RateLimit>,
 }
 
@@ -64,23 +59,22 @@ impl Default for ConnSettings {
     }
 }
 
-/// How fast frames of one connection may come; one too many is answered with an error.
+/// A per-connection limit on the frame rate. Frames over the limit get an error response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RateLimit {
-    /// This many, at least 1,
+    /// The maximum number of frames in any `window`. At least 1.
     pub frames_max: u32,
-    /// in any time of this length.
+    /// The length of the sliding window.
     pub window: Duration,
 }
 
-/// Where the jobs are kept.
+/// The location of the database.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DataPlace {
-    /// `onceover.db` in this folder, which is made when it is not there.
+    /// `onceover.db` in this folder, which is created if it does not exist.
     Folder(PathBuf),
-    /// This very file.
     File(PathBuf),
-    /// `onceover.db` in this folder, which goes away with the broker, or when it goes on with other data.
+    /// `onceover.db` in this folder, which is deleted when the broker stops or switches to another database.
     Temporary(PathBuf),
     /// In memory only. This makes the broker ephemeral, which enables the testing routes.
     Memory,
@@ -93,13 +87,13 @@ impl DataPlace {
         if path.as_os_str() == MEMORY_PATH { DataPlace::Memory } else { place(path) }
     }
 
-    /// A place for data that nobody keeps: a folder of its own among the system's temporary ones.
+    /// Returns a location for disposable data: a new folder inside the system's temporary folder.
     #[must_use]
     pub fn temporary() -> DataPlace {
         DataPlace::Temporary(temporary_folder())
     }
 
-    /// The broker has let go of it.
+    /// Deletes the folder if it is temporary. Call this after the broker has closed the database.
     pub(crate) fn let_go(&self) {
         let DataPlace::Temporary(folder) = self else { return };
         if let Err(error) = std::fs::remove_dir_all(folder)
@@ -128,7 +122,7 @@ pub fn temporary_folder() -> PathBuf {
 }
 
 impl BrokerConfig {
-    /// The defaults, with the jobs kept at `data`.
+    /// Returns the default settings with the database at `data`.
     #[must_use]
     pub fn new(data: DataPlace) -> BrokerConfig {
         let engine = onceover_engine::EngineConfig::default();
@@ -149,65 +143,60 @@ impl BrokerConfig {
         }
     }
 
-    /// The address for clients.
     #[must_use]
     pub fn addr(&self) -> SocketAddr {
         SocketAddr::new(self.host, self.port)
     }
 }
 
-/// A setting that cannot be used.
+/// An invalid setting.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
-    /// Not a port.
     #[error("{name} must be a port number from 0 to 65535, not {value:?}.")]
     Port {
-        /// The setting.
+        /// The name of the flag or environment variable.
         name: &'static str,
         value: String,
     },
-    /// Not an address.
     #[error("{name} must be an IP address or localhost, not {value:?}.")]
     Host {
-        /// The setting.
+        /// The name of the flag or environment variable.
         name: &'static str,
         value: String,
     },
-    /// Not a number, or not one that makes sense.
+    /// Not an integer, or out of range.
     #[error("{name} must be an integer from {min} to {max}, not {value:?}.")]
     Number {
-        /// The setting.
+        /// The name of the flag or environment variable.
         name: &'static str,
-        /// The smallest that can be used.
+        /// Inclusive.
         min: u32,
-        /// The largest.
+        /// Inclusive.
         max: u32,
         value: String,
     },
-    /// Neither of the two.
     #[error("{name} must be true or false, not {value:?}.")]
     Flag {
-        /// The setting.
+        /// The name of the flag or environment variable.
         name: &'static str,
         value: String,
     },
-    /// A home folder that is not known.
+    /// A leading `~` cannot be expanded.
     #[error(
         "{name} cannot be {value:?}: only a leading ~/ is expanded, to the current user's home folder. Use the full path."
     )]
     Home {
-        /// The setting.
+        /// The name of the flag or environment variable.
         name: &'static str,
         value: String,
     },
-    /// Encrypted connections were requested; going on without them would be worse than not starting.
+    /// Only one of the two TLS files is set. Falling back to plain text would be worse than not starting.
     #[error(
         "{given} is set, but {missing} is not. TLS requires both a certificate and its key, so set both or neither."
     )]
     HalfTls {
-        /// The setting that is there.
+        /// The name of the setting that is present.
         given: &'static str,
-        /// The one that is not.
         missing: &'static str,
     },
 }
@@ -226,11 +215,11 @@ pub fn data_file(lookup: &impl Fn(&str) -> Option<String>) -> Result<Option<Path
     given.map(path).transpose()
 }
 
-/// A path, where `~/` is the home folder: shells put it in only where a word begins, so not in `--data=~/jobs`, and services
-/// and containers never.
+/// Parses a path, and expands `~/` to the home folder. Shells expand it only at the start of a word, so not in `--data=~/jobs`, and
+/// services and containers never do.
 ///
 /// # Errors
-/// It begins with the home folder of somebody else, or this account has none.
+/// The path starts with another user's home folder, or the current user has none.
 pub fn parse_path(
     name: &'static str,
     value: &str,
@@ -275,7 +264,7 @@ pub fn parse_number(name: &'static str, value: &str, (min, max): (u32, u32)) -> 
     number.ok_or_else(|| ConfigError::Number { name, min, max, value: redact(value).to_owned() })
 }
 
-/// How many connections may be served at the same time.
+/// Parses the maximum number of concurrent connections.
 ///
 /// # Errors
 /// Not a number from 1 to 1,000,000.
@@ -283,7 +272,7 @@ pub fn parse_connections_max(name: &'static str, value: &str) -> Result<usize, C
     Ok(parse_number(name, value, (1, 1_000_000))? as usize)
 }
 
-/// How many completed jobs are kept.
+/// Parses the maximum number of retained completed jobs.
 ///
 /// # Errors
 /// Not a number from 0 to 100,000,000.
@@ -291,7 +280,7 @@ pub fn parse_completed_max(name: &'static str, value: &str) -> Result<usize, Con
     Ok(parse_number(name, value, (0, 100_000_000))? as usize)
 }
 
-/// A port number, 0 = any free one.
+/// Parses a port number. 0 selects any free port.
 ///
 /// # Errors
 /// Not a number from 0 to 65535.
@@ -299,10 +288,10 @@ pub fn parse_port(name: &'static str, value: &str) -> Result<u16, ConfigError> {
     value.trim().parse().map_err(|_| ConfigError::Port { name, value: redact(value).to_owned() })
 }
 
-/// An IP address, or `localhost` for 127.0.0.1.
+/// Parses an IP address, or `localhost` as 127.0.0.1.
 ///
 /// # Errors
-/// Anything else: names are not looked up.
+/// The value is anything else. Host names are not resolved.
 pub fn parse_host(name: &'static str, value: &str) -> Result<IpAddr, ConfigError> {
     if value.trim().eq_ignore_ascii_case("localhost") {
         return Ok(IpAddr::V4(Ipv4Addr::LOCALHOST));
@@ -310,10 +299,10 @@ pub fn parse_host(name: &'static str, value: &str) -> Result<IpAddr, ConfigError
     value.trim().parse().map_err(|_| ConfigError::Host { name, value: redact(value).to_owned() })
 }
 
-/// Both files, or neither. A flag has won over its environment name before.
+/// Checks that both files or neither are set. The caller has already given flags precedence over environment variables.
 ///
 /// # Errors
-/// One without the other.
+/// Only one file is set.
 pub fn tls_files(cert: Option<NamedFile>, key: Option<NamedFile>) -> Result<Option<TlsFiles>, ConfigError> {
     let half = |given: NamedFile, missing| Err(ConfigError::HalfTls { given: given.setting, missing });
     let of_flags = |file: &NamedFile| file.setting.starts_with("--");
@@ -331,7 +320,7 @@ pub fn tls_files(cert: Option<NamedFile>, key: Option<NamedFile>) -> Result<Opti
     }
 }
 
-/// The folder where programs of this system keep their data, with our name in it. None when the account has no home.
+/// Returns the `onceover` folder in the platform's application data folder, or `None` if the user has no home folder.
 #[must_use]
 pub fn default_data_folder(lookup: impl Fn(&str) -> Option<String>) -> Option<PathBuf> {
     let absolute = |name: &str| lookup(name).map(PathBuf::from).filter(|path| path.is_absolute());
@@ -348,9 +337,8 @@ pub fn default_data_folder(lookup: impl Fn(&str) -> Option<String>) -> Option<Pa
 /// A file, and the setting that named it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NamedFile {
-    /// The flag or the environment's name.
+    /// The name of the flag or environment variable.
     pub setting: &'static str,
-    /// The file.
     pub path: PathBuf,
 }
 
@@ -360,23 +348,22 @@ impl std::fmt::Display for NamedFile {
     }
 }
 
-/// What TLS needs, in PEM form.
+/// The TLS certificate and key, in PEM format.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsFiles {
-    /// The certificate, followed by those that vouch for it.
+    /// The certificate, followed by its chain.
     pub cert: NamedFile,
-    /// Its private key.
+    /// The certificate's private key.
     pub key: NamedFile,
 }
 
-/// How webhooks are called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WebhookSettings {
-    /// Only addresses of the world are called.
+    /// Allows only public addresses.
     pub strict: bool,
-    /// How often a call is tried, at least once.
+    /// The maximum number of attempts per call. At least 1.
     pub tries: u32,
-    /// Pause before the second try; each further one is twice as long.
+    /// The delay before the second attempt. It doubles for each further attempt.
     pub retry_delay: Duration,
 }
 

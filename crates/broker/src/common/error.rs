@@ -9,13 +9,13 @@ use std::path::PathBuf;
 /// The broker could not be started.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// Another broker runs with the same file.
+    /// Another broker has the same database open.
     #[error("{0}")]
     DataInUse(StoreError),
-    /// The file cannot be used.
+    /// The database cannot be used.
     #[error("{0}")]
     Data(StoreError),
-    /// The file's rows contradict each other.
+    /// The database rows are inconsistent.
     #[error("{0}")]
     Rows(CoreFailure),
     /// The file that was to be restored is not a usable backup.
@@ -28,13 +28,11 @@ pub enum StartError {
         /// What to do, as a sentence.
         advice: String,
     },
-    /// No address to serve clients on.
     #[error(transparent)]
     Listen(#[from] ListenError),
-    /// No TLS with the files that were named.
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// The system gives no threads.
+    /// The operating system cannot start a thread.
     #[error("cannot start a thread: {0}. Close other programs and try again.")]
     System(std::io::Error),
 }
@@ -69,13 +67,13 @@ impl From<CoreFailure> for StartError {
     }
 }
 
-/// The core cannot go on with this file.
+/// A database error that the core cannot recover from.
 #[derive(Debug, thiserror::Error)]
 pub enum CoreFailure {
-    /// The file cannot be read or written.
+    /// The database cannot be read or written.
     #[error("{0}")]
     Store(StoreError),
-    /// Its rows contradict each other.
+    /// The database rows are inconsistent.
     #[error(
         "cannot use the database: {message}. Restore a backup with `{program} restore FILE`, or start with empty \
          queues with `{program} reset`. Both commands keep the old file.",
@@ -87,65 +85,62 @@ pub enum CoreFailure {
     },
 }
 
-/// No clients can be served on an address.
+/// The broker cannot listen on an address.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ListenError {
-    /// Another program has it.
+    /// Another program is using the port.
     #[error(
         "port {port} on {ip} is in use by another program, so clients cannot connect to this broker. Stop that \
          program, or choose another port{free}.", port = .addr.port(), ip = .addr.ip(),
         free = .free.map(|port| format!(" ({port} is free)")).unwrap_or_default()
     )]
     InUse {
-        /// The address.
         addr: SocketAddr,
-        /// A port of the same host that was free a moment ago.
+        /// A port on the same host that was free when checked.
         free: Option<u16>,
     },
-    /// Other machines could connect, and anybody could do anything.
+    /// Remote clients would have full access without authentication.
     #[error(
         "{addr} is reachable from other machines, but no token is set, so anyone could add and read jobs. Set \
          AUTH_TOKENS, or listen on 127.0.0.1."
     )]
     NeedsToken {
-        /// The address.
+        /// The requested address.
         addr: SocketAddr,
     },
-    /// Not allowed for this account.
+    /// The current user may not bind the address.
     #[error("cannot listen on {addr}: permission denied. Choose a port above 1023.")]
     Denied {
-        /// The address.
+        /// The requested address.
         addr: SocketAddr,
     },
-    /// The broker has ended, so nobody would answer.
+    /// The broker has stopped.
     #[error("cannot listen on {addr}: the broker has stopped. Restart it.")]
     Ended {
-        /// The address.
+        /// The requested address.
         addr: SocketAddr,
     },
-    /// Anything else.
+    /// Any other error.
     #[error("cannot listen on {addr}: {cause}. Choose another address.")]
     System {
-        /// The address.
         addr: SocketAddr,
-        /// What the system says.
+        /// The operating system's error message.
         cause: String,
     },
 }
 
-/// The tokens stay as they are.
+/// The tokens could not be replaced, and are unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokensError {
-    /// One of them cannot be used.
     #[error(transparent)]
     Token(#[from] TokenError),
-    /// Other machines could connect, and anybody could do anything.
+    /// Remote clients would have full access without authentication.
     #[error(
         "cannot remove the last token while the broker listens on {addr}, which is reachable from other machines. \
          Listen on 127.0.0.1 first."
     )]
     StillOpen {
-        /// The address.
+        /// The current listen address.
         addr: SocketAddr,
     },
 }
@@ -180,23 +175,23 @@ impl From<StoreError> for DataError {
     }
 }
 
-/// An action or a question that got no answer from the core.
+/// Why a command or query got no result from the core.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BrokerDown {
     #[error("the broker was stopped")]
     Stopped,
-    /// It ended by a fault.
+    /// The broker stopped because of an error.
     #[error("{message} {remedy}")]
     Failed {
         /// What happened.
         message: String,
-        /// What to do.
+        /// What the user should do.
         remedy: String,
     },
-    /// The file could not be written, so the action did not happen, or read, so the answer is not known.
+    /// A write failed, so the action had no effect, or a read failed, so the result is unknown.
     #[error("Storage error: {message}")]
     Storage {
-        /// What the store says.
+        /// The store's error message.
         message: String,
     },
     /// The `drop-response` fault was injected: the add was applied, and the client's connection must be closed.
@@ -221,48 +216,45 @@ pub enum TestingError {
     Down(#[from] BrokerDown),
 }
 
-/// TLS cannot be offered with these files.
+/// The TLS certificate or key cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TlsError {
-    /// It is not there, or this account may not read it.
+    /// The file does not exist, or the current user may not read it.
     #[error("cannot read {file}: {cause}. TLS requires this file.")]
     Unreadable {
         file: NamedFile,
-        /// What the system says.
+        /// The operating system's error message.
         cause: String,
     },
-    /// It holds something else.
+    /// The file does not contain the expected PEM block.
     #[error("{file} contains no {what} in PEM format. {found}")]
     NotPem {
         file: NamedFile,
-        /// What was expected in it.
+        /// The kind of block that was expected.
         what: &'static str,
-        /// What is there, and what should be.
+        /// Explains what the file contains instead, and what it should contain.
         found: String,
     },
-    /// Nobody is there to type the key's password.
+    /// The key is encrypted, and the broker cannot prompt for its password.
     #[error(
         "the key in {file} is password-protected. Save a copy without the password: openssl pkey -in KEY -out NEW-KEY."
     )]
     Encrypted { file: NamedFile },
-    /// Both are fine, but not together.
+    /// Both files are valid, but the key does not match the certificate.
     #[error(
         "the key in {key} does not match the certificate in {cert}. Use the key that the certificate was issued for."
     )]
     Mismatch {
         /// The certificate's file.
         cert: NamedFile,
-        /// The key's file.
         key: NamedFile,
     },
-    /// PEM of a kind that cannot be used.
+    /// The certificate or key is in PEM format, but is invalid or unsupported.
     #[error("cannot use the certificate in {cert} with the key in {key}: {cause}.")]
     Unusable {
-        /// The certificate's file.
         cert: NamedFile,
-        /// The key's file.
         key: NamedFile,
-        /// What is wrong.
+        /// The reason, without final punctuation.
         cause: String,
     },
 }

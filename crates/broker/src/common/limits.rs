@@ -1,154 +1,148 @@
-//! Every bound of the running broker, with its reason. The engine's own bounds are in the engine.
+//! The broker's limits, with their reasons. The engine defines its own.
 
 use onceover_engine::time::Millis;
 use std::time::Duration;
 
-/// Commands taken into one turn, so that a flood holds back nobody's replies for long: whoever comes in the middle of a turn
-/// waits for the rest of it and for the next one, some milliseconds each.
+/// Commands per turn, so that a flood cannot delay other responses for long. A request that arrives during a turn waits for the rest of
+/// that turn and for the next one, a few milliseconds each.
 pub const TURN_COMMANDS_MAX: usize = 1_024;
-/// The same while there is an interactive client (see [`INTERACTIVE_COMMANDS_MAX`]): a third of a millisecond.
+/// Commands per turn while there is an interactive client (see [`INTERACTIVE_COMMANDS_MAX`]). About a third of a millisecond.
 pub const SHORT_TURN_COMMANDS_MAX: usize = 100;
-/// A message of so few commands goes before longer ones of others.
+/// A message with at most this many commands has priority over other clients' larger messages.
 pub const INTERACTIVE_COMMANDS_MAX: usize = 16;
-/// If it has so few bytes, too.
+/// The maximum size of a message that has this priority.
 pub const INTERACTIVE_BYTES_MAX: usize = 64 * 1024;
 /// Turns stay short for this long after the last request of an interactive client.
 pub const INTERACTIVE_LATELY: Duration = Duration::from_millis(100);
 /// An interactive client that sent a request within this time gets as much time after a turn with bulk work as that turn took.
 pub const INTERACTIVE_JUST_NOW: Duration = Duration::from_millis(20);
-/// A turn shorter than this is not followed by a pause: nobody notices it, and to sleep after each would cost more.
+/// No pause follows a turn shorter than this. Clients do not notice such a turn, and sleeping after each would cost more.
 pub const REST_AFTER: Duration = Duration::from_micros(100);
-/// Bytes of frames taken into one turn, for the same reason.
+/// Frame bytes per turn, so that a flood cannot delay other responses for long.
 pub const TURN_BYTES_MAX: usize = 1024 * 1024;
-/// The same while there is an interactive client.
+/// Frame bytes per turn while there is an interactive client.
 pub const SHORT_TURN_BYTES_MAX: usize = 128 * 1024;
-/// The end of a connection counts as so many commands: it may have to put back as many requests as it may have parked.
+/// A disconnect counts as this many commands, because it may have to undo every request that the connection has parked.
 pub const HANG_UP_COMMANDS: usize = 128;
-/// Jobs that a chunk of a command over many jobs concerns while there is an interactive client; otherwise it may be the
-/// engine's [`CHUNK_JOBS_MAX`](onceover_engine::model::limits::CHUNK_JOBS_MAX).
+/// Jobs per chunk of a bulk command while there is an interactive client. Otherwise, the limit is the engine's
+/// [`CHUNK_JOBS_MAX`](onceover_engine::model::limits::CHUNK_JOBS_MAX).
 pub const SHORT_CHUNK_JOBS_MAX: usize = 100;
-/// Jobs that the commands over many of them have changed in a turn, after which it ends as well: a short command may mean a
-/// thousand jobs.
+/// A turn also ends once its bulk commands have changed this many jobs, because one short command can affect a thousand.
 pub const TURN_JOBS_MAX: usize = 2_000;
-/// Bytes of answers after which a turn ends and leaves the rest of its commands to the next one. Questions are short and
-/// answers are not, so the bounds of what comes in do not bound this. A job without data counts 1 KiB.
+/// A turn ends once its responses reach this size, and leaves its remaining commands to the next turn. Short queries can have large
+/// responses, so the input limits are not enough. A job without data counts as 1 KiB.
 pub const TURN_ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// How long a command waits while another program writes to the file: less than the ten seconds after which the first clients
-/// give up.
+/// How long a command waits while another program writes to the database. Less than 10s, the shortest client timeout.
 pub const FILE_WAIT: Duration = Duration::from_secs(5);
-/// Bytes of frames that wait for the core; beyond it connections are not read any more (TCP backpressure).
+/// Frame bytes waiting for the core. Above this, the broker stops reading from connections (TCP backpressure).
 pub const INBOX_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Bytes of large frames (see [`LARGE_FRAME_BYTES`]) that wait for the core. Apart from the others, so that short ones never
-/// wait for the room that a long one needs.
+/// Bytes of large frames (see [`LARGE_FRAME_BYTES`]) waiting for the core. A separate budget, so that small frames never wait for space
+/// that a large one needs.
 pub const INBOX_LARGE_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// A frame longer than this is decoded away from the threads that serve all connections, one at a time: up to here the
-/// dearest one takes some milliseconds.
+/// Larger frames are decoded one at a time, off the network threads. Up to this size, decoding takes a few milliseconds at worst.
 pub const LARGE_FRAME_BYTES: usize = 64 * 1024;
-/// So is a batch of more jobs than this, however short: a job may take one byte.
+/// A batch with more jobs is also decoded off the network threads, whatever its size, because a job can be a single byte.
 pub const SHORT_BATCH_JOBS_MAX: usize = 1_000;
-/// Bytes of unfinished large frames of all connections together.
+/// Bytes of partially received large frames, across all connections.
 pub const UNFINISHED_BYTES_MAX: usize = 256 * 1024 * 1024;
-/// How they are counted: a frame grows by so much at a time.
+/// The increment in which a partially received frame reserves space.
 pub const UNFINISHED_STEP_BYTES: usize = 1024 * 1024;
-/// How long a large frame may take to arrive when others need its room; the largest one takes half a second on a fast network,
-/// a tenth of it on a machine of its own.
+/// How long a large frame may take to arrive while others need its space. The largest frame takes 500ms on a fast network, and a tenth of
+/// that on the same machine.
 pub const UNFINISHED_PATIENCE: Duration = Duration::from_secs(2);
-/// Bytes that one connection reads of a large frame before others have their turn.
+/// Bytes of a large frame that a connection reads before it yields to others.
 pub const READ_ON_BYTES: usize = 512 * 1024;
-/// Bytes of frames that go to the core as one message, after which it ends, for the same reason as their number.
+/// A message to the core ends once its frames exceed this size, so that a turn can stop near its limit.
 pub const MESSAGE_BYTES_MAX: usize = 256 * 1024;
-/// Frames that go to the core as one message, so that a turn can stop near its bound.
+/// Frames per message to the core, so that a turn can stop near its limit.
 pub const MESSAGE_FRAMES_MAX: usize = 256;
-/// Bytes of replies that wait for a client; beyond it the connection is closed.
+/// Bytes of unsent responses per client. Above this, the connection is closed.
 pub const UNSENT_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Bytes of replies that wait for all clients together; beyond it those with the most are closed. A payload that is also in
-/// a queue or in two replies is counted each time and held once.
+/// Bytes of unsent responses across all clients. Above this, the connections with the most are closed. A payload that is shared with a
+/// queue or another response is counted each time, but stored once.
 pub const UNSENT_TOTAL_BYTES_MAX: usize = 256 * 1024 * 1024;
-/// Bytes of events that wait for a subscriber; beyond it the subscription ends. Some 120,000 events without data: more
-/// than a burst of adds makes, and far less than what replies may take.
+/// Bytes of unsent events per subscriber. Above this, the subscription ends. About 120,000 events without data: more than a burst of adds
+/// produces, and far less than the limit for responses.
 pub const UNSENT_EVENT_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Commands of one connection in progress, parked ones included; those behind wait unread. As many as one turn takes, so
-/// that a single client can fill it; bunqueue's 50 makes everything behind 50 parked pulls wait.
+/// In-flight commands per connection, including parked ones. Further commands stay unread. Large enough for a single client to fill a turn.
+/// With bunqueue's limit of 50, 50 parked pulls block everything behind them.
 pub const IN_PROGRESS_MAX: usize = 4 * TURN_COMMANDS_MAX;
-/// Bytes of request ids that a connection may have in progress, for the same reason: a client chooses their length.
+/// Bytes of in-flight request IDs per connection. Limited separately, because the client chooses their length.
 pub const IN_PROGRESS_ID_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Connections served at the same time when nothing else is said, as far as the system's limit of open files allows.
+/// The default limit on concurrent connections, if the system's open file limit allows it.
 pub const CONNECTIONS_MAX: usize = 10_000;
-/// Open files that are not clients: the data, the listeners, the runtime, look-ups of programs, a few connections of the HTTP
-/// interface.
+/// File descriptors not available to clients: for the database, listeners, runtime, process lookups and a few HTTP connections.
 pub const FILES_RESERVED: usize = 64;
-/// Connections of the HTTP interface, event streams and WebSockets among them.
+/// Concurrent HTTP connections, including event streams and WebSockets.
 pub const HTTP_CONNECTIONS_MAX: usize = 2_500;
-/// How many of them are possible in any case.
+/// HTTP connections that are allowed even if the open file limit is low.
 pub const HTTP_CONNECTIONS_LEAST: usize = FILES_RESERVED / 2;
-/// Connections that are told at the same time that there are too many; others are closed without a word.
+/// Connections over the limit that can be sent an error at the same time. Further ones are closed without a response.
 pub const TURNED_AWAY_MAX: usize = 32;
-/// Connections the system may hold for us until they are accepted.
+/// The listen backlog: connections that the operating system queues until they are accepted.
 pub const BACKLOG_MAX: u32 = 1_024;
-/// Connections accepted before the next pause: at most 16,000 a second, and the last of a full backlog waits some tenth of a
-/// second.
+/// Connections accepted between two pauses. Allows at most 16,000 per second, so the last in a full backlog waits about 100ms.
 pub const ACCEPTS_AT_ONCE_MAX: usize = 16;
-/// The least that the runtime's clock can wait.
+/// The shortest sleep that the runtime's timer supports.
 pub const ACCEPT_PAUSE: Duration = Duration::from_millis(1);
-/// Silence in the middle of a frame after which the connection is closed; an idle connection may stay for ever.
+/// A connection is closed after this much silence in the middle of a frame. Idle connections never time out.
 pub const PARTIAL_FRAME_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a client's TLS handshake may take.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long the last answer of a connection that we close may take to leave, and how long its rest is read away.
+/// When the broker closes a connection, the time allowed for sending the last response, and again for draining its input.
 pub const LAST_WORDS_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long after its end a connection's jobs are released. Long enough that a worker which is killed together with the
-/// broker leaves its jobs active in the file, so that the restart counts the attempt; too short for anyone to wait for.
+/// The delay between a disconnect and the release of the connection's jobs. If a worker is killed together with the broker, its jobs stay
+/// active in the database, so the restart counts the attempt. The delay is too short for clients to notice.
 pub const RELEASE_AFTER: Duration = Duration::from_millis(20);
-/// Free bytes offered to each read of a socket.
+/// Buffer space offered to each socket read.
 pub const READ_BYTES: usize = 64 * 1024;
-/// Encoded bytes after which the write loop writes before it takes more replies.
+/// The write loop writes once this many bytes are encoded, before it takes more responses.
 pub const WRITE_BYTES: usize = 256 * 1024;
-/// Adds kept in the log of adds.
+/// Entries in the add log.
 pub const ACTIVITY_ENTRIES_MAX: usize = 50_000;
-/// Bytes of payloads and texts kept in the log of adds.
+/// Bytes of payloads and strings in the add log.
 pub const ACTIVITY_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Adds of the log that are there after a restart.
+/// Add log entries that survive a restart.
 pub const KEPT_ADDS_MAX: usize = 5_000;
-/// Bytes of text that they take in the data file.
+/// The serialized size of the add log entries that are saved in the database.
 pub const KEPT_ADDS_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Bytes kept of one payload in the log of adds.
+/// The add log truncates payloads to this size.
 pub const ACTIVITY_PAYLOAD_BYTES_MAX: usize = 256 * 1024;
 /// The largest payload of an existing job that is logged with a duplicate. It counts toward `ACTIVITY_BYTES_MAX`.
 pub const LOGGED_OWNER_DATA_BYTES_MAX: usize = 16 * 1024;
-/// Minutes of a queue that are counted, two weeks of them as in 2.9.5.
+/// Per-minute counts kept for each queue: two weeks, as in bunqueue 2.9.5.
 pub const MINUTES_MAX: usize = 20_160;
-/// Queues whose minutes are counted; others have totals only.
+/// Queues with per-minute counts. Others have only totals.
 pub const MINUTES_QUEUES_MAX: usize = 10_000;
-/// Minutes of all queues together, 16 bytes each; the oldest go.
+/// Per-minute counts across all queues, 16 bytes each. The oldest are dropped.
 pub const MINUTES_TOGETHER_MAX: usize = 500_000;
-/// Queues with a curve of their last minute, 500 bytes each.
+/// Queues with a chart of the last minute, 500 bytes each.
 pub const LAST_MINUTE_QUEUES_MAX: usize = 500;
-/// Happenings that wait for a watcher of everything; one that is further behind misses some.
+/// Items buffered for a subscriber to the event feed. A subscriber that falls further behind misses some.
 pub const NEWS_MAX: usize = 8_192;
-/// Calls of one webhook that wait, those that are under way included.
+/// Pending calls per webhook, including those in progress.
 pub const WEBHOOK_CALLS_MAX: usize = 1_000;
-/// Bytes of payloads that wait with them.
+/// Bytes of pending payloads per webhook.
 pub const WEBHOOK_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Calls of one webhook at the same time.
+/// Concurrent calls per webhook.
 pub const WEBHOOK_SLOTS: usize = 4;
-/// How long a call may take, from the look-up of the name to the answer.
+/// The timeout of one attempt, from DNS lookup to response.
 pub const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
-/// Longest pause that a receiver can ask for before the next try; other calls wait for it.
+/// The longest retry delay that an endpoint can request. Limited because other calls wait during the delay.
 pub const WEBHOOK_WAIT_MAX: Duration = Duration::from_secs(60);
-/// Protocol problems kept for the app.
+/// Protocol problems kept for the UI.
 pub const PROBLEMS_MAX: usize = 200;
-/// Of them, problems of one program, or of one address while its program is not known; so a noisy one leaves room for the
-/// others.
+/// Protocol problems kept per process, or per address if the process is unknown, so that a noisy client cannot evict all others.
 pub const PROBLEMS_OF_ONE_MAX: usize = 50;
-/// Bytes kept of a frame that made a problem.
+/// Bytes kept of a frame that caused a problem.
 pub const PROBLEM_FRAME_BYTES_MAX: usize = 256;
-/// Bytes kept of a text that a client sent and that is only shown: a command's name, an error.
+/// Bytes kept of client-supplied text that is only displayed, such as a command name or an error.
 pub const SHOWN_TEXT_BYTES_MAX: usize = 1_024;
-/// Least time between two hints to the app.
+/// The minimum interval between change hints to the UI.
 pub const HINT_EVERY: Duration = Duration::from_millis(100);
-/// Time until a hint goes out when nothing but counters of connections has changed.
+/// The delay of a change hint if only connection counters have changed.
 pub const QUIET_HINT_AFTER: Duration = Duration::from_secs(1);
-/// How long a stop waits for connections to write their last replies.
+/// How long shutdown waits for connections to write their last responses.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The longest single clock step of an ephemeral broker.

@@ -1,13 +1,13 @@
-//! This machine's two addresses for itself: `localhost` means `::1` first on many systems, 127.0.0.1 on others.
+//! The two loopback addresses. `localhost` resolves to `::1` first on many systems, and to 127.0.0.1 on others.
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
-/// More than it takes to reach a program on this machine.
+/// Ample time for a local connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The same port of `::1`, for whoever has it of 127.0.0.1. None where it cannot be had, as on a machine without IPv6.
+/// If `addr` is on 127.0.0.1, binds the same port on `::1`. Returns `None` if that fails, for example without IPv6.
 pub fn bind_beside<T>(addr: SocketAddr, bind: impl FnOnce(SocketAddr) -> io::Result<T>) -> Option<T> {
     if addr.ip() != Ipv4Addr::LOCALHOST {
         return None;
@@ -26,16 +26,16 @@ pub fn bind_beside<T>(addr: SocketAddr, bind: impl FnOnce(SocketAddr) -> io::Res
     bound.ok()
 }
 
-/// On macOS a port of 127.0.0.1 can be had although another program serves it on all addresses, and its clients would then
-/// reach us without a word.
+/// Checks that no other program serves the address. macOS allows binding a port on 127.0.0.1 even if another program listens on all
+/// addresses, and that program's clients would then silently reach this broker.
 ///
 /// # Errors
-/// Somebody answers there.
+/// On macOS, another program accepts connections at `addr`.
 pub fn expect_free(addr: SocketAddr) -> io::Result<()> {
     if cfg!(target_os = "macos") && is_served(addr) { Err(io::ErrorKind::AddrInUse.into()) } else { Ok(()) }
 }
 
-/// Whether a program on this machine takes connections there.
+/// Returns whether a local program accepts connections at `addr`.
 fn is_served(addr: SocketAddr) -> bool {
     addr.port() != 0 && addr.ip().is_loopback() && TcpStream::connect_timeout(&addr, CONNECT_TIMEOUT).is_ok()
 }

@@ -1,4 +1,4 @@
-//! Whether somebody serves a port.
+//! Tests of detecting a port that is in use.
 
 use super::*;
 use tokio::net::TcpSocket;

@@ -1,4 +1,4 @@
-//! What all parts of the broker use.
+//! Types and utilities shared by all parts of the broker.
 
 pub(crate) mod access;
 pub mod client;

@@ -1,9 +1,8 @@
-//! How many connections the system's limit of open files allows.
+//! Derives connection limits from the system's open file limit.
 
 use crate::common::limits::{FILES_RESERVED, HTTP_CONNECTIONS_LEAST, HTTP_CONNECTIONS_MAX};
 
-/// At most `wanted` connections. Raises the limit of this process as far as the system lets it; what is still missing
-/// is logged.
+/// Returns the connection limit, at most `wanted`. Raises the process's open file limit if necessary, and logs any shortfall.
 #[must_use]
 pub fn connections_max(wanted: usize) -> usize {
     let Some(files_max) = files_max(wanted + FILES_RESERVED) else { return wanted };
@@ -16,7 +15,7 @@ pub fn connections_max(wanted: usize) -> usize {
     wanted.min(possible)
 }
 
-/// How many connections the HTTP interface may have beside so many clients.
+/// Returns the HTTP connection limit that remains after reserving files for `clients_max` clients.
 #[must_use]
 pub fn http_connections_max(clients_max: usize) -> usize {
     let taken = clients_max + FILES_RESERVED;
@@ -24,8 +23,7 @@ pub fn http_connections_max(clients_max: usize) -> usize {
     files_max.saturating_sub(taken).clamp(HTTP_CONNECTIONS_LEAST, HTTP_CONNECTIONS_MAX)
 }
 
-/// How many files this process may have open, after raising its limit towards `wanted`; none = the system sets no
-/// limit.
+/// Raises the process's open file limit toward `wanted` and returns it. `None` means unlimited.
 #[cfg(unix)]
 fn files_max(wanted: usize) -> Option<usize> {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -41,7 +39,7 @@ fn files_max(wanted: usize) -> Option<usize> {
     }
 }
 
-/// Elsewhere sockets do not count as files.
+/// Returns `None`, because sockets do not count as files on this platform.
 #[cfg(not(unix))]
 fn files_max(_wanted: usize) -> Option<usize> {
     None

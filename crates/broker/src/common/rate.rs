@@ -1,26 +1,25 @@
-//! A moving rate per second, for metrics in the app.
+//! A moving average per second, for metrics in the UI.
 
 use onceover_engine::time::Timestamp;
 
-/// Seconds that a rate looks back.
 pub const RATE_SECONDS: usize = 5;
 
-/// How much happened per second, over the last `RATE_SECONDS` full seconds.
+/// Events per second, averaged over the last `RATE_SECONDS` full seconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rate {
     second: i64,
-    /// What happened in `second` and in the full seconds before it, by second modulo the length.
+    /// A ring buffer of the counts for `second` and the full seconds before it, indexed by second modulo its length.
     counts: [u64; RATE_SECONDS + 1],
 }
 
 impl Rate {
-    /// Counts `n` happenings at `now`.
+    /// Counts `n` events at `now`.
     pub fn add(&mut self, now: Timestamp, n: u64) {
         self.advance(now);
         self.counts[slot(self.second)] += n;
     }
 
-    /// Happenings per second; the second that is still running does not count.
+    /// Returns the rate, excluding the current second.
     #[must_use]
     pub fn per_second(&self, now: Timestamp) -> f64 {
         let mut copy = *self;
@@ -29,7 +28,7 @@ impl Rate {
         full as f64 / RATE_SECONDS as f64
     }
 
-    /// Whether it will be another one though nothing happens.
+    /// Returns whether the rate will change even without new events.
     #[must_use]
     pub fn is_moving(&self, now: Timestamp) -> bool {
         let mut copy = *self;

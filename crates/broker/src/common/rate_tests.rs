@@ -1,4 +1,4 @@
-//! Moving rates.
+//! Tests of the moving average.
 
 use super::*;
 

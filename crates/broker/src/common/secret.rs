@@ -7,7 +7,7 @@ pub fn random_hex<const N: usize>() -> std::io::Result<String> {
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
-/// Whether `guess` is `secret`. The time depends on the lengths only.
+/// Compares `guess` with `secret`, in a time that depends only on their lengths.
 #[must_use]
 pub fn same_secret(secret: &[u8], guess: &[u8]) -> bool {
     let longest = secret.len().max(guess.len());

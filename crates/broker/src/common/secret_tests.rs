@@ -1,4 +1,4 @@
-//! Comparing secrets.
+//! Tests of secret comparison.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The core's part in alarms: it calls webhooks, and keeps which causes are muted. `onceover-inspect` finds them.
+//! Calls webhooks for alerts, and stores which causes are muted. `onceover-inspect` detects the alerts.
 
 use super::Core;
 use crate::core::message::AlarmMessage;
@@ -6,7 +6,7 @@ use onceover_engine::time::Timestamp;
 use onceover_store::{Record, Storage};
 
 impl<S: Storage> Core<S> {
-    /// Between two commits.
+    /// Handles alert messages. Must be called between two commits.
     pub(super) fn see_to_alarms(&mut self, now: Timestamp, messages: Vec<AlarmMessage>) {
         for message in messages {
             match message {
@@ -14,7 +14,7 @@ impl<S: Storage> Core<S> {
                     self.publisher.courier.iter().for_each(|courier| courier.raise(now, &alarm))
                 }
                 AlarmMessage::Mute { cause, muted, answer } => {
-                    // Whoever asked may have gone.
+                    // The caller may have stopped waiting.
                     let _ = answer.send(self.storage.record(Record::Muted { cause, muted }));
                 }
             }

@@ -1,7 +1,7 @@
-//! A large batch of adds, taken in chunks so that others have their turns in between.
+//! Applies a large batch of adds in chunks, so that other clients are served in between.
 //!
-//! Allowed because a batch is admitted one by one and what came before a refusal stays (docs/protocol.md, "Adding jobs").
-//! Its answer is one: the ids of all chunks, or the first refusal, after which the rest is not tried.
+//! This is allowed because a batch's adds are applied one by one, and those before a rejection are kept (docs/protocol.md, "Adding jobs").
+//! A batch gets one response: the IDs from all chunks, or the first rejection, after which the rest is skipped.
 
 use crate::core::size::Size;
 use onceover_engine::Engine;
@@ -17,21 +17,20 @@ use std::sync::Arc;
 
 /// A chunk of a batch.
 pub struct Chunk {
-    /// In order.
     pub adds: VecDeque<Add>,
-    /// Adds of the batch in front of them.
+    /// The number of adds that precede this chunk in the batch.
     pub before: u32,
-    /// Adds of the whole batch.
+    /// The number of adds in the whole batch.
     pub of: u32,
     /// No other chunk follows.
     pub last: bool,
-    /// The rule that gave them keys, if their queue has one.
+    /// The rule that assigned the adds' keys, if their queue has one.
     pub rule: Option<Arc<DeduplicationRule>>,
 }
 
 impl Chunk {
-    /// All of a batch, to be cut as turns have room. A batch with dependencies is none: they are checked before anything of it
-    /// is stored, and may name each other.
+    /// Wraps a whole batch, to be split as turns have room. Returns the adds as an error if any has dependencies, because those are checked
+    /// before anything is stored and may refer to other jobs in the batch.
     pub fn all(adds: Vec<Add>) -> Result<Chunk, Vec<Add>> {
         let depends = |add: &Add| add.spec.rare.as_ref().is_some_and(|rare| !rare.depends_on.is_empty());
         if adds.iter().any(depends) {
@@ -41,7 +40,7 @@ impl Chunk {
         Ok(Chunk { adds: adds.into(), before: 0, of, last: true, rule: None })
     }
 
-    /// Takes the first adds, as many as `most` covers but at least one; none when that would be all.
+    /// Splits off the first adds that fit in `most`, but at least one. Returns `None` if that would be all of them.
     pub fn cut(&mut self, most: Size) -> Option<Chunk> {
         let size = |add: &Add| Size { commands: 1, bytes: add.data.as_ref().map_or(0, |data| data.len()) };
         let fitting = most.fitting(self.adds.iter().map(size)).max(1);
@@ -55,13 +54,13 @@ impl Chunk {
     }
 }
 
-/// The engine knows of a chunk only; the log counts in the batch as its client sent it.
+/// Converts the positions in add records from the chunk, which is all that the engine sees, to the batch that the client sent.
 pub fn count_in_whole(effects: &mut Effects, origin: Origin, (before, of): (u32, u32)) {
     let own = effects.adds.iter_mut().filter(|record| record.origin == origin);
     own.filter_map(|record| record.bulk.as_mut()).for_each(|(at, size)| (*at, *size) = (*at + before, of));
 }
 
-/// Batches of which chunks are still to come.
+/// Batches that have chunks outstanding.
 #[derive(Default)]
 pub struct Batches {
     begun: HashMap<(ConnId, u64), Begun>,
@@ -73,7 +72,7 @@ enum Begun {
 }
 
 impl Batches {
-    /// Has the engine admit a chunk. The outputs get the answer to the whole batch once it is known.
+    /// Passes a chunk to the engine. Adds the batch's response to the outputs once it is known.
     pub fn take(
         &mut self,
         now: Timestamp,
@@ -95,8 +94,7 @@ impl Batches {
         }
     }
 
-    /// A chunk that is refused without having been tried; the rest is not tried either. Whether that is the answer to the
-    /// batch, and not known already.
+    /// Rejects a chunk, and the rest of its batch, without applying it. Returns true if the batch still needs its error response.
     pub fn refuse(&mut self, conn: ConnId, request: u64, part: &Chunk) -> bool {
         let is_answer = self.goes_on(conn, request, part.last);
         if is_answer && part.last {
@@ -107,7 +105,7 @@ impl Batches {
         is_answer
     }
 
-    /// Whether the next chunk of a batch should still be tried.
+    /// Returns whether the next chunk of a batch should be applied.
     fn goes_on(&mut self, conn: ConnId, request: u64, last: bool) -> bool {
         let refused = matches!(self.begun.get(&(conn, request)), Some(Begun::Refused));
         if refused && last {
@@ -116,13 +114,13 @@ impl Batches {
         !refused
     }
 
-    /// Takes the answer to a chunk out of `outputs`, and puts the answer to the whole there once it is known.
+    /// Removes a chunk's response from `outputs`, and replaces it with the batch's response once that is known.
     fn answered(&mut self, conn: ConnId, request: u64, last: bool, outputs: &mut Vec<Output>) {
         let origin = Origin::Client { conn, request };
         let is_answer = |output: &Output| matches!(output, Output::Reply { to, .. } if *to == origin);
         let Some(at) = outputs.iter().rposition(is_answer) else { return };
         let Output::Reply { reply: Reply::AddedBulk(added), .. } = &mut outputs[at] else {
-            // A refusal is the answer.
+            // A rejection is the response to the whole batch.
             let before = if last {
                 self.begun.remove(&(conn, request))
             } else {
@@ -145,12 +143,10 @@ impl Batches {
         }
     }
 
-    /// The connection is gone.
     pub fn forget(&mut self, conn: ConnId) {
         self.begun.retain(|(of, _), _| *of != conn);
     }
 
-    /// All connections are gone.
     pub fn clear(&mut self) {
         self.begun.clear();
     }

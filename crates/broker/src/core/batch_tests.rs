@@ -1,4 +1,4 @@
-//! A batch in chunks is answered as a whole.
+//! Tests that a chunked batch gets a single response.
 
 use super::*;
 use onceover_engine::api::rejection::Rejection;
@@ -49,7 +49,7 @@ fn added(ids: &[&str]) -> Reply {
     Reply::AddedBulk(ids.iter().map(one).collect())
 }
 
-/// The answer to the batch, if there is one now.
+/// Processes a chunk's reply, and returns the batch's response if it is now known.
 fn after(batches: &mut Batches, reply: Reply, last: bool) -> Option<String> {
     let mut outputs = answer(reply);
     batches.answered(CONN, 7, last, &mut outputs);

@@ -1,9 +1,8 @@
-//! While another program writes to the file.
+//! Keeps the core running while another program holds the database's write lock.
 //!
-//! A turn takes the file before it changes anything. When it cannot, nothing has happened that would have to be taken back:
-//! what is in memory is what is stored, so questions are answered from it. What would change something waits, and is refused in
-//! the end; answers overtake it, changes of its connection do not. What is due waits as long as it takes. No connection is closed
-//! for it.
+//! A turn takes the lock before it changes anything, so there is nothing to undo if that fails. Memory still matches the database, and
+//! queries are answered from it. Writes wait, and are rejected after a timeout. Queries may overtake a waiting write, but later writes from
+//! the same connection may not. Timers wait indefinitely. No connection is closed.
 
 use super::Core;
 use crate::common::error::{BrokerDown, CoreFailure};
@@ -26,28 +25,27 @@ use std::time::Instant;
 
 /// [`FILE_WAIT`] in the engine's time.
 const PATIENCE: Millis = Millis(FILE_WAIT.as_millis() as i64);
-/// Longest pause between two tries to take the file; before, it is as long as the file has been waited for.
+/// The longest pause between attempts to take the lock. Below this, the pause equals the time waited so far.
 const PAUSE_MAX: Millis = Millis(50);
 
-/// What waits for the file.
+/// The messages that are waiting for the write lock.
 #[derive(Default)]
 pub(super) struct Busy {
-    /// Since when it cannot be had; none when it could the last time.
+    /// When the lock became unavailable. `None` if the last attempt succeeded.
     since: Option<Timestamp>,
-    /// When it is tried again by itself.
+    /// When to retry even without a new message.
     next_try: Timestamp,
-    /// Why it cannot be had.
+    /// The error of the last attempt.
     why: String,
-    /// How long that is worth waiting for.
+    /// How long a message waits before it is rejected. Zero unless the error is a lock conflict.
     patience: Millis,
-    /// Each with when it came, in that order.
+    /// Messages with their arrival times, oldest first.
     waiting: VecDeque<(Timestamp, Message)>,
-    /// Whose they are.
+    /// The connections that have a message in `waiting`.
     conns: FxHashSet<ConnId>,
 }
 
 impl Busy {
-    /// Whether something of this connection waits.
     pub(super) fn has(&self, conn: ConnId) -> bool {
         !self.conns.is_empty() && self.conns.contains(&conn)
     }
@@ -57,7 +55,7 @@ impl Busy {
         self.waiting.push_back((came, message));
     }
 
-    /// Everything, when some of it has waited long enough or may happen now.
+    /// Takes all waiting messages if writing is possible or the oldest has timed out.
     fn take(&mut self, now: Timestamp, may_write: bool) -> VecDeque<(Timestamp, Message)> {
         let is_over = |(came, _): &(Timestamp, Message)| now.since(*came) >= self.patience;
         if !may_write && !self.waiting.front().is_some_and(is_over) {
@@ -69,7 +67,7 @@ impl Busy {
 }
 
 impl<S: Storage> Core<S> {
-    /// The earliest moment at which a turn has something to do without a message.
+    /// Returns the earliest time at which a turn has work to do without a new message.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Timestamp> {
         let waits = (!self.busy.waiting.is_empty()).then(Timestamp::default);
@@ -77,18 +75,18 @@ impl<S: Storage> Core<S> {
         first.map(|at| if self.busy.since.is_some() { at.max(self.busy.next_try) } else { at })
     }
 
-    /// Whether something is to be done in chunks, and can be.
+    /// Returns whether chunked work is pending and the database is writable.
     #[must_use]
     pub fn has_chunked(&self) -> bool {
         self.engine.has_chunked() && self.busy.since.is_none()
     }
 
-    /// What waits for the file.
+    /// Returns the messages that are waiting for the write lock.
     pub fn waiting(&self) -> impl Iterator<Item = &Message> {
         self.busy.waiting.iter().map(|(_, message)| message)
     }
 
-    /// Whether the turn may change what is stored. The file is taken for whoever asks first.
+    /// Returns whether the turn may write. The first call in a turn tries to take the write lock.
     pub(super) fn may_write(&mut self, now: Timestamp, turn: &mut Turn) -> bool {
         if let Some(known) = turn.may_write {
             return known;
@@ -127,7 +125,7 @@ impl<S: Storage> Core<S> {
         })
     }
 
-    /// Writes what a start has changed. While another program writes to the file that is left to the first turns.
+    /// Commits the changes made during startup. If another program holds the write lock, leaves them to the first turns.
     pub(super) fn keep_restored(&mut self, durable: bool) -> Result<(), CoreFailure> {
         if !self.engine.has_changes() {
             return Ok(());
@@ -138,7 +136,7 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Does what is due, if the file can be had for it.
+    /// Runs due timers, if the write lock is available.
     pub(super) fn catch_up(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
         let is_due = self.next_deadline().is_some_and(|at| at.is_due(now)) || self.engine.has_changes();
         if !(is_due || self.busy.since.is_some()) || self.may_write(now, turn) {
@@ -149,7 +147,7 @@ impl<S: Storage> Core<S> {
         self.take_effects(turn, outbox, None);
     }
 
-    /// What has waited comes before what came later, as much of it as a turn takes.
+    /// Serves as many waiting messages as fit in a turn, ahead of newer ones.
     pub(super) fn serve_waiting(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
         let mut waiting = self.busy.take(now, turn.may_write == Some(true));
         let mut room = Size { commands: TURN_COMMANDS_MAX, bytes: TURN_BYTES_MAX };
@@ -165,7 +163,7 @@ impl<S: Storage> Core<S> {
         waiting.into_iter().for_each(|(came, message)| self.busy.wait(came, message));
     }
 
-    /// Applies a message that came at `came`, or lets it wait. What is left of it when the turn ends in the middle.
+    /// Applies a message that arrived at `came`, or makes it wait. Returns its remainder if the turn ends partway through it.
     pub(super) fn serve(
         &mut self,
         now: Timestamp,
@@ -185,7 +183,7 @@ impl<S: Storage> Core<S> {
             Message::Act { command, .. } | Message::Http { command, .. } => !command.leaves_rows(),
             Message::Disconnected(conn) => self.engine.has_delivered(*conn),
             Message::Stop => true,
-            // Of frames each is decided on by itself.
+            // Frames are checked individually.
             Message::Frames(_)
             | Message::Connected { .. }
             | Message::HungUp(_)
@@ -206,12 +204,12 @@ impl<S: Storage> Core<S> {
         self.apply(now, message, turn, outbox)
     }
 
-    /// Whether the message in hand has waited long enough.
+    /// Returns whether the current message has timed out waiting for the lock.
     pub(super) fn gives_up(&self, now: Timestamp, turn: &Turn) -> bool {
         turn.may_write == Some(false) && now.since(turn.came) >= self.busy.patience
     }
 
-    /// A message that needs the file and cannot have it.
+    /// Defers a message that needs the unavailable write lock, or gives up if it has timed out.
     fn put_off(&mut self, now: Timestamp, message: Message, turn: &mut Turn) {
         let is_http = matches!(message, Message::Http { .. });
         match message {
@@ -230,12 +228,12 @@ impl<S: Storage> Core<S> {
                 );
                 turn.end.stop = true;
             }
-            // The end of a connection cannot be refused.
+            // A disconnect cannot be rejected.
             message => self.busy.wait(turn.came, message),
         }
     }
 
-    /// A frame that has waited long enough: it did not happen.
+    /// Rejects a frame that has timed out, without applying it.
     pub(super) fn refuse(
         &mut self,
         now: Timestamp,

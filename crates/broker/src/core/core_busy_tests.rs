@@ -1,4 +1,4 @@
-//! Turns while another program writes to the file.
+//! Tests of turns while another program holds the write lock.
 
 use super::core_tests::{Bench, CONN, count, pull, push};
 use super::*;

@@ -1,4 +1,4 @@
-//! Turns over the simulated store, driven by hand: no thread, no socket, no clock.
+//! Tests that run turns directly on the simulated store, without threads, sockets or a clock.
 
 use super::*;
 use crate::common::client::Client;
@@ -16,7 +16,7 @@ use onceover_store::{CommitFailure, PIECE_BYTES, SimDisk, SimStore};
 
 pub(super) const CONN: ConnId = ConnId(1);
 
-/// A core with one client, turn by turn.
+/// A core with one client, driven one turn at a time.
 pub(super) struct Bench {
     pub(super) disk: SimDisk,
     pub(super) core: Core<SimStore>,
@@ -51,7 +51,7 @@ impl Bench {
         Message::Frames(Frames { conn: CONN, frames, bytes: 0, read_at: Instant::now(), last: false, permit: None })
     }
 
-    /// One turn with these commands, or as many as their payloads need; what the client gets.
+    /// Runs the commands in one turn, or in as many as their payloads need. Returns what the client receives.
     pub(super) fn ask(&mut self, commands: Vec<Command>) -> Vec<String> {
         let mut messages = vec![self.frames(commands.into_iter().map(CoreRequest::Engine).collect())];
         self.now += 1;
@@ -70,7 +70,7 @@ impl Bench {
         outs.iter().map(text).collect()
     }
 
-    /// The answer to a question of the app.
+    /// Runs a read-only query in its own turn.
     pub(super) fn view<T: Send + 'static>(&mut self, question: impl FnOnce(&CoreView<'_>) -> T + Send + 'static) -> T {
         let (answer, mut answered) = oneshot::channel();
         let view = move |core: &CoreView<'_>| assert!(answer.send(question(core)).is_ok());
@@ -89,7 +89,7 @@ impl Bench {
     }
 }
 
-/// Request number and what came of it.
+/// Formats an output as its request number and result.
 fn text(out: &Out) -> String {
     match out {
         Out::Reply { request, reply } => match reply {
@@ -350,7 +350,7 @@ fn lists_that_are_too_long_for_one_answer_are_refused_wherever_their_payloads_li
     assert!(bench.ask(vec![list(7)])[0].ends_with("7 jobs"));
 }
 
-/// A payload of three pieces.
+/// Returns an add whose payload is written in three pieces.
 fn push_long(id: &str) -> Command {
     let Command::Push { add, .. } = push(id) else { unreachable!("it is one") };
     Command::Push { add: Add { data: Some(vec![0; 2 * PIECE_BYTES + 1].into()), ..add }, replay_of: None }

@@ -19,8 +19,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 impl<S: Storage> Core<S> {
-    /// Applies frames in order. Returns those that did not fit into this turn. If some have to wait because
-    /// another program writes to the file, `self.busy` keeps all that are left.
+    /// Applies frames in order, and returns those that did not fit in this turn. If some have to wait for the write lock, all remaining
+    /// frames go to `self.busy` instead.
     pub(super) fn frames(
         &mut self,
         now: Timestamp,
@@ -29,11 +29,11 @@ impl<S: Storage> Core<S> {
         outbox: &mut Outbox,
     ) -> Option<Frames> {
         let Frames { conn, frames, bytes, read_at, last, permit } = frames;
-        // Frames that were on their way when a failed commit closed their connection: nobody reads the answers.
+        // Drop frames that were in flight when a failed commit closed their connection.
         let client = Arc::clone(&self.conns.get(conn)?.client);
         let mut tally = FrameTally::default();
         let (mut frames, mut staging, mut waiting) = (frames.into_iter(), None, Vec::new());
-        // Changes must not overtake earlier ones of the same connection that still wait for the file.
+        // Writes must not overtake earlier ones from the same connection that are waiting for the write lock.
         let is_behind = self.busy.has(conn);
         while !turn.is_over(outbox)
             && let Some(Frame { request, cmd, ask }) = frames.next()
@@ -46,7 +46,7 @@ impl<S: Storage> Core<S> {
                 }
                 continue;
             }
-            // A large payload is written in pieces, one a turn. Its frame waits until the last one.
+            // A large payload is written one piece per turn. Its frame waits for the last piece.
             if turn.stages(stage(&mut self.storage, &ask)) {
                 staging = Some(Frame { request, cmd, ask });
                 break;
@@ -74,7 +74,7 @@ impl<S: Storage> Core<S> {
         left
     }
 
-    /// Carries out one frame that has nothing to wait for.
+    /// Executes a frame that is ready to run.
     #[inline]
     fn ask(
         &mut self,
@@ -118,7 +118,7 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Logs a frame that was refused before it reached the engine. Returns the text of the answer.
+    /// Logs a frame that was rejected before it reached the engine. Returns the error message for the response.
     fn refused(
         &mut self,
         now: Timestamp,
@@ -141,8 +141,7 @@ impl<S: Storage> Core<S> {
         text.into()
     }
 
-    /// Has the engine carry out a command. While this turn does not hold the file's write lock, the engine leaves alone
-    /// what is due by the clock.
+    /// Runs a command in the engine. Unless this turn holds the write lock, the engine does not run due timers.
     pub(super) fn carry_out(&mut self, now: Timestamp, origin: Origin, command: Command, turn: &mut Turn) {
         match turn.may_write {
             Some(true) => self.engine.handle(now, origin, command, &mut turn.effects),

@@ -1,4 +1,4 @@
-//! What the core is given to do, and what a client's frame becomes on its way there.
+//! The messages that the core receives, including decoded client frames.
 
 use crate::common::access::Access;
 use crate::common::client::{Client, Problem};
@@ -20,52 +20,50 @@ use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
-/// A question that the core thread answers between two turns.
+/// A read-only query that the core runs between two turns.
 pub type View = Box<dyn FnOnce(&CoreView<'_>) + Send>;
 
-/// One thing for the core to do.
 pub enum Message {
-    /// A client connected; its replies go down `line`.
+    /// A client has connected.
     Connected {
         client: Arc<Client>,
-        /// How to answer.
+        /// The channel for the client's responses.
         line: ReplySender,
     },
     /// Frames of one connection, in order.
     Frames(Frames),
     /// The socket is closed. Its jobs are released later, by `Disconnected`.
     HungUp(ConnId),
-    /// A connection ended.
+    /// A connection has ended, and its jobs must be released.
     Disconnected(ConnId),
-    /// A client was turned away, or did something that its author should know of, outside of a frame.
+    /// A client was rejected, or caused a protocol problem outside a frame.
     Problem(Arc<Client>, Problem),
-    /// Something that the app shows has changed outside of the core: the programs of some clients were found, another address
-    /// or file is open, a setting is different.
+    /// Something that the UI shows has changed outside the core: a client's process, the listen address, the database or a setting.
     ChangedOutside,
-    /// An action of the app.
+    /// A command from the UI.
     Act {
         command: Box<Command>,
-        /// Where its answer goes, after the commit.
+        /// Receives the response after the commit.
         answer: oneshot::Sender<Answered>,
     },
-    /// A command that came over HTTP.
+    /// A command from the HTTP API.
     Http {
         command: Box<Command>,
-        /// Of a part of a batch: how many adds stand in front of it, and how many there are in all.
+        /// For a chunk of a batch, the number of preceding adds and the total number of adds.
         place: Option<(u32, u32)>,
-        /// Where its answer goes, after the commit.
+        /// Receives the response after the commit.
         answer: oneshot::Sender<Answered>,
     },
     /// An add that the HTTP API has rejected, for the add log.
     InvalidAdd(Box<InvalidAdd>),
-    /// The app forgets the log of adds.
+    /// Clear the add log.
     ClearLog,
     Alarm(Box<AlarmMessage>),
-    /// A question of the app.
+    /// A query from the UI.
     View(View),
-    /// Who may send requests has changed: clients that may not any more are to be closed.
+    /// The tokens have changed. Disconnect the clients that have lost access.
     AccessChanged(Arc<Access>),
-    /// Finish this turn, let go of the file, and go on with another core.
+    /// Finish this turn, close the database, and continue with another core.
     Switch(Box<Switch>),
     /// Finish this turn, then give a testing request exclusive access to the core.
     Control(Control),
@@ -83,79 +81,76 @@ pub struct InvalidAdd {
     pub answer: oneshot::Sender<Answered>,
 }
 
-/// The answer to a command of the app or of HTTP.
+/// The response to a command from the UI or the HTTP API.
 #[derive(Debug)]
 pub struct Answered {
-    /// The reply with its payloads, or why nothing happened.
+    /// The reply with its payloads loaded, or the error.
     pub reply: Result<Reply, BrokerDown>,
-    /// The revision that the command led to.
+    /// The revision after the command.
     pub revision: u64,
-    /// Number of its add in the log of adds.
+    /// The sequence number of the command's add in the add log.
     pub add_seq: Option<u64>,
-    /// What was decided about each add, for those who asked over HTTP.
+    /// The decision for each add. Only set for HTTP requests.
     pub decided: Vec<AddRecord>,
 }
 
-/// Opens what goes on, on the core's thread, once the data before is let go of. When that fails the broker ends.
+/// Opens the next core, on the core's thread, after the previous database is closed. An error stops the broker.
 pub type Opening = Box<dyn FnOnce() -> Result<AnyCore, CoreFailure> + Send>;
 
 /// Runs between two turns, at the broker's current time. An error stops the broker.
 pub type Control = Box<dyn FnOnce(&mut AnyCore, Timestamp, &mut Outbox) -> Result<(), CoreFailure> + Send>;
 
-/// Other data.
+/// A request to switch to another database.
 pub struct Switch {
-    /// What goes on.
     pub next: Opening,
-    /// Told once it has begun.
+    /// Notified once the new core is running.
     pub answer: oneshot::Sender<()>,
 }
 
 /// Frames that arrived together.
 pub struct Frames {
     pub conn: ConnId,
-    /// In order.
     pub frames: Vec<Frame>,
-    /// Their size on the wire or, where that is more, in memory, in bytes.
+    /// The size on the wire or in memory, whichever is larger.
     pub bytes: usize,
     /// When the read that completed them returned.
     pub read_at: Instant,
-    /// The stream cannot be followed any further: close once all of this is answered.
+    /// The stream cannot be parsed any further. Close the connection after these frames are answered.
     pub last: bool,
-    /// Their share of the inbox, given back when they are dropped.
+    /// The frames' share of the inbox, which is released when they are dropped.
     pub permit: Option<OwnedSemaphorePermit>,
 }
 
 /// One decoded frame.
 pub struct Frame {
-    /// Counts the connection's frames, from 0.
+    /// The frame's index within its connection, from 0.
     pub request: u64,
-    /// The command's name, for the app; none when it has none.
+    /// The command name, if there is one, for the UI.
     pub cmd: Option<Cow<'static, str>>,
-    /// What to do.
     pub ask: CoreRequest,
 }
 
-/// What a frame requests. Whether the connection may send requests has been decided by the connection.
+/// What a frame requests. The connection has already checked authentication.
 pub enum CoreRequest {
     Hello,
     Ping,
-    /// Auth with a good token: `{ok: true}`.
+    /// `Auth` with a valid token. The response is `{ok: true}`.
     Confirm,
-    /// SubscribeEvents: this queue instead of the one before.
+    /// `SubscribeEvents`. Replaces any previous subscription.
     Subscribe(Arc<str>),
-    /// UnsubscribeEvents.
+    /// `UnsubscribeEvents`.
     Unsubscribe,
     Engine(Command),
-    /// Some adds of a batch; the others come as parts of the same request.
+    /// A chunk of a batch. All its chunks have the same request number.
     Chunk(Box<Chunk>),
-    /// Metrics of the broker.
+    /// A monitoring query.
     Monitor(Box<Monitor>),
-    /// Nothing: it is answered with an error.
+    /// A rejected frame, which only gets an error response.
     Refuse(Box<Refusal>),
 }
 
 impl CoreRequest {
-    /// Whether it may change what is stored.
+    /// Returns whether the request may write to the database.
     pub fn writes(&self) -> bool {
         match self {
             CoreRequest::Engine(command) => !command.leaves_rows(),
@@ -173,15 +168,15 @@ impl CoreRequest {
 
 /// A frame that is answered with an error without reaching the engine.
 pub struct Refusal {
-    /// The answer's text.
+    /// The error message for the response.
     pub text: String,
-    /// The add in it, as far as it could be read.
+    /// The fields of the frame's add that could be read.
     pub add: Option<Box<RefusedAdd>>,
-    /// What to show among the protocol problems.
+    /// The protocol problem to show in the UI.
     pub problem: Option<Problem>,
 }
 
-/// Whose message it is, where that matters for its order.
+/// Returns the connection that a message belongs to, if its order within that connection matters.
 pub(crate) fn sender(message: &Message) -> Option<ConnId> {
     match message {
         Message::Connected { client, .. } => Some(client.conn),
@@ -202,11 +197,11 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
     }
 }
 
-/// What the core does for whoever watches for alarms.
+/// A request from the alert monitor.
 #[derive(Debug)]
 pub enum AlarmMessage {
-    /// Webhooks are to hear of it.
+    /// Call the webhooks for an alert.
     Raised(RaisedAlarm),
-    /// Alarms of this cause are not told any more, or again.
+    /// Mute or unmute the alerts with this cause.
     Mute { cause: &'static str, muted: bool, answer: oneshot::Sender<Result<(), StoreError>> },
 }

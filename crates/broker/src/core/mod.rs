@@ -1,10 +1,9 @@
-//! One turn of the broker: what arrived is applied, committed once, and only then answered.
+//! Runs one turn of the broker: applies the pending messages, commits once, and only then responds.
 //!
-//! Guarantees: no reply and no event leaves before the commit of what it tells about. The file is taken before anything is
-//! changed, so that a file that another program writes to keeps no question waiting (see `busy`). When a commit fails, nothing
-//! of its turn happened: all its commands are answered with the storage error, all connections are closed as after a
-//! restart, and the engine is read back from the file. The core has no thread, no socket and no clock of its own, so a
-//! simulation can drive it; whoever drives it passes the time.
+//! No response or event is sent before the commit that it reports. A turn takes the write lock before it changes anything, so queries do
+//! not wait while another program writes to the database (see `busy`). If a commit fails, its whole turn is undone: every command gets the
+//! storage error, all connections are closed as in a restart, and the engine is reloaded from the database. The core has no thread, socket
+//! or clock, so a simulation can drive it. The caller passes in the time.
 
 mod alarms;
 pub(crate) mod batch;
@@ -62,7 +61,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
-/// The engine with its storage and everything that belongs to the thread that owns them.
+/// The engine, its storage, and all other state that belongs to the same thread.
 pub struct Core<S: Storage> {
     storage: S,
     engine: Engine,
@@ -79,17 +78,17 @@ pub struct Core<S: Storage> {
     batches: Batches,
     busy: Busy,
     pub(crate) publisher: Publisher,
-    /// Actions of the app that wait for their answer.
+    /// Commands from the UI and the HTTP API that await a response, by call number.
     calls: HashMap<u64, oneshot::Sender<Answered>>,
     calls_ever: u64,
     revision: u64,
 }
 
 impl<S: Storage> Core<S> {
-    /// Reads the file and restores the engine from it. `seed` feeds ids, tokens and jitter.
+    /// Restores the engine from the database. `seed` is used for IDs, tokens and jitter.
     ///
     /// # Errors
-    /// The file cannot be read or written, or holds what cannot be true.
+    /// The database cannot be read or written, or its rows are inconsistent.
     pub fn open(mut storage: S, config: EngineConfig, seed: u64, now: Timestamp) -> Result<Core<S>, CoreFailure> {
         let (engine, effects) = restored(&mut storage, config, seed, now, false)?;
         let mut core = Core {
@@ -126,12 +125,12 @@ impl<S: Storage> Core<S> {
         Ok(core)
     }
 
-    /// Applies `inbox` (what it leaves there is for the next turn), commits once, releases replies, answers the questions.
+    /// Applies `inbox`, commits once, releases the responses and runs the views. Messages left in `inbox` are for the next turn.
     ///
-    /// `now` must not be before that of the last turn.
+    /// `now` must not be earlier than in the previous turn.
     ///
     /// # Errors
-    /// The commit failed and the engine could not be read back from the file. The core must not be used any more.
+    /// The commit failed and the engine could not be reloaded. The core must not be used again.
     pub fn turn(
         &mut self,
         now: Timestamp,
@@ -142,7 +141,7 @@ impl<S: Storage> Core<S> {
         self.sample(now);
         self.catch_up(now, &mut turn, outbox);
         self.serve_waiting(now, &mut turn, outbox);
-        // Permits go back with the messages, so the inbox counts what is not applied yet.
+        // Dropping a message releases its permit, so the inbox counts only messages that are not applied yet.
         let mut messages = inbox.drain(..);
         let mut rest = None;
         while !turn.is_over(outbox)
@@ -178,57 +177,54 @@ impl<S: Storage> Core<S> {
         Ok(turn.end)
     }
 
-    /// How soon a turn is to look after the storage, whatever else there is to do.
+    /// Returns the time until a turn must check the storage, even if there is no other work.
     #[must_use]
     pub fn looks_after_storage_in(&self) -> Option<Duration> {
         self.storage.look_again_in()
     }
 
-    /// How many jobs a chunk of a command over many jobs concerns at most, from now on; none: turns do no such chunk.
+    /// Sets the maximum number of jobs per chunk of a bulk command. `None` suspends chunked work.
     pub fn pace_chunked(&mut self, most: Option<usize>) {
         self.engine.pace_chunked(most);
     }
 
-    /// Grows with every turn that changed something.
+    /// Returns a number that increases with every turn that changes something.
     #[must_use]
     pub fn revision(&self) -> u64 {
         self.revision
     }
 
-    /// The engine, to look at.
     #[must_use]
     pub fn engine(&self) -> &Engine {
         &self.engine
     }
 
-    /// The rules of queues, for whoever brings adds.
+    /// Returns the deduplication rules, for callers that submit adds.
     #[must_use]
     pub fn rule_book(&self) -> &RuleBook {
         &self.publisher.rule_book
     }
 
-    /// Who is connected.
     #[must_use]
     pub fn connections(&self) -> &ConnTable {
         &self.conns
     }
 
-    /// The log of adds.
     #[must_use]
     pub fn activity(&self) -> &Activity {
         &self.activity
     }
 
-    /// Checkpoints the file and lets go of it.
+    /// Checkpoints and closes the database.
     ///
     /// # Errors
-    /// The file cannot be written; what was committed is safe all the same.
+    /// The database cannot be written. Committed data is still safe.
     pub fn close(mut self) -> Result<(), StoreError> {
         self.keep_records();
         Box::new(self.storage).close()
     }
 
-    /// For the next start.
+    /// Saves the history and the add log for the next start.
     fn keep_records(&mut self) {
         self.history.save_all(&mut self.storage);
         if let Err(error) = self.storage.keep_adds(&kept_log::texts(&self.activity)) {
@@ -236,7 +232,7 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// What is left of the message when the turn ends in the middle of it.
+    /// Applies a message. Returns its remainder if the turn ends partway through it.
     fn apply(&mut self, now: Timestamp, message: Message, turn: &mut Turn, outbox: &mut Outbox) -> Option<Message> {
         let (is_http, place) = match &message {
             Message::Http { place, .. } => (true, *place),
@@ -273,7 +269,7 @@ impl<S: Storage> Core<S> {
                 let outsiders = self.conns.iter().filter(|info| !access.admits(&info.client));
                 outsiders.for_each(|info| outbox.cut(info.client.conn, Cut::Outsider));
             }
-            // The thread takes it out before: a core cannot replace itself.
+            // The turn runner removes these first, because a core cannot replace itself.
             Message::Switch(_) | Message::Control(_) => {}
             Message::ClearLog => {
                 self.activity.clear();
@@ -294,7 +290,7 @@ impl<S: Storage> Core<S> {
             Message::Alarm(alarm) => turn.alarms.push(*alarm),
             Message::View(view) => turn.views.push(view),
             Message::Stop => {
-                // Jobs go back as they do when their connection ends, so that a clean stop costs them no attempt.
+                // Release jobs as on a disconnect, so that a clean shutdown does not cost them an attempt.
                 let mut conns: Vec<ConnId> = outbox.conns().collect();
                 conns.sort_unstable();
                 for conn in conns {
@@ -316,7 +312,7 @@ impl<S: Storage> Core<S> {
         self.batches.forget(conn);
         match turn.may_write {
             Some(true) => self.engine.disconnect(now, conn, &mut turn.effects),
-            // It had taken nothing that would have to be put back.
+            // The connection holds no jobs to release.
             Some(false) | None => self.engine.hang_up(now, conn, &mut turn.effects),
         }
         self.take_effects(turn, outbox, None);
@@ -326,8 +322,7 @@ impl<S: Storage> Core<S> {
         turn.end.changed = true;
     }
 
-    /// Sorts what a step of the engine brought about. Done after every step, so that a subscription covers exactly the
-    /// events after it.
+    /// Routes the effects of an engine step. Called after every step, so that a subscription covers exactly the later events.
     fn take_effects(&mut self, turn: &mut Turn, outbox: &mut Outbox, read_at: Option<Instant>) {
         if self.engine.has_faults() {
             self.inject_faults(turn, outbox);
@@ -341,7 +336,7 @@ impl<S: Storage> Core<S> {
                     outbox.push(conn, Out::Reply { request, reply });
                 }
                 Output::Reply { to: Origin::Inspector { call }, reply } => turn.answers.push((call, Ok(reply))),
-                // The broker's own adds have nobody who waits for an answer.
+                // No caller waits for the broker's own adds.
                 Output::Reply { to: Origin::Internal, .. } => {}
                 Output::RuleChanged(queue) => self.publisher.rule_book.update(&queue, self.engine.rule_of(&queue)),
                 Output::Event(event) => {
@@ -357,7 +352,7 @@ impl<S: Storage> Core<S> {
                         self.subscribers.unsubscribe(conn);
                         self.conns.slow_subscriber(event.at, conn, &event.queue);
                         outbox.push(conn, Out::Unsubscribed { queue: Arc::clone(&event.queue), at: event.at });
-                        // Its client connects again and subscribes anew, as SDKs do; one that stayed would wait for ever.
+                        // SDKs reconnect and subscribe again. If the connection stayed open, the client would wait forever.
                         outbox.push(conn, Out::Close);
                     }
                 }
@@ -367,7 +362,7 @@ impl<S: Storage> Core<S> {
         turn.adds.extend(turn.effects.adds.drain(..).map(|record| NewEntry::decided(record, read_at)));
     }
 
-    /// If they are undone with their turn, they are told once more.
+    /// Copies the engine's rules to the rule book. Called again if a turn is undone.
     fn tell_rules(&self) {
         self.publisher.rule_book.set(self.engine.rules());
     }
@@ -380,7 +375,7 @@ impl<S: Storage> Core<S> {
         Ok(())
     }
 
-    /// After the commit: everything leaves.
+    /// Sends responses and events, and updates the add log and history. Called after the commit.
     fn finish(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
         let Core { storage, engine, .. } = self;
         for conn in outbox.release_filled(|out| fill_or_refuse(out, storage, engine)) {
@@ -394,7 +389,7 @@ impl<S: Storage> Core<S> {
         self.history.save_some(now, &mut self.storage);
     }
 
-    /// After the adds were logged, so that each answer can name its own.
+    /// Responds to UI and HTTP calls. Must run after the adds are logged, so that each response can include its sequence number.
     fn answer_calls(&mut self, turn: &mut Turn) {
         for (call, reply) in turn.answers.drain(..) {
             let Some(answer) = self.calls.remove(&call) else { continue };
@@ -403,7 +398,7 @@ impl<S: Storage> Core<S> {
                 filled.map(|()| reply).map_err(|error| BrokerDown::Storage { message: error.to_string() })
             });
             let add_seq = turn.logged.iter().find(|(of, _)| *of == call).map(|(_, seq)| *seq);
-            // The app may have gone meanwhile; its action has happened all the same.
+            // The caller may have stopped waiting. Its command has taken effect anyway.
             let decided = turn.http.remove(&call).unwrap_or_default();
             let _ = answer.send(Answered { reply, revision: self.revision, add_seq, decided });
         }
@@ -444,7 +439,7 @@ impl<S: Storage> Core<S> {
     fn count_add(&mut self, add: &LoggedAdd) {
         let (tally, decision) = match add {
             LoggedAdd::Decided(record) => (self.history.of(&record.add.spec.queue), record.decision.code),
-            // What such an add names may be no queue at all.
+            // An invalid add may name a queue that does not exist.
             LoggedAdd::Refused(refused) => match refused.add.queue.as_deref() {
                 Some(queue) if self.engine.lists_queue(queue) => {
                     (self.history.of(&queue.into()), DecisionCode::RejectedInvalid)
@@ -488,7 +483,7 @@ impl<S: Storage> Core<S> {
     }
 }
 
-/// The core of any storage: the data can be changed for other data while it runs.
+/// A core with dynamically typed storage, so that the database can be replaced at runtime.
 pub type AnyCore = Core<Box<dyn Storage>>;
 
 #[cfg(test)]

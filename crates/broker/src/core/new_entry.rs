@@ -1,4 +1,4 @@
-//! Adds of a turn on their way to the log of adds.
+//! The adds of a turn, before they are recorded in the add log.
 
 use crate::common::client::Client;
 use crate::common::limits::LOGGED_OWNER_DATA_BYTES_MAX;
@@ -11,14 +11,12 @@ use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use std::time::Instant;
 
-/// One of them.
 pub(crate) struct NewEntry {
     pub(crate) add: LoggedAdd,
     pub(crate) read_at: Option<Instant>,
 }
 
 impl NewEntry {
-    /// What the engine decided.
     pub(crate) fn decided(record: AddRecord, read_at: Option<Instant>) -> NewEntry {
         NewEntry { add: LoggedAdd::Decided(Box::new(record)), read_at }
     }
@@ -38,7 +36,7 @@ pub(crate) fn owner_data(engine: &Engine, add: &LoggedAdd) -> Option<Payload> {
     }
 }
 
-/// The adds of a turn that did not happen were refused after all.
+/// Marks adds as rejected with a storage error, because they were not committed.
 pub(crate) fn mark_not_stored(adds: &mut [NewEntry], text: &str) {
     for NewEntry { add, .. } in adds {
         let LoggedAdd::Decided(record) = add else { continue };
@@ -50,7 +48,7 @@ pub(crate) fn mark_not_stored(adds: &mut [NewEntry], text: &str) {
     }
 }
 
-/// A record for whoever sent the add: a rule that only marks changes no answer.
+/// Returns the record as the add's sender should see it. A dry-run rule never changes the response.
 pub(crate) fn as_answered(record: &AddRecord) -> AddRecord {
     let mut record = record.clone();
     if record.decision.code == DecisionCode::CreatedMarked {
@@ -63,7 +61,7 @@ pub(crate) fn as_answered(record: &AddRecord) -> AddRecord {
     record
 }
 
-/// An add of a run is a replay, however plainly it came in.
+/// Marks an add from a load run as a replay, although it arrived as an ordinary add.
 pub(crate) fn mark_replay(command: &mut Command, client: &Client) {
     let mark = |replay_of: &mut Option<u64>| {
         if let Some(mark) = client.run() {

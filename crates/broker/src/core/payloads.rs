@@ -1,4 +1,4 @@
-//! Filling in what is only on disk, just before it leaves.
+//! Loads payloads and results from disk just before they are sent.
 
 use crate::outbox::Out;
 use onceover_engine::Engine;
@@ -11,7 +11,7 @@ use onceover_engine::model::limits::ANSWER_BYTES_MAX;
 use onceover_store::{Storage, StoreError, Stored};
 use std::sync::Arc;
 
-/// Fills in everything of `out` that is on disk; when that cannot be read, a reply becomes the storage error.
+/// Loads the on-disk parts of `out`. If that fails, replaces a reply with an error.
 pub fn fill_or_refuse(out: &mut Out, storage: &dyn Storage, engine: &Engine) {
     if let Err(why) = fill_out(out, storage, engine) {
         let text = match &why {
@@ -36,10 +36,10 @@ fn fill_out(out: &mut Out, storage: &dyn Storage, engine: &Engine) -> Result<(),
     }
 }
 
-/// Fills in everything of `reply` that is on disk.
+/// Loads the on-disk parts of `reply`.
 ///
 /// # Errors
-/// The file cannot be read, or a list of jobs becomes longer than an answer may be.
+/// The database cannot be read, or a job list exceeds the maximum response size.
 pub fn fill_reply(reply: &mut Reply, storage: &dyn Storage) -> Result<(), Unfilled> {
     match reply {
         Reply::Pulled { job: Some(job), .. } => Ok(fill_record(&mut job.record, storage)?),
@@ -100,13 +100,13 @@ pub fn fill_reply(reply: &mut Reply, storage: &dyn Storage) -> Result<(), Unfill
     }
 }
 
-/// Why an answer cannot be given.
+/// Why a response's payloads could not be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum Unfilled {
-    /// The file cannot be read.
+    /// The database cannot be read.
     #[error(transparent)]
     Storage(#[from] StoreError),
-    /// Payloads and results together are too long.
+    /// The payloads and results exceed the maximum response size.
     #[error("{}", Rejection::AnswerTooLong)]
     TooLong,
 }
@@ -153,15 +153,15 @@ fn fill_record(record: &mut JobRecord, storage: &dyn Storage) -> Result<(), Stor
     fill(&mut record.job.result, || storage.result(job))
 }
 
-/// Fills in what of `event` is on disk. Only `Failed` carries a payload that may be on disk.
+/// Loads an event's payload. Only `Failed` has a payload that may be on disk.
 ///
 /// # Errors
-/// The file cannot be read.
+/// The database cannot be read.
 pub fn fill_event(event: &mut Arc<Event>, storage: &dyn Storage, engine: &Engine) -> Result<(), StoreError> {
     if !matches!(event.kind, EventKind::Failed { data: Some(Blob::OnDisk), .. }) {
         return Ok(());
     }
-    // A job that is gone has no payload any more either.
+    // A deleted job no longer has a payload.
     let job = event.job.as_ref().and_then(|id| engine.job_by_id(id)).map(|job| job.key);
     let bytes = job.map_or(Ok(None), |job| storage.payload(job))?;
     if let EventKind::Failed { data, .. } = &mut Arc::make_mut(event).kind {

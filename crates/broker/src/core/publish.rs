@@ -1,5 +1,4 @@
-//! What leaves the core besides replies: events for watchers, calls of webhooks, and metrics. Held back until the turn's
-//! commit, like replies.
+//! Publishes feed events, webhook calls and metrics. Like responses, they are held until the turn is committed.
 
 use crate::common::client::{Client, Problem, REFUSED_AUTH, TOO_FAST};
 use crate::core::payloads::fill_event;
@@ -17,28 +16,26 @@ use onceover_store::Storage;
 use onceover_wire::request::Monitor;
 use std::sync::Arc;
 
-/// All of it.
 #[derive(Default)]
 pub(crate) struct Publisher {
-    /// Who watches.
     pub(crate) event_feed: EventFeed,
-    /// Who gives keys to adds.
+    /// Assigns rule keys to adds.
     pub(crate) rule_book: RuleBook,
-    /// Since the start.
+    /// Metrics since startup.
     pub(crate) figures: Metrics,
     told: Vec<FeedItem>,
-    /// Calls webhooks; a core without sockets has none.
+    /// Calls webhooks. `None` for a core without sockets.
     pub(crate) courier: Option<Courier>,
     to_call: Vec<Arc<Event>>,
 }
 
 impl Publisher {
-    /// The effects of a new turn.
+    /// Returns empty effects for a new turn.
     pub(crate) fn effects(&self) -> Effects {
         Effects { watched: self.event_feed.is_watched(), ..Effects::default() }
     }
 
-    /// An event of the turn.
+    /// Queues an event for the feed and for webhooks.
     pub(crate) fn event(&mut self, engine: &Engine, event: &Event, watched: bool) {
         if watched {
             self.told.push(FeedItem::Event(without_data(event)));
@@ -50,12 +47,12 @@ impl Publisher {
         }
     }
 
-    /// What else the turn has to tell.
+    /// Queues the turn's dashboard events.
     pub(crate) fn notices(&mut self, effects: &mut Effects) {
         self.told.extend(effects.notices.drain(..).map(FeedItem::Notice));
     }
 
-    /// A question about the broker was answered.
+    /// Queues the dashboard event for a monitoring command, if it has one.
     pub(crate) fn monitored(&mut self, now: Timestamp, question: &Monitor, watched: bool) {
         if watched && *question == Monitor::CompactMemory {
             let notice = DashboardEvent { at: now, name: "memory:compacted", fields: Vec::new() };
@@ -63,7 +60,7 @@ impl Publisher {
         }
     }
 
-    /// A client came or went.
+    /// Queues a dashboard event for a client that connected or disconnected.
     pub(crate) fn client(&mut self, now: Timestamp, client: &Client, name: &'static str, watched: bool) {
         if watched {
             let fields = vec![client_id(client.conn), ("transport", client.transport.as_str().into())];
@@ -71,7 +68,7 @@ impl Publisher {
         }
     }
 
-    /// Something a client's author should know of.
+    /// Queues a dashboard event for an authentication or rate limit problem.
     pub(crate) fn problem(&mut self, now: Timestamp, conn: ConnId, problem: &Problem, watched: bool) {
         let name = match problem.label {
             REFUSED_AUTH => "auth:failed",
@@ -83,11 +80,11 @@ impl Publisher {
         }
     }
 
-    /// The turn was committed.
+    /// Publishes everything that the committed turn has queued.
     pub(crate) fn release(&mut self, now: Timestamp, engine: &Engine, storage: &dyn Storage, timed: &[Timed]) {
         if let Some(courier) = &mut self.courier {
             for mut event in self.to_call.drain(..) {
-                // Without its payload the call is better than none.
+                // A call without its payload is better than no call.
                 if let Err(error) = fill_event(&mut event, storage, engine) {
                     tracing::error!(%error, "cannot read a payload");
                 }
@@ -99,7 +96,7 @@ impl Publisher {
         self.told.drain(..).for_each(|told| self.event_feed.tell(told));
     }
 
-    /// The turn did not happen, and the engine makes place for one that is read anew.
+    /// Discards everything that is queued, before the engine is reloaded or replaced.
     pub(crate) fn discard(&mut self, engine: &Engine) {
         self.told.clear();
         self.to_call.clear();

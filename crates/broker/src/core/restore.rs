@@ -1,4 +1,4 @@
-//! The engine as the file has it.
+//! Restores the engine from the database.
 
 use crate::common::error::CoreFailure;
 use onceover_engine::api::effects::Effects;
@@ -7,10 +7,10 @@ use onceover_engine::time::Timestamp;
 use onceover_engine::{Engine, EngineConfig, Restoring};
 use onceover_store::{Loaded, Storage};
 
-/// Reads it. `ran_on` = the broker has run all the time: what came due meanwhile was not missed.
+/// Loads the engine. `ran_on` means that the broker has kept running, so work that became due in the meantime was not missed.
 ///
 /// # Errors
-/// The file cannot be read, or holds what cannot be true.
+/// The database cannot be read, or its rows are inconsistent.
 pub(crate) fn restored<S: Storage>(
     storage: &mut S,
     config: EngineConfig,

@@ -1,7 +1,7 @@
-//! The rules of queues, for those who bring adds to the core: an add to a queue with a rule gets its key before it comes there,
-//! because that takes a look into its data, which may be long.
+//! A copy of the queues' deduplication rules for code that submits adds. An add gets its rule key before it reaches the core, because
+//! computing the key means reading a payload that may be large.
 //!
-//! The core tells when rules change. An add that was on its way then has a key of a rule that is no more; the engine knows.
+//! The core updates the copy when rules change. An add in flight may then have a key from an outdated rule, which the engine detects.
 
 use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame};
@@ -15,7 +15,7 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
-/// Shared by all who read adds.
+/// Shared by all code that decodes adds.
 #[derive(Clone, Default)]
 pub struct RuleBook(Arc<Book>);
 
@@ -26,7 +26,7 @@ struct Book {
 }
 
 impl RuleBook {
-    /// These are the rules from now on.
+    /// Replaces all rules.
     pub(crate) fn set(&self, rules: Vec<Arc<DeduplicationRule>>) {
         let has_rules = !rules.is_empty();
         let by_queue = rules.into_iter().map(|rule| (Arc::clone(&rule.queue), rule)).collect();
@@ -44,7 +44,6 @@ impl RuleBook {
         self.0.has_rules.store(!by_queue.is_empty(), Ordering::Release);
     }
 
-    /// Whether any queue has a rule.
     #[must_use]
     pub fn has_rules(&self) -> bool {
         self.0.has_rules.load(Ordering::Acquire)
@@ -56,7 +55,7 @@ impl RuleBook {
         by_queue.get(&adds.first()?.spec.queue).cloned()
     }
 
-    /// Gives keys to the adds of frames.
+    /// Assigns rule keys to the adds in `frames`.
     pub fn give_keys(&self, frames: &mut [Frame]) {
         for Frame { ask, .. } in frames {
             match ask {
@@ -76,7 +75,7 @@ impl RuleBook {
         }
     }
 
-    /// Gives keys to the adds of a command.
+    /// Assigns rule keys to the adds in `command`.
     pub(crate) fn give_keys_to(&self, command: &mut Command) {
         if !self.has_rules() || !matches!(command, Command::Push { .. } | Command::PushBulk { .. }) {
             return;
@@ -87,7 +86,7 @@ impl RuleBook {
         }
     }
 
-    /// The add as its queue's rule has it decided; for a look ahead.
+    /// Applies the queue's rule to an add, to preview its decision. Ignores dry-run rules.
     pub(crate) fn applied_to(&self, mut add: Add) -> Add {
         let all = std::slice::from_mut(&mut add);
         if let Some(rule) = self.rule_for(all).filter(|rule| !rule.mark) {

@@ -1,4 +1,4 @@
-//! How much work a message is, so that turns stay bounded.
+//! Measures the work in a message, to keep turns bounded.
 
 use crate::common::limits::HANG_UP_COMMANDS;
 use crate::core::message::{CoreRequest, Frame, Frames, Message};
@@ -7,9 +7,9 @@ use onceover_engine::api::command::Batch;
 /// The size of a message, or the room that a turn has left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Size {
-    /// Commands; each job of a command that names many counts.
+    /// Each job in a batch command counts as one command.
     pub commands: usize,
-    /// On the wire or, where that is more, in memory.
+    /// The size on the wire or in memory, whichever is larger.
     pub bytes: usize,
 }
 
@@ -39,22 +39,22 @@ impl Size {
         Size { commands: frames.frames.iter().map(commands_of).sum(), bytes: frames.bytes }
     }
 
-    /// Whether `other` has no more of either.
+    /// Returns whether `other` fits in both dimensions.
     pub fn covers(self, other: Size) -> bool {
         other.commands <= self.commands && other.bytes <= self.bytes
     }
 
-    /// What is left of it without `other`.
+    /// Subtracts `other`, saturating at zero.
     pub fn without(self, other: Size) -> Size {
         Size { commands: self.commands.saturating_sub(other.commands), bytes: self.bytes.saturating_sub(other.bytes) }
     }
 
-    /// The lesser of each.
+    /// Returns the minimum in each dimension.
     pub fn min(self, other: Size) -> Size {
         Size { commands: self.commands.min(other.commands), bytes: self.bytes.min(other.bytes) }
     }
 
-    /// How many of these it covers together, from the first on.
+    /// Returns how many of the leading `sizes` fit together.
     pub fn fitting(self, sizes: impl Iterator<Item = Size>) -> usize {
         let mut room = self;
         let fits = |size: &Size| {
@@ -65,7 +65,7 @@ impl Size {
         sizes.take_while(fits).count()
     }
 
-    /// Whether there is room left for anything.
+    /// Returns whether there is room left in both dimensions.
     pub fn is_some(self) -> bool {
         self.commands > 0 && self.bytes > 0
     }

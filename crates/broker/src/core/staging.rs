@@ -1,15 +1,14 @@
-//! Large payloads are written in pieces, a piece a turn, before the engine sees the command that brings them: as part of one
-//! commit a payload of 10 MiB would keep everybody waiting.
+//! Writes a large payload one piece per turn, before the engine sees its command. Writing 10 MiB in one commit would block all clients.
 
 use crate::core::message::CoreRequest;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::job_spec::Add;
 use onceover_store::{Storage, StoreError};
 
-/// Writes the next piece of what `ask` adds. Whether nothing of it is left to write.
+/// Writes the next piece of the payloads that `ask` adds. Returns true when nothing is left to write.
 ///
 /// # Errors
-/// As a commit.
+/// The database cannot be written.
 pub fn stage(storage: &mut impl Storage, ask: &CoreRequest) -> Result<bool, StoreError> {
     match ask {
         CoreRequest::Chunk(part) => stage_all(storage, part.adds.iter()),
@@ -24,10 +23,10 @@ pub fn stage(storage: &mut impl Storage, ask: &CoreRequest) -> Result<bool, Stor
     }
 }
 
-/// The same of a command. What a worker returns and what data is changed to is written whole.
+/// Works like `stage`, for a command. Job results and data updates are not staged, but written whole.
 ///
 /// # Errors
-/// As a commit.
+/// The database cannot be written.
 pub fn stage_command(storage: &mut impl Storage, command: &Command) -> Result<bool, StoreError> {
     stage_all(storage, command.adds())
 }

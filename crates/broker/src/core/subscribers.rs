@@ -1,10 +1,9 @@
-//! Which connections get the events of which queue. At most one queue per connection.
+//! Event subscriptions. Each connection subscribes to at most one queue.
 
 use onceover_engine::model::ids::ConnId;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// By queue and by connection.
 #[derive(Debug, Default)]
 pub struct Subscribers {
     by_queue: HashMap<Arc<str>, Vec<ConnId>>,
@@ -12,20 +11,19 @@ pub struct Subscribers {
 }
 
 impl Subscribers {
-    /// Who gets the events of `queue`, in order of subscription.
+    /// Returns the subscribers of `queue`, in order of subscription.
     #[must_use]
     pub fn of(&self, queue: &str) -> &[ConnId] {
         self.by_queue.get(queue).map_or(&[], Vec::as_slice)
     }
 
-    /// `conn` gets this queue's events, and no other's.
+    /// Subscribes `conn` to `queue`, replacing any previous subscription.
     pub fn subscribe(&mut self, conn: ConnId, queue: Arc<str>) {
         self.unsubscribe(conn);
         self.by_queue.entry(Arc::clone(&queue)).or_default().push(conn);
         self.by_conn.insert(conn, queue);
     }
 
-    /// `conn` gets no events.
     pub fn unsubscribe(&mut self, conn: ConnId) {
         let Some(queue) = self.by_conn.remove(&conn) else { return };
         let Some(conns) = self.by_queue.get_mut(&queue) else { return };

@@ -1,4 +1,4 @@
-//! Subscriptions.
+//! Tests of event subscriptions.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What goes on when the broker changes its data while it runs: who was ever connected, the numbers of the log, what is told outside.
+//! The state that survives a database switch: the connection history, the add log's sequence numbers, and the publisher.
 
 use super::Core;
 use crate::core::publish::Publisher;
@@ -6,7 +6,7 @@ use crate::observe::add_log::Activity;
 use crate::observe::connections::ConnTable;
 use onceover_store::Storage;
 
-/// A core without its data.
+/// The state that a core passes on to its successor.
 pub(crate) struct Legacy {
     revision: u64,
     activity: Activity,
@@ -15,19 +15,19 @@ pub(crate) struct Legacy {
 }
 
 impl<S: Storage> Core<S> {
-    /// Checkpoints the file and lets go of it. All connections have been closed.
+    /// Checkpoints and closes the database. All connections must already be closed.
     pub(crate) fn retire(mut self) -> Legacy {
         self.keep_records();
         let Core { storage, engine, revision, activity, conns, mut publisher, .. } = self;
         publisher.discard(&engine);
         if let Err(error) = Box::new(storage).close() {
-            // Nothing is lost: what was committed is in the file or in its log.
+            // Nothing is lost: committed data is in the database or its write-ahead log.
             tracing::warn!(%error, "cannot checkpoint the previous database");
         }
         Legacy { revision, activity, conns, publisher }
     }
 
-    /// Goes on in the place of the core before.
+    /// Inherits the state of the previous core.
     pub(crate) fn take_over(&mut self, before: Legacy) {
         self.revision = before.revision + 1;
         self.activity.take_over(&before.activity);

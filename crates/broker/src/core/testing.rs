@@ -96,7 +96,7 @@ impl AnyCore {
         Turn { effects: self.publisher.effects(), ..Turn::default() }
     }
 
-    /// Commits and sends the responses. A commit in memory fails only if the system has run out of it.
+    /// Commits and sends the responses. An in-memory commit fails only if the system is out of memory.
     fn complete_turn(&mut self, now: Timestamp, mut turn: Turn, outbox: &mut Outbox) -> Result<(), CoreFailure> {
         self.take_effects(&mut turn, outbox, None);
         self.commit(false).map_err(CoreFailure::Store)?;

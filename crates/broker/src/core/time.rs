@@ -1,4 +1,4 @@
-//! The core and the time: what becomes of its moments when the clock or the time zones change.
+//! Updates the core when time passes, the clock jumps or the time zones change.
 
 use super::Core;
 use crate::common::clock::Jump;
@@ -21,7 +21,7 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// The wall's clock jumped, to `now`: nobody waits longer. Call it before the first turn with the new time.
+    /// Adjusts to a clock jump to `now`, so that no wait gets longer. Call this before the first turn with the new time.
     pub fn clock_jumped(&mut self, now: Timestamp, jump: Jump) {
         match jump {
             Jump::Ahead(by) => self.engine.skip(by),
@@ -35,7 +35,7 @@ impl<S: Storage> Core<S> {
         self.revision += 1;
     }
 
-    /// The machine has another time zone, or other rules of zones.
+    /// Applies a change of the local time zone or the time zone database.
     pub fn zones_changed(&mut self, now: Timestamp, zones: Zones) {
         self.engine.set_zones(now, zones);
         self.revision += 1;

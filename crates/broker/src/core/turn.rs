@@ -1,4 +1,4 @@
-//! What one turn of the core collects, and when it is over.
+//! The state of one turn, and the conditions that end it.
 
 use crate::common::error::BrokerDown;
 use crate::common::limits::{INTERACTIVE_COMMANDS_MAX, TURN_JOBS_MAX};
@@ -16,13 +16,13 @@ use std::collections::HashMap;
 /// How a turn ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TurnEnd {
-    /// The app could show something new.
+    /// Something that the UI shows may have changed.
     pub changed: bool,
-    /// Counters of connections moved.
+    /// Connection counters have changed.
     pub counted: bool,
-    /// The commit failed; the engine was read back from the file.
+    /// The commit failed, and the engine was reloaded from the database.
     pub undone: bool,
-    /// A chunk of a command over many jobs was done.
+    /// The turn processed a chunk of a bulk command.
     pub went_on: bool,
     /// A stop was requested.
     pub stop: bool,
@@ -31,40 +31,39 @@ pub struct TurnEnd {
 /// What a turn collects until its commit.
 #[derive(Default)]
 pub(crate) struct Turn {
-    /// What the engine brought about.
     pub(crate) effects: Effects,
-    /// Every request that came, for the case that the commit fails.
+    /// Every request in the turn, so that each can get an error if the commit fails.
     pub(crate) requests: Vec<(ConnId, u64)>,
-    /// For the log of adds.
+    /// Entries for the add log.
     pub(crate) adds: Vec<NewEntry>,
-    /// For calls, by their number.
+    /// Responses to UI and HTTP calls, by call number.
     pub(crate) answers: Vec<(u64, Result<Reply, BrokerDown>)>,
-    /// Calls whose add is in the log, and its number there.
+    /// The call number and sequence number of each logged add from a call.
     pub(crate) logged: Vec<(u64, u64)>,
-    /// Questions, answered after the commit.
+    /// Read-only queries, which run after the commit.
     pub(crate) views: Vec<View>,
-    /// Seen to after the commit, too.
+    /// Alert messages, which are handled after the commit.
     pub(crate) alarms: Vec<AlarmMessage>,
-    /// How long clients wait.
+    /// Samples for the latency metrics.
     pub(crate) timed: Vec<Timed>,
-    /// Calls that came over HTTP, with what was decided about their adds.
+    /// The decisions for the adds of HTTP calls, by call number.
     pub(crate) http: HashMap<u64, Vec<AddRecord>>,
-    /// Whether it may change what is stored; none until something wants to.
+    /// Whether the turn holds the write lock. `None` until something needs it.
     pub(crate) may_write: Option<bool>,
-    /// The file can be written again.
+    /// The database has become writable again.
     pub(crate) regained: bool,
-    /// When the message in hand came.
+    /// When the current message arrived.
     pub(crate) came: Timestamp,
-    /// A piece of a payload was written, and there are more.
+    /// A piece of a payload was written, and more remain.
     pub(crate) is_staging: bool,
-    /// A piece of a payload could not be written: the turn fails as when its commit does.
+    /// A piece of a payload could not be written. This is handled like a failed commit.
     pub(crate) failed: Option<StoreError>,
     pub(crate) end: TurnEnd,
 }
 
 impl Turn {
-    /// Whether a command has to wait for the next turn, because only a piece of its payload was written. A turn that has failed
-    /// goes on with it: all of it will be undone, and told.
+    /// Returns whether a command must wait for the next turn because its payload is only partly written. After a write error the command
+    /// proceeds, because the whole turn will be undone and the error reported.
     pub(crate) fn stages(&mut self, staged: Result<bool, StoreError>) -> bool {
         match staged {
             Ok(whole) => self.is_staging = !whole,
@@ -73,13 +72,12 @@ impl Turn {
         self.is_staging
     }
 
-    /// Whether a command did more than an interactive client can request: the first chunk of a command over many jobs, as a
-    /// rule.
+    /// Returns whether the turn handled more jobs than an interactive client can request, usually in the first chunk of a bulk command.
     pub(crate) fn did_much(&self) -> bool {
         self.effects.handled > INTERACTIVE_COMMANDS_MAX
     }
 
-    /// Whether what is left of its commands waits for the next one.
+    /// Returns whether the remaining commands must wait for the next turn.
     pub(crate) fn is_over(&self, outbox: &Outbox) -> bool {
         self.end.stop
             || self.is_staging

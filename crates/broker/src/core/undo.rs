@@ -1,4 +1,4 @@
-//! A turn whose commit failed: nothing of it happened, and the engine is read back from the file.
+//! Undoes a turn whose commit failed.
 
 use super::Core;
 use crate::common::error::{BrokerDown, CoreFailure};
@@ -12,7 +12,7 @@ use onceover_store::{Storage, StoreError};
 use std::sync::Arc;
 
 impl<S: Storage> Core<S> {
-    /// The turn did not happen: everyone is told, and the engine is read back from the file.
+    /// Sends the error to every caller, closes all connections, and reloads the engine from the database.
     pub(super) fn undo(
         &mut self,
         now: Timestamp,
@@ -41,10 +41,10 @@ impl<S: Storage> Core<S> {
         turn.answers = self.calls.keys().map(failed).collect();
         self.answer_calls(turn);
         turn.end.undone = true;
-        // A new seed: ids and tokens that went out before must not be made a second time.
+        // Use a new seed, so that IDs and tokens that were already sent are not generated again.
         self.seed = self.seed.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
         let config = self.engine.config().clone();
-        // What the restored engine changed is committed by the next turn, so a full disk does not end the broker here.
+        // The next turn commits the restored engine's changes, so that a full disk does not stop the broker here.
         let (engine, effects) = restored(&mut self.storage, config, self.seed, now, true)?;
         self.engine = engine;
         self.tell_rules();

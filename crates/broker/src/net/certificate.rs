@@ -1,7 +1,7 @@
-//! The certificate and its key from their files, as people save them.
+//! Reads the TLS certificate and key, tolerating common variations in how the files are saved.
 //!
-//! An editor on Windows writes a mark in front or two bytes a character, other programs put words before the block or indent it:
-//! all of that is read. What cannot be used is told with what the file has instead.
+//! Accepts a byte order mark or UTF-16, as written by Windows editors, as well as indentation and text before the PEM block. Errors
+//! describe what the file contains instead.
 
 use crate::common::config::{NamedFile, TlsFiles};
 use crate::common::error::TlsError;
@@ -14,35 +14,35 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate, X509Version};
 
-/// From so long before its end on there is a warning of a certificate.
+/// How long before its expiry a certificate causes a warning.
 const RENEW_BEFORE: Duration = Duration::from_secs(14 * 86_400);
 
-/// Both files as they were at one moment.
+/// A snapshot of both files.
 pub struct Content {
     cert: Vec<u8>,
     key: Vec<u8>,
 }
 
-/// The certificate, for a link that leads here.
+/// The certificate details for a link to this broker.
 pub struct Certificate {
-    /// A host that it is for, as it stands in URLs; none when other machines find none of them.
+    /// A host name or address from the certificate, in URL form. `None` if other machines cannot reach any of them.
     pub host: Option<String>,
-    /// Its fingerprint in hexadecimal digits.
+    /// The certificate's fingerprint, in hexadecimal.
     pub sha256: String,
 }
 
-/// What they mean.
+/// The parsed certificate and key.
 pub struct Pair {
-    /// The certificate, followed by those that vouch for it.
+    /// The certificate, followed by its chain.
     pub certs: Vec<CertificateDer<'static>>,
     pub key: PrivateKeyDer<'static>,
-    /// When the certificate ends.
+    /// When the certificate expires.
     pub ends: SystemTime,
 }
 
 impl Content {
     /// # Errors
-    /// One of them cannot be read.
+    /// One of the files cannot be read.
     pub fn read(files: &TlsFiles) -> Result<Content, TlsError> {
         let read = |file: &NamedFile| {
             std::fs::read(&file.path)
@@ -51,14 +51,14 @@ impl Content {
         Ok(Content { cert: read(&files.cert)?, key: read(&files.key)? })
     }
 
-    /// A number that is another one when a file has changed.
+    /// Returns a hash of both files, for detecting changes.
     pub fn fingerprint(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
         (&self.cert, &self.key).hash(&mut hasher);
         hasher.finish()
     }
 
-    /// What others need to know of the certificate.
+    /// Returns the certificate's host and fingerprint, or `None` if it cannot be parsed.
     pub fn for_links(&self) -> Option<Certificate> {
         let cert = CertificateDer::pem_slice_iter(&lines(&self.cert)).next()?.ok()?;
         let (_, own) = X509Certificate::from_der(&cert).ok()?;
@@ -69,7 +69,7 @@ impl Content {
     }
 
     /// # Errors
-    /// They hold something else, or something that cannot be used.
+    /// A file lacks the expected PEM block, or its content is unusable.
     pub fn parse(&self, files: &TlsFiles) -> Result<Pair, TlsError> {
         let cert = lines(&self.cert);
         let certs: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&cert).collect();
@@ -101,7 +101,7 @@ impl Content {
     }
 }
 
-/// A host as it stands in URLs, if other machines find it.
+/// Formats a host for a URL. Returns `None` for wildcards, loopback hosts and other kinds of name.
 fn host(name: &GeneralName<'_>) -> Option<String> {
     match name {
         GeneralName::DNSName(name) => (!name.starts_with('*') && *name != "localhost").then(|| (*name).to_owned()),
@@ -114,7 +114,7 @@ fn host(name: &GeneralName<'_>) -> Option<String> {
     }
 }
 
-/// What is to be said about when a certificate ends; nothing while that is far away.
+/// Returns a warning if the certificate has expired or expires soon.
 pub fn warning(ends: SystemTime, now: SystemTime) -> Option<String> {
     match ends.duration_since(now) {
         Err(_) => Some("the TLS certificate has expired, and clients will reject it. Renew it.".to_owned()),
@@ -129,7 +129,7 @@ pub fn warning(ends: SystemTime, now: SystemTime) -> Option<String> {
     }
 }
 
-/// The text in UTF-8, without a mark and without spaces around its lines.
+/// Converts a file to UTF-8, removes the byte order mark, and trims each line.
 fn lines(file: &[u8]) -> Vec<u8> {
     let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
@@ -145,19 +145,19 @@ fn lines(file: &[u8]) -> Vec<u8> {
     trimmed.join(&b'\n')
 }
 
-/// Of a key, whichever of the two ways there are to write that.
+/// Returns whether a key is encrypted, in either PKCS#8 or legacy PEM format.
 fn is_encrypted(key: &[u8]) -> bool {
     key.split(|byte| *byte == b'\n').any(|line| {
         line.starts_with(b"-----BEGIN ENCRYPTED") || (line.starts_with(b"Proc-Type:") && line.ends_with(b"ENCRYPTED"))
     })
 }
 
-/// Says what a file has where a block was searched for.
+/// Builds an error that describes what a file contains instead of the expected block.
 fn not_pem(file: &NamedFile, text: &[u8], what: &'static str, begin: &'static str) -> TlsError {
     let blocks = text.split(|byte| *byte == b'\n').filter_map(|line| line.strip_prefix(b"-----BEGIN "));
     let names: Vec<String> =
         blocks.map(|name| String::from_utf8_lossy(name).trim_end_matches('-').to_owned()).collect();
-    // Certificates and whole key stores are exported so, too.
+    // Certificates and whole key stores can also be exported in binary form.
     let found = if text.contains(&0) && names.is_empty() {
         "The file is binary. Convert it with `openssl x509 -inform der`, or with `openssl pkcs12 -nodes` if it is \
          a .pfx file."

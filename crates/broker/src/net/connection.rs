@@ -1,9 +1,9 @@
-//! One client connection: reads (see `reader.rs`), encodes and writes.
+//! Serves one client connection: reads requests (see `reader.rs`), and encodes and writes responses.
 //!
-//! Both directions run in one task and share what an answer needs of its request. Answers are found by number, so they
-//! may leave in any order. The connection ends when the client closes or half-closes, is silent in the middle of a
-//! frame, sends a frame that is too large, or does not read its answers; the core is always told, after the last frame.
-//! What one connection may have in progress is bounded: beyond it the rest waits unread.
+//! Both directions run in one task and share the state of in-flight requests. Responses are matched by request number, so they can be sent
+//! in any order. The connection ends if the client closes or half-closes it, stalls in the middle of a frame, sends an oversized frame, or
+//! does not read its responses. The core is always notified, after the last frame. In-flight requests are limited, and further ones stay
+//! unread.
 
 use crate::common::access::Access;
 use crate::common::client::{Client, Problem};
@@ -28,31 +28,27 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::server::TlsStream;
 
-/// What a subscriber reads when its subscription is ended.
+/// The error that a subscriber receives when the broker ends its subscription.
 const UNSUBSCRIBED: &str = "subscription closed: too many events are pending for this subscriber";
 
 /// What a connection needs besides its socket.
 pub struct Session {
-    /// Who is at the other end.
     pub client: Arc<Client>,
-    /// The way to the core.
     pub inbox: Inbox,
-    /// Who may send requests.
     pub access: Arc<Access>,
-    /// Gives keys to adds.
+    /// Assigns rule keys to adds.
     pub rule_book: RuleBook,
-    /// Its bounds.
     pub settings: ConnSettings,
-    /// What all connections may hold of frames that are not complete.
+    /// The budget for partially received frames, shared by all connections.
     pub unfinished: Arc<Unfinished>,
 }
 
-/// What a connection runs over. A trait and not a choice at run time, so that a plain connection pays nothing for TLS.
+/// A connection's transport. Statically dispatched, so that plain connections pay nothing for TLS.
 pub trait Socket: AsyncRead + AsyncWrite + Unpin + Send {
-    /// Both directions, to be used at the same time.
+    /// Splits the socket for concurrent reading and writing.
     fn halves(&mut self) -> (impl AsyncRead + Unpin + Send, impl AsyncWrite + Unpin + Send);
 
-    /// The connection below; none when it does not leave this process.
+    /// Returns the underlying TCP stream, or `None` for an in-process connection.
     fn tcp(&self) -> Option<&TcpStream>;
 }
 
@@ -89,17 +85,17 @@ impl Socket for DuplexStream {
 /// How a connection ends.
 #[derive(Debug, PartialEq, Eq)]
 enum End {
-    /// The client has gone, or the core has.
+    /// The client has disconnected, or the core has stopped.
     Gone,
-    /// We close, and the client should still get what was written.
+    /// The broker closes gracefully, so that the client receives everything that was written.
     LastWords,
-    /// We close, and what the client has not read is dropped.
+    /// The broker resets the connection, and unread data is dropped.
     Abort,
 }
 
 /// Serves a client until its connection ends.
 pub async fn serve(mut socket: impl Socket, session: Session) {
-    // Without this an answer waits for the acknowledgement of the one before. An error means that the client is gone.
+    // Disable Nagle's algorithm, or each response would wait for the previous one's ACK. An error means that the client is gone.
     let _ = socket.tcp().map(|tcp| tcp.set_nodelay(true));
     let (line, end) = ReplySender::new();
     let conn = session.client.conn;
@@ -109,17 +105,17 @@ pub async fn serve(mut socket: impl Socket, session: Session) {
     match exchange(&mut socket, &session, end).await {
         End::Gone => {}
         End::LastWords => last_words(&mut socket).await,
-        // An error means that there is nobody to be cut off.
+        // An error means that the client is already gone.
         End::Abort => drop(socket.tcp().map(TcpStream::set_zero_linger)),
     }
     drop(socket);
-    // When the core has ended there is nobody to be told.
+    // The core may have stopped.
     let _ = session.inbox.send(Message::HungUp(conn));
     tokio::time::sleep(RELEASE_AFTER).await;
     let _ = session.inbox.send(Message::Disconnected(conn));
 }
 
-/// Both directions.
+/// Runs the read and write loops until the connection ends.
 async fn exchange(socket: &mut impl Socket, session: &Session, end: ReplyReceiver) -> End {
     let (read, write) = socket.halves();
     let asked = InFlight::default();
@@ -128,7 +124,7 @@ async fn exchange(socket: &mut impl Socket, session: &Session, end: ReplyReceive
     let mut writing = std::pin::pin!(write_loop(write, end, &asked));
     let close_when = |all_written| if all_written { End::LastWords } else { End::Gone };
     tokio::select! {
-        // In this order: what the core answers while a message is handed over is written before this waits.
+        // Poll the reader first, so that responses from a turn that it runs inline are written before this task waits.
         biased;
         ended = &mut reading => match ended {
             ReadEnd::Gone => End::Gone,
@@ -156,7 +152,7 @@ async fn exchange(socket: &mut impl Socket, session: &Session, end: ReplyReceive
     }
 }
 
-/// Writes what the core sends. True when it ended because the core closes the connection, false when the socket failed.
+/// Writes the core's output. Returns true if the core closed the connection, and false if the socket failed.
 async fn write_loop(mut socket: impl AsyncWrite + Unpin, mut end: ReplyReceiver, asked: &InFlight) -> bool {
     let mut encoded = BytesMut::new();
     let mut unsent = Weight::default();
@@ -178,7 +174,7 @@ async fn write_loop(mut socket: impl AsyncWrite + Unpin, mut end: ReplyReceiver,
             if close {
                 return true;
             }
-            // Small batches that wait already leave in the same write.
+            // Combine small batches that are already waiting into one write.
             let Some(next) = end.batches.try_recv() else { break };
             batch = next;
         }
@@ -194,13 +190,13 @@ async fn write_loop(mut socket: impl AsyncWrite + Unpin, mut end: ReplyReceiver,
     true
 }
 
-/// TLS keeps a record back until it is flushed; a plain socket has nothing to flush.
+/// Writes and flushes, because TLS buffers records. Flushing a plain socket does nothing.
 async fn write(socket: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> std::io::Result<()> {
     socket.write_all(bytes).await?;
     socket.flush().await
 }
 
-/// Appends frames until a write is due. Returns whether the connection is to be closed now.
+/// Encodes frames until a write is due. Returns whether to close the connection.
 fn encode(outs: &mut Iter<'_, Out>, encoded: &mut BytesMut, unsent: &mut Weight, asked: &InFlight) -> bool {
     let mut pending = asked.lock();
     let ctx = EncodeCtx { protocol2: pending.protocol2 };
@@ -226,8 +222,8 @@ fn encode(outs: &mut Iter<'_, Out>, encoded: &mut BytesMut, unsent: &mut Weight,
     close
 }
 
-/// Closes so that the client gets what was written: a socket closed with unread bytes in it is reset, and a reset makes
-/// the client's system drop what it has not read yet.
+/// Closes gracefully, so that the client receives everything that was written. Closing a socket with unread input resets it, and a reset
+/// makes the client's operating system discard unread data.
 pub async fn last_words(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) {
     let until_gone = async {
         if socket.shutdown().await.is_err() {
@@ -236,14 +232,14 @@ pub async fn last_words(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) {
         let mut unread = vec![0; READ_BYTES];
         while matches!(socket.read(&mut unread).await, Ok(1..)) {}
     };
-    // A client that does not close either is left alone after a while.
+    // Give up if the client does not close its side in time.
     let _ = timeout(LAST_WORDS_TIMEOUT, until_gone).await;
 }
 
 fn report(session: &Session, label: &'static str, text: &str) {
     tracing::warn!(conn = session.client.conn.0, "{text}");
     let problem = Problem { label, text: text.to_owned(), bytes: Vec::new() };
-    // When the core has ended there is no window to show it.
+    // If the core has stopped, the problem cannot be shown.
     let _ = session.inbox.send(Message::Problem(Arc::clone(&session.client), problem));
 }
 

@@ -1,4 +1,4 @@
-//! One connection over a real socket, with the test in the place of the core.
+//! Tests of one connection over a real socket, with the test acting as the core.
 
 use super::*;
 use crate::common::limits::{INBOX_BYTES_MAX, LARGE_FRAME_BYTES, MESSAGE_FRAMES_MAX, READ_BYTES, SHORT_BATCH_JOBS_MAX};
@@ -11,16 +11,16 @@ use tokio::sync::OwnedSemaphorePermit;
 
 /// `{cmd: "Ping"}` as a frame.
 const PING: &[u8] = b"\x00\x00\x00\x0a\x81\xa3cmd\xa4Ping";
-/// Only a failing test waits for it.
+/// A timeout that only a failing test reaches.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// A connection whose core is the test: the client's socket, and what the core would be told.
+/// Opens a connection. Returns the client's socket and both ends of the core's inbox.
 async fn pair(silence_max: Duration) -> (TcpStream, Inbox, Arc<Mailbox>) {
     let (inbox, mailbox) = Inbox::new();
     (client(&inbox, 1, silence_max).await, inbox, mailbox)
 }
 
-/// One more connection to that core.
+/// Opens another connection to the same inbox.
 async fn client(inbox: &Inbox, conn: u64, silence_max: Duration) -> TcpStream {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
@@ -39,7 +39,7 @@ async fn client(inbox: &Inbox, conn: u64, silence_max: Duration) -> TcpStream {
     socket
 }
 
-/// The next message; the runtime goes on meanwhile.
+/// Waits for the next message without blocking the runtime.
 async fn next(mailbox: &Mailbox) -> Message {
     let wait = async {
         loop {
@@ -142,7 +142,7 @@ async fn the_core_ends_a_connection_by_letting_go_of_its_line() {
     assert!(matches!(next(&mailbox).await, Message::Disconnected(ConnId(1))));
 }
 
-/// `{cmd: "PUSHB", queue: "q", jobs}` as a frame; `jobs` are whole values.
+/// Encodes `{cmd: "PUSHB", queue: "q", jobs}` as a frame. `jobs` holds complete MessagePack values.
 fn batch(count: usize, jobs: &[u8]) -> Vec<u8> {
     let mut payload = b"\x83\xa3cmd\xa5PUSHB\xa5queue\xa1q\xa4jobs\xdd".to_vec();
     payload.extend_from_slice(&(count as u32).to_be_bytes());
@@ -168,7 +168,7 @@ async fn a_long_frame_has_room_of_its_own_and_keeps_its_place() {
     );
 }
 
-/// The only thread for such work is taken: who decoded it on the thread of all connections would not notice.
+/// Occupies the only blocking thread. If the large frame were decoded on the network thread, it would arrive anyway.
 #[test]
 fn a_long_frame_is_decoded_where_it_holds_up_nobody() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(1).build().unwrap();

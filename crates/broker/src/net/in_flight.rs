@@ -1,7 +1,6 @@
-//! What a connection has asked and not been answered yet: finds the request's own id for an answer, and bounds how much
-//! may be in progress.
+//! Tracks a connection's in-flight requests: finds the client's request ID for each response, and limits how many are pending.
 //!
-//! Both directions of a connection share it. They run in one task, so between a look and a wait nothing happens.
+//! The read and write loops share this state. They run in one task, so it cannot change between a check and a wait.
 
 use crate::common::limits::{IN_PROGRESS_ID_BYTES_MAX, IN_PROGRESS_MAX};
 use onceover_wire::request::ReqId;
@@ -9,7 +8,6 @@ use rustc_hash::FxHashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
-/// Requests in progress.
 #[derive(Default)]
 pub struct InFlight {
     pending: Mutex<Pending>,
@@ -19,19 +17,19 @@ pub struct InFlight {
 /// The requests in flight, behind the lock.
 #[derive(Default)]
 pub struct Pending {
-    /// By numbers that we give out, so no client can choose them to collide.
+    /// Keyed by numbers that the broker assigns, so clients cannot cause hash collisions.
     ids: FxHashMap<u64, ReqId>,
     id_bytes: usize,
-    /// Those without an id too.
+    /// Includes requests without an ID.
     in_progress: usize,
-    /// A command that is done in chunks: what the client sent behind it must not be done in between.
+    /// A chunked command in progress. The client's later commands must not run between its chunks.
     awaited: Option<u64>,
-    /// A frame has shown a protocol-2 client.
+    /// A frame has identified the client as using protocol 2.
     pub protocol2: bool,
 }
 
 impl InFlight {
-    /// A request goes to the core.
+    /// Registers a request that is being sent to the core.
     pub fn ask(&self, request: u64, id: Option<ReqId>, protocol2: bool) {
         let mut pending = self.lock();
         pending.protocol2 |= protocol2;
@@ -42,12 +40,12 @@ impl InFlight {
         }
     }
 
-    /// Nothing more may be asked until this request is answered.
+    /// Blocks further requests until this one is answered.
     pub fn wait_for(&self, request: u64) {
         self.lock().awaited = Some(request);
     }
 
-    /// Whether no more may be asked until something is answered.
+    /// Returns whether further requests must wait for a response.
     pub fn is_full(&self) -> bool {
         let pending = self.lock();
         pending.awaited.is_some()
@@ -55,29 +53,28 @@ impl InFlight {
             || pending.id_bytes >= IN_PROGRESS_ID_BYTES_MAX
     }
 
-    /// Waits until more may be asked.
+    /// Waits until another request can be sent.
     pub async fn room(&self) {
         while self.is_full() {
             self.answered.notified().await;
         }
     }
 
-    /// To encode some answers.
     pub fn lock(&self) -> MutexGuard<'_, Pending> {
         // A poisoned lock means that encoding panicked; the connection ends with its task then, so its state does not matter.
         self.pending.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Some answers were encoded.
+    /// Wakes the reader after responses were encoded.
     pub fn answered(&self) {
         self.answered.notify_one();
     }
 }
 
 impl Pending {
-    /// A request is answered; its id, if it had one.
+    /// Marks a request as answered, and returns its ID if it has one.
     pub fn take(&mut self, request: u64) -> Option<ReqId> {
-        // An answer too many is a fault of the core's, and no reason to end the connection.
+        // An extra response is a bug in the core, but no reason to close the connection.
         self.in_progress = self.in_progress.saturating_sub(1);
         self.awaited = self.awaited.filter(|awaited| *awaited != request);
         let id = self.ids.remove(&request)?;

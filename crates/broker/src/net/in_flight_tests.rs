@@ -1,11 +1,11 @@
-//! How much a connection may have in progress, at the bound and one past it.
+//! Tests of the limits on in-flight requests, at each limit and just past it.
 
 use super::*;
 use onceover_wire::decode::decode;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// A request id of some 60,000 bytes.
+/// Returns a request ID of about 60,000 bytes.
 fn long_id() -> ReqId {
     let text = vec![b'r'; 0xea60];
     let frame = [b"\x81\xa5reqId\xda\xea\x60".as_slice(), &text].concat();

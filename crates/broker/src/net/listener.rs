@@ -26,42 +26,37 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-/// Pause after a failed accept: the system is out of descriptors, and trying at once would only keep it busy.
+/// The pause after a failed accept. The system is out of file descriptors, so retrying immediately would only spin.
 const AFTER_FAILED_ACCEPT: Duration = Duration::from_millis(100);
-/// Ports above the wanted one that are tried for a suggestion.
+/// How many ports above the requested one are tried to find a free port to suggest.
 const PORTS_TRIED: u16 = 20;
 
 /// What all connections share.
 pub struct Listener {
-    /// The way to the core.
     pub inbox: Inbox,
-    /// What all connections must keep to.
     pub rules: Rules,
-    /// Where clients go whose program is wanted.
+    /// Receives the clients whose process should be looked up.
     pub wanted: UnboundedSender<Wanted>,
     unfinished: Arc<Unfinished>,
     room: Arc<Semaphore>,
-    /// For those that are told that there is no room.
+    /// Permits for connections that are being rejected with a "too many connections" error.
     room_outside: Arc<Semaphore>,
     conns_ever: AtomicU64,
 }
 
-/// What all connections must keep to.
+/// The settings that apply to all connections.
 pub struct Rules {
-    /// Who may send requests.
     pub access: Arc<Access>,
-    /// Gives keys to adds.
+    /// Assigns rule keys to adds.
     pub rule_book: RuleBook,
-    /// Clients must speak TLS; none = they speak plainly.
+    /// If set, clients must use TLS.
     pub tls: Option<Arc<Tls>>,
-    /// How many are served at the same time.
+    /// The maximum number of concurrent connections.
     pub conns_max: usize,
-    /// Bounds of each.
     pub connection: ConnSettings,
 }
 
 impl Listener {
-    /// A listener without connections.
     #[must_use]
     pub fn new(inbox: Inbox, rules: Rules, wanted: UnboundedSender<Wanted>) -> Listener {
         let room = Arc::new(Semaphore::new(rules.conns_max));
@@ -70,16 +65,16 @@ impl Listener {
         Listener { inbox, rules, wanted, unfinished, room, room_outside, conns_ever: AtomicU64::new(0) }
     }
 
-    /// Whether a connection is still there.
+    /// Returns whether any connection is open.
     #[must_use]
     pub fn is_used(&self) -> bool {
         self.room.available_permits() < self.rules.conns_max
     }
 
-    /// Which program is it? `local` is our end of its connection.
+    /// Requests a lookup of the client's process. `local` is the broker's end of the connection.
     fn look_for(&self, client: &Arc<Client>, local: io::Result<SocketAddr>) {
         if let Ok(local) = local {
-            // When nobody looks for programs any more, the broker is stopping.
+            // The lookup task ends only when the broker is stopping.
             let _ = self.wanted.send(Wanted { client: Arc::clone(client), local });
         }
     }
@@ -100,7 +95,7 @@ impl Listener {
     }
 }
 
-/// Takes an address. Must be called inside a tokio runtime.
+/// Binds an address. Must be called inside a tokio runtime.
 ///
 /// # Errors
 /// See [`ListenError`].
@@ -115,24 +110,24 @@ pub fn bind(addr: SocketAddr) -> Result<TcpListener, ListenError> {
 pub(crate) fn try_bind(addr: SocketAddr) -> io::Result<TcpListener> {
     expect_free(addr)?;
     let socket = if addr.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    // Elsewhere this option would let two programs share the port.
+    // On other platforms, this option would let two programs share the port.
     #[cfg(unix)]
     socket.set_reuseaddr(true)?;
     socket.bind(addr)?;
     socket.listen(BACKLOG_MAX)
 }
 
-/// A port of the same host that is free now, the next ones first.
+/// Returns a free port on the same host, preferring the next higher ones.
 fn free_port_near(addr: SocketAddr) -> Option<u16> {
     let next = (1..=PORTS_TRIED).filter_map(|step| addr.port().checked_add(step));
     let free = |port| Some(try_bind(SocketAddr::new(addr.ip(), port)).ok()?.local_addr().ok()?.port());
     next.chain([0]).find_map(free)
 }
 
-/// Accepts until `close` is dropped, then lets in those who have connected already: they would be reset otherwise.
+/// Accepts connections until `close` is dropped. Then accepts those still in the backlog, which would otherwise be reset.
 ///
-/// Whoever connects all the time must not take the time of those who are connected: after some there is a pause, in which
-/// the system holds the next ones for us.
+/// Pauses after every few connections, so that a flood of new ones cannot starve existing clients. The operating system queues new
+/// connections during the pause.
 pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: oneshot::Receiver<()>) {
     let mut without_pause = 0;
     loop {
@@ -155,7 +150,7 @@ pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: one
             }
         }
     }
-    // Asked of the system itself: the runtime may not have heard of them yet. Any error means that nobody is left.
+    // Accept directly, because the runtime may not have seen these connections yet. Any error means that none are left.
     let Ok(waiting) = socket.into_std() else { return };
     while let Ok((socket, peer)) = waiting.accept() {
         if let Ok(socket) = socket.set_nonblocking(true).and_then(|()| TcpStream::from_std(socket)) {
@@ -176,14 +171,14 @@ fn admit(socket: TcpStream, peer: SocketAddr, listener: &Arc<Listener>) {
                 listener.look_for(&client, socket.local_addr());
                 tokio::spawn(turn_away(socket, client, Arc::clone(listener), place));
             }
-            // Even the answer costs something, and enough of them have been told of.
+            // Sending an error has a cost too, and enough rejections are already being reported.
             Err(_crowd) => drop(socket),
         },
     }
 }
 
-/// Serves a client whose frames come inside of something else, such as a WebSocket from `peer` to `local`. It has shown its
-/// token there. None when there are too many connections.
+/// Serves a client whose frames are tunneled, for example through a WebSocket from `peer` to `local` on which it presented `token`. Returns
+/// `None` at the connection limit.
 pub fn admit_inside(
     listener: &Arc<Listener>,
     (peer, local): (SocketAddr, SocketAddr),
@@ -238,7 +233,7 @@ async fn serve_in(socket: TcpStream, client: Arc<Client>, listener: Arc<Listener
 async fn no_tls(NoTls { problem, socket }: NoTls, client: Arc<Client>, inbox: &Inbox) {
     if let Some(problem) = problem {
         tracing::warn!(peer = %client.peer, "{}", problem.text);
-        // When the core has ended there is no window to show it.
+        // If the core has stopped, the problem cannot be shown.
         let _ = inbox.send(Message::Problem(client, problem));
     }
     if let Some(mut socket) = socket {
@@ -250,12 +245,12 @@ async fn turn_away(socket: TcpStream, client: Arc<Client>, listener: Arc<Listene
     let text = format!("Too many connections (max {})", listener.rules.conns_max);
     tracing::warn!(peer = %client.peer, "connection rejected: {text}");
     let problem = Problem { label: "connection limit", text: text.clone(), bytes: Vec::new() };
-    // When the core has ended there is no window to show it.
+    // If the core has stopped, the problem cannot be shown.
     let _ = listener.inbox.send(Message::Problem(Arc::clone(&client), problem));
     match &listener.rules.tls {
         None => say_and_close(socket, &text).await,
         Some(tls) => {
-            // The answer can only be read inside of TLS; whoever does not speak it has two reasons to go.
+            // The error must be sent over TLS. A client that fails the handshake would be rejected anyway.
             if let Ok(socket) = handshake(&tls.acceptor().await, socket).await {
                 say_and_close(socket, &text).await;
             }

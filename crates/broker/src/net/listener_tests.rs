@@ -1,11 +1,11 @@
-//! Who connects all the time does not hold up those who are connected.
+//! Tests that a flood of new connections does not delay existing ones.
 
 use super::*;
 use tokio::task::yield_now;
 
 const CLIENTS: usize = 200;
 
-/// On one thread: between two looks of another task nobody comes in but those who come without a pause.
+/// Runs on one thread, so the connections accepted between two polls of this task were accepted without a pause.
 #[tokio::test]
 async fn connections_are_accepted_a_few_at_a_time() {
     let (inbox, _mail) = Inbox::new();

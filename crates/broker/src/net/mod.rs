@@ -1,4 +1,4 @@
-//! Sockets: from the listener to the single connection.
+//! Networking: the listener and its client connections.
 
 pub mod certificate;
 mod connection;

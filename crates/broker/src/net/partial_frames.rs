@@ -1,9 +1,8 @@
-//! Room for frames that are not complete yet, bounded over all connections together.
+//! A memory budget for partially received frames, shared by all connections.
 //!
-//! A connection holds what one read may bring without asking. A longer frame takes room from a common budget as its bytes
-//! arrive, never by the length that was announced. When there is none left, whoever wants more waits unread, and the frame
-//! that was begun first and has had its time is given up: its connection is closed. So clients that begin large frames and
-//! do not finish them hold others up for as long as that time, and only those with large frames of their own.
+//! Each connection may buffer one read for free. A larger frame reserves space as its bytes arrive, never by its announced length. When the
+//! budget is exhausted, connections that need more stop reading, and the connection with the oldest overdue frame is closed. So clients
+//! that never finish their large frames delay only other large frames, and only until their own are overdue.
 
 use crate::common::limits::{READ_BYTES, UNFINISHED_BYTES_MAX, UNFINISHED_PATIENCE, UNFINISHED_STEP_BYTES};
 use crate::outbox::{Cut, SendBacklog};
@@ -13,10 +12,10 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
-/// Time after which one who waits looks again whether another frame has had its time.
+/// How often a waiting connection checks whether another frame is overdue.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// The budget.
+/// The shared budget.
 #[derive(Debug, Default)]
 pub struct Unfinished {
     begun: Mutex<Begun>,
@@ -27,18 +26,18 @@ pub struct Unfinished {
 struct Begun {
     bytes: usize,
     ever: u64,
-    /// The oldest first.
+    /// Oldest first.
     frames: BTreeMap<u64, LargeFrame>,
 }
 
 #[derive(Debug)]
 struct LargeFrame {
     at: Instant,
-    /// Its connection, unless the frame is complete or given up: then it ends without help.
+    /// The connection to close if the frame is overdue. `None` once the frame is complete or abandoned.
     waits_for_client: Option<Arc<SendBacklog>>,
 }
 
-/// What one connection holds of it.
+/// One connection's share of the budget.
 #[derive(Debug)]
 pub struct Share {
     all: Arc<Unfinished>,
@@ -48,7 +47,7 @@ pub struct Share {
 }
 
 impl Unfinished {
-    /// Bytes that are taken.
+    /// Returns the number of reserved bytes.
     #[must_use]
     #[cfg(test)]
     pub fn bytes(&self) -> usize {
@@ -56,13 +55,13 @@ impl Unfinished {
     }
 
     fn lock(&self) -> MutexGuard<'_, Begun> {
-        // Only counted in; a panic elsewhere leaves nothing half done.
+        // The lock only guards counters, so a panic cannot leave them half updated.
         self.begun.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Begun {
-    /// Gives up the oldest frame that has had its time.
+    /// Closes the connection of the oldest overdue frame.
     fn give_up_one(&mut self) {
         let had_its_time = |frame: &&mut LargeFrame| frame.at.elapsed() >= UNFINISHED_PATIENCE;
         let mut waiting = self.frames.values_mut().take_while(had_its_time);
@@ -73,13 +72,13 @@ impl Begun {
 }
 
 impl Share {
-    /// Nothing, for the connection of this line.
+    /// Creates an empty share for the connection that owns `backlog`.
     #[must_use]
     pub fn new(all: Arc<Unfinished>, backlog: Arc<SendBacklog>) -> Share {
         Share { all, backlog, number: None, bytes: 0 }
     }
 
-    /// Waits until a buffer with `waiting_bytes` in it may take another read.
+    /// Waits until a buffer that holds `waiting_bytes` has enough budget for another read.
     pub async fn cover(&mut self, waiting_bytes: usize) {
         if waiting_bytes <= READ_BYTES {
             self.give_back();
@@ -87,13 +86,13 @@ impl Share {
         }
         while self.bytes < waiting_bytes + READ_BYTES {
             if !self.take_step() {
-                // Something may be given back before this waits for it; then the next look finds it.
+                // Space may be freed before this starts waiting. The next check finds it.
                 let _ = timeout(LOOK_EVERY, self.all.freed.notified()).await;
             }
         }
     }
 
-    /// One step more. False when there is no room for it.
+    /// Reserves one more step. Returns false if the budget is exhausted.
     fn take_step(&mut self) -> bool {
         let mut begun = self.all.lock();
         if begun.bytes + UNFINISHED_STEP_BYTES > UNFINISHED_BYTES_MAX {
@@ -112,7 +111,7 @@ impl Share {
         true
     }
 
-    /// The frame is complete: the client has done its part, and it keeps its room until it has been decoded.
+    /// Marks the frame as complete, so that it cannot become overdue. It keeps its space until it is decoded.
     pub fn complete(&mut self) {
         let Some(number) = self.number else { return };
         if let Some(frame) = self.all.lock().frames.get_mut(&number) {
@@ -120,7 +119,7 @@ impl Share {
         }
     }
 
-    /// The frame is gone.
+    /// Releases the frame's space.
     pub fn give_back(&mut self) {
         let Some(number) = self.number.take() else { return };
         let mut begun = self.all.lock();

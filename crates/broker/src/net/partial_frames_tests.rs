@@ -1,4 +1,4 @@
-//! The budget of unfinished frames, in virtual time.
+//! Tests of the budget for partially received frames, in virtual time.
 
 use super::*;
 use crate::outbox::ReplySender;

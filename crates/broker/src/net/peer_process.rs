@@ -1,7 +1,7 @@
-//! Which program is at the other end of a local connection. For the app only.
+//! Finds the process at the other end of a local connection, for display in the UI.
 //!
-//! Linux tells in `/proc`: the socket's inode by its two addresses, then the process that has it open. Elsewhere, for
-//! other machines and for other accounts' processes the answer is simply not known.
+//! On Linux, `/proc` maps the two addresses to a socket inode, and the inode to a process. The process stays unknown on other platforms,
+//! for remote clients, and for other users' processes.
 
 use crate::common::client::{Client, Process};
 use std::net::SocketAddr;
@@ -10,31 +10,29 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, sleep};
 
-/// The program of a client that comes after none has come for so long is looked up at once: a script may be gone a moment
-/// later.
+/// A client that connects after this much quiet time is looked up immediately, because a script may exit right away.
 const QUIET: Duration = Duration::from_millis(100);
-/// Those of others are looked up if they are still there after so long.
+/// Other clients are looked up only if they are still connected after this time.
 const STAY: Duration = Duration::from_millis(50);
 
-/// A client whose program is wanted.
+/// A request to look up a client's process.
 #[derive(Debug)]
 pub struct Wanted {
     pub client: Arc<Client>,
-    /// Our end of its connection.
+    /// The broker's end of the connection.
     pub local: SocketAddr,
 }
 
-/// Where to send clients whose program is wanted; see [`find_all`].
+/// Creates the channel for lookup requests. See [`find_all`].
 #[must_use]
 pub fn channel() -> (UnboundedSender<Wanted>, UnboundedReceiver<Wanted>) {
     unbounded_channel()
 }
 
-/// Searches for the programs of all clients that come, off the hot path and never twice at the same time. `found` is called
-/// after each look.
+/// Looks up the processes of new clients, off the hot path and one scan at a time. Calls `found` after each scan.
 ///
-/// A look reads much of `/proc`, the more the more connections have come and gone: so at most a tenth of the time is spent on
-/// it, and when one client comes after the other only the programs of those that stay are looked up.
+/// A scan reads much of `/proc`, and gets slower with connection churn. So scans take at most a tenth of the time, and when clients connect
+/// in quick succession, only those that stay connected are looked up.
 pub async fn find_all(mut wanted: UnboundedReceiver<Wanted>, found: impl Fn()) {
     let mut finder = Finder::default();
     loop {
@@ -63,13 +61,13 @@ pub async fn find_all(mut wanted: UnboundedReceiver<Wanted>, found: impl Fn()) {
     }
 }
 
-/// Remembers who was found lately: one program opens several connections.
+/// Caches recently found processes, because one process often opens several connections.
 #[derive(Debug, Default)]
 struct Finder {
     recent: Vec<u32>,
 }
 
-/// Processes that are checked first.
+/// The number of cached processes, which are checked first.
 const RECENT_MAX: usize = 32;
 
 #[cfg(not(target_os = "linux"))]
@@ -116,7 +114,7 @@ mod linux {
     use std::fs;
     use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-    /// Inodes of the clients' ends, as far as they are sockets of this machine.
+    /// Returns the socket inodes of the local clients in `batch`.
     pub fn inodes(batch: &[Wanted]) -> Vec<(u64, &Wanted)> {
         let mut by_ends: HashMap<(SocketAddr, SocketAddr), u64> = HashMap::new();
         for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
@@ -128,7 +126,7 @@ mod linux {
         batch.iter().filter_map(|wanted| Some((*by_ends.get(&ends(wanted))?, wanted))).collect()
     }
 
-    /// `sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode …`
+    /// Parses `sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode …`.
     pub fn row(line: &str) -> Option<((SocketAddr, SocketAddr), u64)> {
         let mut fields = line.split_ascii_whitespace().skip(1);
         let local = address(fields.next()?)?;
@@ -137,7 +135,7 @@ mod linux {
         Some(((local, remote), inode))
     }
 
-    /// `0100007F:1A85`: the address as the machine's own 32-bit words, the port big-endian.
+    /// Parses `0100007F:1A85`: the address as native-endian 32-bit words, and the port as big-endian.
     fn address(text: &str) -> Option<SocketAddr> {
         let (ip, port) = text.split_once(':')?;
         let port = u16::from_str_radix(port, 16).ok()?;
@@ -167,7 +165,7 @@ mod linux {
         pids
     }
 
-    /// Inodes of the sockets that a process has open; none when it is not ours to look at.
+    /// Returns the inodes of a process's open sockets, or an empty list if access is denied.
     pub fn sockets(pid: u32) -> Vec<u64> {
         let Ok(entries) = fs::read_dir(format!("/proc/{pid}/fd")) else { return Vec::new() };
         let inode = |target: &str| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok();

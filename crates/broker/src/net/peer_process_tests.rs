@@ -1,4 +1,4 @@
-//! Finding the program behind a socket, here this very test.
+//! Tests that find the process behind a socket, which here is the test itself.
 #![cfg(target_os = "linux")]
 use super::*;
 use onceover_engine::model::ids::ConnId;

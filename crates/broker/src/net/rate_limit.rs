@@ -8,20 +8,19 @@ use std::time::Instant;
 /// The frames that one connection sent within the window.
 pub struct RateWindow {
     limit: RateLimit,
-    /// When each allowed frame came, oldest first; at most `limit.frames_max`.
+    /// The arrival times of allowed frames, oldest first. Has at most `limit.frames_max` entries.
     taken: VecDeque<Instant>,
     refusing: bool,
     reported: bool,
 }
 
 impl RateWindow {
-    /// Nothing has come yet.
     #[must_use]
     pub fn new(limit: RateLimit) -> RateWindow {
         RateWindow { limit, taken: VecDeque::new(), refusing: false, reported: false }
     }
 
-    /// Whether a frame that comes now is allowed. Refused frames do not count towards the limit.
+    /// Returns whether a frame that arrives `now` is allowed. Rejected frames do not count toward the limit.
     pub fn allows(&mut self, now: Instant) -> bool {
         while self.taken.front().is_some_and(|oldest| now.duration_since(*oldest) >= self.limit.window) {
             self.taken.pop_front();
@@ -34,8 +33,7 @@ impl RateWindow {
         !self.refusing
     }
 
-    /// Whether the last frame was refused and none since the last allowed one has been reported. True once for each
-    /// series of refusals, so that the app shows one problem for it.
+    /// Returns true once for each series of rejected frames, so that the UI shows one problem per series.
     pub fn is_first_refusal(&mut self) -> bool {
         self.refusing && !std::mem::replace(&mut self.reported, true)
     }

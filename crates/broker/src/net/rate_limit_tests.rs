@@ -1,4 +1,4 @@
-//! Which frames are refused.
+//! Tests of the frame rate limit.
 
 use super::*;
 use std::time::Duration;

@@ -1,7 +1,7 @@
-//! The reading half of a connection: bytes to frames, frames to requests, requests to the core.
+//! The read half of a connection: splits bytes into frames, decodes them, and sends the requests to the core.
 //!
-//! What one connection reads is bounded, and how long it keeps the thread that it shares with others: bytes of unfinished large
-//! frames come out of a common budget, large frames are decoded elsewhere, one of them at a time in the whole broker.
+//! Both a connection's memory and its time on the shared network thread are bounded. Partially received large frames draw on a shared
+//! budget. Large frames are decoded on a blocking thread, one at a time across the broker.
 
 use crate::common::limits::{
     INBOX_BYTES_MAX, LARGE_FRAME_BYTES, MESSAGE_BYTES_MAX, MESSAGE_FRAMES_MAX, PROBLEM_FRAME_BYTES_MAX, READ_BYTES,
@@ -31,15 +31,14 @@ use tokio::time::timeout;
 /// Why reading ended.
 #[derive(Debug, PartialEq, Eq)]
 pub enum ReadEnd {
-    /// The client has gone, or the core has.
+    /// The client has disconnected, or the core has stopped.
     Gone,
-    /// The client is silent in the middle of a frame.
+    /// The client stalled in the middle of a frame.
     Unfinished,
-    /// The stream cannot be followed; the answer says why and is still to be written.
+    /// The stream cannot be parsed any further. The error response has yet to be written.
     Answered,
 }
 
-/// Reads until the end.
 pub async fn read_loop(
     mut socket: impl AsyncRead + Unpin,
     session: &Session,
@@ -87,7 +86,7 @@ pub async fn read_loop(
     }
 }
 
-/// The way from frames to the core.
+/// Forwards decoded frames to the core.
 struct Forward<'a> {
     filter: RequestFilter,
     session: &'a Session,
@@ -96,7 +95,7 @@ struct Forward<'a> {
     requests: Decoder,
 }
 
-/// Frames that go to the core as one message, and what comes behind them.
+/// The frames of one message to the core, and what to do after sending it.
 struct Batch {
     frames: Vec<Frame>,
     bytes: usize,
@@ -104,20 +103,20 @@ struct Batch {
 }
 
 enum Then {
-    /// Nothing that is complete.
+    /// No complete frame is left.
     Read,
-    /// Perhaps more, once this has been sent.
+    /// More frames may be buffered.
     GoOn,
-    /// A frame that is decoded elsewhere.
+    /// The next frame must be decoded on a blocking thread.
     Long(BytesMut),
-    /// A frame that needs so much room.
+    /// The next frame needs this many bytes of inbox space.
     Room(usize),
-    /// The stream cannot be followed any further.
+    /// The stream cannot be parsed any further.
     End,
 }
 
 impl Forward<'_> {
-    /// Sends all complete frames to the core. True when the stream cannot be followed any further.
+    /// Sends all complete frames to the core. Returns true if the stream cannot be parsed any further.
     async fn all(&mut self, decoder: &mut FrameDecoder, share: &mut Share) -> Result<bool, CoreGone> {
         let read_at = Instant::now();
         let mut room: Option<OwnedSemaphorePermit> = None;
@@ -136,7 +135,7 @@ impl Forward<'_> {
                 Then::End => return Ok(true),
                 Then::GoOn => {
                     if self.asked.is_full() {
-                        // Others need the inbox meanwhile.
+                        // Release the inbox space for other connections while waiting.
                         room = None;
                         self.asked.room().await;
                     }
@@ -147,7 +146,7 @@ impl Forward<'_> {
                     self.long(payload, share, read_at).await?;
                 }
                 Then::Room(bytes) => {
-                    // To hold some and wait for more could leave everybody waiting.
+                    // Holding permits while waiting for more could deadlock.
                     drop(room.take());
                     room = Some(self.session.inbox.room_for(bytes).await);
                 }
@@ -168,7 +167,7 @@ impl Forward<'_> {
             match decoder.next_frame() {
                 NextFrame::Payload(payload) => {
                     if room.is_none() {
-                        // For all of this read at once: to take permits bit by bit could leave everybody waiting.
+                        // Reserve space for the whole read at once. Acquiring permits incrementally could deadlock.
                         *room = Some(self.session.inbox.room_for(buffered).await);
                     }
                     let Some(decoded) = self.requests.decode(payload, SHORT_BATCH_JOBS_MAX) else {
@@ -194,7 +193,7 @@ impl Forward<'_> {
         Batch { frames, bytes, then }
     }
 
-    /// Decodes a frame away from the threads that serve all connections, when it is its turn, and sends it.
+    /// Waits for the decoding permit, decodes a large frame off the network threads, and sends it to the core.
     async fn long(&mut self, payload: BytesMut, share: &mut Share, read_at: Instant) -> Result<(), CoreGone> {
         let inbox = &self.session.inbox;
         let turn = inbox.turn_to_decode().await;
@@ -202,7 +201,7 @@ impl Forward<'_> {
         let (decoded, start) = elsewhere(move || {
             let decoded = decode(&payload);
             let start = payload[..payload.len().min(PROBLEM_FRAME_BYTES_MAX)].to_vec();
-            // To give back this much memory takes its time too.
+            // Freeing this much memory is slow too.
             drop(payload);
             (decoded, start)
         })
@@ -243,7 +242,7 @@ impl Forward<'_> {
     }
 }
 
-/// Does long work away from the threads that serve all connections.
+/// Runs slow work off the network threads.
 async fn elsewhere<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, CoreGone> {
     match spawn_blocking(work).await {
         Ok(done) => Ok(done),
@@ -253,7 +252,7 @@ async fn elsewhere<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static)
     }
 }
 
-/// A batch may be cut where the others may not.
+/// Wraps a batch of adds in a chunk, so that it can be split across turns.
 fn in_parts(frame: Frame) -> Frame {
     let Frame { request, cmd, ask } = frame;
     let ask = match ask {
@@ -266,13 +265,13 @@ fn in_parts(frame: Frame) -> Frame {
     Frame { request, cmd, ask }
 }
 
-/// The bytes of a frame or, where that is more, of what was decoded from it.
+/// Returns the size of a frame or of its decoded request, whichever is larger.
 fn weight_of(decoded: &Decoded, payload_bytes: usize) -> usize {
     let frame_bytes = payload_bytes + FRAME_HEADER_BYTES;
     decoded.result.as_ref().map_or(frame_bytes, |request| frame_bytes.max(outbox::size::of_request(request)))
 }
 
-/// Whether there is room for so much, more of it being taken when there is some at once.
+/// Returns whether `room` covers `bytes`, after acquiring more permits if that is possible without waiting.
 fn covers(room: &mut Option<OwnedSemaphorePermit>, bytes: usize, inbox: &Inbox) -> bool {
     let Some(room) = room else { return false };
     let missing = bytes.min(INBOX_BYTES_MAX).saturating_sub(room.num_permits());

@@ -1,7 +1,7 @@
-//! What one connection may ask: turns a decoded frame into what the core has to do.
+//! Checks a connection's decoded frames, and turns them into requests for the core.
 //!
-//! Knows the connection's authentication and counts its frames. The texts of broken frames come before the question of
-//! authentication, as in bunqueue. No I/O.
+//! Tracks the connection's authentication and numbers its frames. As in bunqueue, errors for malformed frames take precedence over
+//! authentication errors. Does no I/O.
 
 use crate::common::access::Access;
 use crate::common::client::{Client, Problem, REFUSED_AUTH, TOO_FAST};
@@ -23,7 +23,7 @@ pub struct RequestFilter {
     access: Arc<Access>,
     client: Arc<Client>,
     authenticated: bool,
-    /// A client that goes on without authentication is reported once.
+    /// An unauthenticated client is reported only once.
     reported: bool,
     requests: u64,
     rate: Option<RateWindow>,
@@ -31,18 +31,16 @@ pub struct RequestFilter {
     unknown_options: Vec<String>,
 }
 
-/// A frame on its way to the core, and what its answer needs.
+/// A frame for the core, and the data that is needed to encode its response.
 pub struct Admitted {
-    /// For the core.
     pub frame: Frame,
-    /// Goes back with the answer.
+    /// Echoed in the response.
     pub req_id: Option<ReqId>,
-    /// The frame shows a protocol-2 client.
+    /// The frame identifies the client as using protocol 2.
     pub protocol2: bool,
 }
 
 impl RequestFilter {
-    /// Creates the request filter of a new connection.
     #[must_use]
     pub fn new(access: Arc<Access>, client: Arc<Client>, rate: Option<RateLimit>) -> RequestFilter {
         let rate = rate.map(RateWindow::new);
@@ -57,7 +55,7 @@ impl RequestFilter {
         }
     }
 
-    /// Decides what becomes of a frame.
+    /// Applies the rate limit and authentication to a frame, and turns it into a request or a rejection.
     pub fn admit(&mut self, decoded: Decoded, payload: &[u8]) -> Admitted {
         let is_auth = decoded.cmd.as_deref() == Some("Auth");
         let mut ask = match decoded.result {
@@ -97,10 +95,10 @@ impl RequestFilter {
         Some(Problem { label: "unknown option", text, bytes: Vec::new() })
     }
 
-    /// The answer to a frame that is too large to be read. Its bytes are not kept: they are usually another protocol's login.
+    /// Rejects an oversized frame. Its bytes are not kept, because they are usually another protocol's login.
     pub fn oversize(&mut self, payload_bytes: u32) -> Frame {
         let text = oversize_error(payload_bytes);
-        // Other protocols on our port look like a very large frame; the app says what they are.
+        // Other protocols look like a huge frame on this port. Identify them for the UI.
         let (label, words) = match &payload_bytes.to_be_bytes() {
             [0x16, 0x03, ..] => (
                 "TLS",
@@ -130,7 +128,7 @@ impl RequestFilter {
             return CoreRequest::Confirm;
         }
         let text = "The client sent Auth with an invalid token.".to_owned();
-        // The request holds a token, perhaps of another broker: nothing of it is shown.
+        // The request contains a token, possibly for another broker, so show none of it.
         refuse("Invalid token".to_owned(), Some(Problem { label: REFUSED_AUTH, text, bytes: Vec::new() }))
     }
 
@@ -178,8 +176,8 @@ fn refuse_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
     CoreRequest::Refuse(Box::new(Refusal { text: error.text, add: error.add, problem }))
 }
 
-/// People see it: a request that can be read is told by the names of its fields, since any value may be a token or a secret,
-/// and only one that cannot by its bytes.
+/// Builds a problem for display. A readable request is described only by its field names, because any value may be a secret. Raw bytes are
+/// kept only for an unreadable request.
 fn problem(label: &'static str, text: &str, payload: &[u8]) -> Problem {
     match outline(payload) {
         Some(fields) => Problem { label, text: format!("{text} Request: {{{fields}}}"), bytes: Vec::new() },

@@ -1,10 +1,10 @@
-//! What becomes of each kind of frame, with and without tokens.
+//! Tests of how each kind of frame is handled, with and without tokens.
 
 use super::*;
 use onceover_engine::model::ids::ConnId;
 use onceover_wire::decode::decode;
 
-/// A MessagePack map of short texts.
+/// Encodes a MessagePack map of short strings.
 fn frame(fields: &[(&str, &str)]) -> Vec<u8> {
     let text = |text: &str| std::iter::once(0xa0 | text.len() as u8).chain(text.bytes()).collect::<Vec<_>>();
     let head = 0x80 | fields.len() as u8;
@@ -17,7 +17,7 @@ fn filter(tokens: &[&str]) -> RequestFilter {
     RequestFilter::new(Arc::new(Access::new(&tokens)), Arc::new(client), None)
 }
 
-/// What becomes of a frame: its kind or its error text, and the label of the problem it makes.
+/// Returns a frame's request kind or error message, and the label of the problem that it causes.
 fn outcome(filter: &mut RequestFilter, payload: &[u8]) -> (String, Option<&'static str>) {
     match filter.admit(decode(payload), payload).frame.ask {
         CoreRequest::Hello => ("hello".to_owned(), None),

@@ -1,8 +1,7 @@
-//! TLS for clients: reads the certificate and its key, and makes a connection's handshake.
+//! TLS for client connections: loads the certificate and key, and performs handshakes.
 //!
-//! TLS 1.2 and 1.3, from the first byte on, on the port that clients know; no client certificates. Files that cannot be
-//! used keep the broker from starting: to go on in plain text would be worse. A client that speaks something else gets
-//! a TLS alert, and its author reads in the app what it did.
+//! Supports TLS 1.2 and 1.3 from the first byte, on the usual client port, without client certificates. Invalid files prevent startup,
+//! because falling back to plain text would be worse. A client that does not use TLS gets a TLS alert, and the UI shows the problem.
 
 use crate::common::client::Problem;
 use crate::common::config::TlsFiles;
@@ -22,7 +21,7 @@ use tokio_rustls::server::TlsStream;
 /// The first byte of every TLS connection: a handshake record.
 const HANDSHAKE_RECORD: u8 = 0x16;
 
-/// The files are looked at again when a client connects, but not more often than this.
+/// The minimum interval between checks of the files. A check happens only when a client connects.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 /// Time between two warnings that the certificate expires soon.
 const WARN_EVERY: Duration = Duration::from_secs(86_400);
@@ -34,14 +33,14 @@ pub struct Tls {
     looked: Mutex<Look>,
 }
 
-/// What is known of the files.
+/// The result of the last check of the files.
 struct Look {
     at: Instant,
-    /// Fingerprint of their content when they were last tried; none = they could not be read.
+    /// The fingerprint of the files at the last attempt to load them. `None` if they could not be read.
     tried: Option<u64>,
     /// When the certificate in use expires.
     ends: SystemTime,
-    /// When the log last warned of that.
+    /// When the last expiry warning was logged.
     warned: Option<Instant>,
 }
 
@@ -62,7 +61,7 @@ impl Look {
 }
 
 impl Tls {
-    /// With the files as they are now.
+    /// Loads the certificate and key.
     ///
     /// # Errors
     /// See [`TlsError`].
@@ -73,12 +72,12 @@ impl Tls {
         Ok(Tls { files, acceptor: RwLock::new(acceptor), looked })
     }
 
-    /// For one connection. Checks the files first if that is due: certificates are renewed while the broker runs, and
-    /// few of the programs that renew them can notify it.
+    /// Returns the acceptor for a new connection. Checks the files first if a check is due, because certificates are renewed while the
+    /// broker runs, and few renewal tools can notify it.
     pub async fn acceptor(self: &Arc<Tls>) -> TlsAcceptor {
         if self.is_due() {
             let tls = Arc::clone(self);
-            // It fails only when the runtime ends, and the connection with it.
+            // This fails only if the runtime is shutting down, which also ends the connection.
             let _ = tokio::task::spawn_blocking(move || tls.look()).await;
         }
         self.acceptor.read().unwrap_or_else(PoisonError::into_inner).clone()
@@ -93,8 +92,7 @@ impl Tls {
         is_due
     }
 
-    /// Reads the files again if they have changed. While only one of the two is renewed, the old pair stays
-    /// in use.
+    /// Reloads the files if they have changed. The old pair stays in use while only one of the two is renewed.
     fn look(&self) {
         let now = Content::read(&self.files).ok().map(|content| content.fingerprint());
         if now == self.looked().tried {
@@ -105,10 +103,10 @@ impl Tls {
         }
     }
 
-    /// Reads the files again, and says in the log what came of it.
+    /// Reloads the files, and logs the result.
     ///
     /// # Errors
-    /// See [`TlsError`]; then the old ones stay.
+    /// See [`TlsError`]. The previous certificate stays in use.
     pub fn read_again(&self) -> Result<(), TlsError> {
         let content = Content::read(&self.files);
         self.looked().tried = content.as_ref().ok().map(Content::fingerprint);
@@ -137,7 +135,7 @@ impl Tls {
     }
 }
 
-/// Whether clients could be offered TLS with these files.
+/// Checks that the files contain a usable certificate and key.
 ///
 /// # Errors
 /// See [`TlsError`].
@@ -145,7 +143,7 @@ pub fn check(files: &TlsFiles) -> Result<(), TlsError> {
     acceptor(files, &Content::read(files)?).map(drop)
 }
 
-/// The acceptor for a certificate, and when the certificate expires.
+/// Returns the acceptor for a certificate, and the certificate's expiry time.
 fn acceptor(files: &TlsFiles, content: &Content) -> Result<(TlsAcceptor, SystemTime), TlsError> {
     let Pair { certs, key, ends } = content.parse(files)?;
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -164,20 +162,20 @@ fn acceptor(files: &TlsFiles, content: &Content) -> Result<(TlsAcceptor, SystemT
     }
 }
 
-/// Why a client gets no TLS connection.
+/// A failed TLS handshake.
 pub struct NoTls {
-    /// What the client's author should know; none when it closed without sending anything, as a port check does.
+    /// The problem to report. `None` if the client closed without sending anything, as a port check does.
     pub problem: Option<Problem>,
-    /// The connection, if the client has still to read a TLS alert from it.
+    /// The connection, if the client has yet to read a TLS alert from it.
     pub socket: Option<TcpStream>,
 }
 
-/// Makes the handshake within [`HANDSHAKE_TIMEOUT`].
+/// Performs the handshake within [`HANDSHAKE_TIMEOUT`].
 ///
 /// # Errors
-/// The client speaks something else, refuses, is too slow, or has gone.
+/// The client does not use TLS, rejects the handshake, times out, or disconnects.
 pub async fn handshake(acceptor: &TlsAcceptor, socket: TcpStream) -> Result<TlsStream<TcpStream>, NoTls> {
-    // Read without consuming it, to show what came instead of TLS.
+    // Peek at the first bytes, to show what the client sent instead of TLS.
     let mut start = [0; PROBLEM_FRAME_BYTES_MAX];
     let mut seen = 0;
     let greeting = async {

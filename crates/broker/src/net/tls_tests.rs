@@ -1,4 +1,4 @@
-//! Files as people save them, those that TLS cannot be offered with, each with its text, and those that are renewed.
+//! Tests of TLS files: accepted formats, error messages for invalid files, and renewal.
 
 use super::*;
 use crate::common::config::NamedFile;
@@ -11,7 +11,7 @@ fn pair() -> (String, String) {
     (cert.pem(), signing_key.serialize_pem())
 }
 
-/// A folder of a test's own; removed when it is dropped.
+/// A temporary folder that is deleted on drop.
 struct Folder(PathBuf);
 
 impl Folder {

@@ -1,8 +1,8 @@
-//! Adds that are the same to a reader: same queue, same identity, same decision, within ten seconds. They are counted
-//! while the log takes them, so that a busy log can be shown as few rows without a pass over it.
+//! Groups similar adds: those with the same queue, identity and decision within a 10s interval. Groups are updated as adds are logged, so
+//! that a busy log can be summarized in a few rows without scanning it.
 //!
-//! The ten seconds begin at fixed times of the clock, not with a group's first add. Groups keep their order, that of
-//! their first adds, and only grow until their ten seconds are over.
+//! Intervals are aligned to the clock, not to a group's first add. Groups are ordered by their first add, and stop growing when their
+//! interval ends.
 
 use crate::observe::add_log::{AddEntry, LoggedAdd};
 use hashbrown::{DefaultHashBuilder, HashMap};
@@ -10,17 +10,17 @@ use onceover_engine::model::ids::JobId;
 use std::collections::VecDeque;
 use std::hash::BuildHasher;
 
-/// Length of the time that a group covers, in ms.
+/// The length of a group's interval.
 const SPAN_MS: i64 = 10_000;
 
-/// Adds of the log that are the same to a reader.
+/// A group of similar adds in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Group {
-    /// Number of its first add, which names the group.
+    /// The sequence number of the first add, which identifies the group.
     pub oldest: u64,
-    /// Number of its newest add.
+    /// The sequence number of the newest add.
     pub newest: u64,
-    /// How many adds, whether the log still has them or not.
+    /// The number of adds, including those that the log has evicted.
     pub count: u64,
 }
 
@@ -31,29 +31,27 @@ pub(crate) struct Repeats {
     groups: VecDeque<Group>,
     /// How many groups have been removed from the front of `groups`.
     forgotten: u64,
-    /// The groups that can still grow, by the hash of their [`What`]: how many groups there were before each, forgotten
-    /// ones included. A collision only splits a group into several rows, so a fast hash is good enough, as long as it
-    /// is seeded and clients cannot provoke them.
+    /// The groups that can still grow, by the hash of their [`What`]. The value is the group's index, counting removed groups. A collision
+    /// only splits a group into several rows, so a fast hash is enough, provided it is seeded so that clients cannot cause collisions.
     open: HashMap<u64, u64>,
-    /// The ten seconds that `open` is about, as a number since 1970.
+    /// The index of the interval that `open` covers, counted from the Unix epoch.
     span: i64,
     hasher: DefaultHashBuilder,
 }
 
 impl Repeats {
-    /// In the order of their first adds.
+    /// Returns the groups in the order of their first adds.
     pub(crate) fn groups(&self) -> &VecDeque<Group> {
         &self.groups
     }
 
-    /// The group that begins with this add.
+    /// Returns the group whose first add has this sequence number.
     pub(crate) fn get(&self, oldest: u64) -> Option<Group> {
         let at = self.groups.partition_point(|group| group.oldest < oldest);
         self.groups.get(at).copied().filter(|group| group.oldest == oldest)
     }
 
-    /// Takes an add that the ring is about to take. `newest_of` gives the newest add of a group by its number in the
-    /// log.
+    /// Counts an add that is about to enter the ring. `newest_of` looks up a group's newest add by its sequence number.
     pub(crate) fn record<'a>(&mut self, entry: &AddEntry, newest_of: impl Fn(u64) -> Option<&'a AddEntry>) {
         let span = entry.at().0.div_euclid(SPAN_MS);
         if span != self.span {
@@ -73,14 +71,14 @@ impl Repeats {
         self.groups.push_back(Group { oldest: entry.seq, newest: entry.seq, count: 1 });
     }
 
-    /// The ring has dropped everything before this number.
+    /// Removes the oldest groups whose adds all precede `seq`, after the ring has evicted those adds.
     pub(crate) fn forget_before(&mut self, seq: u64) {
         while self.groups.pop_front_if(|group| group.newest < seq).is_some() {
             self.forgotten += 1;
         }
     }
 
-    /// The numbers of all adds have grown by `by`, as the log goes on behind that of other data.
+    /// Adds `by` to all sequence numbers, to continue after the log of the previous database.
     pub(crate) fn shift(&mut self, by: u64) {
         for group in &mut self.groups {
             group.oldest += by;
@@ -89,15 +87,14 @@ impl Repeats {
     }
 }
 
-/// What makes adds the same: where, under which identity, and what came of it. Adds without any identity are the same
-/// by name.
+/// The grouping key: queue, identity and decision. Adds without a deduplication key or custom ID are grouped by job name.
 #[derive(PartialEq, Hash)]
 struct What<'a> {
     decision: u8,
     key: Option<&'a str>,
-    /// Of an add that was decided.
+    /// The custom ID of an add that reached the engine.
     id: Option<&'a JobId>,
-    /// Of one that was refused.
+    /// The custom ID of an invalid add.
     id_text: Option<&'a str>,
     name: Option<&'a str>,
     queue: Option<&'a str>,
@@ -113,7 +110,7 @@ fn what(entry: &AddEntry) -> What<'_> {
     What { decision, key, id, id_text, name, queue }
 }
 
-/// Whether two adds are the same to a reader, but for their times.
+/// Returns whether two adds belong in the same group, ignoring their times.
 pub(crate) fn same(one: &AddEntry, other: &AddEntry) -> bool {
     what(one) == what(other) && one.fault() == other.fault()
 }

@@ -1,4 +1,4 @@
-//! Groups are counted as the log goes on and ends.
+//! Tests of add groups as the log grows, evicts entries and is cleared.
 
 use crate::common::limits::ACTIVITY_ENTRIES_MAX;
 use crate::observe::add_log::{Activity, AddSource, LoggedAdd, RefusedEntry};

@@ -1,4 +1,4 @@
-//! The log of adds as clients read it (`ListAdds`, docs/dedup.md, "Commands and events").
+//! Serves the add log to clients (`ListAdds`, docs/dedup.md, "Commands and events").
 
 use crate::common::explainer::Explainer;
 use crate::observe::add_log::{AddEntry, LoggedAdd};
@@ -8,7 +8,7 @@ use onceover_engine::model::key::DecisionCode;
 use serde_json::{Value, json};
 use std::ops::Range;
 
-/// Bytes of data in an answer: others wait while it is made. The first add always has its own.
+/// Payload bytes per response, limited because building it blocks other clients. The first add is always included.
 const DATA_BYTES_MAX: usize = 1024 * 1024;
 
 /// Returns a page of the adds whose numbers are in `range`. `newest` is the number of the newest add in any queue.
@@ -76,7 +76,7 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
             if !record.add.unknown_options().is_empty() {
                 row["ignored"] = record.add.unknown_options().into();
             }
-            // Only the start of a large payload is kept, which is no payload.
+            // The log keeps only the start of a large payload, which cannot be decoded.
             if let Some(data) = record.add.data.as_ref().filter(|_| !entry.data_is_cut()) {
                 row["data"] = onceover_wire::json::to_tree(data);
             }

@@ -1,8 +1,8 @@
-//! The log of adds: what came in lately and what was decided, kept for the app and for replay.
+//! The add log: recent adds and their decisions, for the UI and for replay.
 //!
-//! It is bounded by entries and by bytes, and lives in memory; its end outlives the broker (`kept_log.rs`). An entry is made after
-//! the commit of its add, so it never shows what did not happen. Adds without a key and an id of their own are kept apart: a great import of them does
-//! not push out those that were deduplicated.
+//! The log is in memory, and is bounded by entry count and by size. Its newest entries survive a restart (`kept_log.rs`). Entries are
+//! recorded after the commit, so the log never shows an effect that was undone. Adds without a key or custom ID are stored separately, so
+//! that a large import does not evict deduplicated adds.
 
 use crate::common::client::Client;
 use crate::common::explainer::Explainer;
@@ -23,44 +23,42 @@ use std::sync::Arc;
 /// One add in the log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AddEntry {
-    /// Its number, from 1, ascending without gaps.
+    /// The sequence number, from 1, ascending without gaps.
     pub seq: u64,
-    /// What came and what was decided.
+    /// The add and its decision.
     pub add: LoggedAdd,
-    /// Who sent it.
     pub source: AddSource,
-    /// From the read that brought its frame to its release, in microseconds; 0 for adds of the broker itself.
+    /// Microseconds from reading the frame to releasing the response. 0 for the broker's own adds.
     pub took_us: u64,
-    /// Size of its payload, in bytes. The payload itself is cut after 256 KiB.
+    /// The original payload size. The logged payload is truncated to 256 KiB.
     pub data_bytes: usize,
     /// The payload that the returned job had at the time, if it differed, was in memory and is not too large.
     #[serde(with = "payload_as_hex", default, skip_serializing_if = "Option::is_none")]
     pub owner_data: Option<Payload>,
 }
 
-/// What is known of an add.
+/// A logged add, with or without a decision.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum LoggedAdd {
-    /// The engine decided it.
+    /// The engine made a decision.
     Decided(Box<AddRecord>),
-    /// It was not valid, so there was nothing to decide.
+    /// The add was invalid, and never reached the engine.
     Refused(Box<RefusedEntry>),
 }
 
-/// An add that was refused before the engine saw it.
+/// An add that was rejected before it reached the engine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RefusedEntry {
     pub at: Timestamp,
-    /// By whom.
     #[serde(skip)]
     pub origin: Origin,
-    /// The text the client received.
+    /// The error that the client received.
     pub text: String,
-    /// As far as it could be read.
+    /// The fields that could be read.
     pub add: RefusedAdd,
 }
 
-/// Who sent an add. As text it is its label.
+/// The sender of an add. Serialized as its label.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(into = "String", from = "String")]
 pub enum AddSource {
@@ -68,9 +66,9 @@ pub enum AddSource {
     App,
     /// A client of the HTTP interface.
     Http,
-    /// The broker itself: a follower, the next run of a repeating job.
+    /// The broker itself, for a follower or the next run of a repeating job.
     Broker,
-    /// A client of the broker's last run, by its label.
+    /// The label of a client from before the last restart.
     Earlier(Arc<str>),
 }
 
@@ -89,7 +87,7 @@ impl From<String> for AddSource {
 }
 
 impl AddSource {
-    /// `node #3`, `window` or `broker`.
+    /// Returns a label such as `node #3`, `window` or `broker`.
     #[must_use]
     pub fn label(&self) -> String {
         match self {
@@ -103,7 +101,7 @@ impl AddSource {
 }
 
 impl AddEntry {
-    /// When it was decided or refused.
+    /// Returns when the add was decided or rejected.
     #[must_use]
     pub fn at(&self) -> Timestamp {
         match &self.add {
@@ -120,7 +118,7 @@ impl AddEntry {
         }
     }
 
-    /// The queue, as far as it is known.
+    /// Returns the queue, unless an invalid add had no readable one.
     #[must_use]
     pub fn queue(&self) -> Option<&str> {
         match &self.add {
@@ -129,7 +127,7 @@ impl AddEntry {
         }
     }
 
-    /// The deduplication key it requested.
+    /// Returns the requested deduplication key.
     #[must_use]
     pub fn key(&self) -> Option<&str> {
         match &self.add {
@@ -138,7 +136,7 @@ impl AddEntry {
         }
     }
 
-    /// The custom job id it requested, as text.
+    /// Returns the requested custom job ID.
     #[must_use]
     pub fn custom_id(&self) -> Option<String> {
         match &self.add {
@@ -147,7 +145,7 @@ impl AddEntry {
         }
     }
 
-    /// The job name, as far as it is known.
+    /// Returns the job name, unless an invalid add had no readable one.
     #[must_use]
     pub fn name(&self) -> Option<&str> {
         match &self.add {
@@ -162,13 +160,12 @@ impl AddEntry {
         self.decided()?.add.fault()
     }
 
-    /// Whether only the start of the payload was kept, so that the add cannot be sent again.
+    /// Returns whether the payload was truncated, in which case the add cannot be replayed.
     #[must_use]
     pub fn data_is_cut(&self) -> bool {
         self.data_bytes > ACTIVITY_PAYLOAD_BYTES_MAX
     }
 
-    /// Whether it has the mark.
     #[must_use]
     pub fn is(&self, mark: Mark) -> bool {
         let Some(record) = self.decided() else { return mark == Mark::Rejected };
@@ -181,7 +178,7 @@ impl AddEntry {
         }
     }
 
-    /// Whether it could be deduplicated, or absorb others.
+    /// Returns whether the add has a key or custom ID, and so takes part in deduplication.
     fn has_identity(&self) -> bool {
         match &self.add {
             LoggedAdd::Decided(record) => record.add.dedup_key.is_some() || record.add.custom_id.is_some(),
@@ -217,18 +214,18 @@ fn add_bytes(add: &Add) -> usize {
     spec.queue.len() + spec.name.len() + key + data + rare + long + unknown
 }
 
-/// What entries are picked by. The log keeps the numbers of each mark's entries, so that a page of them needs no search.
+/// A category to filter entries by. The log indexes each category, so that paging needs no scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mark {
-    /// It made no new job.
+    /// The add was deduplicated, and created no job.
     Collapsed,
-    /// It was answered with an error.
+    /// The add got an error response.
     Rejected,
-    /// It was deduplicated with other data than the owner's.
+    /// The add was deduplicated, and its payload differs from the owner's.
     DataDiffers,
-    /// The app sent it again.
+    /// The add was replayed from the UI.
     Replay,
-    /// What it requests may be done twice.
+    /// The requested work may run twice.
     MayRunTwice,
 }
 
@@ -237,15 +234,15 @@ impl Mark {
         [Mark::Collapsed, Mark::Rejected, Mark::DataDiffers, Mark::Replay, Mark::MayRunTwice];
 }
 
-/// The log.
+/// The add log.
 #[derive(Debug, Default)]
 pub struct Activity {
-    /// Adds without a key and an id of their own.
+    /// Adds without a key or custom ID.
     plain: Ring,
-    /// All others.
+    /// Adds with a key or custom ID.
     named: Ring,
     newest_seq: u64,
-    /// Numbers that were given out for other data, or before the log was cleared.
+    /// How many sequence numbers were used for another database, or before the log was cleared.
     numbered_elsewhere: u64,
     rate: Rate,
     /// Indexed by `DecisionCode`.
@@ -253,7 +250,7 @@ pub struct Activity {
     pub(crate) explainer: Option<Explainer>,
 }
 
-/// From two lists, each newest first, one. `seq` gives the number by which they are ordered.
+/// Merges two iterators that are both in descending order of `seq`.
 fn merged<T: Copy>(
     one: impl Iterator<Item = T>,
     other: impl Iterator<Item = T>,
@@ -268,13 +265,13 @@ fn merged<T: Copy>(
 }
 
 impl Activity {
-    /// The entry with this number, if it is still kept.
+    /// Returns the entry with this sequence number, unless it was evicted.
     #[must_use]
     pub fn get(&self, seq: u64) -> Option<&AddEntry> {
         self.named.get(seq).or_else(|| self.plain.get(seq))
     }
 
-    /// Forgets every entry. Numbers go on.
+    /// Removes all entries. Sequence numbers keep increasing.
     pub(crate) fn clear(&mut self) {
         (self.plain, self.named) = (Ring::default(), Ring::default());
         self.numbered_elsewhere = self.newest_seq;
@@ -286,42 +283,40 @@ impl Activity {
         (self.rate, self.totals) = (Rate::default(), [0; DecisionCode::ALL.len()]);
     }
 
-    /// How many entries are kept.
     #[must_use]
     pub fn len(&self) -> usize {
         self.plain.len() + self.named.len()
     }
 
-    /// Whether nothing is kept.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Number of the newest entry; 0 before the first. Also the number of adds since the start.
+    /// Returns the newest sequence number, which is also the number of adds logged so far. 0 before the first add.
     #[must_use]
     pub fn newest_seq(&self) -> u64 {
         self.newest_seq
     }
 
-    /// Number of the oldest entry that is kept.
+    /// Returns the sequence number of the oldest retained entry.
     #[must_use]
     pub fn oldest_seq(&self) -> Option<u64> {
         [&self.plain, &self.named].into_iter().filter_map(Ring::oldest_seq).min()
     }
 
-    /// How many entries had to make room.
+    /// Returns the number of evicted entries.
     #[must_use]
     pub fn dropped(&self) -> u64 {
         self.newest_seq - self.numbered_elsewhere - self.len() as u64
     }
 
-    /// Newest first.
+    /// Returns all entries, newest first.
     pub fn iter(&self) -> impl Iterator<Item = &AddEntry> {
         self.before(u64::MAX)
     }
 
-    /// Entries with a smaller number than `before`, newest first.
+    /// Returns the entries with a smaller number than `before`, newest first.
     pub fn before(&self, before: u64) -> impl Iterator<Item = &AddEntry> {
         merged(self.named.before(before), self.plain.before(before), |entry| entry.seq)
     }
@@ -336,24 +331,24 @@ impl Activity {
         DecisionCode::ALL.into_iter().map(|code| (code, self.totals[code as usize]))
     }
 
-    /// How many entries have a mark and a greater number than `since`.
+    /// Counts the entries that have `mark` and a greater number than `since`.
     #[must_use]
     pub fn marked(&self, mark: Mark, since: u64) -> usize {
         self.plain.marked_since(mark, since) + self.named.marked_since(mark, since)
     }
 
-    /// Entries with a mark and a smaller number than `before`, newest first.
+    /// Returns the entries that have `mark` and a smaller number than `before`, newest first.
     pub fn marked_before(&self, mark: Mark, before: u64) -> impl Iterator<Item = &AddEntry> {
         merged(self.named.marked_before(mark, before), self.plain.marked_before(mark, before), |entry| entry.seq)
     }
 
-    /// Adds that requested this key, newest first, among the newest `scan_max` entries.
+    /// Returns the adds with this key, newest first. Scans only the newest `scan_max` entries that have a key or custom ID.
     pub fn of_key(&self, queue: &str, key: &str, scan_max: usize) -> impl Iterator<Item = &AddEntry> {
         let keyed = self.named.before(u64::MAX).take(scan_max);
         keyed.filter(move |entry| entry.queue() == Some(queue) && entry.key() == Some(key))
     }
 
-    /// Adds per second, over the last seconds.
+    /// Returns the recent rate of adds.
     #[must_use]
     pub fn per_second(&self, now: Timestamp) -> f64 {
         self.rate.per_second(now)
@@ -363,7 +358,7 @@ impl Activity {
         self.rate.is_moving(now)
     }
 
-    /// The numbers go on behind `before`, whose entries belong to other data: a number never means two adds.
+    /// Continues the numbering after `before`, the previous database's log, so that a sequence number never refers to two adds.
     pub(crate) fn take_over(&mut self, before: &Activity) {
         self.explainer = before.explainer;
         self.totals = before.totals;
@@ -373,18 +368,18 @@ impl Activity {
         self.named.shift(before.newest_seq);
     }
 
-    /// Adds that are the same to a reader, of which the first has a smaller number than `before`; the last one begun first.
+    /// Returns the groups whose first add has a smaller number than `before`, newest first.
     pub fn groups_before(&self, before: u64) -> impl Iterator<Item = &Group> {
         merged(self.named.groups_before(before), self.plain.groups_before(before), |group| group.oldest)
     }
 
-    /// The adds that the log still has of the group that began with this one, newest first; none of a forgotten group.
+    /// Returns the retained adds of the group that starts at `oldest`, newest first. Empty if the group was evicted.
     pub fn members(&self, oldest: u64) -> impl Iterator<Item = &AddEntry> {
         let found = [&self.named, &self.plain].into_iter().find_map(|ring| Some((ring, ring.group(oldest)?)));
         found.into_iter().flat_map(|(ring, group)| ring.members(group))
     }
 
-    /// Whether adds without a key and an id had to make room although older others are kept.
+    /// Returns whether adds without a key or custom ID were evicted while older adds with one were retained.
     #[must_use]
     pub fn has_gaps(&self) -> bool {
         let oldest = |ring: &Ring| ring.oldest_seq().unwrap_or(self.newest_seq);
@@ -422,7 +417,7 @@ impl Activity {
         self.newest_seq
     }
 
-    /// An entry of the broker's last run, with its number. They come oldest first, before all others.
+    /// Restores an entry from before the restart, with its sequence number. Call this oldest first, before recording any add.
     pub(crate) fn restore(&mut self, entry: AddEntry) {
         self.newest_seq = entry.seq;
         self.ring_of(&entry).push(entry);
@@ -433,16 +428,16 @@ impl Activity {
         if entry.has_identity() { &mut self.named } else { &mut self.plain }
     }
 
-    /// Whether adds without a key and an id take more than the part of the log that is theirs whatever comes.
+    /// Returns whether adds without a key or custom ID exceed their guaranteed share of the log.
     fn plain_is_great(&self) -> bool {
         self.plain.len() > ACTIVITY_ENTRIES_MAX / PLAIN_PART || self.plain.bytes() > ACTIVITY_BYTES_MAX / PLAIN_PART
     }
 }
 
-/// Adds without a key and an id of their own keep at least this part of the log: 10,000 of 50,000.
+/// Adds without a key or custom ID are guaranteed one fifth of the log: 10,000 of 50,000 entries.
 const PLAIN_PART: usize = 5;
 
-/// Cuts a large payload; the number is its size before.
+/// Truncates a large payload. Also returns its original size.
 fn with_short_data(mut add: LoggedAdd) -> (LoggedAdd, usize) {
     let LoggedAdd::Decided(record) = &mut add else { return (add, 0) };
     let Some(data) = &record.add.data else { return (add, 0) };

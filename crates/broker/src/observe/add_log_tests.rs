@@ -1,4 +1,4 @@
-//! The log of adds: numbers, bounds, cut payloads.
+//! Tests of the add log's numbering, limits and payload truncation.
 
 use super::*;
 use onceover_engine::api::effects::{Decision, Facts};

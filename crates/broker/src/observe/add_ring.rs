@@ -1,14 +1,13 @@
-//! Adds of one kind, oldest first, with what finds them again. The log has two such rings (`add_log.rs`), so numbers have gaps.
+//! An indexed ring buffer of adds, oldest first. The log has two (`add_log.rs`), so each has gaps in its sequence numbers.
 
 use crate::observe::add_groups::{Group, Repeats, same};
 use crate::observe::add_log::{AddEntry, Mark};
 use std::collections::VecDeque;
 
-/// Entries, their marks and their groups.
 #[derive(Debug, Default)]
 pub(crate) struct Ring {
     entries: VecDeque<AddEntry>,
-    /// Numbers of the entries with each mark, ascending. Indexed by `Mark`.
+    /// The sequence numbers of the entries with each mark, ascending. Indexed by `Mark`.
     marked: [VecDeque<u64>; Mark::ALL.len()],
     repeats: Repeats,
     bytes: usize,
@@ -24,7 +23,7 @@ impl Ring {
         self.bytes
     }
 
-    /// Whether any has made room.
+    /// Returns whether any entry has been evicted.
     pub(crate) fn has_dropped(&self) -> bool {
         self.has_dropped
     }
@@ -37,7 +36,7 @@ impl Ring {
         get(&self.entries, seq)
     }
 
-    /// Entries with a smaller number than `before`, newest first.
+    /// Returns the entries with a smaller number than `before`, newest first.
     pub(crate) fn before(&self, before: u64) -> impl Iterator<Item = &AddEntry> {
         let end = self.entries.partition_point(|entry| entry.seq < before);
         self.entries.range(..end).rev()
@@ -53,25 +52,25 @@ impl Ring {
         numbers.len() - numbers.partition_point(|seq| *seq <= since)
     }
 
-    /// Entries with the mark and a smaller number than `before`, newest first.
+    /// Returns the entries that have `mark` and a smaller number than `before`, newest first.
     pub(crate) fn marked_before(&self, mark: Mark, before: u64) -> impl Iterator<Item = &AddEntry> {
         let numbers = &self.marked[mark as usize];
         let end = numbers.partition_point(|seq| *seq < before);
         numbers.range(..end).rev().filter_map(|seq| self.get(*seq))
     }
 
-    /// Groups that began before an add, the last one first.
+    /// Returns the groups whose first add has a smaller number than `before`, newest first.
     pub(crate) fn groups_before(&self, before: u64) -> impl Iterator<Item = &Group> {
         let groups = self.repeats.groups();
         groups.range(..groups.partition_point(|group| group.oldest < before)).rev()
     }
 
-    /// The group that begins with this add.
+    /// Returns the group whose first add has this sequence number.
     pub(crate) fn group(&self, oldest: u64) -> Option<Group> {
         self.repeats.get(oldest)
     }
 
-    /// The adds of one of its groups that it still has, newest first.
+    /// Returns the retained adds of a group, newest first.
     pub(crate) fn members(&self, group: Group) -> impl Iterator<Item = &AddEntry> {
         let newest = self.get(group.newest);
         let range = self.before(group.newest + 1).take_while(move |entry| entry.seq >= group.oldest);
@@ -87,7 +86,7 @@ impl Ring {
         self.entries.push_back(entry);
     }
 
-    /// The oldest makes room. Answers whether there was one.
+    /// Evicts the oldest entry. Returns false if the ring is empty.
     pub(crate) fn pop(&mut self) -> bool {
         let Some(oldest) = self.entries.pop_front() else { return false };
         self.bytes -= oldest.weight();
@@ -99,7 +98,7 @@ impl Ring {
         true
     }
 
-    /// Numbers go on behind those of other data.
+    /// Adds `by` to all sequence numbers, to continue after the log of the previous database.
     pub(crate) fn shift(&mut self, by: u64) {
         self.entries.iter_mut().for_each(|entry| entry.seq += by);
         self.marked.iter_mut().flatten().for_each(|seq| *seq += by);
@@ -109,7 +108,7 @@ impl Ring {
 
 fn get(entries: &VecDeque<AddEntry>, seq: u64) -> Option<&AddEntry> {
     let behind = usize::try_from(entries.back()?.seq.checked_sub(seq)?).unwrap_or(usize::MAX);
-    // Where no number is missing, it is here; else it is further on.
+    // Without gaps, the entry is at this index. Otherwise, it comes later.
     let least = entries.len().saturating_sub(behind.saturating_add(1));
     let first = entries.get(least)?;
     if first.seq == seq {

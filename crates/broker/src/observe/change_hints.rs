@@ -1,5 +1,5 @@
-//! Change hints for the app: "something is different, ask again". Coalesced, so that their number does not grow with the number
-//! of changes, and never lost, because a hint says only how new the newest is.
+//! Change hints, which tell the UI to refresh. They are coalesced, so their rate does not grow with the rate of changes. No change is
+//! missed, because a hint carries only the latest revision.
 
 use crate::common::limits::{HINT_EVERY, QUIET_HINT_AFTER};
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
-/// Told by the core, heard by the hint task.
+/// Written by the core and read by the hint task.
 #[derive(Debug, Default)]
 pub struct Hints {
     revision: AtomicU64,
@@ -16,32 +16,32 @@ pub struct Hints {
 }
 
 impl Hints {
-    /// Something the app shows is different.
+    /// Reports a change to something that the UI shows.
     pub fn changed(&self, revision: u64) {
         self.revision.store(revision, Ordering::Relaxed);
         self.changed.store(true, Ordering::Release);
         self.wake.notify_one();
     }
 
-    /// The core has ended and counts no more.
+    /// Reports that the core has stopped. Increments the revision, because the core no longer does.
     pub fn ended(&self) {
         let revision = self.revision.fetch_add(1, Ordering::Relaxed) + 1;
         self.changed(revision);
     }
 
-    /// Only counters of connections moved: worth a hint, but not ten a second.
+    /// Reports that only connection counters have changed. These hints are sent less often.
     pub fn counted(&self, revision: u64) {
         self.revision.store(revision, Ordering::Relaxed);
         self.wake.notify_one();
     }
 }
 
-/// Passes hints on for as long as its runtime lives.
+/// Forwards hints until the runtime shuts down.
 pub async fn pass_on(hints: Arc<Hints>, to: watch::Sender<u64>) {
     loop {
         hints.wake.notified().await;
         if !hints.changed.load(Ordering::Acquire) {
-            // Ends early when something more important happens.
+            // Returns early if more than counters have changed.
             let _ = timeout(QUIET_HINT_AFTER, until_changed(&hints)).await;
         }
         hints.changed.store(false, Ordering::Release);

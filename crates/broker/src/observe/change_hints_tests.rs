@@ -1,4 +1,4 @@
-//! Change hints in virtual time.
+//! Tests of change hints, in virtual time.
 
 use super::*;
 use std::time::Duration;

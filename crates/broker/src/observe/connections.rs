@@ -1,4 +1,4 @@
-//! Who is connected, and what went wrong with whom. For the app only: nothing is decided by it.
+//! Tracks connections and their protocol problems. Only for display: no decision depends on this data.
 
 use crate::common::client::{Client, Problem, Transport};
 use crate::common::limits::{PROBLEMS_MAX, PROBLEMS_OF_ONE_MAX, SHOWN_TEXT_BYTES_MAX};
@@ -16,58 +16,54 @@ use std::time::Instant;
 #[derive(Clone, Debug)]
 pub struct ConnInfo {
     pub client: Arc<Client>,
-    /// Frames that came.
+    /// The number of frames received.
     pub commands: u64,
-    /// Frames that came per second.
     pub commands_rate: Rate,
-    /// Of them, adds (a batch counts as one).
+    /// The number of add commands. A batch counts as one.
     pub adds: u64,
-    /// Of them, requests for jobs.
+    /// The number of pull commands.
     pub pulls: u64,
     /// Name of the last command.
     pub last_cmd: Option<Cow<'static, str>>,
-    /// When it came.
+    /// When the last command arrived.
     pub last_at: Option<Timestamp>,
     /// Frames that were answered with an error.
     pub errors: u64,
-    /// The queue whose events it gets.
+    /// The queue whose events the connection subscribes to.
     pub subscribed: Option<Arc<str>>,
 }
 
-/// What one message brought.
+/// The command counts of one message.
 #[derive(Debug, Default)]
 pub(crate) struct FrameTally {
     pub frames: u64,
-    /// Of them, adds.
     pub adds: u64,
-    /// Of them, requests for jobs.
     pub pulls: u64,
-    /// Of them, answers to deliveries.
+    /// Completions and failures.
     pub acks: u64,
-    /// Of them, frames that never reached the engine.
+    /// Frames that were rejected before they reached the engine.
     pub errors: u64,
-    /// Name of the last one.
+    /// The name of the last command.
     pub last_cmd: Option<Cow<'static, str>>,
 }
 
 impl FrameTally {
-    /// One more command.
     pub(crate) fn count(&mut self, command: &Command) {
         self.adds += u64::from(command.is_add());
         self.pulls += u64::from(matches!(command, Command::Pull(_)));
         self.acks += u64::from(matches!(command, Command::Ack(_) | Command::AckBulk { .. } | Command::Fail(_)));
     }
 
-    /// What it says about how long clients wait.
+    /// Returns a sample for the latency metrics.
     pub(crate) fn timed(&self, read_at: Instant) -> Timed {
         Timed { read_at, adds: self.adds, pulls: self.pulls, acks: self.acks }
     }
 }
 
-/// Clients that are known by name after they left. A key's row looks through them.
+/// How many disconnected clients are remembered by name. Building a key's row searches this list.
 const GONE_MAX: usize = 500;
 
-/// Something a client's author should know of.
+/// A protocol problem, with its time and client.
 #[derive(Clone, Debug)]
 pub struct ProblemEntry {
     pub at: Timestamp,
@@ -75,67 +71,63 @@ pub struct ProblemEntry {
     pub problem: Problem,
 }
 
-/// All open connections, and the last problems.
+/// All open connections, and the most recent problems.
 #[derive(Debug, Default)]
 pub struct ConnTable {
     conns: BTreeMap<ConnId, ConnInfo>,
     problems: VecDeque<ProblemEntry>,
-    /// Clients that left in this turn: the adds they made in it are still to be recorded.
+    /// Clients that disconnected in this turn. Their adds have yet to be logged.
     just_gone: Vec<Arc<Client>>,
-    /// The last ones that left, so that what they did keeps their names.
+    /// Recently disconnected clients, so that their actions can still be attributed to them.
     gone: VecDeque<Arc<Client>>,
     connected_ever: u64,
     newest: Option<Arc<Client>>,
 }
 
 impl ConnTable {
-    /// Open connections, in the order in which they came.
+    /// Returns the open connections, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = &ConnInfo> {
         self.conns.values()
     }
 
-    /// An open connection.
     #[must_use]
     pub fn get(&self, conn: ConnId) -> Option<&ConnInfo> {
         self.conns.get(&conn)
     }
 
-    /// How many are open.
     #[must_use]
     pub fn len(&self) -> usize {
         self.conns.len()
     }
 
-    /// How many of them came so.
     #[must_use]
     pub fn came_by(&self, transport: Transport) -> usize {
         self.iter().filter(|info| info.client.transport == transport).count()
     }
 
-    /// Whether none is open.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.conns.is_empty()
     }
 
-    /// How many there have been since the start.
+    /// Returns the number of connections since startup.
     #[must_use]
     pub fn connected_ever(&self) -> u64 {
         self.connected_ever
     }
 
-    /// Who connected last, whether or not it is still there.
+    /// Returns the client that connected last, even if it has disconnected.
     #[must_use]
     pub fn newest(&self) -> Option<&Arc<Client>> {
         self.newest.as_ref()
     }
 
-    /// The last problems, newest first.
+    /// Returns the most recent problems, newest first.
     pub fn problems(&self) -> impl Iterator<Item = &ProblemEntry> {
         self.problems.iter().rev()
     }
 
-    /// The history of a table whose connections have all been closed.
+    /// Inherits the history of a table whose connections are all closed.
     pub(crate) fn take_over(&mut self, before: ConnTable) {
         self.problems = before.problems;
         self.connected_ever = before.connected_ever;
@@ -167,28 +159,28 @@ impl ConnTable {
         self.conns.insert(client.conn, info);
     }
 
-    /// False when it was gone already.
+    /// Removes a connection. Returns false if it was already removed.
     pub(crate) fn disconnect(&mut self, conn: ConnId) -> bool {
         let Some(info) = self.conns.remove(&conn) else { return false };
         self.just_gone.push(info.client);
         true
     }
 
-    /// A client that is connected, or was until a moment ago.
+    /// Returns a client that is connected, or that disconnected in this turn.
     pub(crate) fn client(&self, conn: ConnId) -> Option<Arc<Client>> {
         let open = self.conns.get(&conn).map(|info| &info.client);
         let gone = || self.just_gone.iter().find(|client| client.conn == conn);
         open.or_else(gone).map(Arc::clone)
     }
 
-    /// A client that is connected, or was lately.
+    /// Returns a client that is connected, or that disconnected recently.
     #[must_use]
     pub fn known(&self, conn: ConnId) -> Option<&Arc<Client>> {
         let open = self.conns.get(&conn).map(|info| &info.client);
         open.or_else(|| self.gone.iter().rev().find(|client| client.conn == conn))
     }
 
-    /// Those that left in this turn are among the others that left.
+    /// Moves the clients that disconnected in this turn to `gone`, and trims that list.
     pub(crate) fn forget_gone(&mut self) {
         self.gone.extend(self.just_gone.drain(..));
         let over = self.gone.len().saturating_sub(GONE_MAX);
@@ -218,7 +210,7 @@ impl ConnTable {
         }
     }
 
-    /// The subscription of `conn` ends because its client is too slow.
+    /// Ends the subscription of a client that reads too slowly, and records the problem.
     pub(crate) fn slow_subscriber(&mut self, now: Timestamp, conn: ConnId, queue: &str) {
         self.subscribe(conn, None);
         let Some(client) = self.client(conn) else { return };
@@ -244,7 +236,7 @@ impl ConnTable {
     }
 }
 
-/// At most [`SHOWN_TEXT_BYTES_MAX`] of a text, cut between two characters.
+/// Truncates text to [`SHOWN_TEXT_BYTES_MAX`] at a character boundary, and appends an ellipsis if it was longer.
 pub(crate) fn shortened(text: Cow<'static, str>) -> Cow<'static, str> {
     if text.len() <= SHOWN_TEXT_BYTES_MAX {
         return text;

@@ -1,4 +1,4 @@
-//! Who is connected, and the ring of problems.
+//! Tests of the connection table and its list of problems.
 
 use super::*;
 use crate::common::client::Process;
@@ -62,7 +62,7 @@ fn a_noisy_program_leaves_room_for_the_problems_of_others() {
     quiet.found(Process { pid: 7, name: "node".to_owned() });
     table.problem(Timestamp(0), Arc::clone(&quiet), problem("quiet"));
     for number in 0..3 * PROBLEMS_MAX {
-        // It connects anew each time, and its program is not found that quickly.
+        // The client reconnects each time, too quickly for its process to be found.
         let again = if number % 2 == 0 { Arc::clone(&noisy) } else { client(number as u64) };
         table.problem(Timestamp(0), again, problem(&number.to_string()));
     }

@@ -1,4 +1,4 @@
-//! What a question of the app may read, between two turns. Read-only, so that asking changes nothing.
+//! Read-only access to the core between two turns, for queries from the UI.
 
 use crate::observe::add_log::Activity;
 use crate::observe::connections::ConnTable;
@@ -15,29 +15,27 @@ use onceover_engine::time::Timestamp;
 use onceover_store::{Storage, StoreError};
 use std::collections::BTreeSet;
 
-/// The core at rest.
+/// The state of the core between two turns.
 pub struct CoreView<'a> {
     /// The time of the last turn.
     pub now: Timestamp,
-    /// Grows with every turn that changed something.
+    /// Increases with every turn that changes something.
     pub revision: u64,
-    /// The queues.
     pub engine: &'a Engine,
-    /// The log of adds.
+    /// The add log.
     pub activity: &'a Activity,
-    /// Why the file could not be written the last time; none when it could.
+    /// The error of the last database write. `None` if it succeeded.
     pub trouble: Option<&'a str>,
-    /// The last minute of each queue.
+    /// Per-second counts of each queue over the last minute.
     pub last_minute: &'a LastMinute,
-    /// What people must know about the file and the clock.
+    /// Notices about the database and the clock.
     pub notices: &'a HealthNotices,
-    /// Who is connected.
     pub connections: &'a ConnTable,
-    /// Totals, rates and durations since the start.
+    /// Totals, rates and latencies since startup.
     pub figures: &'a Metrics,
-    /// Event streams of the HTTP interface that are open.
+    /// The number of open HTTP event streams.
     pub streams: usize,
-    /// Size of the data file, in bytes.
+    /// The size of the database file.
     pub store_bytes: u64,
     pub(crate) history: &'a History,
     /// Read access to the database.
@@ -45,18 +43,18 @@ pub struct CoreView<'a> {
 }
 
 impl CoreView<'_> {
-    /// A payload that is not in memory.
+    /// Reads a payload from the database.
     ///
     /// # Errors
-    /// The file cannot be read.
+    /// The database cannot be read.
     pub fn payload(&self, job: Generation) -> Result<Option<Payload>, StoreError> {
         self.storage.payload(job)
     }
 
-    /// A job's payload, wherever it is.
+    /// Returns a job's payload, from memory or from the database.
     ///
     /// # Errors
-    /// The file cannot be read.
+    /// The database cannot be read.
     pub fn payload_of(&self, job: &Job) -> Result<Option<Payload>, StoreError> {
         match &job.data {
             Blob::InMemory(bytes) => Ok(Some(bytes.clone())),
@@ -65,28 +63,28 @@ impl CoreView<'_> {
         }
     }
 
-    /// A result that is not in memory.
+    /// Reads a result from the database.
     ///
     /// # Errors
-    /// The file cannot be read.
+    /// The database cannot be read.
     pub fn result(&self, job: Generation) -> Result<Option<Payload>, StoreError> {
         self.storage.result(job)
     }
 
-    /// What happened in a queue during a period and the one before it.
+    /// Returns a queue's history for the current period and the one before it.
     ///
     /// # Errors
-    /// The file cannot be read.
+    /// The database cannot be read.
     pub fn history(&self, queue: &str, period: Period) -> Result<Curve, StoreError> {
         let mut curve = Curve::new(period, self.now);
         self.history.fill(queue, &mut curve, self.storage)?;
         Ok(curve)
     }
 
-    /// The queues in which something has happened since about then.
+    /// Returns the queues that have had activity since approximately `since`.
     ///
     /// # Errors
-    /// The file cannot be read.
+    /// The database cannot be read.
     pub fn queues_since(&self, since: Timestamp) -> Result<BTreeSet<String>, StoreError> {
         self.history.queues(since, self.storage)
     }
@@ -97,19 +95,19 @@ impl CoreView<'_> {
         self.history.opened_at
     }
 
-    /// The causes of alarms that nobody wants to hear of. None while the file cannot be read.
+    /// Returns the causes of muted alerts, or an empty list if the database cannot be read.
     #[must_use]
     pub fn muted_alarms(&self) -> Vec<String> {
         self.storage.muted_alarms().unwrap_or_default()
     }
 
-    /// Adds per second, over the last five seconds.
+    /// Returns the rate of adds over the last 5s.
     #[must_use]
     pub fn adds_per_s(&self) -> f64 {
         self.activity.per_second(self.now)
     }
 
-    /// Whether a rate, of adds or of a connection's commands, will be another one though nothing happens.
+    /// Returns whether the add rate or any connection's command rate will change even without new activity.
     #[must_use]
     pub fn has_moving_rate(&self) -> bool {
         self.activity.is_rate_moving(self.now)

@@ -1,7 +1,7 @@
-//! What happens in the whole broker, for those who watch all of it: the event streams of the HTTP interface.
+//! A broker-wide feed of events, for the event streams of the HTTP interface.
 //!
-//! Told after the commit. Payloads and results are left out, so what is held for a watcher that is slow is small, and it
-//! is bounded: a watcher that falls behind misses some and is told how many. Nothing is made while nobody watches.
+//! Events are published after the commit. They omit payloads and results, so the buffer stays small. It is also bounded: a subscriber that
+//! falls behind misses events, and is told how many. No items are created while there are no subscribers.
 
 use crate::common::clock::wall_now;
 use crate::common::limits::NEWS_MAX;
@@ -11,16 +11,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use tokio::sync::broadcast;
 
-/// One thing that happened.
 #[derive(Clone, Debug)]
 pub enum FeedItem {
-    /// To a job or a queue, without its data.
+    /// A job or queue event, without payload or result.
     Event(Event),
-    /// Something else.
+    /// Any other dashboard event.
     Notice(DashboardEvent),
 }
 
-/// The core's end. Cheap to clone.
+/// The publishing side of the feed. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct EventFeed {
     told: broadcast::Sender<FeedItem>,
@@ -28,7 +27,7 @@ pub struct EventFeed {
     streams_ever: Arc<AtomicU64>,
 }
 
-/// An event stream that somebody reads, for as long as it is held.
+/// Counts as an open event stream until it is dropped.
 #[derive(Debug)]
 pub struct Stream {
     number: u64,
@@ -36,7 +35,7 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Its number, from 1, never used twice while the process runs.
+    /// Returns the stream's number, from 1. Numbers are never reused while the process runs.
     #[must_use]
     pub fn number(&self) -> u64 {
         self.number
@@ -56,19 +55,18 @@ impl Default for EventFeed {
 }
 
 impl EventFeed {
-    /// From now on, everything.
+    /// Subscribes to all future items.
     #[must_use]
     pub fn watch(&self) -> broadcast::Receiver<FeedItem> {
         self.told.subscribe()
     }
 
-    /// Whether anybody watches.
     #[must_use]
     pub fn is_watched(&self) -> bool {
         self.told.receiver_count() > 0
     }
 
-    /// One more stream, unless there are `most` already.
+    /// Registers a stream. Returns `None` if `most` streams are already open.
     #[must_use]
     pub fn stream(&self, most: usize) -> Option<Stream> {
         let more = |open| (open < most).then_some(open + 1);
@@ -78,13 +76,13 @@ impl EventFeed {
         Some(Stream { number, open: Arc::clone(&self.streams) })
     }
 
-    /// Streams that are open.
+    /// Returns the number of open streams.
     #[must_use]
     pub fn streams(&self) -> usize {
         self.streams.load(Ordering::Relaxed)
     }
 
-    /// Somebody came over HTTP with a wrong token or none; told at once, for nothing is stored of it.
+    /// Publishes an HTTP authentication failure. It is sent immediately, because there is nothing to commit.
     pub fn auth_failed_over_http(&self) {
         if self.is_watched() {
             let fields = vec![("transport", "http".into())];
@@ -93,12 +91,12 @@ impl EventFeed {
     }
 
     pub(crate) fn tell(&self, told: FeedItem) {
-        // Whoever watched has gone meanwhile.
+        // All subscribers may have left.
         let _ = self.told.send(told);
     }
 }
 
-/// The event as watchers see it.
+/// Returns a copy of the event without its payload or result.
 pub(crate) fn without_data(event: &Event) -> Event {
     let kind = match &event.kind {
         EventKind::Completed { .. } => EventKind::Completed { result: None },

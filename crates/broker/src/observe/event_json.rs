@@ -1,4 +1,4 @@
-//! Events as a dashboard reads them (docs/http.md, "Event streams"): a name, and members without any data of jobs.
+//! Formats events for dashboards (docs/http.md, "Event streams"): a name, and JSON fields that contain no job data.
 
 use crate::observe::event_feed::FeedItem;
 use onceover_engine::api::event::{Event, EventKind};
@@ -6,14 +6,14 @@ use onceover_engine::api::notice::{DashboardEvent, Field};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 
-/// One of them.
+/// A formatted event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Item {
     /// Such as `job:completed`.
     pub name: &'static str,
-    /// The queue of a job's event; none for everything else.
+    /// The queue of a job event. `None` for other events.
     pub job_queue: Option<Arc<str>>,
-    /// What is told.
+    /// The event's fields, as a JSON object.
     pub members: Value,
 }
 

@@ -1,4 +1,4 @@
-//! Names and members.
+//! Tests of event names and fields.
 
 use super::*;
 use onceover_engine::model::ids::JobId;

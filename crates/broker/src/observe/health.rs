@@ -1,20 +1,18 @@
-//! What people must know about the broker as a whole: a file that cannot be written, and what happened to the file or the
-//! clock while all went on.
+//! The broker's health: whether the database is writable, and notices about the database and the clock.
 //!
-//! Kept in memory, for the app; the log has the same. Trouble stands until a commit succeeds again, which is tried now and then
-//! even when no client sends a request.
+//! Kept in memory for the UI, and also logged. A write error remains until a commit succeeds. A write is retried periodically, even if no
+//! client sends a request.
 
 use crate::common::clock::Jump;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_store::{Storage, StoreError};
 use std::collections::VecDeque;
 
-/// Notices kept; the oldest go.
+/// The oldest notices are dropped beyond this number.
 const NOTICES_MAX: usize = 8;
-/// Between two tries to write while nobody else does. Long, because one may block for as long as the store waits for a lock.
+/// The interval between test writes while the broker is idle. Long, because each may block until the store's lock timeout.
 const TRY_EVERY: Millis = Millis(10_000);
 
-/// One thing that happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HealthNotice {
     /// When it was noticed.
@@ -22,33 +20,33 @@ pub struct HealthNotice {
     pub what: Event,
 }
 
-/// What can happen to a broker that goes on.
+/// An event that does not stop the broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// Something about the file, in the store's words.
+    /// A message from the store about the database file.
     File(String),
     /// Commits succeed again.
     WorksAgain {
-        /// When the first one failed.
+        /// When the first commit failed.
         since: Timestamp,
-        /// Why the last one failed.
+        /// The error of the last failed commit.
         error: String,
     },
     /// The clock jumped.
     Clock(Jump),
 }
 
-/// Commits fail.
+/// An ongoing failure to commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Trouble {
-    /// When the first one failed.
+    /// When the first commit failed.
     pub since: Timestamp,
-    /// Why the last one failed.
+    /// The error of the last failed commit.
     pub error: String,
     tried: Timestamp,
 }
 
-/// All there is to tell.
+/// The current write error, if any, and recent notices.
 #[derive(Debug, Default)]
 pub struct HealthNotices {
     trouble: Option<Trouble>,
@@ -56,21 +54,21 @@ pub struct HealthNotices {
 }
 
 impl HealthNotices {
-    /// Why nothing can be stored now.
+    /// Returns the current write error, if any.
     #[must_use]
     pub fn trouble(&self) -> Option<&Trouble> {
         self.trouble.as_ref()
     }
 
-    /// What happened, oldest first.
+    /// Returns the notices, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = &HealthNotice> {
         self.happened.iter()
     }
 
-    /// The clock jumped.
+    /// Records a clock jump.
     pub(crate) fn clock(&mut self, at: Timestamp, jump: Jump) {
         tracing::warn!(?jump, "the system clock jumped");
-        // A machine that sleeps every night would fill the app with it.
+        // Keep only the latest jump, or a machine that sleeps every night would flood the UI.
         self.happened.retain(|notice| !matches!(notice.what, Event::Clock(_)));
         self.add(at, Event::Clock(jump));
         if let Some(trouble) = &mut self.trouble {
@@ -78,13 +76,13 @@ impl HealthNotices {
         }
     }
 
-    /// A commit failed, or would.
+    /// Records that a commit failed, or would fail.
     pub(crate) fn failed(&mut self, now: Timestamp, error: &StoreError) {
         let since = self.trouble.take().map_or(now, |before| before.since);
         self.trouble = Some(Trouble { since, error: error.to_string(), tried: now });
     }
 
-    /// After a turn whose commit, if it had one to make, succeeded. True when there is something new to show.
+    /// Checks the storage after a turn that had no failed commit. Returns true if there is something new to show.
     pub(crate) fn look_after(&mut self, now: Timestamp, storage: &mut impl Storage, committed: bool) -> bool {
         let is_fine = match &self.trouble {
             _ if committed => Ok(()),

@@ -1,4 +1,4 @@
-//! Trouble and its end, as a storage reports it.
+//! Tests of storage errors and recovery.
 
 use super::*;
 use onceover_engine::model::ids::Generation;
@@ -6,7 +6,7 @@ use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::Snapshot;
 use onceover_store::RowSource;
 
-/// A storage that is in the way it was last told to be.
+/// A storage that fails on demand.
 #[derive(Default)]
 struct Moody {
     broken: bool,

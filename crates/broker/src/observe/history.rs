@@ -1,5 +1,5 @@
-//! Counts what happens in each queue, and hands it to the file minute by minute. No answer waits for that, and a killed broker
-//! loses the counts of a minute.
+//! Counts the activity in each queue, and saves it to the database every minute. Responses never wait for that, and a killed broker loses a
+//! minute of counts.
 
 use onceover_engine::Engine;
 use onceover_engine::model::history::{ALL_QUEUES, Counted, Curve, HISTORY_QUEUES_MAX, JobEnd, Period, Tally};
@@ -8,24 +8,24 @@ use onceover_store::{Record, Storage, StoreError};
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 
-/// Tallies that one turn writes: about a millisecond.
+/// Tallies written per turn, which takes about 1ms.
 const SAVED_AT_ONCE: usize = 16;
-/// Tallies that wait while the file cannot be written; the oldest go.
+/// Tallies kept while the database cannot be written. The oldest are dropped.
 const UNSAVED_MAX: usize = 10_000;
-/// So long nothing is written after a start, or after a write has failed.
+/// How long writing is suspended after startup or a failed write.
 const REST: Millis = Millis(60_000);
 
-/// What is counted and not in the file yet.
+/// The counts that are not saved yet.
 #[derive(Debug)]
 pub(crate) struct History {
     pub(crate) opened_at: Timestamp,
-    /// When the running minute began.
+    /// The start of the current minute.
     minute: Timestamp,
-    /// Of that minute. The first is for what has no tally of its own.
+    /// The tallies of the current minute. The first is for counts that have no tally of their own.
     open: Vec<(Arc<str>, Tally)>,
-    /// Where each queue stands in `open`.
+    /// Each queue's index in `open`.
     places: HashMap<Arc<str>, usize>,
-    /// The place that was asked for last.
+    /// The most recently used index.
     last: usize,
     unsaved: VecDeque<Counted>,
     rests_until: Timestamp,
@@ -44,7 +44,7 @@ impl History {
         }
     }
 
-    /// A queue's tally of the running minute. Adds in a row share one text of its name, so its address spares them the hash.
+    /// Returns a queue's tally for the current minute. Consecutive adds share their queue's `Arc`, so comparing pointers avoids a hash.
     #[inline]
     pub(crate) fn of(&mut self, queue: &Arc<str>) -> &mut Tally {
         if !Arc::ptr_eq(&self.open[self.last].0, queue) {
@@ -53,7 +53,7 @@ impl History {
         &mut self.open[self.last].1
     }
 
-    /// The tally of what belongs to no queue.
+    /// Returns the tally for counts that belong to no queue.
     pub(crate) fn of_no_queue(&mut self) -> &mut Tally {
         &mut self.open[0].1
     }
@@ -62,7 +62,7 @@ impl History {
         ended.iter().for_each(|(queue, end)| self.of(queue).count_end(*end));
     }
 
-    /// Call it at the beginning of each second, before anything of that is counted.
+    /// Samples wait times and rolls over the minute. Call this at the start of each second, before counting anything in it.
     pub(crate) fn tick(&mut self, now: Timestamp, engine: &Engine) {
         if Period::HOUR.step_of(now) != self.minute {
             self.begin_minute(now);
@@ -73,14 +73,14 @@ impl History {
         }
     }
 
-    /// Writes some of what is not in the file yet.
+    /// Saves some of the unsaved tallies.
     pub(crate) fn save_some(&mut self, now: Timestamp, storage: &mut impl Storage) {
         if !self.unsaved.is_empty() && self.rests_until.is_due(now) && !self.save(SAVED_AT_ONCE, storage) {
             self.rests_until = now.plus(REST);
         }
     }
 
-    /// Writes all of it, the running minute included.
+    /// Saves all tallies, including those of the current minute.
     pub(crate) fn save_all(&mut self, storage: &mut impl Storage) {
         self.begin_minute(self.minute);
         if !self.unsaved.is_empty() {
@@ -88,7 +88,7 @@ impl History {
         }
     }
 
-    /// The clock was set back to `now`: what is dated later goes back with it.
+    /// Moves back the tallies that are later than `now`, after the clock was set back.
     pub(crate) fn set_back(&mut self, now: Timestamp, by: Millis, storage: &mut impl Storage) {
         self.begin_minute(now);
         for counted in self.unsaved.iter_mut().filter(|counted| counted.at > now) {
@@ -100,7 +100,7 @@ impl History {
         }
     }
 
-    /// What happened in a queue, or in all, up to this moment.
+    /// Fills `curve` with the saved and unsaved history of one queue, or of all queues.
     pub(crate) fn fill(&self, queue: &str, curve: &mut Curve, storage: &dyn Storage) -> Result<(), StoreError> {
         storage.read_history(queue, curve)?;
         for counted in self.unsaved.iter().filter(|counted| *counted.queue == *queue) {
@@ -112,7 +112,7 @@ impl History {
         Ok(())
     }
 
-    /// The queues in which something has happened since about then.
+    /// Returns the queues that have had activity since approximately `since`.
     pub(crate) fn queues(&self, since: Timestamp, storage: &dyn Storage) -> Result<BTreeSet<String>, StoreError> {
         let mut queues = storage.recorded_queues(since, self.minute)?;
         let counted = self.places.keys().chain(self.unsaved.iter().map(|counted| &counted.queue));
@@ -123,7 +123,7 @@ impl History {
 
     fn place_of(&mut self, queue: &Arc<str>) -> usize {
         if let Some(&place) = self.places.get(queue) {
-            // The next add most likely shares this very text.
+            // The next add most likely shares this `Arc`.
             self.open[place].0 = Arc::clone(queue);
             return place;
         }
@@ -149,7 +149,7 @@ impl History {
         (self.minute, self.last) = (Period::HOUR.step_of(now), 0);
     }
 
-    /// Whether it was written.
+    /// Saves up to `most` tallies. Returns whether that succeeded.
     fn save(&mut self, most: usize, storage: &mut impl Storage) -> bool {
         let part = ..self.unsaved.len().min(most);
         let saved = storage.record(Record::Counted(&self.unsaved.make_contiguous()[part]));

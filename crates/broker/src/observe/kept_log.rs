@@ -1,10 +1,10 @@
-//! The end of the log of adds as text. It is written when the broker ends, so no add waits for it, and read at the next start. A
-//! broker that was killed begins with an empty log.
+//! Serializes the newest entries of the add log. They are saved at shutdown, so that no add waits for them, and loaded at the next start. A
+//! broker that was killed starts with an empty log.
 
 use crate::common::limits::{KEPT_ADDS_BYTES_MAX, KEPT_ADDS_MAX};
 use crate::observe::add_log::{Activity, AddEntry};
 
-/// The newest entries, oldest first.
+/// Serializes the newest entries, oldest first.
 pub(crate) fn texts(log: &Activity) -> Vec<String> {
     let mut room = KEPT_ADDS_BYTES_MAX;
     let newest = log.iter().take(KEPT_ADDS_MAX).filter_map(|entry| serde_json::to_string(entry).ok());
@@ -19,7 +19,7 @@ pub(crate) fn texts(log: &Activity) -> Vec<String> {
     texts
 }
 
-/// Begins a log with them. What another version of the program wrote otherwise is left out.
+/// Restores saved entries. Skips those that another version wrote in an incompatible format.
 pub(crate) fn begin(log: &mut Activity, texts: &[String]) {
     let entries = texts.iter().filter_map(|text| serde_json::from_str::<AddEntry>(text).ok());
     entries.for_each(|entry| log.restore(entry));

@@ -1,4 +1,4 @@
-//! The log from one run of the broker to the next.
+//! Tests that the add log survives a restart.
 
 use super::*;
 use crate::observe::add_log::{AddSource, LoggedAdd, RefusedEntry};
@@ -12,7 +12,7 @@ use onceover_wire::request::RefusedAdd;
 
 const AT: Timestamp = Timestamp(1_700_000_000_000);
 
-/// An add with all that a record can have.
+/// Returns an add whose record has its optional fields set.
 fn full(data_bytes: usize) -> LoggedAdd {
     let id = JobId::parse("order-1");
     let owner = OwnerSeen {
@@ -80,7 +80,7 @@ fn the_newest_are_kept_within_their_bounds() {
     }
     let few = next(&log);
     assert_eq!((few.len(), few.oldest_seq(), few.dropped()), (KEPT_ADDS_MAX, Some(11), 0));
-    // As text a payload takes twice its bytes.
+    // A serialized payload takes twice its size.
     for _ in 0..5 {
         log.record(AT, full(KEPT_ADDS_BYTES_MAX / 40), AddSource::Broker, 0);
     }

@@ -1,8 +1,7 @@
-//! What happened in each queue, second by second over the last minute, for the small curves in the app.
+//! Per-second counts for each queue over the last minute, for the sparklines in the UI.
 //!
-//! It is fed with the engine's totals once a second and makes the differences itself, so the hot path knows nothing of
-//! it. A queue takes room only while something happened in it within that minute, and at most `LAST_MINUTE_QUEUES_MAX` have
-//! a curve.
+//! The counts are differences between the engine's totals, sampled once per second, so they cost nothing on the hot path. A queue has a
+//! chart only if it was active within the last minute, and at most `LAST_MINUTE_QUEUES_MAX` queues have one.
 
 use crate::common::limits::LAST_MINUTE_QUEUES_MAX;
 use crate::observe::per_minute::{AllMinutes, Minutes};
@@ -12,26 +11,26 @@ use onceover_engine::time::Timestamp;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Seconds that are remembered.
+/// The number of seconds that are kept.
 pub const SECONDS: usize = 60;
 
-/// What happened in one second.
+/// The counts of one second.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Second {
-    /// Jobs made.
+    /// Jobs created.
     pub added: u32,
-    /// Adds that made none because another job stands for them.
+    /// Deduplicated adds.
     pub collapsed: u32,
-    /// Jobs that ended, well or badly.
+    /// Jobs that completed or failed.
     pub ended: u32,
 }
 
-/// The last minute of every queue in which something happened.
+/// The last minute of every active queue.
 #[derive(Debug, Default)]
 pub struct LastMinute {
-    /// The second that is still running, counted from 1970.
+    /// The current second, counted from the Unix epoch.
     second: i64,
-    /// Totals when that second began.
+    /// The totals at the start of the current second.
     seen: HashMap<Arc<str>, Totals>,
     lines: HashMap<Arc<str>, Line>,
     minutes: AllMinutes,
@@ -41,23 +40,23 @@ pub struct LastMinute {
 struct Line {
     /// The second that was written last.
     newest: i64,
-    /// By second modulo the length; seconds after `newest` are to be read as empty.
+    /// Indexed by second modulo the length. Seconds after `newest` count as empty.
     slots: [Second; SECONDS],
 }
 
 impl LastMinute {
-    /// Whether a new second has begun, so that [`LastMinute::roll`] has something to do.
+    /// Returns whether a new second has begun, so that [`LastMinute::roll`] must be called.
     pub(crate) fn is_due(&self, now: Timestamp) -> bool {
         second_of(now) > self.second
     }
 
-    /// The clock was set back: the curves begin anew.
+    /// Resets the charts after the clock was set back.
     pub(crate) fn begin_anew(&mut self, now: Timestamp) {
         self.second = second_of(now);
         self.lines.clear();
     }
 
-    /// A new second has begun: what the totals grew by happened in the one before.
+    /// Starts a new second, and attributes the growth of the totals to the previous one.
     pub(crate) fn roll<'a>(&mut self, now: Timestamp, totals: impl Iterator<Item = (&'a Arc<str>, Totals)>) {
         let mut seen = HashMap::with_capacity(self.seen.len());
         for (queue, totals) in totals {
@@ -84,7 +83,7 @@ impl LastMinute {
         self.lines.retain(|_, line| line.newest >= oldest);
     }
 
-    /// The last full seconds of a queue, oldest first; empty when nothing happened in them.
+    /// Returns a queue's last full seconds, oldest first. Empty if the queue had no activity.
     #[must_use]
     pub fn of(&self, queue: &str, now: Timestamp) -> Vec<Second> {
         let Some(line) = self.lines.get(queue) else { return Vec::new() };
@@ -92,22 +91,22 @@ impl LastMinute {
         (end - SECONDS as i64..end).map(|second| line.at(second)).collect()
     }
 
-    /// How many jobs ended in each minute: those that failed for good if `failed`, else those that completed. `totals`
-    /// are the queue's current ones.
+    /// Returns the per-minute counts of permanently failed jobs if `failed`, and otherwise of completed jobs. `totals` are the queue's
+    /// current totals.
     #[must_use]
     pub fn minutes(&self, queue: &str, failed: bool, totals: Totals, now: Timestamp) -> Minutes {
         let of = |totals: &Totals| if failed { totals.failed } else { totals.completed };
         let line = self.minutes.of(queue);
         let mut minutes =
             line.map(|line| if failed { &line.failed } else { &line.completed }).cloned().unwrap_or_default();
-        // Adds what the running second has brought; for a queue without minutes, everything that ever ended in it.
+        // Add the current second's count. For a queue without per-minute counts, add its whole total.
         let before = if line.is_none() { 0 } else { self.seen.get(queue).map_or(0, of) };
         minutes.add(now, of(&totals).saturating_sub(before));
         minutes
     }
 
-    /// Takes out the queues that a turn has removed. What ended in forgotten ones since the last second began still
-    /// counts; nothing is kept of obliterated ones.
+    /// Handles the queues that a turn has removed. Jobs that finished during the current second still count for a forgotten queue. An
+    /// obliterated queue loses its per-minute counts.
     pub(crate) fn leave(&mut self, now: Timestamp, effects: &Effects) {
         for (queue, totals) in &effects.forgotten {
             let before = self.seen.remove(queue).unwrap_or_default();

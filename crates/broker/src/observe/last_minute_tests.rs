@@ -1,4 +1,4 @@
-//! The last minute of queues.
+//! Tests of the per-second counts.
 
 use super::*;
 
@@ -8,7 +8,7 @@ fn roll(last_minute: &mut LastMinute, second: i64, pushed: u64, completed: u64) 
     last_minute.roll(Timestamp(second * 1_000 + 1), std::iter::once((&name, totals)));
 }
 
-/// Seconds in which something happened, counted back from the last full one.
+/// Returns the seconds that had activity, indexed backward from the last full second.
 fn shown(last_minute: &LastMinute, second: i64) -> Vec<(usize, u32, u32)> {
     let seconds = last_minute.of("q", Timestamp(second * 1_000 + 500));
     let happened = seconds.iter().rev().enumerate().filter(|(_, second)| **second != Second::default());
@@ -76,11 +76,11 @@ fn minutes_hold_what_the_seconds_brought_and_what_the_running_one_has() {
     roll(&mut last_minute, 725, totals(5, 1));
     let now = Timestamp(725_500);
     let completed = last_minute.minutes("q", false, totals(9, 1), now);
-    // 600 s begin minute 10; the jump to 725 s belongs to the second that was running when it began.
+    // Minute 10 starts at 600s. The growth seen at 725s is attributed to the second that was current before the gap.
     assert_eq!((completed.total, completed.data(), completed.last_at), (9, vec![4, 0, 5], Some(now)));
     let failed = last_minute.minutes("q", true, totals(9, 1), now);
     assert_eq!((failed.total, failed.data(), failed.last_at), (1, vec![1], Some(Timestamp(600_000))));
-    // A queue that is removed for want of jobs keeps its minutes, one that is obliterated does not.
+    // A queue that is removed because it is empty keeps its per-minute counts. An obliterated queue does not.
     last_minute.roll(Timestamp(726_001), std::iter::empty());
     assert_eq!(last_minute.minutes("q", false, totals(1, 0), now).total, 6);
     let left = Effects { forgotten: vec![(Arc::clone(&name), totals(3, 0))], ..Effects::default() };

@@ -1,28 +1,27 @@
-//! Metrics of the running broker for monitoring: totals since the start, rates, and how long clients waited.
+//! Metrics for monitoring: totals since startup, rates and latencies.
 //!
-//! They live as long as the process, also when a failed commit makes the engine be read back from the file. Durations
-//! are counted in classes, so that a figure costs an addition whatever the load.
+//! They last as long as the process, even if a failed commit reloads the engine. Durations are counted in histogram buckets, so recording
+//! one has a constant cost under any load.
 
 use crate::common::rate::Rate;
 use onceover_engine::api::reply::Totals;
 use onceover_engine::time::{Millis, Timestamp};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// Upper ends of the classes of durations, in microseconds; what is longer is in one more class.
+/// The inclusive upper bounds of the histogram buckets, in microseconds. One more bucket holds longer durations.
 pub const CLASS_ENDS_US: [u64; 14] =
     [100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 5_000_000];
 
-/// How long something took, counted in classes.
+/// A histogram of durations.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Durations {
-    /// By class; the last one has no end.
+    /// The count in each bucket. The last bucket has no upper bound.
     pub counts: [u64; CLASS_ENDS_US.len() + 1],
-    /// Of all of them.
     pub sum: Duration,
 }
 
 impl Durations {
-    /// `n` of them took `took`.
+    /// Records `n` samples of `took`.
     pub fn add(&mut self, took: Duration, n: u64) {
         if n == 0 {
             return;
@@ -32,20 +31,19 @@ impl Durations {
         self.sum += took.saturating_mul(u32::try_from(n).unwrap_or(u32::MAX));
     }
 
-    /// How many there were.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.counts.iter().sum()
     }
 
-    /// Their mean, in milliseconds; 0 when there were none.
+    /// Returns the mean, or 0 if there are no samples.
     #[must_use]
     pub fn mean_ms(&self) -> f64 {
         let count = self.count();
         if count == 0 { 0.0 } else { self.sum.as_secs_f64() * 1_000.0 / count as f64 }
     }
 
-    /// The duration that a share of them did not pass, in milliseconds: the end of its class; 0 when there were none.
+    /// Returns the upper bound of the bucket that contains the quantile `share` (0 to 1), or 0 if there are no samples.
     #[must_use]
     pub fn percentile_ms(&self, share: f64) -> f64 {
         let wanted = (self.count() as f64 * share).ceil() as u64;
@@ -62,44 +60,43 @@ impl Durations {
     }
 }
 
-/// What came in one message of a connection, and when it had been read.
+/// The command counts of one message, and when it was read.
 #[derive(Clone, Copy, Debug)]
 pub struct Timed {
     /// When the read that completed it returned.
     pub read_at: Instant,
-    /// Adds in it; a batch counts as one.
+    /// Add commands. A batch counts as one.
     pub adds: u64,
-    /// Requests for jobs.
+    /// Pull commands.
     pub pulls: u64,
     /// Completions and failures; a batch counts as one.
     pub acks: u64,
 }
 
-/// All of them.
 #[derive(Clone, Debug)]
 pub struct Metrics {
     started: Instant,
-    /// The wall clock at the start, in seconds since 1970: noted once, because monitoring takes a change for a restart.
+    /// The start time, in seconds since the Unix epoch. Read only once, because monitoring tools interpret a change as a restart.
     pub started_at_s: f64,
-    /// Totals of the engine when they were read last.
+    /// The engine's totals when they were last read.
     seen: Totals,
-    /// What workers had told earlier engines.
+    /// The completed and failed counts that workers reported to earlier engines.
     told_before: (u64, u64),
-    /// Totals since the start.
+    /// Totals since startup.
     pub totals: Totals,
-    /// Jobs made.
+    /// Jobs created.
     pub pushed: Rate,
     /// Deliveries.
     pub pulled: Rate,
     /// Completions.
     pub completed: Rate,
-    /// Final failures.
+    /// Permanent failures.
     pub failed: Rate,
-    /// From the read of an add to the commit of what it did.
+    /// The time from reading an add to its commit.
     pub push: Durations,
-    /// The same of requests for jobs; one that waits for a job counts to the moment at which it began to wait.
+    /// The latency of pulls. For a pull that waits for a job, this ends when it starts waiting.
     pub pull: Durations,
-    /// The same of completions and failures.
+    /// The latency of completions and failures.
     pub ack: Durations,
 }
 
@@ -123,13 +120,12 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// How long the broker has run.
     #[must_use]
     pub fn uptime(&self) -> Millis {
         Millis(i64::try_from(self.started.elapsed().as_millis()).unwrap_or(i64::MAX))
     }
 
-    /// How long completed jobs were worked on, from their delivery on, in milliseconds; none before the first.
+    /// Returns the mean time from delivery to completion, or `None` before the first job has completed.
     #[must_use]
     pub fn mean_work_ms(&self) -> Option<f64> {
         let Totals { worked, worked_ms, .. } = self.totals;
@@ -141,19 +137,19 @@ impl Metrics {
         *self = Metrics { started: self.started, started_at_s: self.started_at_s, ..Metrics::default() };
     }
 
-    /// The next engine counts from 0; `workers` is what they had told this one.
+    /// Prepares for a new engine, whose totals start at 0. `workers` holds the counts that workers reported to the old one.
     pub(crate) fn engine_ends(&mut self, workers: (u64, u64)) {
         self.seen = Totals::default();
         self.told_before = self.told_by_workers(workers);
     }
 
-    /// Jobs that workers said they completed and failed since the start; `now` is what they have told the engine.
+    /// Returns the completed and failed counts that workers reported since startup. `now` holds the current engine's counts.
     #[must_use]
     pub fn told_by_workers(&self, now: (u64, u64)) -> (u64, u64) {
         (self.told_before.0 + now.0, self.told_before.1 + now.1)
     }
 
-    /// A turn was committed.
+    /// Records the totals and latencies of a committed turn.
     pub(crate) fn turned(&mut self, now: Timestamp, totals: Totals, timed: &[Timed]) {
         for Timed { read_at, adds, pulls, acks } in timed {
             let took = read_at.elapsed();

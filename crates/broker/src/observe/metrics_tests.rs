@@ -1,4 +1,4 @@
-//! Classes of durations, and totals that outlive the engine.
+//! Tests of histograms, and of totals that outlive the engine.
 
 use super::*;
 

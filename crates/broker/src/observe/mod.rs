@@ -1,4 +1,4 @@
-//! What the app, dashboards and metrics see of the broker.
+//! Data about the broker for the UI, dashboards and metrics.
 
 mod add_groups;
 mod add_list;

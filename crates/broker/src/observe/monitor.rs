@@ -1,8 +1,8 @@
-//! Metrics of the whole broker as JSON: what monitoring commands answer (docs/queues.md, "Monitoring") and what dashboards
-//! request over HTTP (docs/http.md, "Routes"). `wire` writes it as MessagePack for TCP. There are some 150 names, for
-//! dashboards only: a type for each answer would be three times the code, and no rule depends on them.
+//! Broker-wide metrics as JSON, for monitoring commands (docs/queues.md, "Monitoring") and for dashboards over HTTP (docs/http.md,
+//! "Routes"). `wire` encodes them as MessagePack for TCP. The 150 or so fields are only for dashboards and no rule depends on them, so they
+//! are untyped: a type for each response would triple the code.
 //!
-//! What this broker does not measure is left out rather than sent as a zero: sizes of the garbage collector's heap, backups.
+//! Metrics that this broker does not measure, such as garbage collector heap sizes and backups, are omitted rather than sent as zero.
 
 use crate::common::client::Transport;
 use crate::observe::add_list;
@@ -22,17 +22,17 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, RandomState};
 use std::sync::Arc;
 use std::sync::LazyLock;
 
-/// Workers or schedules that an overview lists.
+/// The maximum number of workers or schedules in an overview.
 const LISTED_MAX: usize = 100;
-/// Queues in the snapshot that streams are told.
+/// The maximum number of queues in the snapshot for event streams.
 const SNAPSHOT_QUEUES_MAX: usize = 1_000;
-/// Dead letters, and jobs of a state, that the page of a queue shows.
+/// The number of dead letters in a queue's preview.
 const PREVIEW: usize = 10;
-/// Bytes of a payload that is shown in a preview.
+/// The largest payload that a preview shows.
 const PREVIEW_BYTES_MAX: usize = 64 * 1024;
 const MIB: f64 = 1_048_576.0;
 
-/// The members of the answer to a command.
+/// Returns the response fields for a monitoring command.
 pub fn answer(core: &CoreView<'_>, question: &Monitor) -> Value {
     match question {
         Monitor::Stats => json!({ "stats": short_stats(core) }),
@@ -95,7 +95,7 @@ fn metrics(core: &CoreView<'_>) -> Value {
     Value::Object(all)
 }
 
-/// Completions or final failures of a queue since the start, per minute and all together.
+/// Returns a queue's completions or permanent failures since startup, per minute and in total.
 fn queue_metrics(core: &CoreView<'_>, queue: &Arc<str>, failed: bool, start: usize, end: Option<usize>) -> Value {
     let minutes = core.last_minute.minutes(queue, failed, core.engine.totals_of(queue), core.now);
     let data = minutes.data();
@@ -111,7 +111,7 @@ fn queue_metrics(core: &CoreView<'_>, queue: &Arc<str>, failed: bool, start: usi
     })
 }
 
-/// `totalPushed` and so on, since the start.
+/// Returns `totalPushed` and the other totals since startup.
 pub fn totals(core: &CoreView<'_>) -> Value {
     let totals = core.figures.totals;
     json!({
@@ -122,10 +122,10 @@ pub fn totals(core: &CoreView<'_>) -> Value {
     })
 }
 
-/// Whether jobs can be stored: `{diskFull, error, since}`.
+/// Returns the storage status: `{diskFull, error, since}`.
 pub fn storage(core: &CoreView<'_>) -> Value {
     let trouble = core.notices.trouble();
-    // Any file that cannot be written counts as a full disk: clients know no other reason.
+    // Any write error is reported as a full disk, because clients know no other reason.
     json!({
         "diskFull": trouble.is_some(),
         "error": trouble.map(|trouble| &trouble.error),
@@ -133,7 +133,7 @@ pub fn storage(core: &CoreView<'_>) -> Value {
     })
 }
 
-/// Jobs by state and totals, in the names of HTTP's `/stats`.
+/// Returns the job counts and totals for `/stats`.
 pub fn stats(core: &CoreView<'_>) -> Value {
     let (counts, figures) = (core.engine.counts(None), core.figures);
     let Value::Object(mut all) = totals(core) else { unreachable!("totals are an object") };
@@ -142,7 +142,7 @@ pub fn stats(core: &CoreView<'_>) -> Value {
     all.extend(rates);
     all.insert("uptime".to_owned(), json!(figures.uptime().0));
     all.insert("cronJobs".to_owned(), json!(core.engine.schedules().count()));
-    // Those that will run again.
+    // Schedules that will run again.
     all.insert("cronPending".to_owned(), json!(core.engine.schedules().filter(|one| !one.is_exhausted()).count()));
     Value::Object(all)
 }
@@ -184,13 +184,13 @@ fn latency(core: &CoreView<'_>) -> Value {
     })
 }
 
-/// Memory in MB. There is no heap with a collector, so all of it counts as used.
+/// Returns the memory usage in MiB. There is no garbage-collected heap, so all resident memory counts as used.
 pub fn memory() -> Value {
     let resident = ProcessFigures::now().resident_bytes.map(mebibytes);
     json!({ "heapUsed": resident, "heapTotal": resident, "rss": resident })
 }
 
-/// Sizes of what is held in memory.
+/// Returns the sizes of the in-memory collections.
 pub fn collections(core: &CoreView<'_>) -> Value {
     let (engine, counts) = (core.engine, core.engine.counts(None));
     json!({
@@ -206,7 +206,7 @@ pub fn collections(core: &CoreView<'_>) -> Value {
     })
 }
 
-/// HTTP's `/dashboard`, without `ok`.
+/// Returns the body of `/dashboard`, without `ok`.
 pub fn dashboard(core: &CoreView<'_>) -> Value {
     let Value::Object(mut stats) = totals(core) else { unreachable!("totals are an object") };
     stats.extend(states(&core.engine.counts(None)));
@@ -224,7 +224,7 @@ pub fn dashboard(core: &CoreView<'_>) -> Value {
     })
 }
 
-/// The same as the command answers it.
+/// Returns the dashboard in the format of the TCP command.
 fn command_overview(core: &CoreView<'_>) -> Value {
     let mut all = dashboard(core);
     if let Some(workers) = all["workers"].as_object_mut() {
@@ -240,7 +240,7 @@ fn crons(core: &CoreView<'_>) -> Value {
     json!({ "total": total, "list": list, "truncated": total > LISTED_MAX })
 }
 
-/// A schedule in the few words of an overview.
+/// Summarizes a schedule for an overview.
 fn cron(schedule: &Schedule) -> Value {
     let rule = &*schedule.rule;
     let (pattern, every) = match &rule.timing {
@@ -264,12 +264,12 @@ fn workers(core: &CoreView<'_>) -> Value {
     json!({ "total": all.len(), "active": active, "truncated": all.len() > LISTED_MAX, "list": list })
 }
 
-/// Registered workers that were heard of lately.
+/// Counts the registered workers that were seen recently.
 pub(crate) fn active_workers(core: &CoreView<'_>) -> usize {
     core.engine.workers().filter(|worker| !worker.is_stale(core.now)).count()
 }
 
-/// A worker in the few words of an overview.
+/// Summarizes a worker for an overview.
 pub fn short_worker(worker: &WorkerRecord) -> Value {
     json!({
         "id": worker.worker_id,
@@ -282,12 +282,12 @@ pub fn short_worker(worker: &WorkerRecord) -> Value {
     })
 }
 
-/// All queues, each with its jobs by state.
+/// Returns all queues with their job counts.
 pub fn queue_list(core: &CoreView<'_>) -> Vec<Value> {
     core.engine.queues().iter().map(short_queue).collect()
 }
 
-/// Ready jobs of a paused queue are waiting here, as everywhere where `paused` is a flag.
+/// Summarizes a queue. Ready jobs of a paused queue count as waiting, as in every response where `paused` is a flag.
 fn short_queue(queue: &QueueView) -> Value {
     let counts = queue.counts;
     json!({
@@ -301,13 +301,13 @@ fn short_queue(queue: &QueueView) -> Value {
     })
 }
 
-/// HTTP's `/queues/summary`.
+/// Returns the body of `/queues/summary`.
 pub fn summary(core: &CoreView<'_>) -> Value {
     let of = |queue: &QueueView| json!({ "name": &*queue.name, "paused": queue.paused, "counts": queue_counts(&queue.counts) });
     core.engine.queues().iter().map(of).collect()
 }
 
-/// A queue's jobs by state, as `queue:counts` tells them.
+/// Returns a queue's job counts in the format of the `queue:counts` event.
 pub fn queue_counts(counts: &JobCounts) -> Value {
     json!({
         "waiting": counts.waiting + counts.paused,
@@ -319,7 +319,7 @@ pub fn queue_counts(counts: &JobCounts) -> Value {
     })
 }
 
-/// HTTP's `/dashboard/queues/:q`, without `ok`. A queue that nobody knows has zeros.
+/// Returns the body of `/dashboard/queues/:q`, without `ok`. An unknown queue has zero counts.
 pub fn queue_page(core: &CoreView<'_>, queue: &Arc<str>, jobs: Option<usize>) -> Value {
     let counts = core.engine.counts(Some(queue));
     let totals = core.engine.totals_of(queue);
@@ -385,13 +385,13 @@ fn short_job(_: &CoreView<'_>, job: &Job) -> Value {
 }
 
 fn dead_letter(core: &CoreView<'_>, job: &Job) -> Value {
-    // A preview: a payload that is large, or cannot be read, is not worth the wait of everybody else.
+    // This is only a preview, so omit a large or unreadable payload rather than delay other clients.
     let data = core.payload_of(job).ok().flatten().filter(|bytes| bytes.len() <= PREVIEW_BYTES_MAX);
     let data = data.map(|bytes| onceover_wire::json::to_tree(&bytes));
     json!({ "id": job.id.to_string(), "data": data, "attempts": job.attempts, "createdAt": job.created_at.0 })
 }
 
-/// HTTP's `/health`, with `ok`, and whether all is well.
+/// Returns whether the broker is healthy, and the body of `/health`, including `ok`.
 pub fn health(core: &CoreView<'_>) -> (bool, Value) {
     let counts = core.engine.counts(None);
     let well = core.notices.trouble().is_none();
@@ -399,7 +399,7 @@ pub fn health(core: &CoreView<'_>) -> (bool, Value) {
         "ok": well,
         "status": if well { "healthy" } else { "degraded" },
         "uptime": core.figures.uptime().0 / 1_000,
-        // As in the answer to `Hello`: tools compare it with the version of their own protocol.
+        // The same as in the `Hello` response. Tools compare it with their own protocol version.
         "version": SPOKEN_VERSION,
         "implementation": concat!("onceover ", env!("CARGO_PKG_VERSION")),
         "queues": {
@@ -422,7 +422,7 @@ pub fn health(core: &CoreView<'_>) -> (bool, Value) {
     (well, health)
 }
 
-/// What a stream is told every few seconds.
+/// Returns the snapshot that event streams receive every few seconds.
 pub fn snapshot(core: &CoreView<'_>) -> Value {
     let (counts, figures) = (core.engine.counts(None), core.figures);
     let of = |queue: &QueueView| {
@@ -460,7 +460,7 @@ fn mebibytes(bytes: u64) -> Value {
     json!((bytes as f64 / MIB * 100.0).round() / 100.0)
 }
 
-/// Seconds of processor time, for Prometheus.
+/// Returns the CPU time, for Prometheus.
 pub(crate) fn cpu_seconds(figures: &ProcessFigures) -> Option<f64> {
     figures.cpu_ticks.map(|ticks| ticks as f64 / CPU_UNIT)
 }

@@ -1,4 +1,4 @@
-//! The members of each answer, from a core with a few jobs.
+//! Tests of the fields of each monitoring response, on a core with a few jobs.
 
 use super::*;
 use crate::core::Core;
@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 type Ask = Box<dyn FnOnce(&CoreView<'_>) -> Value + Send>;
 
-/// One job waits in `a`, one with a priority and one that is delayed in `b`, which is paused.
+/// Queries a core that has one waiting job in `a`, and one prioritized and one delayed job in the paused queue `b`.
 fn ask(question: Ask) -> Value {
     let mut core =
         Core::open(SimDisk::default().open().unwrap(), EngineConfig::default(), 1, Timestamp(1_000)).unwrap();

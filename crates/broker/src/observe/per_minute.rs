@@ -1,7 +1,7 @@
-//! How many jobs of each queue completed or failed for good in each minute, for `Metrics` (docs/queues.md, "Monitoring").
+//! Per-minute counts of each queue's completed and permanently failed jobs, for `Metrics` (docs/queues.md, "Monitoring").
 //!
-//! Kept in memory since the start of the process and fed by [`crate::observe::last_minute`] once a second, so that a job costs
-//! nothing. What came after the last second is added when somebody asks.
+//! The counts are kept in memory since startup. [`crate::observe::last_minute`] updates them once per second, so there is no cost per job.
+//! The current second is added at query time.
 
 use crate::common::limits::{MINUTES_MAX, MINUTES_QUEUES_MAX, MINUTES_TOGETHER_MAX};
 use onceover_engine::api::reply::Totals;
@@ -9,19 +9,19 @@ use onceover_engine::time::Timestamp;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-/// One number per minute of one queue.
+/// One series of per-minute counts for a queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Minutes {
-    /// Since the start of the process.
+    /// The total since startup.
     pub total: u64,
-    /// When something happened last, to the second; none when nothing has.
+    /// The time of the last counted job, accurate to a second.
     pub last_at: Option<Timestamp>,
-    /// Minutes since the epoch in which something happened, oldest first, with how often.
+    /// Pairs of (minute since the Unix epoch, count), oldest first. Minutes without activity are omitted.
     counts: VecDeque<(i64, u32)>,
 }
 
 impl Minutes {
-    /// So many more at this moment, which is not before that of the last ones.
+    /// Adds `grown` to the count at `at`, which must not be earlier than in the previous call.
     pub(crate) fn add(&mut self, at: Timestamp, grown: u64) {
         if grown == 0 {
             return;
@@ -42,13 +42,13 @@ impl Minutes {
         self.counts.back().map(|(minute, _)| *minute)
     }
 
-    /// Of the newest minute in which something happened.
+    /// Returns the count of the newest minute with activity.
     #[must_use]
     pub fn newest(&self) -> u32 {
         self.counts.back().map_or(0, |(_, count)| *count)
     }
 
-    /// One number per minute, newest first, from the newest minute in which something happened back to the oldest.
+    /// Returns one count per minute, from the newest minute with activity back to the oldest.
     #[must_use]
     pub fn data(&self) -> Vec<u32> {
         let (Some((oldest, _)), Some((newest, _))) = (self.counts.front(), self.counts.back()) else {
@@ -62,7 +62,6 @@ impl Minutes {
     }
 }
 
-/// What is counted of a queue.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct QueueMinutes {
     pub(crate) completed: Minutes,
@@ -75,7 +74,7 @@ impl QueueMinutes {
     }
 }
 
-/// Of all queues; those beyond a bound have totals only.
+/// The per-minute counts of all queues. Queues beyond the limit have only totals.
 #[derive(Debug, Default)]
 pub(crate) struct AllMinutes {
     queues: HashMap<Arc<str>, QueueMinutes>,
@@ -86,7 +85,7 @@ impl AllMinutes {
         self.queues.get(queue)
     }
 
-    /// What ended between two looks at a queue's totals.
+    /// Records the jobs that finished between two samples of a queue's totals.
     pub(crate) fn grown(&mut self, queue: &Arc<str>, at: Timestamp, now: Totals, before: Totals) {
         let completed = now.completed.saturating_sub(before.completed);
         let failed = now.failed.saturating_sub(before.failed);
@@ -105,7 +104,7 @@ impl AllMinutes {
         line.failed.add(at, failed);
     }
 
-    /// Gives the oldest minutes up when there are too many together. Called once a minute.
+    /// Drops the oldest minutes if all queues together exceed the limit. Called once per minute.
     pub(crate) fn thin(&mut self) {
         let held = |lines: &HashMap<Arc<str>, QueueMinutes>| -> usize {
             lines.values().flat_map(QueueMinutes::series).map(|series| series.counts.len()).sum()
@@ -115,7 +114,7 @@ impl AllMinutes {
             let oldest = series().filter_map(|series| series.counts.front()).map(|(minute, _)| *minute).min();
             let newest = series().filter_map(Minutes::last_minute).max();
             let (Some(oldest), Some(newest)) = (oldest, newest) else { return };
-            // A quarter at once, so that this is not done over and over.
+            // Drop a quarter of the time range at once, so that this rarely repeats.
             let until = oldest + (newest - oldest) / 4 + 1;
             for line in self.queues.values_mut() {
                 for counts in [&mut line.completed.counts, &mut line.failed.counts] {
@@ -125,7 +124,7 @@ impl AllMinutes {
         }
     }
 
-    /// The queue was obliterated, and with it what was counted.
+    /// Removes the counts of an obliterated queue.
     pub(crate) fn forget(&mut self, queue: &str) {
         self.queues.remove(queue);
     }

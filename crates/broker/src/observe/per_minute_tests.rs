@@ -1,4 +1,4 @@
-//! Minutes with gaps, and their bounds.
+//! Tests of gaps and limits in the per-minute counts.
 
 use super::*;
 

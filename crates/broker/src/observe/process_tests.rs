@@ -1,4 +1,4 @@
-//! What `/proc` says.
+//! Tests of parsing `/proc`.
 
 use super::*;
 

@@ -1,5 +1,4 @@
-//! The metrics in the text format that Prometheus reads (version 0.0.4), by bunqueue's names (docs/http.md, "Health and
-//! metrics").
+//! Formats metrics in the Prometheus text format 0.0.4, with bunqueue's metric names (docs/http.md, "Health and metrics").
 
 use crate::common::client::Transport;
 use crate::observe::core_view::CoreView;
@@ -11,12 +10,12 @@ use onceover_engine::api::view::QueueView;
 use onceover_engine::model::key::Outcome;
 use std::fmt::Write as _;
 
-/// Queues with series of their own; more would make a scrape as large as the broker.
+/// The maximum number of queues with their own series. Keeps the size of a scrape bounded.
 const QUEUES_MAX: usize = 100;
 
 type Count = fn(&JobCounts) -> u64;
 
-/// One scrape.
+/// Returns the body of a scrape.
 pub fn text(core: &CoreView<'_>) -> String {
     let mut page = Page(String::with_capacity(8_192));
     jobs(&mut page, core);
@@ -163,7 +162,7 @@ pub fn stuck_keys(core: &CoreView<'_>, count: impl Fn(&QueueView) -> u64) -> Str
     page.0
 }
 
-/// Names of queues have no such characters today; a label must not break whatever they become.
+/// Escapes a label value. Queue names cannot contain these characters today, but that may change.
 fn escaped(label: &str) -> String {
     label.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

@@ -1,7 +1,7 @@
-//! What the core hands to a connection to write, in order.
+//! An ordered channel from the core to a connection's writer.
 //!
-//! A channel with one difference: while the connection itself is at work and will look before it waits, it is not
-//! woken. A task that is woken while it runs is put behind all others, and another thread is woken to help.
+//! Unlike an ordinary channel, it does not wake a connection that is running and will poll before it waits. A task that is woken while it
+//! runs is queued behind all others, and another thread is woken to help.
 
 use crate::outbox::Out;
 use std::collections::VecDeque;
@@ -27,22 +27,22 @@ struct Shared(Mutex<Queue>);
 #[derive(Debug, Default)]
 struct Queue {
     batches: VecDeque<Vec<Out>>,
-    /// Who waits for the next one.
+    /// Wakes the receiver.
     waker: Option<Waker>,
-    /// The receiver looks before it waits.
+    /// The receiver will poll before it waits, so it need not be woken.
     attended: bool,
-    /// The core has let go of it.
+    /// The sender was dropped.
     ended: bool,
 }
 
-/// Both ends.
+/// Creates a channel.
 pub fn batches() -> (BatchSender, BatchReceiver) {
     let shared = Arc::<Shared>::default();
     (BatchSender(Arc::clone(&shared)), BatchReceiver(shared))
 }
 
 impl BatchSender {
-    /// Hands over a batch. It is dropped with the connection when that has gone.
+    /// Sends a batch. If the connection has ended, the batch is dropped with the channel.
     pub fn send(&self, batch: Vec<Out>) {
         self.0.tell(|queue| queue.batches.push_back(batch));
     }
@@ -55,12 +55,12 @@ impl Drop for BatchSender {
 }
 
 impl BatchReceiver {
-    /// The next batch, if it is there.
+    /// Returns the next batch without waiting.
     pub fn try_recv(&mut self) -> Option<Vec<Out>> {
         self.0.lock().batches.pop_front()
     }
 
-    /// Waits for the next batch. None when the core has let go of the connection.
+    /// Waits for the next batch. Returns `None` once the core has dropped the sender.
     pub async fn recv(&mut self) -> Option<Vec<Out>> {
         poll_fn(|ctx| {
             let mut queue = self.0.lock();
@@ -79,7 +79,7 @@ impl BatchReceiver {
         .await
     }
 
-    /// For the part of the connection that reads.
+    /// Returns a handle for the connection's read loop.
     #[must_use]
     pub fn attention(&self) -> Attention {
         Attention(Arc::clone(&self.0))
@@ -87,7 +87,7 @@ impl BatchReceiver {
 }
 
 impl Attention {
-    /// Does `work`. What it brings about wakes nobody: the caller polls the receiver before it waits.
+    /// Runs `work` with wake-ups suppressed. The caller must poll the receiver before it waits.
     pub fn during<T>(&self, work: impl FnOnce() -> T) -> T {
         self.0.lock().attended = true;
         let done = work();
@@ -107,7 +107,7 @@ impl Shared {
         }
     }
 
-    /// Every change is a single step, so a panic elsewhere cannot leave it half done.
+    /// Ignores poisoning: every change is a single step, so a panic cannot leave it half done.
     fn lock(&self) -> MutexGuard<'_, Queue> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

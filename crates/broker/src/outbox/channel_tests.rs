@@ -1,4 +1,4 @@
-//! Order, end, and who is woken.
+//! Tests of the channel's ordering, closing and wake-ups.
 
 use super::*;
 use std::future::Future;

@@ -1,10 +1,9 @@
-//! What leaves the core: replies and events, held back until the turn's commit.
+//! Holds the core's responses and events until the turn is committed.
 //!
-//! Per connection everything leaves in the order in which the core put it in, so an event stands before the reply of
-//! the command that caused it. One message per connection and turn. A client that does not read is bounded: once more
-//! than [`UNSENT_BYTES_MAX`] wait for it, its line is cut and the connection closes. Events have a smaller bound of their
-//! own ([`UNSENT_EVENT_BYTES_MAX`]), so that a subscriber that is too slow costs little and still learns of it. All
-//! clients together are bounded too ([`UNSENT_TOTAL_BYTES_MAX`]): those for whom the most waits go first.
+//! Each connection's output keeps its order, so an event precedes the response to the command that caused it. A connection gets one batch
+//! per turn. If a client does not read and more than [`UNSENT_BYTES_MAX`] are pending, its connection is closed. Events have a lower limit
+//! ([`UNSENT_EVENT_BYTES_MAX`]), so that a slow subscriber costs little memory and can still be notified. Above the limit for all clients
+//! together ([`UNSENT_TOTAL_BYTES_MAX`]), the connections with the largest backlogs are closed first.
 
 pub(crate) mod channel;
 pub(crate) mod size;
@@ -20,87 +19,83 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use tokio::sync::Notify;
 
-/// One thing for a connection to write.
+/// A message for a connection to write.
 #[derive(Clone, Debug)]
 pub enum Out {
-    /// The answer to a request.
+    /// The response to a request.
     Reply {
-        /// Which request of this connection.
+        /// The request's number within its connection.
         request: u64,
-        /// The answer.
         reply: Reply,
     },
-    /// The same as an error text.
+    /// An error response.
     Refused {
-        /// Which request of this connection.
+        /// The request's number within its connection.
         request: u64,
         text: Arc<str>,
     },
-    /// The answer to Hello.
+    /// The response to `Hello`.
     Hello {
-        /// Which request of this connection.
+        /// The request's number within its connection.
         request: u64,
     },
-    /// The answer to Ping.
+    /// The response to `Ping`.
     Pong {
-        /// Which request of this connection.
+        /// The request's number within its connection.
         request: u64,
         /// The broker's time.
         now: Timestamp,
     },
-    /// The answer to a question about the broker as a whole.
+    /// The response to a monitoring command.
     Figures {
-        /// Which request of this connection.
+        /// The request's number within its connection.
         request: u64,
-        /// The answer's members.
+        /// The response's fields.
         body: Arc<serde_json::Value>,
     },
     /// An event of the subscribed queue.
     Event(Arc<Event>),
-    /// The subscription has ended because too many events wait for it.
+    /// The subscription has ended because too many events are pending.
     Unsubscribed { queue: Arc<str>, at: Timestamp },
     /// Write what came before, then close.
     Close,
 }
 
-/// The core's end of a connection.
+/// The core's end of a response channel.
 #[derive(Debug)]
 pub struct ReplySender {
     batches: BatchSender,
     backlog: Arc<SendBacklog>,
 }
 
-/// The connection's end of a line.
+/// The connection's end of a response channel.
 #[derive(Debug)]
 pub struct ReplyReceiver {
-    /// What to write; ends when the core has let go of the connection.
+    /// The output to write. Ends when the core drops the sender.
     pub batches: BatchReceiver,
-    /// How full the line is.
     pub backlog: Arc<SendBacklog>,
 }
 
-/// What both ends of a line know about it.
+/// The state that both ends of a response channel share.
 #[derive(Debug, Default)]
 pub struct SendBacklog {
     unsent_bytes: AtomicUsize,
-    /// Of them, events.
+    /// The part of `unsent_bytes` that is events.
     unsent_event_bytes: AtomicUsize,
     cut: Notify,
     why: OnceLock<Cut>,
-    /// Unsent bytes of all lines, once the core knows this one.
+    /// The unsent bytes of all connections. Set when the connection is added to the outbox.
     all: OnceLock<Arc<AtomicUsize>>,
 }
 
-/// How much of a line something is, in bytes.
+/// The estimated size of some output. `bytes` includes `event_bytes`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Weight {
-    /// All of it.
     pub bytes: usize,
     pub event_bytes: usize,
 }
 
 impl Weight {
-    /// With one more thing to write.
     pub fn add(&mut self, out: &Out) {
         let bytes = size::of_out(out);
         self.bytes += bytes;
@@ -110,19 +105,19 @@ impl Weight {
     }
 }
 
-/// Why a connection is closed without its last replies.
+/// Why a connection is closed without sending its pending responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cut {
-    /// Too much waits for it.
+    /// The client has too much unsent output.
     Slow,
-    /// It may not ask any more.
+    /// The client's access was revoked.
     Outsider,
-    /// It holds room for a frame that it does not finish, and others need it.
+    /// The client has not finished sending a frame, and others need its buffer space.
     Unfinished,
 }
 
 impl ReplySender {
-    /// A line and its other end.
+    /// Creates a response channel.
     #[must_use]
     pub fn new() -> (ReplySender, ReplyReceiver) {
         let (sender, receiver) = batches();
@@ -130,7 +125,7 @@ impl ReplySender {
         (ReplySender { batches: sender, backlog: Arc::clone(&backlog) }, ReplyReceiver { batches: receiver, backlog })
     }
 
-    /// False when the line had to be cut.
+    /// Sends a batch. Returns false if the backlog is over the limit, which closes the connection.
     fn send(&self, batch: Vec<Out>, weight: Weight) -> bool {
         let Weight { bytes, event_bytes } = weight;
         self.backlog.unsent_event_bytes.fetch_add(event_bytes, Ordering::Relaxed);
@@ -138,7 +133,7 @@ impl ReplySender {
         if let Some(all) = self.backlog.all.get() {
             all.fetch_add(bytes, Ordering::Relaxed);
         }
-        // A single answer may be larger than the bound when nothing else waits: it is what the client requested.
+        // A single response may exceed the limit if nothing else is pending, because the client requested it.
         let single = before == 0 && batch.len() == 1;
         if before + bytes > UNSENT_BYTES_MAX && !single {
             self.backlog.cut_off(Cut::Slow);
@@ -154,20 +149,20 @@ impl ReplySender {
 }
 
 impl SendBacklog {
-    /// Ends the connection without its last replies.
+    /// Closes the connection without sending its pending responses.
     pub fn cut_off(&self, why: Cut) {
-        // The first reason stands.
+        // Keep the first reason.
         let _ = self.why.set(why);
         self.cut.notify_one();
     }
 
-    /// Waits until the line is cut.
+    /// Waits until the connection is cut off, and returns the reason.
     pub async fn cut(&self) -> Cut {
         self.cut.notified().await;
         *self.why.get().expect("the reason is set before the line is cut")
     }
 
-    /// So much has been written.
+    /// Subtracts written output from the backlog.
     pub fn written(&self, weight: Weight) {
         self.unsent_event_bytes.fetch_sub(weight.event_bytes, Ordering::Relaxed);
         self.unsent_bytes.fetch_sub(weight.bytes, Ordering::Relaxed);
@@ -177,7 +172,7 @@ impl SendBacklog {
     }
 }
 
-/// Both ends are gone, and what was not written with them.
+/// Subtracts the unwritten bytes from the total once both ends are dropped.
 impl Drop for SendBacklog {
     fn drop(&mut self) {
         let left = *self.unsent_bytes.get_mut();
@@ -187,16 +182,16 @@ impl Drop for SendBacklog {
     }
 }
 
-/// The lines of all connections and what the current turn has for them.
+/// The response channels of all connections, and the current turn's output for them.
 #[derive(Debug, Default)]
 pub struct Outbox {
-    /// By numbers that we give out, so no client can choose them to collide.
+    /// Keyed by numbers that the broker assigns, so clients cannot cause hash collisions.
     lines: FxHashMap<ConnId, Queued>,
-    /// Connections with something in their batch, in the order of the first thing.
+    /// The connections that have output in this turn, in the order of their first output.
     touched: Vec<ConnId>,
-    /// Of all batches of the turn.
+    /// The size of all batches in this turn.
     turn_bytes: usize,
-    /// Unsent bytes of all lines together.
+    /// The unsent bytes of all connections.
     unsent_bytes: Arc<AtomicUsize>,
 }
 
@@ -204,9 +199,9 @@ pub struct Outbox {
 struct Queued {
     line: ReplySender,
     batch: Vec<Out>,
-    /// Of the batch.
+    /// The size of `batch`.
     bytes: usize,
-    /// Of the batch, events.
+    /// The size of the events in `batch`.
     event_bytes: usize,
 }
 
@@ -215,7 +210,6 @@ impl Queued {
         self.line.backlog.why.get().is_some()
     }
 
-    /// Forgets the batch.
     fn clear(&mut self) -> Vec<Out> {
         (self.bytes, self.event_bytes) = (0, 0);
         std::mem::take(&mut self.batch)
@@ -223,20 +217,19 @@ impl Queued {
 }
 
 impl Outbox {
-    /// A connection came.
     pub fn connect(&mut self, conn: ConnId, line: ReplySender) {
-        // A line has one outbox; a second one would count what the first has counted.
+        // A channel belongs to one outbox. A second one would count its bytes twice.
         let _ = line.backlog.all.set(Arc::clone(&self.unsent_bytes));
         self.lines.insert(conn, Queued { line, batch: Vec::new(), bytes: 0, event_bytes: 0 });
     }
 
-    /// A connection is gone; what waited for it is dropped.
+    /// Removes a connection, and drops its pending output.
     pub fn disconnect(&mut self, conn: ConnId) {
         self.lines.remove(&conn);
     }
 
-    /// Holds `out` back for `conn` until [`Outbox::release`]. Nothing happens when the connection is gone, or when it has
-    /// requested more in one turn than may wait for it: then it is cut off at once.
+    /// Holds `out` for `conn` until [`Outbox::release`]. Does nothing if the connection is gone. If its output in this turn exceeds the
+    /// limit, closes the connection immediately.
     pub fn push(&mut self, conn: ConnId, out: Out) {
         let Some(queued) = self.lines.get_mut(&conn).filter(|queued| !queued.is_cut()) else { return };
         if queued.batch.is_empty() {
@@ -253,13 +246,13 @@ impl Outbox {
         queued.batch.push(out);
     }
 
-    /// Whether the turn has made so many answers that the rest of its commands should wait for the next one.
+    /// Returns whether the turn has produced so much output that its remaining commands should wait for the next turn.
     #[must_use]
     pub fn is_full(&self) -> bool {
         self.turn_bytes > TURN_ANSWER_BYTES_MAX
     }
 
-    /// As [`Outbox::push`], for an event. False when too many wait for this connection already: then it is not taken.
+    /// Works like [`Outbox::push`], for an event. Drops it and returns false if too many events are pending for the connection.
     #[must_use]
     pub fn push_event(&mut self, conn: ConnId, event: &Arc<Event>) -> bool {
         let Some(queued) = self.lines.get_mut(&conn) else { return true };
@@ -273,19 +266,19 @@ impl Outbox {
         true
     }
 
-    /// Closes a connection without its last replies.
+    /// Closes a connection without sending its pending responses.
     pub fn cut(&self, conn: ConnId, why: Cut) {
         if let Some(queued) = self.lines.get(&conn) {
             queued.line.backlog.cut_off(why);
         }
     }
 
-    /// Lets everything go. Returns the connections that had to be cut off because they do not read.
+    /// Sends all held output. Returns the connections that were closed because they are not reading.
     pub fn release(&mut self) -> Vec<ConnId> {
         self.release_filled(|_| {})
     }
 
-    /// The same, with everything completed by `fill` just before it leaves: what it adds is bounded too.
+    /// Works like `release`, but calls `fill` on each message just before sending it. The added bytes count toward the limits.
     pub fn release_filled(&mut self, mut fill: impl FnMut(&mut Out)) -> Vec<ConnId> {
         let mut cut = Vec::new();
         self.turn_bytes = 0;
@@ -311,7 +304,7 @@ impl Outbox {
         cut
     }
 
-    /// Cuts those off for whom the most waits, until the rest is within its bound.
+    /// Closes the connections with the largest backlogs until the total is within the limit.
     fn cut_fullest(&self, cut: &mut Vec<ConnId>) {
         let open = self.lines.iter().filter(|(_, queued)| !queued.is_cut());
         let mut fullest: Vec<(usize, ConnId)> =
@@ -327,7 +320,7 @@ impl Outbox {
         }
     }
 
-    /// Drops everything that waits: its turn did not happen.
+    /// Drops all held output, because its turn was undone.
     pub fn discard(&mut self) {
         for conn in self.touched.drain(..) {
             if let Some(queued) = self.lines.get_mut(&conn) {
@@ -337,7 +330,7 @@ impl Outbox {
         self.turn_bytes = 0;
     }
 
-    /// Every connection writes what it has, then closes.
+    /// Makes every connection write its pending output and then close.
     pub fn close_all(&mut self) {
         let conns: Vec<ConnId> = self.conns().collect();
         conns.iter().for_each(|conn| self.push(*conn, Out::Close));
@@ -345,7 +338,7 @@ impl Outbox {
         self.lines.clear();
     }
 
-    /// All connections, in no order.
+    /// Returns all connections, in arbitrary order.
     pub fn conns(&self) -> impl Iterator<Item = ConnId> {
         self.lines.keys().copied()
     }

@@ -1,4 +1,4 @@
-//! What leaves the core, in which order, and when a line is cut.
+//! Tests of the outbox's ordering and backlog limits.
 
 use super::*;
 use crate::outbox::size;
@@ -15,7 +15,7 @@ fn event() -> Out {
     Out::Event(Arc::new(Event { queue: Arc::from("q"), job: None, at: Timestamp(0), kind: EventKind::Paused }))
 }
 
-/// What came down a line, one text per batch.
+/// Returns the received output, one string per batch.
 fn received(end: &mut ReplyReceiver) -> Vec<String> {
     let name = |out: &Out| match out {
         Out::Reply { request, .. }
@@ -154,7 +154,7 @@ fn a_subscriber_that_does_not_read_gets_no_more_events_and_its_replies_all_the_s
     let fits = UNSENT_EVENT_BYTES_MAX / size::of_out(&Out::Event(Arc::clone(&event)));
     for number in 0..fits {
         assert!(outbox.push_event(A, &event), "event {number} of {fits}");
-        // Whether they wait in one turn or in many makes no difference.
+        // The limit applies whether the events are from one turn or many.
         if number % 1_000 == 0 {
             assert!(outbox.release().is_empty());
         }

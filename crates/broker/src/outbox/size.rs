@@ -1,5 +1,4 @@
-//! Estimates how many bytes a request or an answer takes, in memory and on the wire. Only limits depend on it, so it
-//! may be rough.
+//! Estimates the size of requests and responses, in memory and on the wire. Only limits depend on it, so it can be rough.
 
 use crate::outbox::Out;
 use onceover_engine::api::command::Batch;
@@ -16,11 +15,10 @@ const SMALL: usize = 128;
 /// Bytes of a job record without its payloads.
 const RECORD: usize = 1_024;
 
-/// Bytes of a short id or text with its place in a list.
+/// Bytes of a short ID or string, including its slot in a list.
 const LISTED: usize = 64;
 
-/// Bytes of a decoded request, where that can be more than its frame: an entry of a list may be a single byte on the
-/// wire.
+/// Estimates the size of a decoded request if it can exceed its frame's: a list entry may be a single byte on the wire.
 pub fn of_request(request: &Request) -> usize {
     let Request::Engine(command) = request else { return 0 };
     match command.batch() {
@@ -42,7 +40,7 @@ fn of_rare(add: &Add) -> usize {
     size_of::<RareOptions>() + (rare.depends_on.len() + rare.children_ids.len() + rare.tags.len()) * LISTED
 }
 
-/// Of one message to a client.
+/// Estimates the size of one message to a client.
 pub fn of_out(out: &Out) -> usize {
     match out {
         Out::Reply { reply, .. } => of_reply(reply),
@@ -148,7 +146,7 @@ fn of_record(record: &JobRecord) -> usize {
     RECORD + of_blob(&record.job.data) + of_blob(&record.job.result)
 }
 
-/// Payloads that are only on disk are read before this is called, so they need no estimate.
+/// Counts on-disk payloads as 0, because they are loaded before the final size is computed.
 fn of_blob(blob: &Blob) -> usize {
     match blob {
         Blob::InMemory(bytes) => bytes.len(),

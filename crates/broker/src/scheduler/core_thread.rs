@@ -1,13 +1,13 @@
-//! The thread of the core: runs the turns that nobody else runs, and those that are due by the clock.
+//! The core's thread. It runs the turns for timers, and all turns that connections do not run themselves.
 //!
-//! A turn begins as soon as there is something to do; nothing waits for a batch to fill. If the core fails or panics, the
-//! thread ends, all connections close, and the status says what to do.
+//! A turn starts as soon as there is work, without waiting for a batch to fill. If the core fails or panics, the thread exits, all
+//! connections close, and the broker's status says what to do.
 
 use crate::scheduler::mailbox::Mailbox;
 use crate::scheduler::turn_runner::{ThreadEnd, TurnRunner};
 use std::thread;
 
-/// Runs turns until the end. The storage is closed when this returns.
+/// Runs turns until the core stops. The storage is closed when this returns.
 pub fn run(runner: TurnRunner, mailbox: &Mailbox) -> ThreadEnd {
     wake_on_time();
     mailbox.drive(runner);
@@ -30,7 +30,7 @@ pub fn run(runner: TurnRunner, mailbox: &Mailbox) -> ThreadEnd {
     }
 }
 
-/// Linux lets a sleep last 50 µs longer, to wake threads together; a delayed job would be late by as much.
+/// Minimizes the timer slack. By default, Linux extends sleeps by up to 50µs to batch wake-ups, which makes delayed jobs late.
 fn wake_on_time() {
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::thread::set_current_timer_slack(Some(std::num::NonZeroU64::MIN)) {

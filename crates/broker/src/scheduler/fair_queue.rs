@@ -1,15 +1,15 @@
-//! Which messages form the next turn, when more wait than one turn takes.
+//! Selects the messages for the next turn when more are pending than fit in one.
 //!
 //! Messages of one connection keep their order, and an interactive client does not wait behind bulk clients:
 //!
-//! - A small message of a connection that has nothing else waiting goes *first*, as do the app's questions. Everything
+//! - A small message from a connection with nothing else pending goes *first*, as do the UI's queries. Everything
 //!   else is *long* work: its connections are served round-robin, each with as much as a turn has room for.
 //! - While there is an interactive client, turns are short, and a turn with long work is followed by a pause of the
 //!   same length in which only first messages are taken. So an interactive client waits for one short turn at most.
-//! - The pause is kept even if nothing comes in it. Without it the thread would use a processor all the time, and the
-//!   system would take that away in the middle of a turn, for some milliseconds.
+//! - The pause is kept even if no message arrives. Otherwise the thread would never be idle, and the operating
+//!   system would preempt it in the middle of a turn, for several milliseconds.
 //! - A client that pipelines its requests does not count as interactive: pausing for it slowed deduplicated adds by 30%.
-//! - A stop, a switch to other data or a testing request comes after everything that arrived before it.
+//! - A stop, a database switch or a testing request comes after everything that arrived before it.
 
 use crate::common::limits::{
     INTERACTIVE_BYTES_MAX, INTERACTIVE_COMMANDS_MAX, INTERACTIVE_JUST_NOW, INTERACTIVE_LATELY, REST_AFTER,
@@ -27,16 +27,16 @@ const FULL: Size = Size { commands: TURN_COMMANDS_MAX, bytes: TURN_BYTES_MAX };
 const SHORT: Size = Size { commands: SHORT_TURN_COMMANDS_MAX, bytes: SHORT_TURN_BYTES_MAX };
 const INTERACTIVE: Size = Size { commands: INTERACTIVE_COMMANDS_MAX, bytes: INTERACTIVE_BYTES_MAX };
 
-/// What has arrived and was not taken yet. Bounded by the room of the inbox, which these messages still hold.
+/// The messages that no turn has taken yet. Bounded by the inbox, whose permits they still hold.
 #[derive(Default)]
 pub struct Waiting {
     first: VecDeque<Message>,
     /// Clients with a message in `first`.
     first_senders: HashSet<ConnId>,
     backlog: HashMap<ConnId, VecDeque<Message>>,
-    /// Those with a backlog, in the order in which they are served next.
+    /// The connections with a backlog, in round-robin order.
     round: VecDeque<ConnId>,
-    /// A stop, a switch or a testing request: nothing behind it is taken.
+    /// A stop, a switch or a testing request. No later message is taken while it is pending.
     last: Option<Message>,
     /// When each bulk client last sent something.
     bulk_at: HashMap<ConnId, Instant>,
@@ -44,20 +44,19 @@ pub struct Waiting {
     interactive_at: Option<Instant>,
     /// Whether the last turn took a message from the backlog.
     took_long: bool,
-    /// Whether the last turn did long work: a message from the backlog, or a chunk of a command over many jobs.
+    /// Whether the last turn did long work: a message from the backlog, or a chunk of a bulk command.
     was_long: bool,
-    /// End of the pause: no long work is done before.
+    /// The end of the pause, before which no long work is done.
     long_after: Option<Instant>,
 }
 
 impl Waiting {
-    /// Whether nothing waits.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.first.is_empty() && self.round.is_empty() && self.last.is_none()
     }
 
-    /// Time until there is something to take. None when nothing waits.
+    /// Returns the time until a message can be taken, or `None` if none is pending.
     #[must_use]
     pub fn next_in(&self, now: Instant) -> Option<Duration> {
         if self.is_empty() {
@@ -67,24 +66,24 @@ impl Waiting {
         Some(if only_long { self.long_in(now) } else { Duration::ZERO })
     }
 
-    /// Time until long work may be done.
+    /// Returns the time until long work is allowed.
     #[must_use]
     pub fn long_in(&self, now: Instant) -> Duration {
         self.long_after.map_or(Duration::ZERO, |after| after.saturating_duration_since(now))
     }
 
-    /// Notes how long the turn took that ends `now`. `went_on`: it did a chunk of a command over many jobs.
+    /// Records the duration of the turn that ends `now`. `went_on` means that it processed a chunk of a bulk command.
     pub fn took(&mut self, now: Instant, time: Duration, went_on: bool) {
         self.was_long = self.took_long || went_on;
         if self.was_long {
             let leaves_time = time >= REST_AFTER && self.has_interactive(now, INTERACTIVE_JUST_NOW + time);
             self.long_after = leaves_time.then(|| now + time);
         }
-        // A turn without long work does not end the pause after the last one with it.
+        // A turn without long work does not end the current pause.
     }
 
-    /// Adds to `messages` what the turn that begins `now` takes of everything that has arrived. `has_long`: a command
-    /// over many jobs is under way. Returns how many jobs its next chunk may change in this turn; none = no chunk now.
+    /// Moves the messages for the turn that starts `now` to `messages`. `has_long` means that a bulk command is in progress. Returns how
+    /// many jobs its next chunk may change in this turn, or `None` if the chunk must wait.
     pub fn take(
         &mut self,
         now: Instant,
@@ -114,7 +113,7 @@ impl Waiting {
         part
     }
 
-    /// Takes messages from the backlog. Returns how many jobs a chunk may change besides; the two share the turn.
+    /// Takes messages from the backlog. Returns how many jobs a chunk may change in the same turn.
     fn take_long(&mut self, now: Instant, has_long: bool, room: Size, messages: &mut Vec<Message>) -> usize {
         let (most, part) = match self.has_interactive(now, INTERACTIVE_LATELY) {
             true => (SHORT, SHORT_CHUNK_JOBS_MAX),
@@ -132,7 +131,7 @@ impl Waiting {
         part / share
     }
 
-    /// What a turn has left of the messages it took, in their order.
+    /// Requeues the messages that a turn did not finish, preserving their order.
     pub fn put_back(&mut self, messages: &mut Vec<Message>) {
         for message in messages.drain(..).rev() {
             match sender(&message) {
@@ -149,12 +148,12 @@ impl Waiting {
         }
     }
 
-    /// Whether an interactive client has sent a request within this time.
+    /// Returns whether an interactive client has sent a request within `lately`.
     fn has_interactive(&self, now: Instant, lately: Duration) -> bool {
         self.interactive_at.is_some_and(|at| now.saturating_duration_since(at) <= lately)
     }
 
-    /// Puts a message where it waits.
+    /// Adds a message to the appropriate queue.
     fn put(&mut self, now: Instant, message: Message) {
         if matches!(message, Message::Stop | Message::Switch(_) | Message::Control(_)) {
             self.last = Some(message);
@@ -198,7 +197,7 @@ impl Waiting {
         Some(message)
     }
 
-    /// The next message from the backlog, or as much of it as there is room for.
+    /// Takes the next message from the backlog, or the part of it that fits in `room`.
     fn next_of_round(&mut self, room: Size) -> Option<Message> {
         let conn = self.round.pop_front()?;
         let backlog = self.backlog.get_mut(&conn)?;

@@ -1,4 +1,4 @@
-//! Who comes first, and what never changes its order.
+//! Tests of message priority and ordering.
 
 use super::*;
 use crate::core::message::{CoreRequest, Frame, Frames};
@@ -11,7 +11,7 @@ fn start() -> Instant {
     *START
 }
 
-/// A message of `count` commands; `number` is told apart by its first request.
+/// Returns a message with `count` commands. Its request numbers encode `number`.
 fn frames(conn: u64, number: u64, count: usize) -> Message {
     let frame = |at: usize| Frame { request: number * 10_000 + at as u64, cmd: None, ask: CoreRequest::Ping };
     let frames = (0..count).map(frame).collect();
@@ -29,7 +29,7 @@ fn name(message: &Message) -> String {
     }
 }
 
-/// What the turns take, one list each.
+/// Returns the messages that each turn takes.
 fn turns(waiting: &mut Waiting, messages: Vec<Message>) -> Vec<Vec<String>> {
     let mut arrived = VecDeque::from(messages);
     let mut turns = Vec::new();
@@ -100,7 +100,7 @@ fn a_stop_comes_behind_everything_that_arrived_before_it_and_nothing_behind_it()
     assert_eq!(taken, ["1.0", "1.1", "stop"]);
 }
 
-/// What one turn that begins then takes.
+/// Returns the messages that a turn starting at `at` takes.
 fn turn(waiting: &mut Waiting, at: Instant, messages: Vec<Message>) -> Vec<String> {
     let mut taken = Vec::new();
     waiting.take(at, false, &mut messages.into(), &mut taken);

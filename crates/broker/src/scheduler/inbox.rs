@@ -1,9 +1,8 @@
-//! The bounded way to the core.
+//! The core's bounded input queue.
 //!
-//! Messages of one sender arrive in the order in which they were sent. Frames of clients are bounded by bytes: a
-//! connection takes a permit before it decodes, so a full inbox stops it from reading and TCP slows its client down.
-//! Large frames have room of their own and are decoded one at a time, so that only their senders wait for them. Calls
-//! of the app are few and not counted.
+//! Each sender's messages arrive in order. Client frames are limited by size: a connection takes a permit before it decodes, so a full
+//! inbox stops it from reading, and TCP backpressure slows its client. Large frames have a separate budget and are decoded one at a time,
+//! so that only their senders wait for them. Calls from the UI are few, and are not counted.
 
 use crate::common::limits::{INBOX_BYTES_MAX, INBOX_LARGE_BYTES_MAX};
 use crate::core::message::Message;
@@ -20,12 +19,12 @@ pub struct Inbox {
     decoding_long: Arc<Semaphore>,
 }
 
-/// The core has ended; nothing will be answered any more.
+/// The core has stopped, and will not respond to any message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CoreGone;
 
 impl Inbox {
-    /// An inbox and what the core reads from.
+    /// Creates an inbox and the mailbox that the core reads from.
     #[must_use]
     pub fn new() -> (Inbox, Arc<Mailbox>) {
         let mailbox = Arc::new(Mailbox::default());
@@ -44,26 +43,26 @@ impl Inbox {
         acquire(&self.room, bytes.clamp(1, INBOX_BYTES_MAX)).await
     }
 
-    /// Room for `bytes`, if there is any without waiting.
+    /// Reserves `bytes` if that is possible without waiting.
     #[must_use]
     pub fn try_room_for(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.room).try_acquire_many_owned(u32::try_from(bytes).ok()?).ok()
     }
 
-    /// Waits until nobody else decodes a large frame.
+    /// Waits for the permit to decode a large frame. Only one is decoded at a time.
     pub async fn turn_to_decode(&self) -> OwnedSemaphorePermit {
         acquire(&self.decoding_long, 1).await
     }
 
-    /// As [`Inbox::room_for`], for a large frame. Call it while holding the permit of [`Inbox::turn_to_decode`].
+    /// Works like [`Inbox::room_for`], for a large frame. Call it while holding the permit of [`Inbox::turn_to_decode`].
     pub async fn room_for_long(&self, bytes: usize) -> OwnedSemaphorePermit {
         acquire(&self.room_long, bytes.clamp(1, INBOX_LARGE_BYTES_MAX)).await
     }
 
-    /// Hands a message to the core.
+    /// Sends a message to the core.
     ///
     /// # Errors
-    /// The core has ended.
+    /// The core has stopped.
     pub fn send(&self, message: Message) -> Result<(), CoreGone> {
         self.mailbox.send(message)
     }

@@ -1,4 +1,4 @@
-//! The bound and the order of the inbox.
+//! Tests of the inbox's size limit and ordering.
 
 use crate::common::limits::INBOX_BYTES_MAX;
 use crate::core::message::Message;

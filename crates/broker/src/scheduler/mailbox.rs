@@ -1,9 +1,9 @@
-//! What has arrived for the core, and who runs the turn for it.
+//! Holds the core's incoming messages, and decides which thread runs their turn.
 //!
-//! To wake another thread takes longer than most commands. So a connection that brings a few short commands while the core is
-//! idle runs the turn on its own thread. The core's thread does everything else: what is long, what comes together with more,
-//! what is due by the clock. One of them has the turn runner at a time, and nobody waits for it but the core's thread: the
-//! others leave their message to whoever has it, who looks once more after letting go.
+//! Waking another thread takes longer than most commands. So if the core is idle, a connection with a few small commands runs the turn on
+//! its own thread. The core's thread handles everything else: long work, concurrent messages and timers. One thread holds the turn runner
+//! at a time, and only the core's thread waits for it. Other threads leave their message to the current holder, which checks the mailbox
+//! again after releasing the runner.
 
 use crate::common::limits::INTERACTIVE_COMMANDS_MAX;
 use crate::core::message::{CoreRequest, Frame, Frames, Message};
@@ -17,26 +17,26 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-/// Longest message whose turn its bringer runs, in bytes.
+/// The largest message whose sender may run the turn itself.
 const SMALL_BYTES_MAX: usize = 16 * 1024;
-/// Most requests in such a message. The official worker sends its heartbeat, its next pull and its acknowledgments together.
+/// The request limit for such a message. The official worker sends its heartbeat, next pull and acknowledgments together.
 const SMALL_FRAMES_MAX: usize = 8;
 
-/// A client is alone when no other has sent a request for so long. With several that do at the same time one commit for what
-/// all of them change is better than one each: the core's thread collects it.
+/// A client is alone if no other client has sent a request for this long. With concurrent clients, one shared commit is better than one
+/// each, so the core's thread collects their writes.
 const ALONE_AFTER: Duration = Duration::from_micros(300);
 
-/// What has arrived, and the turn runner that takes it.
+/// The incoming messages, and the turn runner that processes them.
 #[derive(Default)]
 pub struct Mailbox {
     arrived: Mutex<Arrived>,
-    /// None until there is a core, and after its end.
+    /// `None` before the core starts and after it stops.
     runner: Mutex<Option<TurnRunner>>,
-    /// The core's thread waits for the turn runner: nobody else takes it.
+    /// The core's thread is waiting for the turn runner, so no other thread may take it.
     wanted: AtomicBool,
-    /// The core's.
+    /// The core's thread.
     thread: OnceLock<Thread>,
-    /// How often it was woken.
+    /// How often the core's thread was woken.
     #[cfg(test)]
     wakes: std::sync::atomic::AtomicUsize,
 }
@@ -44,18 +44,18 @@ pub struct Mailbox {
 #[derive(Default)]
 struct Arrived {
     messages: VecDeque<Message>,
-    /// Not all of them are small.
+    /// At least one pending message is not small.
     has_large: bool,
     closed: bool,
-    /// Who asked last, and since when nobody else has.
+    /// The last connection to send a request, and since when it has been the only one.
     last: Option<(ConnId, Instant)>,
 }
 
 impl Mailbox {
-    /// Hands a message over. If it is small its turn may have been run when this returns.
+    /// Queues a message. If it is small, its turn may run before this returns.
     ///
     /// # Errors
-    /// The core has ended.
+    /// The core has stopped.
     pub fn send(&self, message: Message) -> Result<(), CoreGone> {
         if !self.arrived().put(message)? || !self.serve() {
             self.wake();
@@ -66,13 +66,13 @@ impl Mailbox {
     /// Runs turns on this thread while every pending message is small. Returns false when the core's thread has to continue.
     fn serve(&self) -> bool {
         loop {
-            // It takes what has arrived once it has the turn runner.
+            // The core's thread takes the pending messages once it has the turn runner.
             if self.wanted.load(Ordering::SeqCst) {
                 return true;
             }
             let mut runner = match self.runner.try_lock() {
                 Ok(runner) => runner,
-                // Whoever has it looks once more after letting go.
+                // The holder checks the mailbox again after releasing the runner.
                 Err(TryLockError::WouldBlock) => return true,
                 Err(TryLockError::Poisoned(_)) => return false,
             };
@@ -93,7 +93,7 @@ impl Mailbox {
         }
     }
 
-    /// Takes what has arrived if all of it is small, and not much together.
+    /// Takes the pending messages if they are few and all small. Otherwise, returns false.
     fn take_small(&self, messages: &mut VecDeque<Message>) -> bool {
         let mut arrived = self.arrived();
         let fits = !arrived.has_large && arrived.messages.len() <= INTERACTIVE_COMMANDS_MAX;
@@ -103,41 +103,38 @@ impl Mailbox {
         fits
     }
 
-    /// From now on turns are run by `driver`; the calling thread is the core's.
+    /// Installs `runner`, and registers the calling thread as the core's thread.
     pub fn drive(&self, runner: TurnRunner) {
         self.thread.get_or_init(thread::current);
         *self.runner() = Some(runner);
     }
 
-    /// Waits for the turn runner. For the core's thread; before it sleeps it lets go of it and looks whether the mailbox is
-    /// empty.
+    /// Waits for the turn runner. Only for the core's thread, which must release it and check the mailbox before sleeping.
     pub fn runner(&self) -> MutexGuard<'_, Option<TurnRunner>> {
         self.wanted.store(true, Ordering::SeqCst);
-        // A turn runner keeps its panics to itself.
+        // The turn runner catches its own panics.
         let runner = self.runner.lock().unwrap_or_else(PoisonError::into_inner);
         self.wanted.store(false, Ordering::SeqCst);
         runner
     }
 
-    /// Adds what has arrived to `messages`.
+    /// Moves the pending messages to `messages`.
     pub fn take(&self, messages: &mut VecDeque<Message>) {
         let mut arrived = self.arrived();
         arrived.has_large = false;
         messages.append(&mut arrived.messages);
     }
 
-    /// Whether nothing has arrived that was not taken.
     pub fn is_empty(&self) -> bool {
         self.arrived().messages.is_empty()
     }
 
-    /// The next message that has arrived.
     #[cfg(test)]
     pub fn next(&self) -> Option<Message> {
         self.arrived().messages.pop_front()
     }
 
-    /// Nothing is accepted any more, and what has arrived is dropped.
+    /// Rejects further messages, and drops the pending ones.
     pub fn close(&self) {
         self.runner().take();
         let mut arrived = self.arrived();
@@ -155,14 +152,14 @@ impl Mailbox {
         }
     }
 
-    /// Every change is a single step, so a panic elsewhere cannot leave it half done.
+    /// Ignores poisoning: every change is a single step, so a panic cannot leave it half done.
     fn arrived(&self) -> MutexGuard<'_, Arrived> {
         self.arrived.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Arrived {
-    /// Whether the message is small.
+    /// Queues a message, and returns whether it is small.
     fn put(&mut self, message: Message) -> Result<bool, CoreGone> {
         if self.closed {
             return Err(CoreGone);
@@ -173,7 +170,7 @@ impl Arrived {
         Ok(is_small)
     }
 
-    /// Whether a connection's thread may spend the time that the message takes.
+    /// Returns whether a message is cheap enough to run on a connection's thread.
     fn is_small(&mut self, message: &Message) -> bool {
         let Message::Frames(Frames { conn, frames, bytes, read_at, last, .. }) = message else { return false };
         let since = self.last.filter(|(last, _)| last == conn).map_or(*read_at, |(_, since)| since);

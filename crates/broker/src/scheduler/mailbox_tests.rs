@@ -1,4 +1,4 @@
-//! Who runs which turn. The test is the core's thread unless it says otherwise.
+//! Tests of which thread runs a turn. Unless stated otherwise, the test acts as the core's thread.
 
 use super::*;
 use crate::common::client::Client;
@@ -23,12 +23,12 @@ fn start() -> Instant {
     *START
 }
 
-/// One client.
+/// A test client.
 struct Asker {
     conn: ConnId,
     end: ReplyReceiver,
     requests: u64,
-    /// When its next message is read: a message each as long as a client has to be alone.
+    /// The simulated read time, which advances by `ALONE_AFTER` for each message.
     at: Instant,
 }
 
@@ -51,7 +51,7 @@ impl Asker {
         Message::Frames(Frames { conn, frames, bytes: 100, read_at, last: false, permit: None })
     }
 
-    /// Sends them together. Whether they were all answered before that returned.
+    /// Sends the commands in one message. Returns whether all were answered before `send` returned.
     fn asks(&mut self, mailbox: &Mailbox, commands: Vec<Command>) -> bool {
         let wanted = commands.len();
         let message = self.message(commands);
@@ -59,7 +59,7 @@ impl Asker {
         self.answers().len() == wanted
     }
 
-    /// The requests that were answered since the last look.
+    /// Returns the requests that were answered since the last call.
     fn answers(&mut self) -> Vec<u64> {
         let outs = std::iter::from_fn(|| self.end.batches.try_recv()).flatten();
         let number = |out| match out {
@@ -81,7 +81,7 @@ fn runner() -> TurnRunner {
     runner
 }
 
-/// A turn by the core's thread, and its sleep.
+/// Runs a turn and computes the next sleep, as the core's thread does.
 fn turn(mailbox: &Mailbox) {
     let mut runner = mailbox.runner();
     let runner = runner.as_mut().unwrap();
@@ -90,7 +90,7 @@ fn turn(mailbox: &Mailbox) {
     runner.sleep();
 }
 
-/// A core, and as many clients, all of them known.
+/// Returns a core with `count` connected clients.
 fn with_clients(count: u64) -> (Mailbox, Vec<Asker>) {
     let mailbox = Mailbox::default();
     mailbox.drive(runner());
@@ -182,7 +182,7 @@ fn a_closed_mail_drops_what_it_has_and_takes_no_more() {
     assert_eq!(mailbox.send(Message::ClearLog), Err(CoreGone));
 }
 
-/// Nothing is left behind in the moment between letting go of the turn runner and going to sleep.
+/// Checks that no message is lost between releasing the turn runner and going to sleep.
 #[test]
 fn every_request_of_many_threads_is_answered_once_and_in_order() {
     const EACH: u64 = 2_000;
@@ -202,7 +202,7 @@ fn every_request_of_many_threads_is_answered_once_and_in_order() {
                     let message = asker.message(vec![command]);
                     mailbox.send(message).unwrap();
                     let asked = Instant::now();
-                    // In tests the core sleeps for an hour when nobody wakes it: who was forgotten waits for ever.
+                    // In tests, the core sleeps for an hour unless it is woken, so a lost wake-up causes a timeout.
                     while answered.len() as u64 <= number {
                         answered.extend(asker.answers());
                         assert!(asked.elapsed() < Duration::from_secs(60), "request {number} of {conn} was forgotten");

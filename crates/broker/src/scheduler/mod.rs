@@ -1,4 +1,4 @@
-//! Which messages form the next turn, and which thread runs it.
+//! Decides which messages form the next turn, and which thread runs it.
 
 pub(crate) mod core_thread;
 mod fair_queue;

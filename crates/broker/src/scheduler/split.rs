@@ -1,9 +1,9 @@
-//! How a message that is larger than a turn is cut: others have their turns between two pieces of it.
+//! Splits a message that is larger than a turn, so that other clients are served between its parts.
 
 use crate::core::message::{CoreRequest, Frame, Frames};
 use crate::core::size::{Size, commands_of};
 
-/// Takes the first commands of `frames` that `most` covers, or a single one that it does not; none when that would be all.
+/// Splits off the first commands that fit in `most`, but at least one. Returns `None` if that would be all of them.
 pub fn cut(frames: &mut Frames, most: Size) -> Option<Frames> {
     if most.covers(Size::of_frames(frames)) {
         return None;
@@ -31,7 +31,7 @@ pub fn cut(frames: &mut Frames, most: Size) -> Option<Frames> {
     Some(portion(frames, first, each * fitting))
 }
 
-/// Gives back its share of the inbox once it has been applied.
+/// Builds a part with its own share of the inbox permit, which is released once the part is applied.
 fn portion(of: &mut Frames, frames: Vec<Frame>, bytes: usize) -> Frames {
     of.bytes = of.bytes.saturating_sub(bytes);
     let permit = of.permit.as_mut().and_then(|permit| permit.split(bytes.min(permit.num_permits())));

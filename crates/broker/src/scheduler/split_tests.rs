@@ -1,4 +1,4 @@
-//! What is cut, and what stays together.
+//! Tests of how messages are split.
 
 use super::*;
 use crate::core::batch::Chunk;
@@ -24,7 +24,7 @@ fn frames(asks: Vec<CoreRequest>, bytes: usize) -> Frames {
     Frames { conn: ConnId(1), frames, bytes, read_at: Instant::now(), last: true, permit }
 }
 
-/// Requests, commands, bytes that it holds in the inbox, and whether it is the last, of each portion.
+/// Returns each part's request numbers, command count, inbox bytes and `last` flag.
 fn portions(mut rest: Frames) -> Vec<(Vec<u64>, usize, usize, bool)> {
     let mut portions = Vec::new();
     let told = |frames: &Frames| {

@@ -1,7 +1,7 @@
-//! Runs turns of the core: with the clock it reads, the answers it lets go, and what waits for a turn.
+//! Runs the core's turns, and owns the clock, the outbox and the pending messages.
 //!
-//! It has no thread of its own. The core's thread runs most turns; a connection that brings a short message while nothing
-//! else is to do runs the turn itself (see [`crate::scheduler::mailbox`]).
+//! The runner has no thread of its own. The core's thread runs most turns. If the core is idle, a connection with a small message runs the
+//! turn itself (see [`crate::scheduler::mailbox`]).
 
 use crate::common::clock::{Clock, TimeSource};
 use crate::common::error::CoreFailure;
@@ -18,50 +18,50 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Longest sleep: a sleep goes by the time that passes, deadlines by the wall, which may jump meanwhile.
+/// The longest sleep. Sleeps use monotonic time, but deadlines use the wall clock, which may jump during a sleep.
 const SLEEP_MAX: Millis = Millis(if cfg!(test) { 3_600_000 } else { 1_000 });
-/// Pause after a failed commit, so that a full disk does not make the thread read the file over and over.
+/// The pause after a failed commit, so that a full disk does not cause constant reloads of the database.
 const AFTER_FAILURE: Duration = Duration::from_millis(200);
-/// Pause between two tries to let go of a file that another program writes to.
+/// The pause between attempts to close a database that another program is writing to.
 const STOP_AGAIN: Duration = Duration::from_millis(10);
 /// A turn that took this long is logged.
 const SLOW_TURN: Duration = Duration::from_secs(1);
 
-/// Why there are no more turns.
+/// Why the core stopped.
 #[derive(Debug)]
 pub enum ThreadEnd {
-    /// A stop was requested; the file is closed.
+    /// A stop was requested, and the database is closed.
     Stopped,
-    /// The core could not go on.
+    /// The core had an unrecoverable error.
     Failed(CoreFailure),
-    /// A bug of ours.
+    /// A bug in the broker caused a panic.
     Panicked,
 }
 
 /// The core and what a turn needs besides it.
 pub struct TurnRunner {
-    /// None once it has ended.
+    /// `None` once the core has stopped.
     core: Option<AnyCore>,
     clock: Clock,
     zones: ZoneWatch,
     outbox: Outbox,
     hints: Arc<Hints>,
-    /// What has arrived and was not sorted into `waiting` yet.
+    /// Messages that have not been sorted into `waiting` yet.
     arrived: VecDeque<Message>,
     waiting: Waiting,
-    /// Of one turn; empty between two.
+    /// The messages of the current turn. Empty between turns.
     messages: Vec<Message>,
-    /// When the core's thread looks next by itself.
+    /// When the core's thread will wake up by itself.
     wakes: Timestamp,
-    /// A commit has failed: nothing is done before then.
+    /// The end of the pause after a failed commit.
     rests_until: Option<Instant>,
     end: Option<ThreadEnd>,
-    /// Reads the time that passes.
+    /// Reads the monotonic clock. Tests replace it.
     pub(super) instant: fn() -> Instant,
 }
 
 impl TurnRunner {
-    /// Drives `core`, and tells `hints` of what changes.
+    /// Creates a runner that drives `core` and reports changes to `hints`.
     #[must_use]
     pub fn new(core: AnyCore, hints: Arc<Hints>, time: TimeSource) -> TurnRunner {
         TurnRunner {
@@ -80,27 +80,27 @@ impl TurnRunner {
         }
     }
 
-    /// Whether nothing is left of what came, and nothing keeps a turn from being run by whoever brings the next message.
+    /// Returns whether the runner is idle, so that the sender of the next message may run the turn.
     #[must_use]
     pub fn is_free(&self) -> bool {
         let is_done = self.arrived.is_empty() && self.waiting.is_empty();
         is_done && self.rest().is_zero() && self.core.is_some() && !self.has_chunked()
     }
 
-    /// Where to put what has arrived.
+    /// Returns the queue for incoming messages.
     pub fn arrived(&mut self) -> &mut VecDeque<Message> {
         &mut self.arrived
     }
 
-    /// How long nothing is to be done at all, after a failed commit.
+    /// Returns the remaining pause after a failed commit, during which no turn may run.
     #[must_use]
     pub fn rest(&self) -> Duration {
         self.rests_until.map_or(Duration::ZERO, |until| until.saturating_duration_since((self.instant)()))
     }
 
-    /// One turn, with what it takes of what has arrived. What is left of that waits for the next one.
+    /// Runs one turn. Messages that do not fit wait for the next one.
     pub fn turn(&mut self) {
-        // After a panic nothing of the core is used again, so that broken invariants stay inside.
+        // Drop the core after a panic, so that broken invariants cannot spread.
         let end = catch_unwind(AssertUnwindSafe(|| self.turn_inside())).unwrap_or(Some(ThreadEnd::Panicked));
         if end.is_some() {
             (self.core, self.end) = (None, end);
@@ -112,7 +112,7 @@ impl TurnRunner {
         self.end.take()
     }
 
-    /// How long the core's thread may sleep, unless something arrives.
+    /// Returns how long the core's thread may sleep unless a message arrives.
     pub fn sleep(&mut self) -> Duration {
         let now = self.now();
         let latest = now.plus(SLEEP_MAX);
@@ -129,7 +129,7 @@ impl TurnRunner {
         [next_in, long_in, storage_in].into_iter().flatten().fold(until_due, Duration::min)
     }
 
-    /// Whether the core's thread has to look earlier than it thought when it went to sleep.
+    /// Returns whether the next deadline is earlier than the planned wake-up of the core's thread.
     #[must_use]
     pub fn has_earlier_deadline(&self) -> bool {
         self.core.as_ref().and_then(Core::next_deadline).is_some_and(|due| due < self.wakes)
@@ -140,7 +140,7 @@ impl TurnRunner {
         self.clock.now().plus(self.core.as_ref().map_or(Millis(0), |core| core.clock_offset.get()))
     }
 
-    /// Whether something is to be done in chunks.
+    /// Returns whether chunked work is ready to run.
     fn has_chunked(&self) -> bool {
         self.core.as_ref().is_some_and(Core::has_chunked)
     }
@@ -191,7 +191,7 @@ impl TurnRunner {
                     Ok(next) => next,
                     Err(failure) => return Some(ThreadEnd::Failed(failure)),
                 };
-                // It was opened with the zones that the broker started with.
+                // The new core was opened with the time zones from startup.
                 self.zones.look_anew();
                 self.hints.changed(next.revision());
                 self.core = Some(next);
@@ -213,7 +213,7 @@ impl TurnRunner {
     }
 }
 
-/// Lets go of `before` as a stop does, its connections closed, and goes on with what `next` opens.
+/// Stops `before`, closes its connections, and returns the core that `next` opens.
 fn exchange(
     mut before: AnyCore,
     next: Opening,
@@ -224,7 +224,7 @@ fn exchange(
     loop {
         match before.turn(clock.now(), &mut stop, outbox) {
             Ok(end) if end.stop => break,
-            // Another program writes to that file; the core does not wait for ever.
+            // Another program holds the write lock. The core gives up after a timeout.
             Ok(_) => thread::sleep(STOP_AGAIN),
             Err(failure) => {
                 tracing::error!(%failure, "cannot return active jobs to their queues in the previous database");
@@ -239,7 +239,7 @@ fn exchange(
     Ok(next)
 }
 
-/// Everybody waits for a slow turn; the usual reason is a disk that is busy with something else.
+/// Logs a slow turn, which blocks all clients. The usual cause is a disk that is busy with other work.
 fn report_slow(took: Duration) {
     if took >= SLOW_TURN {
         tracing::warn!(ms = took.as_millis(), "the broker was blocked by a slow disk or a very large command");
@@ -254,11 +254,11 @@ fn tell(end: TurnEnd, revision: u64, hints: &Hints) {
     }
 }
 
-/// Lets the connections write what they have, and checkpoints the file.
+/// Lets the connections write their pending output, and checkpoints the database.
 fn close(core: AnyCore, outbox: &mut Outbox) -> ThreadEnd {
     outbox.close_all();
     if let Err(error) = core.close() {
-        // Nothing is lost: what was committed is in the file or in its log.
+        // Nothing is lost: committed data is in the database or its write-ahead log.
         tracing::warn!(%error, "cannot checkpoint the database");
     }
     ThreadEnd::Stopped

@@ -1,5 +1,5 @@
-//! What others may have done before somebody is answered who asks for little: rows, bytes and answers, counted while one client
-//! asks for very much and another one for little, again and again. Time passes only as rows are written.
+//! Fairness tests. They count the rows, bytes and responses that an interactive client waits for while a bulk client is busy. Time advances
+//! only as rows are written.
 
 use super::*;
 use crate::common::client::Client;
@@ -21,10 +21,10 @@ use std::cell::Cell;
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 const JOBS: usize = 20_000;
 const HOUR: Millis = Millis(3_600_000);
-/// What a row and a KiB take: some of each make a turn that others notice.
+/// The simulated time to write a row. A turn with a few dozen rows is long enough for other clients to notice.
 const ROW: Duration = Duration::from_micros(3);
 
-/// What was done for everybody.
+/// The work done for all clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Done {
     turns: usize,
@@ -63,7 +63,7 @@ impl Done {
         }
     }
 
-    /// The most of each.
+    /// Returns the maximum of each field.
     fn or(self, other: Done) -> Done {
         Done {
             turns: self.turns.max(other.turns),
@@ -74,9 +74,9 @@ impl Done {
     }
 }
 
-/// Counts rows and bytes, and keeps none.
+/// A storage that counts rows and bytes, and stores nothing.
 struct Counting {
-    /// Of the payload that is being written.
+    /// The bytes written so far of the current payload.
     staged: usize,
 }
 
@@ -126,7 +126,7 @@ impl Storage for Counting {
     }
 }
 
-/// One connection.
+/// A test client.
 struct Asker {
     conn: ConnId,
     end: ReplyReceiver,
@@ -158,7 +158,7 @@ impl Asker {
     }
 }
 
-/// A turn runner, a client that asks for little, and one that asks for much.
+/// A turn runner with an interactive client (`modest`) and a bulk client (`greedy`).
 struct Siege {
     runner: TurnRunner,
     modest: Asker,
@@ -189,7 +189,7 @@ impl Siege {
         count(|done| done.turns += 1);
     }
 
-    /// Everything that is requested, with nobody else there.
+    /// Runs the bulk client's requests to completion, with no other client active.
     fn alone(&mut self, asks: Vec<CoreRequest>) -> Vec<Reply> {
         let (wanted, mut replies) = (asks.len(), Vec::new());
         let message = self.greedy.frames(asks);
@@ -199,13 +199,13 @@ impl Siege {
             pass(self.runner.sleep().min(Duration::from_millis(1)));
             replies.extend(self.greedy.answers());
         }
-        // Whoever asked for much a moment ago does not count as one who asks for little.
+        // A client that recently sent bulk work does not count as interactive.
         pass(Duration::from_secs(1));
         replies
     }
 
-    /// The greedy client's messages arrive at once. The modest one asks, and asks again during the turn behind each of its
-    /// answers, until `is_over`. The most that was done from the beginning of such a turn to the answer.
+    /// Delivers all bulk messages at once. Until `is_over`, the interactive client sends a request during the turn after each of its
+    /// responses. Returns the most work done between the start of such a turn and the response.
     fn most_before_an_answer(&mut self, messages: Vec<Message>, is_over: impl Fn(&TurnRunner, usize) -> bool) -> Done {
         let (mut most, mut asked, mut told) = (Done::default(), 0, 0);
         self.ask_for_little();
@@ -234,13 +234,13 @@ impl Siege {
         self.runner.arrived().push_back(message);
     }
 
-    /// Jobs with the ids 0, 1, …
+    /// Adds jobs with the IDs 0, 1, …
     fn with_jobs(mut self) -> Siege {
         self.alone(vec![batch(JOBS, None)]);
         self
     }
 
-    /// The same, taken by the greedy client.
+    /// Adds the same jobs, and has the bulk client pull them.
     fn with_taken_jobs(self) -> Siege {
         let mut siege = self.with_jobs();
         let pull = || Pull {
@@ -270,10 +270,10 @@ fn batch(jobs: usize, data: Option<&Payload>) -> CoreRequest {
     CoreRequest::Chunk(Box::new(Chunk::all(adds).unwrap_or_else(|_| panic!("nothing depends on anything"))))
 }
 
-/// The turn in which somebody asks, and the one that answers: one of the two has something long in it.
+/// Asserts that a request spanned at most two turns, of which only one did long work.
 #[track_caller]
 fn assert_little(done: Done) {
-    // Two rows of its own, and one that reserves numbers.
+    // Two rows for the interactive client's add, and one that reserves numbers.
     let rows = SHORT_TURN_COMMANDS_MAX.max(SHORT_CHUNK_JOBS_MAX) + 3;
     assert!(done.turns <= 2 && done.rows <= rows && done.answers <= rows && done.bytes <= 2 * PIECE_BYTES, "{done:?}");
 }

@@ -1,4 +1,4 @@
-//! What a webhook is sent: the event as JSON, and its signature.
+//! Builds the JSON body and the signature of a webhook call.
 
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::model::job::Blob;
@@ -12,18 +12,18 @@ use serde::Serialize;
 /// Estimated size of an event without its payload, in bytes.
 pub(crate) const SMALL: usize = 512;
 
-/// A body with what goes with it.
+/// A request body and its header values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Signed {
-    /// The same for every attempt of a call, so that the receiver can recognise one that it has had.
+    /// The same for every attempt of a call, so that the receiver can detect duplicates.
     pub(crate) id: String,
     /// The event's name.
     pub(crate) event: &'static str,
-    /// Milliseconds since 1970.
+    /// Milliseconds since the Unix epoch.
     pub(crate) timestamp: i64,
     /// JSON.
     pub(crate) body: bytes::Bytes,
-    /// Lower-case hexadecimal HMAC-SHA256 of exactly the body; none without a secret.
+    /// The HMAC-SHA256 of the exact body, in lowercase hexadecimal. `None` without a secret.
     pub(crate) signature: Option<String>,
 }
 
@@ -42,12 +42,12 @@ struct Body<'a> {
     progress: Option<f64>,
 }
 
-/// An alarm, as webhooks hear of it.
+/// An alert, as it is sent to webhooks.
 #[derive(Clone, Debug)]
 pub struct RaisedAlarm {
-    /// A word for programs, such as `no_worker`.
+    /// A machine-readable code, such as `no_worker`.
     pub cause: &'static str,
-    /// Each queue that it concerns, with a sentence about it.
+    /// The affected queues, each with a one-sentence description.
     pub queues: Vec<(String, String)>,
 }
 
@@ -56,7 +56,7 @@ impl Signed {
         Signed::of(kind, event.at, json(kind, event).into(), secret)
     }
 
-    /// `text` is the member that chat services show.
+    /// Builds the body for an alert. Chat services display its `text` field.
     pub(crate) fn alarm(at: Timestamp, alarm: RaisedAlarm, secret: Option<&Secret>) -> Signed {
         let (queues, sentences): (Vec<_>, Vec<_>) = alarm.queues.into_iter().unzip();
         let (kind, text) = (WebhookEvent::Alarm, sentences.join("\n"));
@@ -69,7 +69,7 @@ impl Signed {
             let key = hmac::Key::new(hmac::HMAC_SHA256, secret.0.as_bytes());
             hex(hmac::sign(&key, &body).as_ref())
         });
-        // An empty id does no harm: a system without random bytes cannot make the call either.
+        // An empty ID is harmless: a system without random bytes cannot make the call either.
         let id = rand::generate::<[u8; 16]>(&rand::SystemRandom::new())
             .map_or_else(|_| String::new(), |id| hex(&id.expose()));
         Signed { id, event: kind.as_str(), timestamp: at.0, body, signature }
@@ -80,7 +80,7 @@ fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// `data` is the result of a completed job and the payload of one that failed, as in bunqueue.
+/// Serializes an event. As in bunqueue, `data` is the result of a completed job or the payload of a failed one.
 fn json(kind: WebhookEvent, event: &Event) -> Vec<u8> {
     let mut body = Body {
         event: kind.as_str(),

@@ -1,4 +1,4 @@
-//! The bodies, byte by byte, and a signature that was made by another program.
+//! Tests of the exact body bytes, and of a signature that was computed with OpenSSL.
 
 use super::*;
 use onceover_engine::model::ids::JobId;

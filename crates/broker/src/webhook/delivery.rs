@@ -1,9 +1,8 @@
-//! Calls webhooks, outside of the core: it only hands over what happened, and learns later what came of it.
+//! Calls webhooks outside the core, which only hands over events and later receives the results.
 //!
-//! A call is tried a few times with growing pauses, then given up. Calls of one webhook run side by side, a few at a
-//! time, and those that wait are bounded, so a receiver that is slow or gone costs neither the broker nor other
-//! receivers anything. Beyond the bound calls are given up at once and counted as failures. What waits when the broker
-//! stops is not called any more: calls are not stored, for that would write each event once more.
+//! A call is attempted a few times with exponential backoff. Each webhook has a few concurrent calls and a bounded backlog, so a slow or
+//! dead endpoint affects neither the broker nor other endpoints. Calls over the limit are dropped immediately and counted as failures.
+//! Pending calls are lost when the broker stops, because storing them would add a write for every event.
 
 use crate::common::config::WebhookSettings;
 use crate::common::limits::{WEBHOOK_BYTES_MAX, WEBHOOK_CALLS_MAX, WEBHOOK_SLOTS, WEBHOOK_WAIT_MAX};
@@ -21,31 +20,31 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
-/// Between two reports of calls that were given up because too many waited.
+/// The interval between reports of calls that were dropped because the backlog was full.
 const DROPPED_EVERY: Duration = Duration::from_secs(1);
 
-/// Where a courier says what came of calls.
+/// The callback that receives the results of calls.
 pub(crate) type Report = Arc<dyn Fn(WebhookCommand) + Send + Sync>;
 
-/// The core's way to them.
+/// Dispatches webhook calls for the core.
 pub(crate) struct Courier {
     runtime: Handle,
     report: Report,
     settings: WebhookSettings,
     caller: Arc<Caller>,
-    /// Those that are called, as of `revision`.
+    /// The enabled webhooks, as of `revision`.
     hooks: Vec<(Arc<Webhook>, Arc<Backlog>)>,
     revision: Option<u64>,
 }
 
-/// The calls of one webhook.
+/// The pending calls of one webhook.
 struct Backlog {
     waiting: AtomicUsize,
     waiting_bytes: AtomicUsize,
     slots: Semaphore,
-    /// The webhook is gone, or switched off.
+    /// The webhook was removed or disabled.
     closed: AtomicBool,
-    /// Calls that were given up because too many waited, and not told of yet.
+    /// Calls that were dropped because the backlog was full, and have not been reported yet.
     dropped: AtomicU64,
 }
 
@@ -60,7 +59,7 @@ impl Backlog {
         }
     }
 
-    /// A place for one more call. A single one may be larger than the bound.
+    /// Reserves space for a call. If the backlog is empty, a single call may exceed the size limit.
     fn place(self: &Arc<Backlog>, bytes: usize) -> Option<Place> {
         let (waiting, before) = (self.waiting.load(Ordering::Relaxed), self.waiting_bytes.load(Ordering::Relaxed));
         if waiting >= WEBHOOK_CALLS_MAX || (before > 0 && before + bytes > WEBHOOK_BYTES_MAX) {
@@ -72,7 +71,7 @@ impl Backlog {
     }
 }
 
-/// Given back when the call has ended.
+/// A call's space in the backlog, which is released on drop.
 struct Place {
     backlog: Arc<Backlog>,
     bytes: usize,
@@ -91,7 +90,7 @@ impl Courier {
         Courier { runtime, report, settings, caller, hooks: Vec::new(), revision: None }
     }
 
-    /// Who is called from now on. Calls of those that are not any more are dropped.
+    /// Updates the webhook list from the engine. Pending calls of removed or disabled webhooks are dropped.
     pub(crate) fn learn(&mut self, engine: &Engine) {
         if self.revision == Some(engine.webhooks_revision()) {
             return;
@@ -110,18 +109,18 @@ impl Courier {
         }
     }
 
-    /// The engine is another one: its webhooks are read anew.
+    /// Forces the next `learn` to reload the webhooks, because the engine is being replaced.
     pub(crate) fn forget(&mut self) {
         self.revision = None;
     }
 
-    /// Whether somebody is called for it.
+    /// Returns whether any webhook subscribes to the event.
     pub(crate) fn wants(&self, event: &Event) -> bool {
         let Some(kind) = WebhookEvent::of(&event.kind).filter(|_| !self.hooks.is_empty()) else { return false };
         self.hooks.iter().any(|(hook, _)| hook.wants(&event.queue, kind))
     }
 
-    /// Calls everybody who wants to know. Returns at once.
+    /// Starts a call to every webhook that subscribes to the event. Does not block.
     pub(crate) fn call(&self, event: &Arc<Event>) {
         let Some(kind) = WebhookEvent::of(&event.kind) else { return };
         let bytes = body::weight(event);
@@ -131,7 +130,7 @@ impl Courier {
         }
     }
 
-    /// The same for an alarm: one call for all queues that a webhook is for.
+    /// Starts the calls for an alert: one per webhook, which covers all the affected queues that it subscribes to.
     pub(crate) fn raise(&self, now: Timestamp, alarm: &RaisedAlarm) {
         for (hook, backlog) in &self.hooks {
             let mut alarm = alarm.clone();
@@ -144,7 +143,7 @@ impl Courier {
         }
     }
 
-    /// The body is made when the call's turn has come, off the core thread.
+    /// Queues a call. Its body is built off the core's thread, once the call has a slot.
     fn send(
         &self,
         (hook, backlog): (&Arc<Webhook>, &Arc<Backlog>),
@@ -158,7 +157,7 @@ impl Courier {
         self.runtime.spawn(call.run(place, body));
     }
 
-    /// Those that are given up at once are told of together, so that a flood of them is not one of reports too.
+    /// Counts a dropped call. Drops are reported in batches, so that a flood of them does not cause a flood of reports.
     fn drop_one(&self, hook: &Webhook, backlog: &Arc<Backlog>) {
         if backlog.dropped.fetch_add(1, Ordering::Relaxed) > 0 {
             return;
@@ -198,7 +197,7 @@ impl Call {
                 Err(refused) => refused,
             };
             if is_gone || tried >= self.settings.tries || backlog.closed.load(Ordering::Relaxed) {
-                // The URL may hold a secret of the receiver's, so the log names the webhook only.
+                // The URL may contain the receiver's secret, so log only the webhook's ID.
                 tracing::warn!(webhook = %self.hook.id, %error, "webhook call failed and will not be retried");
                 return self.ended(Some(error));
             }
@@ -208,7 +207,7 @@ impl Call {
         }
     }
 
-    /// Reports the call: taken, or given up because of `error`.
+    /// Reports that the call succeeded, or failed permanently with `error`.
     fn ended(&self, error: Option<String>) {
         let (successes, failures) = if error.is_none() { (1, 0) } else { (0, 1) };
         (self.report)(WebhookCommand::Called {
@@ -221,10 +220,10 @@ impl Call {
     }
 }
 
-/// What protects the certificates from being read twice.
+/// A lazily initialized value, used to load the CA certificates only once.
 pub(crate) type Once<T> = Mutex<Option<T>>;
 
-/// Its value, made when it is wanted first.
+/// Returns the cell's value, and creates it on first use. Errors are not cached.
 pub(crate) fn once<T: Clone>(cell: &Once<T>, make: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     let mut cell = cell.lock().unwrap_or_else(PoisonError::into_inner);
     match &*cell {

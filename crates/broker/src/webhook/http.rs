@@ -1,6 +1,6 @@
-//! One call of a webhook: a POST over HTTP/1.1 to an address that was checked before, with a time limit for all of it.
+//! Makes one webhook call: an HTTP/1.1 POST to a validated address, with a timeout for the whole request.
 //!
-//! Redirects are not followed and proxies not asked: the address that was allowed is the one that is called.
+//! Redirects are not followed and proxies are not used, so the request goes only to the address that was validated.
 
 use crate::common::limits::WEBHOOK_TIMEOUT;
 use crate::webhook::body::Signed;
@@ -22,31 +22,31 @@ use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use url::{Host, Url};
 
-/// How long to try an address of the receiver when there is another one to try after it.
+/// The connect timeout for an address if there is another one to try.
 const ADDRESS_TIMEOUT: Duration = Duration::from_secs(2);
 /// HTTP status of a receiver that wants no more calls.
 const GONE: u16 = 410;
 
-/// What a receiver answered.
+/// An endpoint's response.
 struct Answer {
     status: u16,
-    /// From its `Retry-After` header; zero without one.
+    /// From the `Retry-After` header. Zero if it is absent.
     wait: Duration,
 }
 
-/// Why a call was not taken.
+/// A failed attempt.
 #[derive(Debug, Default)]
 pub(crate) struct NotTaken {
     pub(crate) error: String,
-    /// For how long the receiver wants to be left alone.
+    /// The retry delay that the endpoint requested.
     pub(crate) wait: Duration,
-    /// The receiver wants no more calls, so trying again is of no use.
+    /// The endpoint wants no more calls, so the call is not retried.
     pub(crate) is_gone: bool,
 }
 
 /// What all calls share.
 pub(crate) struct Caller {
-    /// Whether only public addresses may be called, and none of this machine or its network.
+    /// Allows only public addresses, not those of this machine or its network.
     strict: bool,
     tls: Once<Arc<ClientConfig>>,
 }
@@ -56,7 +56,7 @@ impl Caller {
         Caller { strict, tls: Once::default() }
     }
 
-    /// Calls once. Any status but 2xx is a refusal.
+    /// Makes one attempt. Any status other than 2xx is a failure.
     pub(crate) async fn call(&self, url: &str, signed: &Signed) -> Result<(), NotTaken> {
         let answer = tokio::time::timeout(WEBHOOK_TIMEOUT, self.post(url, signed)).await;
         let Answer { status, wait } = match answer {
@@ -76,8 +76,8 @@ impl Caller {
     async fn post(&self, url: &str, signed: &Signed) -> Result<Answer, String> {
         let url = Url::parse(url).map_err(|error| error.to_string())?;
         let socket = self.connect(&url).await?;
-        // Otherwise a small packet waits until the one before is acknowledged. If this fails the connection is gone,
-        // and the request says so.
+        // Disable Nagle's algorithm, or a small packet would wait for the previous one's ACK. If this fails, the connection is gone, and
+        // the request reports that.
         let _ = socket.set_nodelay(true);
         if url.scheme() == "https" {
             let name = match url.host() {
@@ -94,7 +94,7 @@ impl Caller {
         }
     }
 
-    /// The first address that takes the connection; each must be one that may be called.
+    /// Connects to the first address that accepts. Fails if any of the host's addresses is not allowed.
     async fn connect(&self, url: &Url) -> Result<TcpStream, String> {
         let port = url.port_or_known_default().ok_or("the URL has no port")?;
         let addresses: Vec<SocketAddr> = match url.host().ok_or("the URL has no host")? {
@@ -111,7 +111,7 @@ impl Caller {
         }
         let mut error = "the endpoint's host name resolves to no address".to_owned();
         for (at, address) in addresses.iter().enumerate() {
-            // A dead address, as IPv6 ones often are, must not use up the time of the next.
+            // An unreachable address, which is common with IPv6, must not use up the time for the next one.
             let patience = if at + 1 < addresses.len() { ADDRESS_TIMEOUT } else { WEBHOOK_TIMEOUT };
             match tokio::time::timeout(patience, TcpStream::connect(address)).await {
                 Ok(Ok(socket)) => return Ok(socket),
@@ -133,11 +133,11 @@ async fn exchange(
     let mut client = http1::Builder::new();
     client.title_case_headers(true);
     let (mut sender, connection) = client.handshake(TokioIo::new(socket)).await.map_err(failed)?;
-    // This task moves the bytes while the request waits for its answer. Its errors also reach the request.
+    // This task drives the connection while the request awaits its response. Its errors also reach the request.
     let driven = AbortOnDrop(tokio::spawn(async move { drop(connection.await) }));
     let answer = sender.send_request(request(url, signed)?).await.map_err(failed)?;
     drop(driven);
-    // In seconds. HTTP also allows a date, which hardly any receiver sends; then the usual pause applies.
+    // In seconds. HTTP also allows a date, which few endpoints send. In that case, the usual backoff applies.
     let wait = answer.headers().get("Retry-After").and_then(|wait| wait.to_str().ok()?.trim().parse().ok());
     Ok(Answer { status: answer.status().as_u16(), wait: wait.map(Duration::from_secs).unwrap_or_default() })
 }
@@ -177,7 +177,7 @@ fn client_config() -> Result<Arc<ClientConfig>, String> {
     Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()))
 }
 
-/// Ends the task of a connection, so that a receiver that goes on sending is not read any further.
+/// Aborts a connection's task on drop, so that the broker stops reading from an endpoint that keeps sending.
 struct AbortOnDrop(tokio::task::JoinHandle<()>);
 
 impl Drop for AbortOnDrop {

@@ -1,4 +1,4 @@
-//! Calls of webhooks, outside of the core.
+//! Webhook delivery, which runs outside the core.
 
 pub(crate) mod body;
 pub(crate) mod delivery;

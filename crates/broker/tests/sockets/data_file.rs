@@ -1,11 +1,11 @@
-//! The data as a whole while the broker runs, also where no other program can read it.
+//! Tests of backup, restore and reset on a running broker whose database no other program can read.
 
 use crate::kit::connect;
 use onceover_broker::{Broker, BrokerConfig, DataPlace, Progress};
 use onceover_store::{Access, SqliteStore};
 use serde_json::json;
 
-/// A broker whose data lies where no memory can be shared, as on a network folder.
+/// Starts a broker whose database cannot use shared memory, as on a network folder.
 fn on_a_network_folder(place: &DataPlace) -> Broker {
     let store = SqliteStore::open_as(&place.file(), |_| Access::Exclusive).unwrap();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(place.clone()) };

@@ -1,4 +1,4 @@
-//! A broker as its host sees it: listening, asking, acting, hints.
+//! Tests of the host's API: listening, queries, commands and change hints.
 
 use crate::kit::{PATIENCE, connect, start};
 use onceover_broker::{Broker, BrokerConfig, BrokerDown, BrokerStatus, CoreView, DataPlace, ListenError, StartError};
@@ -8,7 +8,7 @@ use onceover_store::SimDisk;
 use serde_json::json;
 use std::net::{SocketAddr, TcpListener};
 
-/// A broker that does not listen yet.
+/// Opens a broker that is not listening yet.
 fn open() -> Broker {
     let config = BrokerConfig::new(DataPlace::Folder("simulated".into()));
     let store = SimDisk::default().open().expect("a new disk is free");

@@ -1,4 +1,4 @@
-//! A client of raw frames for tests, and brokers to connect it to. Messages are written and read as JSON values.
+//! A raw-frame test client, and helpers that start brokers. Messages are written and read as JSON values.
 
 use bytes::BytesMut;
 use onceover_broker::observe::connections::ProblemEntry;
@@ -10,15 +10,15 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-/// Longer than anything here takes; only a failing test waits for it.
+/// A timeout that only a failing test reaches.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// A broker on a free port of loopback, its rows on `disk`.
+/// Starts a broker on a free loopback port, with its data on `disk`.
 pub fn start(disk: &SimDisk, tokens: &[&str]) -> Broker {
     start_with(disk, |config| config.auth_tokens = tokens.iter().map(|token| (*token).to_owned()).collect())
 }
 
-/// The same with other settings.
+/// Works like `start`, with the settings modified by `change`.
 pub fn start_with(disk: &SimDisk, change: impl FnOnce(&mut BrokerConfig)) -> Broker {
     let mut config = BrokerConfig::new(DataPlace::Folder("simulated".into()));
     config.port = 0;
@@ -29,13 +29,12 @@ pub fn start_with(disk: &SimDisk, change: impl FnOnce(&mut BrokerConfig)) -> Bro
     broker
 }
 
-/// A client of `broker`.
 pub fn connect(broker: &Broker) -> Client {
     let BrokerStatus::Listening { addr } = broker.handle().status() else { panic!("it does not listen") };
     Client::new(addr)
 }
 
-/// A socket to `addr`, with patience.
+/// Connects to `addr`, with read and write timeouts.
 pub fn socket(addr: SocketAddr) -> TcpStream {
     let socket = TcpStream::connect(addr).unwrap();
     socket.set_nodelay(true).unwrap();
@@ -44,14 +43,14 @@ pub fn socket(addr: SocketAddr) -> TcpStream {
     socket
 }
 
-/// The problems that were told, newest first.
+/// Returns the reported problems, newest first.
 pub fn problems(broker: &Broker) -> Vec<ProblemEntry> {
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let handle = broker.handle();
     runtime.block_on(handle.view(|core| core.connections.problems().cloned().collect())).unwrap()
 }
 
-/// The newest problem with this label, once there is one.
+/// Waits for a problem with this label, and returns the newest one.
 pub fn problem(broker: &Broker, label: &str) -> ProblemEntry {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -64,7 +63,6 @@ pub fn problem(broker: &Broker, label: &str) -> ProblemEntry {
     }
 }
 
-/// One connection.
 pub struct Client<S = TcpStream> {
     socket: S,
     sent: u64,
@@ -75,7 +73,7 @@ impl Client {
         Client::over(socket(addr))
     }
 
-    /// Whether nothing comes for this long.
+    /// Returns whether nothing arrives within `time`.
     pub fn is_silent(&self, time: Duration) -> bool {
         self.socket.set_read_timeout(Some(time)).unwrap();
         let silent = self.socket.peek(&mut [0]).is_err();
@@ -83,7 +81,7 @@ impl Client {
         silent
     }
 
-    /// We send nothing any more.
+    /// Shuts down the write half of the socket.
     pub fn half_close(&mut self) {
         self.socket.shutdown(Shutdown::Write).unwrap();
     }
@@ -98,7 +96,7 @@ impl<S: Read + Write> Client<S> {
         &self.socket
     }
 
-    /// Sends a command; its number is the answer's `reqId`.
+    /// Sends a command, and returns the number that it uses as `reqId`.
     pub fn send(&mut self, cmd: &str, fields: serde_json::Value) -> u64 {
         let bytes = self.frame(cmd, fields);
         self.raw(&bytes);
@@ -121,12 +119,12 @@ impl<S: Read + Write> Client<S> {
         self.socket.write_all(bytes).unwrap();
     }
 
-    /// As `raw`, but the broker may have closed the connection.
+    /// Works like `raw`, but returns false if the broker has closed the connection.
     pub fn try_raw(&mut self, bytes: &[u8]) -> bool {
         self.socket.write_all(bytes).is_ok()
     }
 
-    /// The next message; none when the broker closed the connection.
+    /// Reads the next message. Returns `None` if the broker has closed the connection.
     pub fn read(&mut self) -> Option<serde_json::Value> {
         let mut header = [0; 4];
         self.exactly(&mut header)?;
@@ -135,7 +133,7 @@ impl<S: Read + Write> Client<S> {
         Some(to_json(Raw::parse(&payload).expect("the broker writes MessagePack")))
     }
 
-    /// Sends a command with a request id of its own.
+    /// Sends a command with the given request ID.
     pub fn send_as(&mut self, req_id: &str, cmd: &str, fields: serde_json::Value) {
         let bytes = framed(req_id, cmd, fields);
         self.raw(&bytes);

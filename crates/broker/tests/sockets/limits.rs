@@ -1,4 +1,4 @@
-//! What no client can take too much of: connections, commands in progress, frames in a time, events that wait for it.
+//! Tests of client limits: connections, in-flight commands, frame rate, problems and large batches.
 
 use crate::kit::{PATIENCE, connect, problem, problems, start, start_with};
 use onceover_broker::common::config::RateLimit;

@@ -1,4 +1,4 @@
-//! A whole broker over its sockets, as clients and its host meet it. One program, because each would be linked anew.
+//! Tests of a whole broker over its sockets. They share one executable, because each additional one would have to be linked.
 
 #![allow(clippy::unwrap_used)] // A failed step is a failed test.
 

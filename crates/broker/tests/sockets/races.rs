@@ -1,7 +1,7 @@
-//! Many connections add the same thing at the same moment: exactly one job comes of it, and every answer names it.
+//! Tests that identical concurrent adds from many connections create exactly one job, whose ID is in every response.
 //!
-//! The rounds of all connections overlap; what one connection sends in one write is a key in one half of the rounds, a job id
-//! in the other. The broker writes a real SQLite file.
+//! The rounds of all connections overlap. Half of the rounds use a deduplication key, and the other half a job ID. The broker writes to a
+//! real SQLite file.
 
 use crate::kit::connect;
 use onceover_broker::{Broker, BrokerConfig, DataPlace};
@@ -11,10 +11,10 @@ use std::sync::Barrier;
 
 const CONNECTIONS: usize = 64;
 const ROUNDS: usize = 1_000;
-/// Rounds that a connection has in flight between two meetings at the barrier.
+/// The rounds that a connection sends in one write between two waits at the barrier.
 const TOGETHER: usize = 20;
 
-/// What one connection was answered: per round the id, and which rule returned another job.
+/// One connection's responses: for each round, the job ID and the strategy that deduplicated the add, if any.
 type Answers = Vec<(String, Option<String>)>;
 
 fn race(broker: &Broker, fields: impl Fn(usize) -> Value + Sync) -> Vec<Answers> {

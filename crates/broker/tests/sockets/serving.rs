@@ -1,4 +1,4 @@
-//! Clients of a whole broker over sockets: order, events, what is refused, what is closed.
+//! Tests of serving clients over sockets: ordering, events, rejected requests and closed connections.
 
 use crate::kit::{PATIENCE, connect, problem, start};
 use onceover_broker::BrokerStatus;
@@ -181,7 +181,7 @@ fn a_client_that_does_not_read_is_closed_and_others_are_served() {
     let id = other.call("PUSH", json!({"queue": "q", "data": "x".repeat(1_000_000)}))["id"].clone();
     let mut slow = connect(&broker);
     let ask = slow.frame("GetJob", json!({"id": id}));
-    // 150 MB of answers: more than may wait here and in both systems' buffers.
+    // 150 MB of responses: more than the broker's backlog and both socket buffers can hold.
     for _ in 0..150 {
         if !slow.try_raw(&ask) {
             break;

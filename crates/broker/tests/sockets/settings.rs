@@ -1,4 +1,4 @@
-//! Settings that change while clients are connected: the address, the tokens, the data.
+//! Tests of changing the address, the tokens and the database while clients are connected.
 
 use crate::kit::{Client, connect, problem, start};
 use onceover_broker::{
@@ -22,7 +22,7 @@ fn addr(broker: &Broker) -> SocketAddr {
     addr
 }
 
-/// A broker on a file of its own.
+/// Starts a broker with its own database file.
 fn on_disk() -> (Broker, PathBuf) {
     let folder = temporary_folder();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.clone())) };
@@ -55,7 +55,7 @@ fn a_port_that_is_not_to_be_had_leaves_the_old_one_open() {
     reservation.set_reuseaddr(true).unwrap();
     reservation.bind(SocketAddr::from(([0, 0, 0, 0], 0))).unwrap();
     let before = broker.listen(SocketAddr::from(([127, 0, 0, 1], reservation.local_addr().unwrap().port()))).unwrap();
-    // Another program has our port on another address of this machine, so neither can be had for all addresses.
+    // Another program holds the same port on another local address, so it cannot be bound on all addresses.
     let elsewhere = TcpListener::bind(("127.0.0.2", before.port())).unwrap();
     let everywhere = SocketAddr::from(([0, 0, 0, 0], before.port()));
     assert!(matches!(broker.listen(everywhere), Err(ListenError::InUse { .. })));
@@ -167,7 +167,7 @@ async fn a_temporary_place_is_gone_afterwards() {
     std::fs::remove_dir_all(first).unwrap();
 }
 
-/// Clients add all the time while the data changes to and fro: what was acknowledged is in one of the two.
+/// Switches databases back and forth while clients keep adding jobs. Every acknowledged add must be in one of the two.
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_acknowledged_is_lost_when_the_data_changes_under_load() {
     let (broker, first) = on_disk();

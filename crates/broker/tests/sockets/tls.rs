@@ -1,4 +1,4 @@
-//! Clients of a broker that requires TLS, and what becomes of those that speak something else.
+//! Tests of a broker that requires TLS, with clients that use it and clients that do not.
 
 use crate::kit::{Client, problem, socket, start_with};
 use onceover_broker::common::config::{NamedFile, TlsFiles};
@@ -60,7 +60,7 @@ impl Bench {
     }
 }
 
-/// Writes a new certificate and its key, and says how to trust it.
+/// Writes a new certificate and key, and returns a root store that trusts the certificate.
 fn certify(folder: &Path) -> RootCertStore {
     let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     std::fs::write(folder.join("cert.pem"), cert.pem()).unwrap();
@@ -115,7 +115,7 @@ fn a_client_without_tls_gets_an_alert_and_its_author_the_reason() {
     let problem = problem(&bench.broker, "no TLS").problem;
     assert_eq!((problem.label, &problem.bytes), ("no TLS", &ping));
     assert!(problem.text.contains("requires TLS, but the client does not use it"), "{}", problem.text);
-    // The bystanders are served.
+    // Other clients are still served.
     assert_eq!(Client::over(bench.client(&TLS13, bench.roots.clone())).call("Ping", json!({}))["ok"], true);
 }
 
