@@ -1,5 +1,6 @@
 //! Checks the local broker for alerts periodically, and reports them to the UI, webhooks and the host program.
 
+use crate::alerts::local_jobs::{recently_failed, waiting_demo_jobs};
 use crate::alerts::local_keys::{self, WatchedKeys};
 use crate::alerts::monitor::{Check, QueueMetrics};
 use crate::alerts::remote::RemoteTrackers;
@@ -209,13 +210,14 @@ impl Local {
             QueueMetrics {
                 queue: queue.name.to_string(),
                 waiting: Some(waiting + queue.counts.paused),
-                ready: waiting,
+                ready: waiting.saturating_sub(waiting_demo_jobs(core, queue)),
                 ready_since: ready_since.get(&queue.name).map(|since| since.0),
                 has_worker: has_worker(core, queue),
                 is_worker_silent: !is_asking && queue.parked == 0 && queue.counts.active == 0,
                 pulled: totals.pulled,
                 completed: Some(totals.completed),
                 failed: Some(totals.failed),
+                failed_jobs: if totals.failed > 0 { recently_failed(core, queue) } else { Vec::new() },
                 keys: keys.remove(&queue.id).unwrap_or_default(),
             }
         };

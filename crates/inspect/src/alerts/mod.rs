@@ -4,6 +4,7 @@
 
 mod kinds;
 pub(crate) mod local;
+mod local_jobs;
 pub(crate) mod local_keys;
 mod log;
 pub(crate) mod monitor;

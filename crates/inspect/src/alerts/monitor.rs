@@ -32,7 +32,7 @@ pub struct QueueMetrics {
     pub queue: String,
     /// Waiting and prioritized jobs, or `None` if the server did not report them.
     pub waiting: Option<u64>,
-    /// Jobs that can be pulled now. Zero while the queue is paused.
+    /// Jobs that need a worker now. Zero while the queue is paused.
     pub ready: u64,
     /// When the oldest or the next job became ready, whichever is earlier, in Unix milliseconds.
     pub ready_since: Option<i64>,
@@ -45,6 +45,8 @@ pub struct QueueMetrics {
     /// Counters of finished jobs. A remote server counts only those that it retains.
     pub completed: Option<u64>,
     pub failed: Option<u64>,
+    /// The generation and the time of failure of recently failed jobs. Empty for a remote server.
+    pub failed_jobs: Vec<(u64, i64)>,
     pub keys: BTreeMap<AlertKind, AffectedKeys>,
 }
 
@@ -107,6 +109,10 @@ struct QueueHistory {
     unserved_since: Option<i64>,
     /// Check times and the number of failures since the previous check, oldest first.
     failures: VecDeque<(i64, u64)>,
+    /// When each recently failed job last failed, by generation.
+    failed_jobs: BTreeMap<u64, i64>,
+    /// How many of the recent failures may be of jobs that have been retried since. Only a remote server's counter shows this.
+    retried: u64,
     /// When the failure rate became high, and the failures since then.
     failing: Option<(i64, u64)>,
 }
@@ -146,6 +152,7 @@ impl QueueHistory {
         self.no_worker_since = since(self.no_worker_since, !metrics.has_worker);
         self.unserved_since = since(self.unserved_since, !metrics.has_worker || metrics.is_worker_silent);
         let new_failures = metrics.failed.zip(self.failed).map_or(0, |(failed, before)| failed.saturating_sub(before));
+        let repeated = self.forget_repeated(now, metrics, new_failures);
         if new_failures > 0 {
             self.failures.push_back((now, new_failures));
         }
@@ -157,12 +164,33 @@ impl QueueHistory {
         let baseline_ms = (checked_for - RECENT_PERIOD).clamp(1, BASELINE_PERIOD);
         let expected = baseline * RECENT_PERIOD.unsigned_abs() / baseline_ms.unsigned_abs();
         self.failing = (recent >= FAILURES_MIN.max(FAILURES_FACTOR * expected)).then(|| match self.failing {
-            Some((since, failed)) => (since, failed + new_failures),
+            Some((since, failed)) => (since, failed + new_failures - repeated),
             None => {
                 let first = self.failures.iter().find(|(at, _)| now - at < RECENT_PERIOD);
                 (first.map_or(now, |(at, _)| *at), recent)
             }
         });
+    }
+
+    /// Forgets the earlier failure of each job that has failed again, so that the job counts once. Returns how many there were.
+    fn forget_repeated(&mut self, now: i64, metrics: &QueueMetrics, new_failures: u64) -> u64 {
+        self.failed_jobs.retain(|_, at| now - *at < RECENT_PERIOD);
+        let mut again = 0;
+        for &(job, at) in &metrics.failed_jobs {
+            again += u64::from(self.failed_jobs.insert(job, at).is_some_and(|before| before != at));
+        }
+        // A remote server reports only the number of failed jobs. If it falls and rises again, assume that they are the same jobs.
+        let fall = self.failed.zip(metrics.failed).map_or(0, |(before, failed)| before.saturating_sub(failed));
+        let recent = self.failures_within(now, RECENT_PERIOD);
+        let retried = (self.retried + fall).min(recent);
+        let repeated = (again + retried).min(new_failures).min(recent);
+        self.retried = retried.saturating_sub(repeated);
+        let mut left = repeated;
+        for (_, jobs) in self.failures.iter_mut().filter(|(at, _)| now - at < RECENT_PERIOD) {
+            let forgotten = left.min(*jobs);
+            (*jobs, left) = (*jobs - forgotten, left - forgotten);
+        }
+        repeated
     }
 
     fn failures_within(&self, now: i64, period: i64) -> u64 {

@@ -123,6 +123,25 @@ fn the_failure_rate_is_compared_with_the_baseline() {
 }
 
 #[test]
+fn a_job_that_fails_again_is_counted_once() {
+    let text = |metrics: &dyn Fn(i64) -> QueueMetrics| {
+        let mut tracker = tracker();
+        run(&mut tracker, 0..4, metrics);
+        tracker.view(0, 4 * MINUTE - MINUTE / 2).active[0].text.clone()
+    };
+    // Six jobs fail in minute 1 and are retried in minute 2. In minute 3, they fail again, with two others.
+    let local = |minute: i64| {
+        let (failed, jobs) = [(0, 0), (6, 6), (6, 0), (14, 8)][usize::try_from(minute).unwrap()];
+        let failed_jobs = (0..jobs).map(|job| (job, minute * MINUTE)).collect();
+        QueueMetrics { failed: Some(failed), failed_jobs, ..queue(0, true) }
+    };
+    let remote = |minute| QueueMetrics { failed: Some(100 + local(minute).failed_jobs.len() as u64), ..queue(0, true) };
+    for text in [text(&local), text(&remote)] {
+        assert!(text.starts_with("8 jobs failed permanently"), "{text}");
+    }
+}
+
+#[test]
 fn debouncing_raises_an_alert_only_if_it_goes_on() {
     let postponed = |_| with_keys(AlertKind::PostponedJobs, Some(0));
     assert_eq!(run(&mut tracker(), 0..2, postponed), []);

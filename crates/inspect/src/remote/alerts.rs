@@ -192,6 +192,7 @@ fn check(cache: &Cache) -> Check {
             pulled: count(JobState::Completed) + count(JobState::Failed),
             completed: reported(JobState::Completed),
             failed: reported(JobState::Failed),
+            failed_jobs: Vec::new(),
             keys: keys.remove(&queue.name).unwrap_or_default(),
         }
     };
