@@ -12,7 +12,8 @@ export const MARGIN = { top: 22, right: 16, bottom: 22, left: 46 };
 
 const FONT = "11px 'Inter Variable', system-ui, sans-serif";
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
-const TIME_STEPS = [5 * MINUTE, 10 * MINUTE, 15 * MINUTE, 30 * MINUTE]
+const TIME_STEPS = [1, 2, 5, 10, 15, 30]
+  .map((minutes) => minutes * MINUTE)
   .concat([1, 2, 3, 6, 12].map((hours) => hours * HOUR))
   .concat([1, 2, 3, 5, 7, 10, 15].map((days) => days * DAY));
 

@@ -5,7 +5,7 @@ import type { HistoryView } from '../bindings/HistoryView';
 import type { PastAlert } from '../bindings/PastAlert';
 import { alertBands, bandLabels, unrecordedRanges } from './bands';
 import { axisTicks, chartData, CHARTS, formatTick, totalOf } from './chartModel';
-import { parseRange, periodSince } from './periods';
+import { fitToData, parseRange, periodSince, rangeOf } from './periods';
 import { readoutAt, readoutText } from './readout';
 
 const MINUTE = 60_000;
@@ -93,4 +93,16 @@ it('chooses the shortest period that shows a time, and ignores an invalid range'
     ['5.5', '9'],
   ] as const)
     expect(parseRange({ from, to })).toBeNull();
+});
+
+it('starts the range at the first data, unless the previous period has data', () => {
+  const fitted = (first: number, hasEarlierData = false) => {
+    const points = Array.from({ length: 60 }, (_, minute) => point(minute, { gap: minute < first || minute === 57 }));
+    const totalBefore = point(-60, { gap: !hasEarlierData });
+    const view = fitToData({ stepMs: MINUTE, points, before: points, total: point(0), totalBefore } as HistoryView);
+    return [rangeOf(view).from / MINUTE, rangeOf(view).to / MINUTE, view.before.length];
+  };
+  expect(fitted(55)).toEqual([55, 60, 5]);
+  expect(fitted(59)).toEqual([58, 60, 2]);
+  for (const whole of [fitted(0), fitted(60), fitted(55, true)]) expect(whole).toEqual([0, 60, 60]);
 });

@@ -4,6 +4,8 @@ import type { HistoryView } from '../bindings/HistoryView';
 import { isoLocal } from '../lib/format';
 
 const HOUR_MS = 3_600_000;
+/** The fewest intervals in a chart. */
+const POINTS_MIN = 2;
 
 export const PERIODS: { value: HistoryPeriod; label: string; ms: number }[] = [
   { value: 'hour', label: '1h', ms: HOUR_MS },
@@ -27,6 +29,17 @@ export const rangeOf = (view: HistoryView): TimeRange => ({
   from: view.total.at,
   to: view.total.at + view.points.length * view.stepMs,
 });
+
+/** Drops the intervals before the first data. A gap after data in the previous period is an outage, and stays. */
+export function fitToData(view: HistoryView): HistoryView {
+  const first = Math.min(
+    view.points.findIndex((point) => !point.gap),
+    view.points.length - POINTS_MIN,
+  );
+  if (first <= 0 || !view.totalBefore.gap) return view;
+  const total = { ...view.total, at: view.total.at + first * view.stepMs };
+  return { ...view, total, points: view.points.slice(first), before: view.before.slice(first) };
+}
 
 /** Parses the range in a route. Returns null if there is none, or if it is not a valid range of dates. */
 export function parseRange(params: Record<string, string>): TimeRange | null {

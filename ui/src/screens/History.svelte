@@ -13,7 +13,7 @@
   import ChartPlot from '../history/ChartPlot.svelte';
   import HotspotCards from '../history/HotspotCards.svelte';
   import PeriodAlerts from '../history/PeriodAlerts.svelte';
-  import { parseRange, PERIODS, rangeFilter, rangeOf, type TimeRange } from '../history/periods';
+  import { fitToData, parseRange, PERIODS, rangeFilter, rangeOf, type TimeRange } from '../history/periods';
   import { timeRange } from '../lib/calendar';
   import { minute } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -34,7 +34,7 @@
   const period = $derived(PERIODS.find(({ value }) => value === params.period)?.value ?? 'hour');
   const compare = $derived(params.compare === '1');
   const selected = $derived(parseRange(params));
-  const view = $derived(history.value);
+  const view = $derived(history.value && fitToData(history.value));
   const range = $derived(selected ?? (view && rangeOf(view)));
   const error = $derived(history.error ?? hotspots.error);
   const queues = $derived(
