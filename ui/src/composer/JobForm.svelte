@@ -18,10 +18,10 @@
   import TextField from './TextField.svelte';
 
   const STRATEGIES = [
-    { value: 'ignore', label: 'Ignore duplicates', extend: false, replace: false },
-    { value: 'extend', label: 'Extend the TTL', extend: true, replace: false },
-    { value: 'replace', label: 'Replace the job', extend: false, replace: true },
-    { value: 'extendReplace', label: 'Extend and replace', extend: true, replace: true },
+    { value: 'ignore', label: 'Default', extend: false, replace: false },
+    { value: 'extend', label: 'Extend', extend: true, replace: false },
+    { value: 'replace', label: 'Replace', extend: false, replace: true },
+    { value: 'extendReplace', label: 'Extend + replace', extend: true, replace: true },
   ];
 
   const add = $derived(composer.draft);
@@ -35,7 +35,7 @@
     STRATEGIES.filter(({ extend, replace }) => (!extend || shows('extend')) && (!replace || shows('replace'))),
   );
   const strategyHint = $derived(
-    `Extend resets the TTL with each duplicate. Replace swaps in the duplicate if the existing job ${
+    `Default discards a duplicate. Extend also resets the TTL. Replace swaps in the duplicate if the existing job ${
       connectedSystem() === 'bullmq' ? 'is delayed' : 'has not started'
     }.`,
   );

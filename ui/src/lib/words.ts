@@ -45,7 +45,7 @@ export function jobInState(state: JobState): string {
 }
 
 export const STRATEGIES: Record<Strategy, string> = {
-  plain: 'ignore duplicates',
+  plain: 'default',
   extend: 'extend',
   replace: 'replace',
   keepLast: 'keepLastIfActive',

@@ -9,9 +9,9 @@ export type Repeat = 'ignored' | 'extend' | 'replace';
 export const PARTS_MAX = 16;
 
 export const REPEATS: { id: Repeat; label: string; data: string }[] = [
-  { id: 'ignored', label: 'Keep the existing job', data: 'The first payload is used.' },
-  { id: 'extend', label: 'Keep the job and reset the TTL', data: 'The first payload is used.' },
-  { id: 'replace', label: 'Replace the waiting job', data: 'The newest payload is used.' },
+  { id: 'ignored', label: 'Default', data: 'Keeps the first payload.' },
+  { id: 'extend', label: 'Extend', data: 'Keeps the first payload and resets the TTL.' },
+  { id: 'replace', label: 'Replace', data: 'Replaces a waiting job with the newest payload.' },
 ];
 
 export const repeatOf = (rule: RuleOptions): Repeat => (rule.replace ? 'replace' : rule.extend ? 'extend' : 'ignored');
