@@ -83,7 +83,7 @@ EXTENDED = [
     Stage("openapi", "Generated requests get only the responses that /openapi.json documents", files("http", "openapi")),
     Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", files("http", "proxy")),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", ["cli"]),
-    Stage("playground", "The Playground matches the broker's behavior", files("browser", "playground")),
+    Stage("playground", "The Playground teaches, and matches the broker's behavior", files("browser", "playground lesson")),
     Stage("rows", "List rows are legible at every width and with any content", files("browser", "rows")),
     Stage("history", "Charts match the job counts; job timelines, flows and alerts are shown", files("browser", "history")),
     Stage("sentences", "Every decision has an explanation", files("browser", "sentences")),

@@ -1,5 +1,6 @@
 """Operates the Playground screen."""
 import json
+import re
 
 from playwright.sync_api import expect
 
@@ -13,12 +14,18 @@ class Play:
         self.all, self.page = page, page.page
 
     def open(self, scenario, speed="5"):
-        self.all.show("playground", s=scenario)
-        self.loaded(scenario)
+        """Opens a scenario at its start, with all controls."""
+        self.show(scenario)
+        if self.at("edit").get_attribute("aria-pressed") == "false":
+            self.at("edit").click()
         self.at("reset").click()
         self.set_speed(speed)
         expect(self.at("clock")).to_have_attribute("data-clock", "ready")
         return self
+
+    def show(self, scenario):
+        self.all.show("playground", s=scenario)
+        self.loaded(scenario)
 
     def loaded(self, scenario):
         """Waits for a built-in scenario. The list's value follows the URL, so it changes before the scenario is loaded."""
@@ -26,7 +33,8 @@ class Play:
         wanted = next(one for one in listed if one["id"] == scenario)
         expect(self.at("scenario")).to_have_attribute("data-value", scenario)
         expect(self.at("title")).to_have_text(wanted["title"])
-        expect(self.at("key")).to_have_attribute("placeholder", wanted["key"])
+        question = wanted["text"][0].replace("`", "") if wanted["text"] else "Press Space to add a job."
+        expect(self.at("text")).to_contain_text(question)
 
     def set_speed(self, speed):
         choose(self.page, "playground.speed", speed)
@@ -96,11 +104,5 @@ class Play:
     def ended(self):
         expect(self.at("clock")).to_have_attribute("data-clock", "done")
 
-    def figures(self):
-        """Returns the numbers of jobs and runs in each lane."""
-        jobs, runs = (self.at(f"figure.{name}").locator("b").all_inner_texts() for name in ("jobs", "runs"))
-        return list(zip(jobs, runs, strict=True))
-
-    def expect_figures(self, wanted):
-        for at, name in enumerate(("jobs", "runs")):
-            expect(self.at(f"figure.{name}").locator("b")).to_have_text([str(lane[at]) for lane in wanted])
+    def expect_jobs(self, at, jobs):
+        expect(self.lane(at, "counts")).to_have_text(re.compile(rf"^{jobs} job"))

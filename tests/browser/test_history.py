@@ -11,7 +11,7 @@ import time
 import pytest
 from playwright.sync_api import expect
 
-from kit.assertions import same, until
+from kit.assertions import contains, same, until
 from kit.clock import Clock
 from kit.night import check_alerts
 from kit.scenes import Stage
@@ -152,7 +152,7 @@ def test_drag_and_hotspots(clock, browser):
         stage.see("history.key")
         plot = stage.at("history.queueDepth").get_by_test_id("history.plot")
         width = plot.bounding_box()["width"]
-        plot.drag_to(plot, source_position={"x": width * 0.7, "y": 9}, target_position={"x": width * 0.3, "y": 9})
+        plot.drag_to(plot, source_position={"x": width * 0.7, "y": 9}, target_position={"x": 1, "y": 9})
         stage.see("history.chosen")
         stage.settle()
         expect(stage.at("history.error")).to_have_count(2)
@@ -168,6 +168,44 @@ def test_drag_and_hotspots(clock, browser):
         stage.click("history.showAdds")
         expect(stage.at("adds.row").first).to_contain_text("daily")
         expect(stage.at("adds.table")).not_to_contain_text("mail")
+
+
+def test_first_visit(clock, browser):
+    """the demo raises no alert, but a real job in its queue does; the charts start with the data"""
+    with World(clock, browser) as world:
+        stage = world.page("start")
+        stage.see("start.outcome")
+        stage.click("start.test")
+        stage.see("start.demo", simulated="false")
+
+        def alerts_after_minutes():
+            for _ in range(4):
+                check_alerts(world.broker)
+                world.jump(59)
+            return [alert["text"] for alert in check_alerts(world.broker)["active"]]
+
+        same(alerts_after_minutes(), [])
+        stage.go("history")
+        expect(stage.at("history.depth")).to_contain_text("peak 1")
+        plot = stage.at("history.queueDepth").get_by_test_id("history.plot")
+        plot.press("Home")
+        expect(plot).to_have_attribute("aria-valuenow", "0")
+        expect(plot).to_have_attribute("aria-valuetext", re.compile(r"Created \d"))
+        world.add("test")
+        same(alerts_after_minutes(), ["1 job is waiting. Start a worker for this queue."])
+
+
+def test_failing_again(clock):
+    """jobs that are retried and fail again are counted once"""
+    with World(clock) as world:
+        check_alerts(world.broker)
+        jobs = [world.add() for _ in range(6)]
+        for _ in range(2):
+            for _ in jobs:
+                world.work(error="no", seconds=1)
+            [alert] = check_alerts(world.broker)["active"]
+            contains(alert["text"], "6 jobs failed permanently")
+            same(world.call("RetryDlq", queue="q")["count"], 6)
 
 
 def test_life(clock, browser):

@@ -42,7 +42,7 @@ def test_newest_wins(play):
     """"Latest settings win" by keys alone: replace ends with the newest data, the plain key with the oldest, in words"""
     play.all.show("adds")
     play.press("g", "p")
-    expect(play.lane(0, "rules")).to_have_attribute("data-value", "onceover")
+    expect(play.lane(0, "options")).to_contain_text("Onceover")
     # The URL names a scenario once the list of scenarios has loaded.
     expect(play.page).to_have_url(re.compile(r"\?s="))
     play.tab_to("playground.scenario")
@@ -50,25 +50,31 @@ def test_newest_wins(play):
     play.loaded("latest-settings-win")
     expect(play.at("text")).to_contain_text("A user changes their theme")
     expect(play.at("lane")).to_have_count(3)
+    play.tab_to("playground.edit")
+    play.press("Enter")
+    play.tab_to("playground.reset")
+    play.press("Enter")
     expect(play.at("explanation")).to_have_count(0)
     play.tab_to("playground.speed")
     play.pick("speed", "5")
-    play.press("Shift+Tab", "Shift+Tab", "Shift+Tab")
-    expect(play.at("run")).to_be_focused()
+    play.tab_to("playground.run")
     play.press("Enter")
     play.ended()
     expect(play.page).to_have_url(f"{play.all.broker.url}/#/playground?s=latest-settings-win")
-    expect(play.at("last")).to_have_text(["Last processed: light", "Last processed: auto", "Last processed: auto"])
-    expect(play.lane(0, "ran")).to_have_text("Only the first payload (light) ran.")
+    expect(play.at("ran")).to_have_text(["Ran once: light", "Ran twice: light, auto", "Ran twice: light, auto"])
     expect(play.at("explanation").first).to_contain_text("the theme stays light")
-    play.expect_figures([[1, 1], [4, 2], [2, 2]])
+    expect(play.at("counts")).to_have_text(["1 job, 3 deduplicated", "4 jobs, 2 removed", "2 jobs, 3 deduplicated"])
 
 
 def test_rule_sets(play):
     """a lane offers its system's strategies, and lanes with the same options say why they diverged"""
     play.finish("replace-without-delay")
-    expect(play.at("last")).to_have_text(["Last processed: draft", "Last processed: final", "Last processed: final"])
-    shows(play.at("difference"), "BullMQ", "Onceover", "delayed")
+    expect(play.at("ran")).to_have_text([f"Ran twice: backup, {payload}" for payload in ("draft", "final", "final")])
+    shows(play.at("explanation").first, "BullMQ replaces only delayed jobs")
+    play.choose(2, "remove")
+    shows(play.at("explanation").first, "BullMQ and Onceover diverged", "delayed")
+    play.at("restore").click()
+    expect(play.at("lane")).to_have_count(3)
     for at, count in enumerate([1, 1, 0]):
         expect(play.lane(at, "diverged")).to_have_count(count)
     play.lane(0, "rules").click()
@@ -76,11 +82,11 @@ def test_rule_sets(play):
     expect(play.lane(0, "strategy")).to_have_attribute("data-value", "plain")
     play.lane(0, "strategy").click()
     options = play.at("strategy.options").get_by_role("option")
-    expect(options).to_have_count(5)
-    for at, strategy in enumerate(["none", "jobId", "plain", "ttl", "hash"]):
+    expect(options).to_have_count(4)
+    for at, strategy in enumerate(["none", "jobId", "plain", "hash"]):
         expect(options.nth(at)).to_have_attribute("data-option", strategy)
     play.press("Escape")
-    expect(play.at("difference")).to_have_count(0)
+    expect(play.at("explanation")).to_have_count(0)
     play.choose(0, "code")
     shows(play.at("code"), "@conveyor/core", "deduplication: { key:")
     choose(play.page, "playground.code.lane", "2")
@@ -95,8 +101,8 @@ def test_connected_to_bullmq(redis, bullmq, play):
     page, at = play.page, play.page.get_by_test_id
     options = {"deduplication": {"id": "order-7", "ttl": 600_000}, "removeOnComplete": {"age": 60}}
     bullmq.ask("send", "bullmq5", "shop", "orders", options=options)
-    play.all.show("playground", s="double-click")
-    expect(play.lane(1, "rules")).to_have_attribute("data-value", "onceover")
+    play.show("double-click")
+    expect(play.lane(1, "options")).to_have_text("Onceover")
     at("header.places").wait_for()
     play.press("Control+o")
     at("connect.address").fill(redis.url)
@@ -110,7 +116,8 @@ def test_connected_to_bullmq(redis, bullmq, play):
         shows(at("code.text"), f"port: {redis.port}", 'prefix: "shop"', "{ order: 42 }", 'id: "order-7"', "{ age: 60 }")
         at("code.dialog").get_by_role("button", name="Close").click()
     at("nav.playground").click()
-    expect(play.lane(1, "rules")).to_have_attribute("data-value", "bullmq")
+    expect(play.lane(1, "options")).to_have_text("BullMQ")
+    play.at("edit").click()
     play.choose(1, "use")
     at("composer.tab.code").click()
     shows(at("composer.code"), "from 'bullmq'", f"port: {redis.port}", 'jobId: "order-123"')
@@ -134,38 +141,37 @@ def test_saves_svg(play):
     script = [{"atMs": 700 * at, "act": {"do": "add", "v": at + 1}} for at in range(2)]
     play.open("custom")
     play.load({**FILE, "id": "slide", "title": markup, "payloads": ["]]><b>", "b"], "lanes": lanes, "script": script, "lengthMs": 1500})
-    expect(play.at("svg")).to_have_count(0)
-    play.at("run").click()
+    play.at("share").click()
     with play.page.expect_download() as download:
-        play.at("svg").click()
+        play.at("share.svg").click()
     same(download.value.suggested_filename, "slide.svg")
     root = ElementTree.parse(download.value.path()).getroot()
     same({node.tag.split("}")[1] for node in root.iter()}, {"svg", "title", "rect", "text", "line", "g", "path"})
     texts = [node.text for node in root.iter()]
-    assert {markup, "]]><b>", "Last processed: b", "1. BullMQ", "2. Onceover"} <= set(texts), texts
-    contains(" ".join(filter(None, texts)), "BullMQ and Onceover diverged")
+    assert {markup, "]]><b>", "BullMQ", "Onceover"} <= set(texts), texts
+    contains(" ".join(filter(None, texts)), "BullMQ and Onceover diverged", "Ran twice: ]]><b>, b")
     expect(play.at("title")).to_have_text(markup)
 
 
 def test_by_hand(play):
     """a run by hand without a mouse: adds, lanes, pick up, complete, fail, step and reset"""
     play.open("custom", "1")
-    expect(play.at("empty")).to_have_text("Press Space to add a job. Every lane receives the same add, so you can compare the strategies.")
+    expect(play.at("text")).to_have_text("Press Space to add a job. Every lane receives the same add, so you can compare the strategies.")
     play.tab_to("playground.auto")
     play.press("Space")
     expect(play.at("auto")).not_to_be_checked()
     play.page.evaluate("document.activeElement.blur()")
     play.press("Space", "Space")
-    expect(play.lane(2, "figure.jobs")).to_have_text("2 jobs")
-    expect(play.lane(0, "figure.absorbed")).to_have_text("1 deduplicated")
+    play.expect_jobs(2, 2)
+    expect(play.lane(0, "counts")).to_have_text("1 job, 1 deduplicated")
     play.pause()
     play.press("1")
     expect(play.at("where")).to_have_text("Lane 1:")
     play.press("w")
-    expect(play.lane(0, "figure.runs")).to_have_text("1 run")
-    expect(play.lane(1, "figure.runs")).to_have_text("0 runs")
+    expect(play.lane(0, "ran")).to_have_text("Ran once: v1")
+    expect(play.lane(1, "ran")).to_have_text("No job has run")
     play.press("c")
-    expect(play.lane(0, "ran")).to_contain_text("Only the first payload (v1) ran.")
+    expect(play.at("log")).to_contain_text("completed.")
     play.press("1", "3", "w", "f")
     expect(play.at("line").last).to_contain_text("failed (attempt 1 of 3). Retrying in")
     play.resume()
@@ -219,6 +225,7 @@ def test_files(play, tmp_path):
     play.at("pickUp").click()
     expect(play.at("complete")).to_be_enabled()
     play.at("share").click()
+    play.at("share.file.tab").click()
     with play.page.expect_download() as download:
         play.at("share.save").click()
     same(download.value.suggested_filename, "my-custom.json")
@@ -227,7 +234,7 @@ def test_files(play, tmp_path):
     text = path.read_text(encoding="utf-8")
     same([step["act"]["do"] for step in json.loads(text)["script"]], ["add", "add", "add", "work"])
     play.press("Escape")
-    wanted = play.figures()
+    wanted = {part: play.at(part).all_inner_texts() for part in ("ran", "counts")}
     other = play.page.context.new_page()
     other.goto(f"{play.all.broker.url}/#/playground")
     there = Play(play.all)
@@ -236,16 +243,16 @@ def test_files(play, tmp_path):
     there.at("share").click()
     there.at("share.file").set_input_files(path)
     expect(there.at("scenario")).to_have_attribute("data-value", "my-custom")
-    there.set_speed("5")
-    there.at("run").click()
-    there.ended()
-    there.expect_figures(wanted)
+    for part, texts in wanted.items():
+        expect(there.at(part)).to_have_text(texts)
     there.at("share").click()
+    there.at("share.file.tab").click()
     there.at("share.text").get_by_test_id("editor").press("Control+a")
     other.keyboard.insert_text("```json\r\n" + text.replace('"my-custom"', '"pasted"').replace("\n", "\r\n") + "```")
     there.at("share.take").click()
     expect(there.at("scenario")).to_have_attribute("data-value", "pasted")
     there.at("share").click()
+    there.at("share.file.tab").click()
     there.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": b'{"title": 7}'})
     expect(there.at("share.error")).to_contain_text("Invalid scenario: title: invalid type: integer 7, expected a string at line 1")
     expect(other.get_by_test_id("toast")).to_have_count(0)
@@ -256,17 +263,17 @@ def test_own_scenario(play):
     """manual adds survive a lane change; an edited copy of a built-in scenario is saved, listed and restored as edited"""
     play.open("custom")
     play.press("Space", "Space")
-    expect(play.lane(2, "figure.jobs")).to_have_text("2 jobs")
+    play.expect_jobs(2, 2)
     play.lane(0, "strategy").click()
     play.at("strategy.options").locator('[data-option="none"]').click()
-    expect(play.at("clock")).to_have_attribute("data-clock", "ready")
-    play.press("r")
-    expect(play.lane(0, "figure.jobs")).to_have_text("2 jobs")
-    expect(play.at("decisions")).to_contain_text("created")
+    play.ended()
+    play.expect_jobs(0, 2)
+    expect(play.at("legend")).to_contain_text("created")
     play.at("restore").click()
-    expect(play.at("empty")).to_be_visible()
+    expect(play.at("ran")).to_have_text(["No adds yet"] * 3)
     text = json.dumps({**FILE, "id": "custom", "lanes": [{"strategy": "hash"}]})
     play.at("share").click()
+    play.at("share.file.tab").click()
     play.at("share.text").get_by_test_id("editor").press("Control+a")
     play.page.keyboard.insert_text(text)
     expect(play.at("share.take")).to_be_visible()
@@ -280,7 +287,7 @@ def test_own_scenario(play):
     expect(play.at("lane")).to_have_count(3)
     # After a choice with the mouse, Space adds a job instead of reopening the list.
     play.press("Space")
-    expect(play.lane(2, "figure.jobs")).to_have_text("1 job")
+    play.expect_jobs(2, 1)
     play.page.reload()
     play.loaded("custom")
     choose(play.page, "playground.scenario", "my-custom")
@@ -307,16 +314,16 @@ def test_windows(play):
     """two windows have runs of their own, and a reload keeps a window's run"""
     play.open("custom", "1")
     play.at("add").click()
-    expect(play.lane(0, "figure.jobs")).to_have_text("1 job")
+    play.expect_jobs(0, 1)
     other = play.page.context.new_page()
     other.goto(f"{play.all.broker.url}/#/playground?s=custom")
     there = Play(play.all)
     there.page = other
     there.loaded("custom")
-    expect(there.lane(0, "figure.jobs")).to_have_text("0 jobs")
+    there.expect_jobs(0, 0)
     other.close()
     play.page.reload()
-    expect(play.lane(0, "figure.jobs")).to_have_text("1 job")
+    play.expect_jobs(0, 1)
 
 
 def test_takes_over(play):
@@ -332,20 +339,17 @@ def test_takes_over(play):
 
 
 def test_presenting(play):
-    """at 960x600 the title, all lanes and the difference are in view, also when presenting; Escape exits"""
+    """at 960x600 the title, all lanes and the answer are in view, also when presenting; Escape exits"""
     play.page.set_viewport_size({"width": 960, "height": 600})
-    play.finish("extend-after-finish")
-    heights = []
+    play.show("extend-after-finish")
     for is_presenting in (False, True):
         if is_presenting:
             play.at("present").click()
             expect(play.page.get_by_test_id("nav.adds")).to_have_count(0)
             until("full screen begins", lambda: play.page.evaluate("!!document.fullscreenElement"))
         finish_animations(play.page)
-        for part in (play.at("title"), *play.at("lane").all(), play.at("difference").first):
+        for part in (play.at("title"), *play.at("lane").all(), play.at("explanation").first):
             expect(part).to_be_in_viewport(ratio=0.99)
-        heights.append(play.at("picture").first.bounding_box()["height"])
-    assert heights[1] > heights[0], heights
     play.press("Escape")
     expect(play.page.get_by_test_id("nav.adds")).to_be_visible()
     until("full screen ends", lambda: play.page.evaluate("!document.fullscreenElement"))
@@ -383,13 +387,16 @@ def test_calm(play):
     full = {**FILE, "id": "full", "lanes": lanes, "script": script, "lengthMs": 60_000, "worker": worker}
     play.open("custom", "1")
     play.load(full)
+    play.at("edit").click()
+    play.at("reset").click()
+    expect(play.at("v")).to_have_attribute("placeholder", "1")
     play.at("run").click()
     expect(play.at("v")).to_have_attribute("placeholder", "201")
-    expect(play.lane(0, "figure.jobs")).to_have_text("200 jobs")
+    play.expect_jobs(0, 200)
     play.page.evaluate(COUNT)
     (ticks, nodes), began = passed(play, TICKS), passed(play, 0)
     play.press("w")
-    expect(play.lane(2, "figure.runs")).to_have_text("1 run")
+    expect(play.lane(2, "ran")).to_have_text("Ran once: v1")
     more = [after - before for before, after in zip(began, passed(play, 1))]
     each = nodes / ticks
     print(f"     {each:.1f} nodes a tick, {more[1] - each * more[0]:.0f} for a job taken in each lane")

@@ -4,7 +4,6 @@ import re
 from playwright.sync_api import expect
 
 from kit.assertions import same, until
-from kit.controls import choose
 
 QUEUE = "invoices"
 
@@ -85,10 +84,8 @@ def plays(page):
     page.at("whatif.play").click()
     page.at("whatif.play.log").click()
     expect(page.at("playground.lane")).to_have_count(2)
-    choose(page.page, "playground.speed", 5)
-    page.at("playground.run").click()
     expect(page.at("playground.clock")).to_have_attribute("data-clock", "done")
-    figures = page.at("playground.figure.jobs")
+    figures = page.at("playground.counts")
     expect(figures).to_have_count(2)
 
     def has_fewer_jobs():

@@ -8,7 +8,6 @@ from urllib.parse import quote
 
 from .axe import drawn
 from .assertions import PATIENCE_S, until
-from .controls import choose
 from .connections import show_editor, show_switcher
 from .history_scenes import HISTORY_SCENES
 from .traffic import LONG_QUEUE
@@ -301,13 +300,17 @@ def paused(stage):
 
 
 def played(stage):
-    """A scenario that has run to its end."""
+    """A comparison of systems, with all controls."""
     stage.go("playground?s=replace-without-delay")
-    stage.see("playground.lane")
     stage.at("playground.title").filter(has_text="replacing a waiting job").wait_for()
-    choose(stage.page, "playground.speed", 5)
-    stage.click("playground.run")
-    stage.page.get_by_text("Run again").wait_for()
+    stage.click("playground.edit")
+    stage.see("playground.log")
+
+
+def shared(stage):
+    stage.go("playground")
+    stage.click("playground.share")
+    stage.see("playground.share.image")
 
 
 def whatif(*clicks, **attributes):
@@ -395,8 +398,9 @@ SCENES = {
     "whatif": whatif("whatif.group"),
     "whatif-use": whatif("whatif.use"),
     "whatif-code": whatif("whatif.code"),
-    "playground-empty": plain("playground", "playground.lane"),
-    "playground": played,
+    "playground": plain("playground", "playground.explanation"),
+    "playground-edit": played,
+    "playground-share": shared,
     "settings": plain("settings", "settings.backUp"),
     "settings-backup": settings_backup,
     "settings-webhooks": webhook_form,

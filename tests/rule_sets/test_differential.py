@@ -137,16 +137,18 @@ def system(request):
 def test_lanes_predict_the_system(broker, system, seeds):
     """a lane with each strategy of a rule set predicts what the real system does"""
     offered = next(view for view in broker.rpc({"type": "scenarios"})["ruleSets"] if view["id"] == system.rules)["strategies"]
+    # The default strategy is played without and with a TTL.
+    strategies = [name for option in offered for name in (("plain", "ttl") if option["strategy"] == "plain" else (option["strategy"],))]
     decisions = set()
     for seed in seeds:
         chance = random.Random(seed)
-        specs = [random_lane(chance, system.rules, option["strategy"]) for option in offered]
+        specs = [random_lane(chance, system.rules, strategy) for strategy in strategies]
         for start in range(0, len(specs), LANES_MAX):
             script = random_script(chance)
             for lane in simulate(broker, specs[start:start + LANES_MAX], script):
                 decisions.update(add["decision"] for add in lane["adds"])
                 mismatch = find_mismatch(system, lane, script)
-                assert mismatch is None, f"seed {seed}, {lane['title']}: {mismatch}"
+                assert mismatch is None, f"seed {seed}, {lane['spec']}: {mismatch}"
     if seeds == DEFAULT_SEEDS:
         missing = (COVERED | COVERED_BY_RULES[system.rules]) - decisions
         assert not missing, f"no script led to {sorted(missing)}"

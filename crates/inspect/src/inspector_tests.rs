@@ -300,10 +300,7 @@ fn the_playground_needs_no_broker() {
     }
     let view = call(json!({ "type": "playground", "session": "w", "act": { "do": "look" } }));
     assert_eq!(view["clock"], "done");
-    assert_eq!(
-        view["run"]["lanes"][1]["figures"]["ran"],
-        "The last job ran with the newest payload (`auto`). Payloads `dark` and `sepia` were not processed."
-    );
+    assert_eq!(view["run"]["lanes"][1]["figures"]["ran"], "Ran twice: light, auto");
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
     let error = runtime.block_on(inspector.call(bad)).unwrap_err();
     assert!(error.message.starts_with("act: unknown variant `jump`"), "{}", error.message);

@@ -228,6 +228,7 @@ const TYPES: &[Exported] = &types![
     CaptureStatus,
     PollResult,
     OpenConnection,
+    ComparedAdd,
     ConnectionDraft,
     RecentConnection,
     ServerType,

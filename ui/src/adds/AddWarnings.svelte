@@ -6,8 +6,8 @@
   import Sentence from '../components/Sentence.svelte';
   import { supports } from '../lib/capabilities';
   import { capitalized } from '../lib/format';
-  import { hrefTo } from '../lib/links';
   import { live } from '../lib/live.svelte';
+  import { compareInPlayground } from '../playground/compare';
 
   interface Props {
     add: AddDetail;
@@ -44,7 +44,7 @@
       To use the newest payload, set <code>replace: true</code>.
       {#if live.overview?.place?.ruleSet === 'bullmq'}BullMQ replaces only a delayed job, so also set <code>delay</code
         >.{/if}
-      <a class="compare" href={hrefTo('playground', { s: 'search-as-you-type' })}>Compare in Playground</a>
+      <button class="link compare" type="button" onclick={() => compareInPlayground(add)}>Compare in Playground</button>
     </p>
   {/if}
 {/if}

@@ -21,6 +21,10 @@ removed: number, rejected: number, failed: number,
  */
 firstRun: number | null, lastRun: number | null, 
 /**
- * Describes which payloads ran.
+ * The result, such as `Ran twice: v1, v4`.
  */
-ran: string, };
+ran: string, 
+/**
+ * The totals as text, such as `2 jobs, 3 deduplicated`.
+ */
+counts: string, };

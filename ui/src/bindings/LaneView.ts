@@ -7,13 +7,13 @@ import type { LaneTotals } from "./LaneTotals";
 
 export type LaneView = { spec: LaneSpec, 
 /**
- * Describes `spec`, such as `extend, TTL 3s`.
+ * What tells this lane from the others, such as `TTL + extend`.
  */
 title: string, 
 /**
- * The label of the lane's rule set.
+ * The rest of `spec`, such as `Onceover, TTL 3s`.
  */
-system: string, 
+options: string, 
 /**
  * Oldest first, like `adds` and `keys`.
  */

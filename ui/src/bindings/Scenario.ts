@@ -16,7 +16,7 @@ id: string,
  */
 title: string, 
 /**
- * The introduction, shown before the run: at most 5 lines of 400 characters.
+ * The question, shown above the lanes: at most 5 lines of 400 characters.
  */
 text: Array<string>, 
 /**

@@ -1,4 +1,4 @@
-<!-- @component What one can do in a run: add into all lanes, and be the worker. -->
+<!-- @component What one can do in a run: add into all lanes, move the clock, and be the worker. -->
 <script lang="ts">
   import type { WorkerAction } from '../bindings/WorkerAction';
   import type { WorkerSpec } from '../bindings/WorkerSpec';
@@ -27,6 +27,7 @@
       title: 'Crash the worker. Its job stays active until the lock expires.',
     },
   ];
+  const SPEEDS = [1, 2, 5].map((value) => ({ value, label: `${value}×` }));
   const TAKES = [100, 300, 500, 800, 1_200, 1_500, 3_000, 5_000, 10_000];
   const LEASES = [2_000, 4_000, 5_000, 10_000, 30_000];
   const FAILS = [
@@ -53,21 +54,21 @@
 <div class="controls">
   <div class="group">
     <button class="btn" type="button" data-testid="playground.add" onclick={onadd}>
-      <Icon name="plus" /> Add job to all lanes <kbd>Space</kbd>
+      <Icon name="plus" /> Add job <kbd>Space</kbd>
     </button>
     {#if payloads.length > 0}
       <Select
         label="Payload"
         testid="playground.payload"
         options={[
-          { value: '', label: 'Payload: different each time' },
+          { value: '', label: 'New payload' },
           ...payloads.map((label, index) => ({ value: String(index + 1), label: visible(label) })),
         ]}
         bind:value={next.v}
       />
     {:else}
       <label title="Payload version. Reuse a number to send an identical payload.">
-        Payload version
+        Payload
         <input
           class="field v"
           inputmode="numeric"
@@ -93,6 +94,29 @@
         bind:value={next.queue}
       />
     </label>
+    <div class="group">
+      <button
+        class="btn"
+        type="button"
+        title="Advance to the next event (S)"
+        disabled={play.view?.clock === 'done'}
+        data-testid="playground.step"
+        onclick={() => play.act({ do: 'step' })}>Step</button
+      >
+      <button
+        class="btn"
+        type="button"
+        title="Reset to the start (0)"
+        data-testid="playground.reset"
+        onclick={() => play.act({ do: 'reset' })}>Reset</button
+      >
+      <Select
+        label="Speed"
+        testid="playground.speed"
+        options={SPEEDS}
+        bind:value={() => play.view?.speed ?? 1, (speed) => void play.act({ do: 'speed', speed })}
+      />
+    </div>
   </div>
   {#if worker}
     <div class="group" role="group" aria-label="Worker">
@@ -177,7 +201,7 @@
     margin-left: var(--s1);
   }
   .field {
-    width: 136px;
+    width: 112px;
   }
   .field.v {
     width: 52px;

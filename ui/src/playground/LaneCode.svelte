@@ -24,7 +24,7 @@
   <Select
     label="Lane"
     testid="playground.code.lane"
-    options={run.lanes.map((one, value) => ({ value, label: `Lane ${value + 1}: ${one.system}, ${one.title}` }))}
+    options={run.lanes.map((one, value) => ({ value, label: `${value + 1}. ${one.title}` }))}
     bind:value={() => (at < run.lanes.length ? at : 0), (chosen) => (at = chosen)}
   />
   <Select

@@ -17,7 +17,10 @@
     onchoose: () => void;
     onchange: (spec: LaneSpec) => void;
   }
-  let { at, spec, chosen, actions, onchoose, onchange }: Props = $props();
+  let { at, spec: stored, chosen, actions, onchoose, onchange }: Props = $props();
+
+  /** `ttl` is a file's name for the default strategy with a TTL. */
+  const spec = $derived<LaneSpec>(stored.strategy === 'ttl' ? { ...stored, strategy: 'plain' } : stored);
 
   const TTLS = [500, 1_000, 1_500, 2_000, 3_000, 5_000, 8_000, 10_000, 30_000, 60_000];
   const DELAYS = [500, 1_000, 2_000, 3_000, 5_000];

@@ -4,7 +4,6 @@
   import type { LaneView } from '../bindings/LaneView';
   import { ICONS } from '../lib/icons';
   import { CHIPS } from '../lib/words';
-  import { quoted } from './labels';
   import {
     ADDS_PX,
     labelled,
@@ -81,9 +80,7 @@
   tabindex="0"
   role="group"
   aria-roledescription="timeline"
-  aria-label="Lane {at + 1}, {lane.system}, {lane.title}. {quoted(
-    lane.figures.ran,
-  )} Use the arrow keys to move between adds, jobs and keys."
+  aria-label="Lane {at + 1}, {lane.title}. {lane.figures.ran}. Use the arrow keys to move between adds, jobs and keys."
   data-testid="playground.picture"
   data-lane={at}
   onkeydown={keydown}

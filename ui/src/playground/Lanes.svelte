@@ -11,7 +11,7 @@
   import { live } from '../lib/live.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import { CHIPS } from '../lib/words';
-  import LaneFigures from './LaneFigures.svelte';
+  import { legendOf } from './labels';
   import LaneHead from './LaneHead.svelte';
   import LanePicture from './LanePicture.svelte';
   import LaneTable from './LaneTable.svelte';
@@ -24,10 +24,12 @@
     run: PlayRun;
     t: number;
     note: string | null;
+    /** Whether each lane shows its controls instead of its title. */
+    editing: boolean;
     /** Shows a lane's add as code. */
     oncode: (lane: number) => void;
   }
-  let { run, t, note, oncode }: Props = $props();
+  let { run, t, note, editing, oncode }: Props = $props();
 
   const LANES_MAX = 3;
   const ACTIONS: RowAction<number>[] = [
@@ -58,7 +60,7 @@
   let root = $state<HTMLElement>();
   let pointed = $state.raw<{ lane: number; thing: Thing } | null>(null);
   const payloads = $derived(run.scenario.payloads);
-  const decisions = $derived(new Set(run.lanes.flatMap(({ adds }) => adds.map(({ chip }) => chip))));
+  const legend = $derived(legendOf(run.lanes));
   const retained = ({ spec }: LaneView) => retainsJobId(spec, play.ruleSet(spec.rules));
   const divergedAt = (at: number) => run.differences.find(({ lanes }) => lanes.includes(at))?.t;
   const domain = $derived(domainOf(run, t));
@@ -94,12 +96,19 @@
   }
 </script>
 
-<div class="lanes" bind:this={root}>
+{#snippet heading(id: string, text: string, detailId: string, detail: string)}
+  <div class="heading">
+    <p class="text-lg" data-testid="playground.{id}">{text}</p>
+    <p class="sub" data-testid="playground.{detailId}">{detail}</p>
+  </div>
+{/snippet}
+
+<div class:editing bind:this={root}>
   <div class="lane axis">
     <div class="tools">
       <span class="num t2" data-testid="playground.clock" data-clock={play.view?.clock}>t={(t / 1000).toFixed(1)}s</span
       >
-      {#if run.lanes.length < LANES_MAX}
+      {#if editing && run.lanes.length < LANES_MAX}
         <button class="btn ghost small" type="button" data-testid="playground.more" onclick={addLane}>
           <Icon name="plus" size={12} /> Add lane
         </button>
@@ -127,18 +136,20 @@
     <section
       class="lane"
       class:tabular={table}
-      aria-label="Lane {at + 1}, {view.system}, {view.title}"
+      aria-label="Lane {at + 1}, {view.title}"
       data-testid="playground.lane"
       data-strategy={view.spec.strategy}
     >
-      <LaneHead
-        {at}
-        spec={view.spec}
-        chosen={play.lane === at}
-        actions={ACTIONS}
-        onchoose={() => play.chooseLane(at)}
-        onchange={(spec) => changed(at, spec)}
-      />
+      {#if editing}
+        <LaneHead
+          {at}
+          spec={view.spec}
+          chosen={play.lane === at}
+          actions={ACTIONS}
+          onchoose={() => play.chooseLane(at)}
+          onchange={(spec) => changed(at, spec)}
+        />
+      {:else}{@render heading('name', view.title, 'options', view.options)}{/if}
       {#if table}
         <LaneTable lane={view} {at} {t} {payloads} retained={retained(view)} />
       {:else}
@@ -159,58 +170,43 @@
           />
         </div>
       {/if}
-      <LaneFigures figures={view.figures} {payloads} />
+      {@render heading('ran', view.figures.ran, 'counts', view.figures.counts)}
     </section>
   {/each}
 </div>
 <div class="telling" data-testid="playground.said">
-  <span class="sentence" role="status">
+  {#if !said && !table}
+    <div class="legend t2" aria-hidden="true" data-testid="playground.legend">
+      {#each legend.words as word (word)}<WordMark {word} quiet />{/each}
+      {#each legend.shapes as [id, label] (id)}<span><i class={id}></i>{label}</span>{/each}
+    </div>
+  {/if}
+  <p role="status">
     {#if said && pointed && lane}
-      <span class="t3 num where">t={seconds(pointed.thing.t)} · {lane.system}, {lane.title} ·</span>
+      <span class="t3 num">t={seconds(pointed.thing.t)} · {lane.title} ·</span>
       {#if add}<WordMark word={CHIPS[add.chip]} warn={add.warn} />{/if}
       <Sentence text={said} />
-    {:else if note}
-      <span class="t2" data-testid="playground.note">{note}</span>
-    {:else if run.newestV === 0 && run.scenario.script.length === 0}
-      <span class="t2" data-testid="playground.empty"
-        >Press Space to add a job. Every lane receives the same add, so you can compare the strategies.</span
-      >
-    {:else if run.newestV === 0}
-      <span class="t2">Click Run to send the same adds to every lane, or press Space to add a job yourself.</span>
-    {:else if table}
-      <span class="t3">Each lane lists its adds, then its jobs and keys.</span>
-    {:else}
-      <span class="decisions" aria-hidden="true" data-testid="playground.decisions">
-        {#each decisions as chip (chip)}<WordMark word={CHIPS[chip]} quiet />{/each}
-      </span>
-      <span class="t3">Hover over a timeline, or use the arrow keys, to see each decision.</span>
-    {/if}
-  </span>
-  {#if !table}
-    <span class="legend t3" aria-hidden="true">
-      <span><i class="waiting"></i>Waiting</span><span><i class="delayed"></i>Delayed</span><span
-        ><i class="active"></i>Active</span
-      ><span><i class="removed"></i>Removed</span><span><i class="key"></i>Key held</span><span
-        ><i class="idle"></i>Key held after job ends</span
-      ><span><i class="tail"></i>Time until key expires</span>
-    </span>
-  {/if}
+    {:else if note}<span class="t2" data-testid="playground.note">{note}</span>{/if}
+  </p>
 </div>
 
 <style>
-  .lanes {
-    flex: none;
-  }
   .lane {
     display: grid;
-    grid-template-columns: 204px minmax(0, 1fr) clamp(196px, 21%, 260px);
+    grid-template-columns: var(--head, 170px) minmax(0, 1fr) 170px;
     gap: 0 var(--s3);
     padding: 0 var(--s2) 0 var(--s4);
     border-top: 1px solid var(--line);
   }
+  .editing {
+    --head: 204px;
+  }
+  .heading {
+    align-self: center;
+    overflow-wrap: anywhere;
+  }
   .lane.axis {
     align-items: center;
-    border-top: 0;
     min-height: 28px;
     background: var(--bg2);
     font-size: 12px;
@@ -229,7 +225,7 @@
   }
   .paper {
     min-width: 0;
-    padding-block: var(--s1);
+    padding-block: 2px 6px;
     overflow: hidden;
     box-shadow: 1px 0 var(--line);
   }
@@ -239,41 +235,19 @@
     justify-content: space-between;
   }
   .telling {
-    flex: none;
-    display: flex;
-    align-items: center;
-    gap: 12px;
+    display: grid;
+    align-content: safe center;
     /* Two lines at every width: what is said must not push the buttons away from under the pointer. */
-    height: 41px;
-    padding: 2px var(--s4);
-    border-top: 1px solid var(--line);
-  }
-  .sentence {
-    flex: 1;
-    min-width: 0;
-    max-height: 36px;
+    height: 37px;
+    padding: 0 var(--s4);
     overflow-y: auto;
-  }
-  .decisions {
-    display: flex;
-    gap: 10px;
+    border-top: 1px solid var(--line);
     font-size: 12px;
   }
-  .where {
-    margin-right: 4px;
-  }
   .legend {
-    flex: none;
     display: flex;
     flex-wrap: wrap;
-    gap: 0 10px;
-    font-size: 11px;
-    line-height: 16px;
-  }
-  @media (max-width: 1099px) {
-    .legend {
-      width: 300px;
-    }
+    gap: 0 var(--s3);
   }
   .legend span {
     display: inline-flex;
@@ -298,19 +272,24 @@
     border: 0;
     border-top: 1.5px solid var(--danger);
   }
-  i.key {
+  i.lost {
+    border-color: var(--accent);
+    background: repeating-linear-gradient(135deg, var(--accent) 0 2px, transparent 0 5px);
+  }
+  i.failed {
+    display: contents;
+    color: var(--danger);
+  }
+  i.failed::before {
+    content: '×';
+  }
+  i.key,
+  i.idle {
     height: 6px;
     border: 0;
     background: var(--dedup-fill);
   }
   i.idle {
-    height: 6px;
-    border: 0;
-    background: var(--dedup-fill);
     opacity: 0.4;
-  }
-  i.tail {
-    height: 6px;
-    border: 1px dashed var(--dedup-fill);
   }
 </style>

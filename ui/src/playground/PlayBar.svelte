@@ -1,18 +1,16 @@
-<!-- @component The playground's title bar: the scenario, the controls of its clock, and ways to show it to others. -->
+<!-- @component The playground's title bar: the scenario, and ways to edit it and show it to others. -->
 <script lang="ts">
-  import Icon from '../components/Icon.svelte';
   import Select from '../controls/Select.svelte';
   import { visible } from '../lib/format';
   import { route } from '../lib/route.svelte';
   import { play, present, presentation } from './play.svelte';
 
   interface Props {
+    editing: boolean;
     onscenario: (id: string) => void;
     onshare: () => void;
   }
-  let { onscenario, onshare }: Props = $props();
-
-  const SPEEDS = [1, 2, 5].map((value) => ({ value, label: `${value}×` }));
+  let { editing = $bindable(), onscenario, onshare }: Props = $props();
 
   const scenarios = $derived.by(() => {
     const current = play.run?.scenario;
@@ -21,10 +19,6 @@
     return all.map(({ id, title }) => ({ value: id, label: visible(id === current?.id ? current.title : title) }));
   });
   const chosen = $derived(route.place.params.s ?? play.run?.scenario.id ?? '');
-  const clock = $derived(play.view?.clock);
-  const runLabel = $derived(
-    clock === 'running' ? 'Pause' : clock === 'paused' ? 'Resume' : clock === 'done' ? 'Run again' : 'Run',
-  );
 </script>
 
 <div class="bar ruled">
@@ -38,48 +32,20 @@
       bind:value={() => chosen, onscenario}
     />
   </div>
-  <button
-    class="btn primary run"
-    type="button"
-    title="Run or pause (R)"
-    data-testid="playground.run"
-    onclick={() => play.toggle()}
-  >
-    <Icon name={clock === 'running' ? 'pause' : 'live'} />
-    {runLabel}
-  </button>
-  <button
-    class="btn"
-    type="button"
-    title="Advance to the next event (S)"
-    disabled={clock === 'done'}
-    data-testid="playground.step"
-    onclick={() => play.act({ do: 'step' })}>Step</button
-  >
-  <button
-    class="btn icon"
-    type="button"
-    aria-label="Reset"
-    title="Reset to the start (0)"
-    data-testid="playground.reset"
-    onclick={() => play.act({ do: 'reset' })}><Icon name="redo" size={16} /></button
-  >
-  <div>
-    <Select
-      label="Speed"
-      testid="playground.speed"
-      options={SPEEDS}
-      bind:value={() => play.view?.speed ?? 1, (speed) => void play.act({ do: 'speed', speed })}
-    />
-  </div>
-  <button class="btn ghost push" type="button" data-testid="playground.share" onclick={onshare}>Share…</button>
-  <button
-    class="btn"
-    type="button"
-    aria-pressed={presentation.on}
-    title="Show the playground in full screen"
-    data-testid="playground.present"
-    onclick={() => present(!presentation.on)}>{presentation.on ? 'Exit' : 'Full screen'}</button
+  {#if !presentation.on}
+    <button
+      class="btn"
+      class:ghost={!editing}
+      type="button"
+      aria-pressed={editing}
+      title="Change the lanes, or add jobs by hand"
+      data-testid="playground.edit"
+      onclick={() => (editing = !editing)}>Edit</button
+    >
+    <button class="btn ghost" type="button" data-testid="playground.share" onclick={onshare}>Share…</button>
+  {/if}
+  <button class="btn ghost" type="button" data-testid="playground.present" onclick={() => present(!presentation.on)}
+    >{presentation.on ? 'Exit' : 'Full screen'}</button
   >
 </div>
 
@@ -94,6 +60,7 @@
   }
   .scenario {
     min-width: 0;
+    margin-right: auto;
   }
   /* A long title wraps instead of being cut. */
   .scenario :global(.btn) {
@@ -106,14 +73,5 @@
     text-align: left;
     white-space: normal;
     overflow-wrap: anywhere;
-  }
-  .run {
-    justify-content: center;
-    min-width: 102px;
-  }
-  @media (max-width: 1099px) {
-    .bar {
-      gap: 6px;
-    }
   }
 </style>

@@ -9,9 +9,8 @@
 
   let { run }: { run: PlayRun } = $props();
 
-  const mixed = $derived(run.lanes.some((lane) => lane.system !== run.lanes[0]?.system));
   /** One text, so that a new run with the same lanes changes nothing in the lines. */
-  const joined = $derived(run.lanes.map((lane) => (mixed ? lane.system : lane.title)).join('\n'));
+  const joined = $derived(run.lanes.map((lane) => lane.title).join('\n'));
   const titles = $derived(joined.split('\n'));
 
   let list = $state<HTMLElement>();

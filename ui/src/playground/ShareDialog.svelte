@@ -11,7 +11,7 @@
   import LaneCode from './LaneCode.svelte';
   import { play } from './play.svelte';
   import { saveSlide, scenarioFileName, scenarioText, sharingWarning } from './share';
-  import SlidePreview from './SlidePreview.svelte';
+  import { slideOf } from './slide';
 
   export type ShareTab = 'file' | 'image' | 'code';
 
@@ -30,8 +30,8 @@
   } = $props();
 
   const TABS: Choice<ShareTab>[] = [
-    { value: 'file', label: 'Scenario' },
     { value: 'image', label: 'Image' },
+    { value: 'file', label: 'Scenario' },
     { value: 'code', label: 'Client code' },
   ];
 
@@ -77,8 +77,16 @@
     <p class="t2">A program that adds a job with the selected lane's options.</p>
     <LaneCode {run} bind:at={lane} />
   {:else if shows === 'image'}
-    <p class="t2">A self-contained SVG image of the run, for slides and documents.</p>
-    <SlidePreview {run} />
+    {#if play.hasResult}
+      <img
+        class="card"
+        alt="The lanes and their results"
+        data-testid="playground.share.image"
+        src="data:image/svg+xml;charset=utf-8,{encodeURIComponent(slideOf(run, play.t))}"
+      />
+    {:else}
+      <p class="t2">The image is available when a run has finished or is paused.</p>
+    {/if}
   {:else}
     <p class="t2">
       {sharingWarning(run) ||
@@ -133,3 +141,11 @@
     {/if}
   {/snippet}
 </Modal>
+
+<style>
+  img {
+    width: 100%;
+    aspect-ratio: 16 / 9;
+    object-fit: contain;
+  }
+</style>

@@ -1,5 +1,18 @@
-// Text for payloads and results, shared by the screen and the SVG image.
-import type { LaneTotals } from '../bindings/LaneTotals';
+// Text for payloads, the answer and the legend, shared by the screen and the SVG image.
+import type { LaneView } from '../bindings/LaneView';
+import type { PlayRun } from '../bindings/PlayRun';
+import { CHIPS, type Word } from '../lib/words';
+
+const SHAPE_LABELS = {
+  waiting: 'waiting',
+  delayed: 'delayed',
+  active: 'active',
+  lost: 'worker crashed',
+  removed: 'removed',
+  failed: 'failed',
+  key: 'key held',
+  idle: 'key outlives job',
+};
 
 /** Returns the label of payload version `v`. */
 export const payloadLabel = (payloads: string[], v: number): string => payloads[v - 1] ?? `v${v}`;
@@ -28,14 +41,22 @@ export function shortened(text: string, max: number): string {
   return `${characters.join('')}…`;
 }
 
-const COUNTS = ['jobs', 'runs', 'absorbed', 'removed', 'rejected', 'failed'] as const;
+/** Returns the scenario's explanation. A run that has none is explained by where its systems diverged. */
+export const answerOf = ({ explanation, differences }: PlayRun): string[] =>
+  explanation.length > 0 ? explanation : differences.map(({ text }) => text);
 
-/** Returns the counts to display: jobs and runs always, and the others unless they are zero. */
-export function countsOf(totals: LaneTotals): { id: (typeof COUNTS)[number]; name: string; count: number }[] {
-  const shown = COUNTS.filter((id) => totals[id] > 0 || id === 'jobs' || id === 'runs');
-  return shown.map((id) => {
-    const name = id === 'absorbed' ? 'deduplicated' : id;
-    if (id === 'removed') return { id, name: totals[id] === 1 ? 'job removed' : 'jobs removed', count: totals[id] };
-    return { id, name: totals[id] === 1 ? name.replace(/s$/, '') : name, count: totals[id] };
-  });
+/** Returns the decisions and the shapes that occur in the lanes, for a legend. Each shape has an ID and a label. */
+export function legendOf(lanes: LaneView[]): { words: Word[]; shapes: [id: string, label: string][] } {
+  const jobs = lanes.flatMap((lane) => lane.jobs);
+  const spans = jobs.flatMap((job) => job.spans);
+  const keys = lanes.flatMap((lane) => lane.keys);
+  const used = new Set<unknown>([
+    ...spans.flatMap(({ state, from, to, workerGone }) => [from !== to && state, workerGone !== null && 'lost']),
+    ...jobs.map(({ end }) => end?.how),
+    ...keys.flatMap(({ ownerEnded, to }) => ['key', ownerEnded !== null && ownerEnded !== to && 'idle']),
+  ]);
+  return {
+    words: [...new Set(lanes.flatMap(({ adds }) => adds.map(({ chip }) => CHIPS[chip])))],
+    shapes: Object.entries(SHAPE_LABELS).filter(([id]) => used.has(id)),
+  };
 }

@@ -15,8 +15,8 @@ import { columns, payloadLabel, payloadName, shortened } from './labels';
 
 /** Height of the marks of adds, of the jobs and of the key bands, in px. */
 export const ADDS_PX = 28;
-export const JOBS_PX = 54;
-export const KEYS_PX = 16;
+export const JOBS_PX = 42;
+export const KEYS_PX = 13;
 export const LANE_PX = ADDS_PX + JOBS_PX + KEYS_PX;
 
 /** Longest stretch of time in one picture, in ms; older things leave at the left. */

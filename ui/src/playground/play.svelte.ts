@@ -108,10 +108,10 @@ class Play {
     return this.act({ do: 'setWorker', worker });
   }
 
-  /** Other lanes start at the beginning: only then have all of them seen the same. */
+  /** Other lanes repeat the whole run: only then have all of them seen the same. */
   setLanes(scenario: Scenario): void {
     if (this.lane !== null && this.lane >= scenario.lanes.length) this.lane = null;
-    void this.act({ do: 'load', scenario });
+    void this.act({ do: 'show', scenario });
   }
 
   /** Returns a built-in or opened scenario as it was before any changes. */
@@ -128,7 +128,7 @@ class Play {
     if (builtIn) {
       // An edited copy needs its own ID, or the built-in scenario would replace it.
       scenario = { ...scenario, id: `my-${scenario.id}` };
-      await this.act({ do: 'load', scenario });
+      await this.act({ do: 'show', scenario });
     }
     this.files = [scenario, ...this.files.filter(({ id }) => id !== scenario.id)].slice(0, FILES_MAX);
     sessionStorage.setItem(FILES_KEY, JSON.stringify(this.files));

@@ -145,8 +145,9 @@ it('looks again only while the clock runs, and asks for the content only when it
   await waitFor(() => expect(done('look').length).toBeGreaterThan(3));
   expect(done('look').at(-1)).toEqual({ do: 'look', since: 5 });
   expect(screen.getAllByTestId('playground.lane')).toHaveLength(2);
+  expect(screen.getByTestId('playground.run').textContent).toContain('Pause');
   view = { ...view, clock: 'done' };
-  await waitFor(() => expect(screen.getByTestId('playground.run').textContent).toContain('Run again'));
+  await waitFor(() => expect(screen.getByTestId('playground.run').textContent).toContain('Run'));
   const looks = done('look').length;
   await vi.advanceTimersByTimeAsync(2_000);
   expect(done('look').length).toBe(looks);
@@ -190,7 +191,7 @@ it('another strategy starts the run anew, with the window it needs', async () =>
     await fireEvent.pointerUp(options.querySelector(`[data-option="${strategy}"]`)!);
     await waitFor(() => expect(screen.queryByTestId('playground.strategy.options')).toBeNull());
   }
-  const loaded = done('load').map((act) => act.do === 'load' && act.scenario.lanes);
+  const loaded = done('show').map((act) => act.do === 'show' && act.scenario.lanes);
   expect(loaded).toEqual([
     [laneSpec({ strategy: 'plain', ttlMs: null }), laneSpec({ strategy: 'jobId', ttlMs: null })],
     [laneSpec({ strategy: 'extend', ttlMs: 3_000 }), laneSpec({ strategy: 'plain', ttlMs: null })],
@@ -224,7 +225,7 @@ it('each strategy is the add that it stands for', () => {
 it('switching to a system without the strategy keeps the key and its TTL', () => {
   const conveyor = RULE_SETS[1]!;
   expect(withRules(laneSpec({ strategy: 'extend', ttlMs: 500 }), conveyor)).toEqual(
-    laneSpec({ rules: 'conveyor', strategy: 'ttl', ttlMs: 500 }),
+    laneSpec({ rules: 'conveyor', strategy: 'plain', ttlMs: 500 }),
   );
   expect(withRules(laneSpec({ strategy: 'replace' }), conveyor).strategy).toBe('plain');
   expect(withRules(laneSpec({ strategy: 'jobId' }), conveyor).strategy).toBe('jobId');
@@ -233,9 +234,9 @@ it('switching to a system without the strategy keeps the key and its TTL', () =>
 it('a link opens its scenario', async () => {
   location.hash = '#/playground?s=double-click';
   host.handlers.playground = ({ act }) =>
-    (view = act.do === 'load' ? playView({ run: playRun({}, act.scenario) }) : view);
+    (view = act.do === 'show' ? playView({ run: playRun({}, act.scenario) }) : view);
   render(App);
-  await waitFor(() => expect(done('load')).toEqual([{ do: 'load', scenario: other }]));
+  await waitFor(() => expect(done('show')).toEqual([{ do: 'show', scenario: other }]));
   await waitFor(() => expect(screen.getAllByTestId('playground.text')[0]!.textContent).toBe('One.'));
   expect(location.hash).toContain('s=double-click');
 });

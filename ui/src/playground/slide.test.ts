@@ -8,7 +8,7 @@ import { wrapped } from './svg';
 it('writes user text as text, without characters that XML forbids', () => {
   const text = '"/><script>&\u0001\ud800\uffff';
   const lane = playLane();
-  const lanes = [{ ...lane, figures: { ...lane.figures, lastRun: 1 } }];
+  const lanes = [{ ...lane, figures: { ...lane.figures, ran: text } }];
   const svg = slideOf(playRun({ lanes, explanation: [text] }, { title: text, text: [text], payloads: [text] }), 0);
   expect(svg).not.toContain('<script');
   expect(svg).toContain('&#34;/&#62;&#60;script&#62;&#38;\u2401\ufffd\ufffd');

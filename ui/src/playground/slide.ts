@@ -1,10 +1,9 @@
 // Draws a run as an SVG image for slides. The image has no style sheet, script or external reference, and always uses the
 // light theme, so it looks the same in every program that opens it.
-import type { LaneView } from '../bindings/LaneView';
 import type { PlayRun } from '../bindings/PlayRun';
 import { ICONS } from '../lib/icons';
 import { CHIPS, type Word } from '../lib/words';
-import { countsOf, payloadLabel, quoted } from './labels';
+import { answerOf, legendOf, quoted } from './labels';
 import { ADDS_PX, axisOf, domainOf, labelled, labelWidth, LANE_PX, pictureOf, scale } from './layout';
 import type { Band, Bar, Domain, Mark, Stretch } from './layout';
 import { Column, element, escaped, text, type Attributes } from './svg';
@@ -18,7 +17,7 @@ const HEAD_WIDTH = 210;
 const RESULT_WIDTH = 260;
 const GAP = 20;
 /** Timelines are laid out as on the screen, and then enlarged by this factor. */
-const ZOOM = 1.2;
+const ZOOM = 1.4;
 const TIMELINE_X = MARGIN + HEAD_WIDTH + GAP;
 const RESULT_X = WIDTH - MARGIN - RESULT_WIDTH;
 const TIMELINE_WIDTH = (RESULT_X - GAP - TIMELINE_X) / ZOOM;
@@ -44,6 +43,7 @@ const SHAPES = {
   active: { fill: COLORS.accent, stroke: COLORS.accent },
   lost: { fill: COLORS.accent, 'fill-opacity': 0.2, stroke: COLORS.accent },
   key: { fill: COLORS['dedup-fill'], 'fill-opacity': 0.85 },
+  idle: { fill: COLORS['dedup-fill'], 'fill-opacity': 0.38 },
 } satisfies Record<string, Attributes>;
 const HIGHLIGHT = { fill: COLORS['warn-fill'], 'fill-opacity': 0.22 };
 const RED_LINE = { stroke: COLORS.danger, 'stroke-width': 1.5, fill: 'none' };
@@ -53,22 +53,22 @@ export function slideOf(run: PlayRun, t: number): string {
   // The screen shows the last minute of a long run. The image shows all of it.
   const domain = { from: 0, to: domainOf(run, t).to };
   const heading = new Column(MARGIN, 24, TEXT_WIDTH).add(run.scenario.title, 26, COLORS.text, true);
-  for (const line of run.scenario.text) heading.add(quoted(line), 15, COLORS.text2);
+  for (const line of run.scenario.text) heading.add(quoted(line), 18, COLORS.text2);
   const parts = [heading.markup, axis(domain, heading.y + 18)];
   let y = heading.y + 26;
   for (const [index, lane] of run.lanes.entries()) {
     const head = new Column(MARGIN, y + 12, HEAD_WIDTH);
-    head.add(`${index + 1}. ${lane.system}`, 19, COLORS.text, true);
-    for (const option of lane.title.split(', ')) head.add(option, 15, COLORS.text2);
-    const result = resultOf(lane, run.scenario.payloads, y + 12);
+    head.add(lane.title, 22, COLORS.text, true);
+    for (const option of lane.options.split(', ')) head.add(option, 15, COLORS.text2);
+    const result = new Column(RESULT_X, y + 12, RESULT_WIDTH);
+    result.add(lane.figures.ran, 22, COLORS.text, true).add(lane.figures.counts, 15, COLORS.text2);
     const transform = `translate(${TIMELINE_X} ${y + 6}) scale(${ZOOM})`;
     const picture = element('g', { transform, 'font-size': 11 }, timeline(run, index, domain, t));
     parts.push(rule(y), head.markup, picture, result.markup);
     y = Math.max(y + LANE_PX * ZOOM + 12, head.y, result.y);
   }
   const notes = new Column(MARGIN, y + 42, TEXT_WIDTH);
-  for (const difference of run.differences) notes.add(quoted(difference.text), 15, COLORS.warn, true);
-  for (const line of run.explanation) notes.add(quoted(line), 15, COLORS.text);
+  for (const line of answerOf(run)) notes.add(quoted(line), 17, COLORS.text);
   const height = Math.max(MIN_HEIGHT, Math.ceil(notes.y + 16));
   const root = { xmlns: 'http://www.w3.org/2000/svg', width: WIDTH, height, viewBox: `0 0 ${WIDTH} ${height}` };
   return element(
@@ -87,15 +87,6 @@ function axis(domain: Domain, y: number): string {
   const style = { y, 'font-size': 13, fill: COLORS.text2, 'text-anchor': 'middle' };
   const ticks = axisOf(domain, TIMELINE_WIDTH);
   return ticks.map(({ x, label }) => text(label, { x: TIMELINE_X + x * ZOOM, ...style })).join('');
-}
-
-function resultOf({ figures }: LaneView, payloads: string[], y: number): Column {
-  const column = new Column(RESULT_X, y, RESULT_WIDTH);
-  if (figures.lastRun !== null) {
-    column.add(`Last processed: ${payloadLabel(payloads, figures.lastRun)}`, 19, COLORS.text, true);
-  }
-  const counts = countsOf(figures).map(({ name, count }) => `${count}\u00a0${name}`);
-  return column.add(counts.join(', '), 14, COLORS.text).add(quoted(figures.ran), 14, COLORS.text2);
 }
 
 function timeline(run: PlayRun, index: number, domain: Domain, t: number): string {
@@ -163,33 +154,19 @@ function bar(one: Bar, now: number): string {
 
 /** Draws a legend of the symbols that occur in the run. */
 function legend({ lanes }: PlayRun, y: number): string {
-  const jobs = lanes.flatMap((lane) => lane.jobs);
-  const spans = jobs.flatMap((job) => job.spans);
-  const chips = new Set(lanes.flatMap((lane) => lane.adds.map((add) => CHIPS[add.chip])));
-  const box = (shape: Attributes) => (x: number) =>
-    element('rect', { x, y: y + 3, width: 16, height: 10, rx: 2, ...shape });
-  const entries: [label: string, draw: (x: number) => string, occurs: boolean][] = [];
-  for (const word of chips) entries.push([word.text, (x) => icon(word, x, y, 16), true]);
-  for (const state of ['waiting', 'delayed', 'active'] as const) {
-    entries.push([state, box(SHAPES[state]), spans.some((span) => span.state === state)]);
-  }
-  const strike = (x: number) => element('line', { x1: x, x2: x + 16, y1: y + 8, y2: y + 8, ...RED_LINE });
-  entries.push(
-    ['worker crashed', box(SHAPES.lost), spans.some((span) => span.workerGone !== null)],
-    ['removed', strike, jobs.some((job) => job.end?.how === 'removed')],
-    ['failed', (x) => icon(CHIPS.rejected, x, y, 16), jobs.some((job) => job.end?.how === 'failed')],
-    ['key held', box(SHAPES.key), lanes.some((lane) => lane.keys.length > 0)],
-    [
-      'key outlives job',
-      box({ ...SHAPES.key, opacity: 0.45 }),
-      lanes.some((lane) => lane.keys.some((key) => key.ownerEnded !== null && key.ownerEnded !== key.to)),
-    ],
-  );
+  const { words, shapes } = legendOf(lanes);
   let x = MARGIN;
   let markup = '';
-  for (const [label, draw] of entries.filter(([, , occurs]) => occurs)) {
-    markup += draw(x) + text(label, { x: x + 21, y: y + 13, 'font-size': 13, fill: COLORS.text2 });
+  const add = (label: string, symbol: string) => {
+    markup += symbol + text(label, { x: x + 21, y: y + 13, 'font-size': 13, fill: COLORS.text2 });
     x += 42 + label.length * 7;
+  };
+  for (const word of words) add(word.text, icon(word, x, y, 16));
+  for (const [id, label] of shapes) {
+    if (id === 'failed') add(label, icon(CHIPS.rejected, x, y, 16));
+    else if (id === 'removed') add(label, element('line', { x1: x, x2: x + 16, y1: y + 8, y2: y + 8, ...RED_LINE }));
+    else
+      add(label, element('rect', { x, y: y + 3, width: 16, height: 10, rx: 2, ...SHAPES[id as keyof typeof SHAPES] }));
   }
   return markup;
 }

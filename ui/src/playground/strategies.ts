@@ -7,7 +7,7 @@ import type { Scenario } from '../bindings/Scenario';
 import type { Choice } from '../controls/choice';
 import { span } from '../lib/format';
 
-const NEEDS_TTL: LaneStrategy[] = ['ttl', 'extend', 'extendReplace'];
+const NEEDS_TTL: LaneStrategy[] = ['extend', 'extendReplace'];
 const TTL_DEFAULT_MS = 3_000;
 
 export function hasKey(strategy: LaneStrategy): boolean {
@@ -20,16 +20,15 @@ export function needsTtl(strategy: LaneStrategy): boolean {
 
 /** The lane with another strategy; a window is added or dropped as that one needs. */
 export function withStrategy(lane: LaneSpec, strategy: LaneStrategy): LaneSpec {
-  const ttlMs =
-    !hasKey(strategy) || strategy === 'plain' ? null : (lane.ttlMs ?? (needsTtl(strategy) ? TTL_DEFAULT_MS : null));
+  const ttlMs = hasKey(strategy) ? (lane.ttlMs ?? (needsTtl(strategy) ? TTL_DEFAULT_MS : null)) : null;
   return { ...lane, strategy, ttlMs, removeWhenFinished: lane.removeWhenFinished && strategy === 'jobId' };
 }
 
-/** Switches a lane's rule set. A strategy that the new system lacks becomes a key with the same TTL. */
+/** Switches a lane's rule set. A strategy that the new system lacks becomes the default, with the same TTL. */
 export function withRules(lane: LaneSpec, ruleSet: RuleSetView): LaneSpec {
   const switched = { ...lane, rules: ruleSet.id, removeWhenFinished: lane.removeWhenFinished && ruleSet.retainsJobIds };
   if (ruleSet.strategies.some(({ strategy }) => strategy === lane.strategy)) return switched;
-  return withStrategy(switched, lane.ttlMs === null ? 'plain' : 'ttl');
+  return withStrategy(switched, 'plain');
 }
 
 /** Returns whether a finished job keeps blocking its job ID in this lane. */

@@ -1,7 +1,8 @@
-<!-- @component The playground: sends the same adds to up to three lanes, each with its own rule set and strategy. -->
+<!-- @component The playground: a question, the same adds in up to three lanes, and the answer. Editing reveals the other controls. -->
 <script lang="ts">
   import { onDestroy, untrack } from 'svelte';
   import Icon from '../components/Icon.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import { composer } from '../lib/composer.svelte';
   import { readText } from '../lib/readText';
   import { route, setParams } from '../lib/route.svelte';
@@ -16,16 +17,21 @@
   import ShareDialog, { type ShareTab } from '../playground/ShareDialog.svelte';
   import Story from '../playground/Story.svelte';
 
-  /** The area that a presentation scales to the window: the bar, three lanes and a few lines of text. */
+  /** The area that is scaled to the screen: the question, three lanes and the answer. */
   const SLIDE_WIDTH = 860;
-  const SLIDE_HEIGHT = 584;
+  const SLIDE_HEIGHT = 500;
+  const BAR_HEIGHT = 48;
+  /** The largest scale outside full screen. */
+  const ZOOM_MAX = 1.25;
+  const MANUAL_HINT = 'Press Space to add a job. Every lane receives the same add, so you can compare the strategies.';
   const OURS = /^[ rs0wcf123]$/;
 
   let share = $state(false);
-  let shareTab = $state<ShareTab>('file');
+  let shareTab = $state<ShareTab>('image');
   let codeLane = $state(0);
-  let windowWidth = $state(0);
-  let windowHeight = $state(0);
+  let width = $state(0);
+  let height = $state(0);
+  let editing = $state(false);
   let dropping = $state(false);
   let next = $state<NextAdd>({ v: '', key: '', queue: '' });
   /** The scenario that the address named last. */
@@ -33,7 +39,15 @@
 
   const run = $derived(play.run);
   const system = $derived(connectedSystem());
-  const zoom = $derived(Math.max(1, Math.min(windowWidth / SLIDE_WIDTH, windowHeight / SLIDE_HEIGHT)));
+  const scenarioId = $derived(run?.scenario.id);
+  const showsControls = $derived(editing && !presentation.on);
+  const fit = $derived(Math.min(width / SLIDE_WIDTH, (height - BAR_HEIGHT) / SLIDE_HEIGHT));
+  const zoom = $derived(showsControls ? 1 : Math.max(1, Math.min(fit, presentation.on ? fit : ZOOM_MAX)));
+
+  // A scenario opens as a lesson, unless it is played by hand.
+  $effect(() => {
+    if (scenarioId) editing = untrack(() => run?.scenario.script.length === 0 || run?.played.length !== 0);
+  });
 
   $effect(() => {
     const connected = system;
@@ -49,7 +63,7 @@
     const isStale = opened === null && play.needsReload(scenario);
     if (scenario && (isStale || scenario.id !== run.scenario.id || (opened !== null && scenario.id === wanted))) {
       next.v = '';
-      void play.act({ do: 'load', scenario });
+      void play.act({ do: 'show', scenario });
     }
     tell(scenario?.id ?? run.scenario.id);
   });
@@ -94,6 +108,7 @@
   }
 
   function pressed(key: string) {
+    editing ||= key !== 'r';
     if (key === ' ') add();
     else if (key === 'r') void play.toggle();
     else if (key === 's') void play.act({ do: 'step' });
@@ -134,12 +149,7 @@
   }
 </script>
 
-<svelte:window
-  onkeydown={keydown}
-  onpointerup={released}
-  bind:innerWidth={windowWidth}
-  bind:innerHeight={windowHeight}
-/>
+<svelte:window onkeydown={keydown} onpointerup={released} />
 <svelte:document
   onfullscreenchange={() => {
     // The browser's own ways out lead out of the presentation, too.
@@ -151,7 +161,8 @@
   controls inside; dropping a file is also a button in Share) -->
 <div
   class="playground"
-  style:zoom={presentation.on ? zoom : undefined}
+  bind:offsetWidth={width}
+  bind:offsetHeight={height}
   class:dropping
   data-testid="playground"
   onclick={clicked}
@@ -163,9 +174,10 @@
   ondrop={dropped}
 >
   <PlayBar
+    bind:editing
     onscenario={(id) => setParams({ s: id }, true)}
     onshare={() => {
-      shareTab = 'file';
+      shareTab = 'image';
       share = true;
     }}
   />
@@ -175,12 +187,31 @@
     </p>
   {/if}
   {#if run}
-    <Lanes {run} t={play.t} note={play.view?.note ?? null} oncode={showCode} />
-    <!-- In a manual run, text that appears above the buttons would move them away from the pointer. -->
-    {#if run.scenario.script.length > 0}<Story {run} />{/if}
-    <Controls bind:next onadd={add} />
-    {#if run.scenario.script.length === 0}<Story {run} />{/if}
-    <PlayLog {run} />
+    {@const { text, title, script } = run.scenario}
+    <div class="lesson" style:zoom>
+      <div class="hstack question">
+        <div class="grow">
+          {#each text.length > 0 ? text : [script.length > 0 ? title : MANUAL_HINT] as line, i (i)}
+            <p data-testid="playground.text"><Sentence text={line} /></p>
+          {/each}
+        </div>
+        <button
+          class="btn primary run"
+          type="button"
+          title="Run or pause (R)"
+          data-testid="playground.run"
+          onclick={() => play.toggle()}
+        >
+          <Icon name={play.isRunning ? 'pause' : 'live'} />
+          {play.isRunning ? 'Pause' : play.view?.clock === 'paused' ? 'Resume' : 'Run'}
+        </button>
+      </div>
+      <Lanes {run} t={play.t} note={play.view?.note ?? null} editing={showsControls} oncode={showCode} />
+      <!-- Text that appears above the buttons would move them away from the pointer. -->
+      {#if showsControls}<Controls bind:next onadd={add} />{/if}
+      <Story {run} />
+    </div>
+    {#if showsControls}<PlayLog {run} />{/if}
     <ShareDialog bind:open={share} bind:shows={shareTab} bind:lane={codeLane} {run} ontext={openText} />
   {/if}
 </div>
@@ -194,8 +225,24 @@
     min-width: 0;
     min-height: 0;
     overflow: auto;
+  }
+  .lesson {
+    flex: none;
     /* WebKit does not zoom an inherited line height. */
     line-height: 18px;
+  }
+  .question {
+    gap: var(--s4);
+    padding: var(--s2) var(--s3) var(--s2) var(--s4);
+    font-size: 14px;
+    font-weight: 500;
+    line-height: 20px;
+    overflow-wrap: anywhere;
+  }
+  .run {
+    flex: none;
+    justify-content: center;
+    width: 96px;
   }
   .dropping {
     outline: 2px dashed var(--accent);

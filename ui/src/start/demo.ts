@@ -2,7 +2,6 @@
 import type { Chip } from '../bindings/Chip';
 import type { JobState } from '../bindings/JobState';
 import type { NewAdd } from '../bindings/NewAdd';
-import type { PlaygroundAction } from '../bindings/PlaygroundAction';
 import type { Scenario } from '../bindings/Scenario';
 import { blankAdd } from '../lib/blankAdd';
 import { act, ask } from '../lib/live.svelte';
@@ -16,8 +15,8 @@ export const FIRST_KEY = `user-${FIRST_USER}`;
 const MAX_KEYS = 20;
 /** All windows share one playground session, so that the demo does not evict anyone's run. */
 const SESSION = 'start-demo';
-/** Another window can restart the shared session, so a run may need more steps than it has adds. */
-const MAX_STEPS = 10;
+/** Exempts the demo's jobs from the "No workers" alert. Must match crates/inspect/src/alerts/local_jobs.rs. */
+const TAG = 'onceover-demo';
 
 export interface DemoAdd {
   at: number;
@@ -52,20 +51,15 @@ const SCENARIO: Scenario = {
 
 /** Runs the demo in a playground engine, which stores nothing and works in read-only mode. */
 export async function simulateDemo(): Promise<DemoResult> {
-  const play = (action: PlaygroundAction) => ask({ type: 'playground', session: SESSION, act: action });
-  await play({ do: 'load', scenario: SCENARIO });
-  for (let step = 0; step < MAX_STEPS; step += 1) {
-    const lane = (await play({ do: 'step' })).run?.lanes[0];
-    if (lane?.adds.length !== SCENARIO.script.length) continue;
-    return {
-      isSimulated: true,
-      key: FIRST_KEY,
-      adds: lane.adds.map(({ t, chip, why }) => ({ at: t, chip, why })),
-      jobId: lane.jobs[0]?.id ?? null,
-      state: lane.jobs[0]?.spans.at(-1)?.state ?? null,
-    };
-  }
-  throw new Error('The simulation did not finish.');
+  const { run } = await ask({ type: 'playground', session: SESSION, act: { do: 'show', scenario: SCENARIO } });
+  const { adds = [], jobs = [] } = run?.lanes[0] ?? {};
+  return {
+    isSimulated: true,
+    key: FIRST_KEY,
+    adds: adds.map(({ t, chip, why }) => ({ at: t, chip, why })),
+    jobId: jobs[0]?.id ?? null,
+    state: jobs[0]?.spans.at(-1)?.state ?? null,
+  };
 }
 
 /** Sends both adds to the local broker. */
@@ -85,7 +79,7 @@ export async function sendDemo(): Promise<DemoResult> {
 async function addWithFreeKey(): Promise<NewAdd & { dedupId: string }> {
   for (let user = FIRST_USER; ; user += 1) {
     const options = { dataText: `{"user": ${user}}`, dedupId: `user-${user}`, ttlMs: DEMO_TTL_MS };
-    const add = { ...blankAdd(), queue: DEMO_QUEUE, name: 'welcome', ...options };
+    const add = { ...blankAdd(), queue: DEMO_QUEUE, name: 'welcome', tags: [TAG], ...options };
     const { chip, warn } = await ask({ type: 'dryRun', ...add }, LOCAL);
     const isTaken = chip === 'returned' || (chip === 'created' && warn);
     if (!isTaken || user === FIRST_USER + MAX_KEYS) return add;

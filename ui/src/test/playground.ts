@@ -15,9 +15,9 @@ export const RULE_SETS: RuleSetView[] = [
     label: 'Onceover',
     source: '',
     retainsJobIds: false,
-    strategies: options('jobId', 'plain', 'ttl', 'extend', 'replace'),
+    strategies: options('jobId', 'plain', 'extend', 'replace'),
   },
-  { id: 'conveyor', label: 'Conveyor', source: '', retainsJobIds: true, strategies: options('jobId', 'plain', 'ttl') },
+  { id: 'conveyor', label: 'Conveyor', source: '', retainsJobIds: true, strategies: options('jobId', 'plain') },
 ];
 
 export function laneSpec(more: Partial<LaneSpec> = {}): LaneSpec {
@@ -34,12 +34,13 @@ export function playLane(more: Partial<LaneView> = {}): LaneView {
     failed: 0,
     firstRun: null,
     lastRun: null,
-    ran: 'Nothing was added yet.',
+    ran: 'No adds yet',
+    counts: '0 jobs',
   };
   return {
     spec: laneSpec(),
-    title: 'plain key',
-    system: 'Onceover',
+    title: 'Key without TTL',
+    options: 'Onceover',
     jobs: [],
     adds: [],
     keys: [],

@@ -26,7 +26,7 @@
     try {
       const logged = await ask({ type: 'whatIfScenario', ...query });
       const scenario = made ? underRule(made, logged) : logged;
-      if (await play.act({ do: 'load', scenario })) go('playground', { s: scenario.id });
+      if (await play.act({ do: 'show', scenario })) go('playground', { s: scenario.id });
     } catch (reason) {
       toasts.error(reason instanceof Error ? reason.message : String(reason));
     }

@@ -1,5 +1,6 @@
 //! The file format of playground scenarios.
 
+use crate::api::view::{KeySnapshot, Named};
 use serde::{Deserialize, Serialize};
 
 /// A scenario, as Share saves it and Open reads it.
@@ -11,7 +12,7 @@ pub struct Scenario {
     pub id: String,
     /// 1 to 80 characters.
     pub title: String,
-    /// The introduction, shown before the run: at most 5 lines of 400 characters.
+    /// The question, shown above the lanes: at most 5 lines of 400 characters.
     #[serde(default)]
     pub text: Vec<String>,
     /// Explains the result of the script. It has the same limits as `text`.
@@ -34,6 +35,20 @@ pub struct Scenario {
     /// Up to 600,000, or 0 for an interactive scenario.
     #[serde(default)]
     pub length_ms: u32,
+}
+
+/// A deduplicated add, from which the playground builds a scenario.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct ComparedAdd {
+    pub rules: RuleSet,
+    pub queue: String,
+    pub key: String,
+    pub options: Vec<Named>,
+    pub key_before: Option<KeySnapshot>,
+    pub kept: String,
+    pub discarded: String,
 }
 
 /// The options that a lane applies to every add.

@@ -9,9 +9,9 @@ use serde::Deserialize;
 use std::collections::HashMap;
 
 const FILES: [&str; 12] = [
+    include_str!("scenarios/ttl-extend-replace.json"),
     include_str!("scenarios/double-click.json"),
     include_str!("scenarios/webhook-storm.json"),
-    include_str!("scenarios/ttl-extend-replace.json"),
     include_str!("scenarios/search-as-you-type.json"),
     include_str!("scenarios/latest-settings-win.json"),
     include_str!("scenarios/worker-dies.json"),

@@ -149,12 +149,13 @@ impl Lane {
         self.finish_step(now);
     }
 
-    pub fn view(&self) -> LaneView {
+    pub fn view(&self, all: &[LaneSpec]) -> LaneView {
+        let (title, options) = describe::heading(&self.spec, all);
         let counts = self.engine.counts(None);
         LaneView {
             spec: self.spec.clone(),
-            title: describe::title(&self.spec),
-            system: self.spec.rules.label().to_owned(),
+            title,
+            options,
             jobs: self.timeline.jobs(),
             adds: self.timeline.adds.clone(),
             keys: self.timeline.keys(),

@@ -7,6 +7,7 @@ mod builtin;
 mod describe;
 mod differences;
 mod explain;
+mod from_add;
 mod lane;
 mod limits;
 mod payloads;
@@ -41,7 +42,7 @@ impl Playgrounds {
         let mut sessions = self.sessions.lock().unwrap_or_else(PoisonError::into_inner);
         evict_sessions(&mut sessions, name, now);
         let is_new = !sessions.contains_key(name);
-        let session = sessions.entry(name.to_owned()).or_insert_with(|| Session::new(default_scenario(), 1, now));
+        let session = sessions.entry(name.to_owned()).or_insert_with(|| first_session(now));
         session.catch_up(now);
         let since = match act {
             PlaygroundAction::Look { since } => since.filter(|_| !is_new),
@@ -60,25 +61,22 @@ pub fn scenarios(rules: RuleSet) -> ScenariosView {
     ScenariosView { scenarios: builtin::scenarios(rules), rule_sets: RuleSet::ALL.map(RuleSet::view).into() }
 }
 
-fn default_scenario() -> Scenario {
-    builtin::scenarios(RuleSet::Onceover).swap_remove(0)
+fn first_session(now: Instant) -> Session {
+    let mut session = Session::new(builtin::scenarios(RuleSet::Onceover).swap_remove(0), 1, now);
+    session.skip_to_end();
+    session
 }
 
 fn apply(session: &mut Session, act: PlaygroundAction, now: Instant) -> Result<(), String> {
     match act {
         PlaygroundAction::Look { .. } => Ok(()),
-        PlaygroundAction::Load { scenario } => {
-            scenario.validate().map_err(|error| format!("scenario.{error}"))?;
-            load(session, *scenario, now);
-            Ok(())
-        }
+        PlaygroundAction::Load { scenario } => load(session, *scenario, now),
+        PlaygroundAction::Show { scenario } => show(session, *scenario, now),
+        PlaygroundAction::Compare { add } => show(session, from_add::scenario(&add), now),
         PlaygroundAction::Open { text } if text.len() > FILE_BYTES_MAX => {
             Err(format!("Invalid scenario: the file is larger than {} KiB.", FILE_BYTES_MAX / 1024))
         }
-        PlaygroundAction::Open { text } => {
-            load(session, scenario::parse(&text)?, now);
-            Ok(())
-        }
+        PlaygroundAction::Open { text } => show(session, scenario::parse(&text)?, now),
         PlaygroundAction::Run => {
             session.run(now);
             Ok(())
@@ -102,8 +100,16 @@ fn apply(session: &mut Session, act: PlaygroundAction, now: Instant) -> Result<(
     }
 }
 
-fn load(session: &mut Session, scenario: Scenario, now: Instant) {
+fn load(session: &mut Session, scenario: Scenario, now: Instant) -> Result<(), String> {
+    scenario.validate().map_err(|error| format!("scenario.{error}"))?;
     *session = Session::new(scenario, session.revision() + 1, now);
+    Ok(())
+}
+
+fn show(session: &mut Session, scenario: Scenario, now: Instant) -> Result<(), String> {
+    load(session, scenario, now)?;
+    session.skip_to_end();
+    Ok(())
 }
 
 /// Removes idle sessions, then the least recently polled one if there is no room for `name`.
@@ -125,6 +131,9 @@ fn bad_request(message: String) -> ApiError {
 #[cfg(test)]
 #[path = "comparison_tests.rs"]
 mod comparison_tests;
+#[cfg(test)]
+#[path = "lesson_tests.rs"]
+mod lesson_tests;
 #[cfg(test)]
 #[path = "rule_set_tests.rs"]
 mod rule_set_tests;

@@ -1,7 +1,7 @@
 //! The payloads of a run. Each has a version number, and the scenario can give it a label.
 
 use crate::payload;
-use crate::text::words::code;
+use crate::text::words::{code, visible};
 use onceover_engine::model::job_spec::Payload;
 use serde_json::json;
 use std::sync::Arc;
@@ -20,6 +20,11 @@ impl Payloads {
     /// Names a version in a sentence: its label as code, or `v7` if it has none.
     pub fn name(&self, v: u32) -> String {
         self.label(v).map_or_else(|| format!("v{v}"), code)
+    }
+
+    /// Names a version in a heading, which has no markup.
+    pub fn plain_name(&self, v: u32) -> String {
+        self.label(v).map_or_else(|| format!("v{v}"), visible)
     }
 
     /// Returns the job data of a version.

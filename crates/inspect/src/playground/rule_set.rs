@@ -5,18 +5,32 @@ use crate::api::view::{RuleSetView, StrategyOption};
 use onceover_backend::System;
 use onceover_engine::model::rule_set::{self as engine, Rules};
 
-/// All strategies with their labels, in display order.
-const STRATEGIES: [(LaneStrategy, &str); 9] = [
-    (LaneStrategy::None, "no deduplication"),
-    (LaneStrategy::JobId, "job ID"),
-    (LaneStrategy::Plain, "key (default)"),
-    (LaneStrategy::Ttl, "key with TTL"),
-    (LaneStrategy::Extend, "extend"),
-    (LaneStrategy::Replace, "replace"),
-    (LaneStrategy::ExtendReplace, "extend + replace"),
-    (LaneStrategy::Hash, "payload hash"),
-    (LaneStrategy::KeepLast, "keepLastIfActive"),
+/// The strategies to choose from, in display order. `Ttl` is only a file's name for `Plain` with a TTL.
+const STRATEGIES: [LaneStrategy; 8] = [
+    LaneStrategy::None,
+    LaneStrategy::JobId,
+    LaneStrategy::Plain,
+    LaneStrategy::Extend,
+    LaneStrategy::Replace,
+    LaneStrategy::ExtendReplace,
+    LaneStrategy::Hash,
+    LaneStrategy::KeepLast,
 ];
+
+impl LaneStrategy {
+    pub(super) fn label(self) -> &'static str {
+        match self {
+            LaneStrategy::None => "No deduplication",
+            LaneStrategy::JobId => "Job ID",
+            LaneStrategy::Plain | LaneStrategy::Ttl => "Default",
+            LaneStrategy::Extend => "Extend",
+            LaneStrategy::Replace => "Replace",
+            LaneStrategy::ExtendReplace => "Extend + replace",
+            LaneStrategy::Hash => "Payload hash",
+            LaneStrategy::KeepLast => "keepLastIfActive",
+        }
+    }
+}
 
 impl RuleSet {
     pub(super) const ALL: [RuleSet; 4] = [RuleSet::Onceover, RuleSet::BullMq, RuleSet::Bunqueue, RuleSet::Conveyor];
@@ -70,13 +84,13 @@ impl RuleSet {
                 "Derived from the guide and source of Conveyor 1.5 with a SQL store, and not tested against Conveyor."
             }
         };
-        let strategies = STRATEGIES.into_iter().filter(|(strategy, _)| self.missing_option(*strategy).is_none());
+        let strategies = STRATEGIES.into_iter().filter(|strategy| self.missing_option(*strategy).is_none());
         RuleSetView {
             id: self,
             label: self.label().to_owned(),
             source: source.to_owned(),
             strategies: strategies
-                .map(|(strategy, label)| StrategyOption { strategy, label: label.to_owned() })
+                .map(|strategy| StrategyOption { strategy, label: strategy.label().to_owned() })
                 .collect(),
             retains_job_ids: self.table().retains_job_ids,
         }

@@ -61,19 +61,19 @@ fn missing_option_is_rejected_by_name() {
         assert_eq!(error, format!("lanes[1].strategy: {expected}. Choose another strategy or rule set"));
         assert!(rules.view().strategies.iter().all(|option| option.strategy != strategy));
     }
-    assert_eq!(RuleSet::ALL.map(|rules| rules.view().strategies.len()), [9, 8, 7, 5]);
+    assert_eq!(RuleSet::ALL.map(|rules| rules.view().strategies.len()), [8, 7, 6, 4]);
 }
 
 /// The explanations in `scenarios` describe these results, so change both together.
 #[test]
 fn builtin_scenarios_run_as_explained_for_every_system() {
     let expected = [
+        ("ttl-extend-replace", ["14 1 5", "14 1 35", "14 1 5", "1 14"]),
         ("double-click", ["11 1", "11 1", "11 1", "11 1"]),
         (
             "webhook-storm",
             ["11111111 111111 1", "11111111 111111 1", "11111111 111111 111111", "11111111 111111 111111"],
         ),
-        ("ttl-extend-replace", ["14 1 5", "14 1 35", "14 1 5", "1 14"]),
         ("search-as-you-type", ["123456 1 6", "123456 1 6", "123456 1 6", "123456 1 123456"]),
         ("latest-settings-win", ["1 14 14", "1 1 14", "1 14", "1234 1"]),
         ("worker-dies", ["11 131 1231", "11 131 11", "11 131 1231", "11 131"]),
@@ -92,7 +92,7 @@ fn builtin_scenarios_run_as_explained_for_every_system() {
             let run = play(scenario);
             let actual = run.lanes.iter().map(runs).collect::<Vec<_>>().join(" ");
             assert_eq!((&*run.scenario.id, &*actual), (id, results[column]), "{rules:?}");
-            assert_eq!(run.explanation.len(), 2);
+            assert!(run.explanation.len() >= 2);
             assert!(run.lanes.iter().flat_map(|lane| &lane.jobs).all(|job| job.end.is_some()), "{id} ends too early");
         }
     }

@@ -1,5 +1,4 @@
 //! Tests the results of the built-in scenarios and the parsing of scenario files.
-use super::payloads::Payloads;
 use super::scenario::parse;
 use super::session::Session;
 use crate::api::scenario::{RuleSet, Scenario};
@@ -48,9 +47,9 @@ fn run_summaries(run: &PlayRun) -> Vec<&str> {
 #[test]
 fn double_click_runs_once_with_a_job_id() {
     let run = run_to_end("double-click");
-    let expected = [("no deduplication", [2, 2, 0, 0, 0], Some(1)), ("job ID", [1, 1, 1, 0, 0], Some(1))];
+    let expected = [("No deduplication", [2, 2, 0, 0, 0], Some(1)), ("Job ID", [1, 1, 1, 0, 0], Some(1))];
     assert_eq!(outcome(&run), expected);
-    assert_eq!(run_summaries(&run), ["`$49` ran twice.", "`$49` ran once."]);
+    assert_eq!(run_summaries(&run), ["Ran twice", "Ran once"]);
     assert_eq!(run.lanes[1].adds[1].decision, DecisionCode::ExistingJobId);
 }
 
@@ -58,9 +57,9 @@ fn double_click_runs_once_with_a_job_id() {
 fn webhook_storm_runs_once_only_with_a_ttl() {
     let run = run_to_end("webhook-storm");
     let expected = [
-        ("no deduplication", [8, 8, 0, 0, 0], Some(1)),
-        ("key, no TTL", [6, 6, 2, 0, 0], Some(1)),
-        ("key, TTL 8s", [1, 1, 7, 0, 0], Some(1)),
+        ("No deduplication", [8, 8, 0, 0, 0], Some(1)),
+        ("Key without TTL", [6, 6, 2, 0, 0], Some(1)),
+        ("TTL", [1, 1, 7, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), expected);
     let key = &run.lanes[2].keys[0];
@@ -71,13 +70,13 @@ fn webhook_storm_runs_once_only_with_a_ttl() {
 fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace() {
     let run = run_to_end("search-as-you-type");
     let expected = [
-        ("no deduplication, delay 1s", [6, 6, 0, 0, 0], Some(6)),
-        ("extend, TTL 1.5s, delay 1s", [1, 1, 5, 0, 0], Some(1)),
-        ("replace, TTL 1.5s, delay 1s", [6, 1, 0, 5, 0], Some(6)),
+        ("No deduplication", [6, 6, 0, 0, 0], Some(6)),
+        ("TTL + extend", [1, 1, 5, 0, 0], Some(1)),
+        ("TTL + replace", [6, 1, 0, 5, 0], Some(6)),
     ];
     assert_eq!(outcome(&run), expected);
-    assert_eq!(run_summaries(&run)[1], "Only the first payload (`c`) ran.");
-    assert_eq!(run_summaries(&run)[2], "Only the newest payload (`coffee`) ran.");
+    assert_eq!(run_summaries(&run)[1], "Ran once: c");
+    assert_eq!(run_summaries(&run)[2], "Ran once: coffee");
     let removed = run.lanes[2].jobs.iter().filter(|job| job.end.as_ref().unwrap().how == LaneEnding::Removed);
     assert_eq!(removed.count(), 5);
     assert!(run.lanes[1].adds[1].why.ends_with("The remaining TTL was reset from 1.4s to 1.5s."));
@@ -88,16 +87,12 @@ fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace(
 fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
     let run = run_to_end("latest-settings-win");
     let expected = [
-        ("key, no TTL", [1, 1, 3, 0, 0], Some(1)),
-        ("replace", [4, 2, 0, 2, 0], Some(4)),
+        ("Key without TTL", [1, 1, 3, 0, 0], Some(1)),
+        ("Replace", [4, 2, 0, 2, 0], Some(4)),
         ("keepLastIfActive", [2, 2, 3, 0, 0], Some(4)),
     ];
     assert_eq!(outcome(&run), expected);
-    let summaries = [
-        "Only the first payload (`light`) ran.",
-        "The last job ran with the newest payload (`auto`). Payloads `dark` and `sepia` were not processed.",
-        "The last job ran with the newest payload (`auto`). Payloads `dark` and `sepia` were not processed.",
-    ];
+    let summaries = ["Ran once: light", "Ran twice: light, auto", "Ran twice: light, auto"];
     assert_eq!(run_summaries(&run), summaries);
     let deferred = run.lanes[2].adds.last().unwrap();
     assert!(deferred.follows && deferred.why.starts_with("The deferred add became a job."), "{deferred:?}");
@@ -107,9 +102,9 @@ fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
 fn crashed_worker_keeps_its_lock_and_a_short_ttl_admits_a_twin() {
     let run = run_to_end("worker-dies");
     let expected = [
-        ("key, no TTL", [1, 2, 2, 0, 0], Some(1)),
-        ("key, TTL 3s", [2, 3, 1, 0, 0], Some(1)),
-        ("replace", [3, 4, 0, 0, 0], Some(1)),
+        ("Key without TTL", [1, 2, 2, 0, 0], Some(1)),
+        ("TTL", [2, 3, 1, 0, 0], Some(1)),
+        ("Replace", [3, 4, 0, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), expected);
     // The lock expires at 4.3s, and the sweep runs every 5s.
@@ -123,7 +118,7 @@ fn crashed_worker_keeps_its_lock_and_a_short_ttl_admits_a_twin() {
 #[test]
 fn the_same_id_in_two_queues_is_one_job_but_two_keys() {
     let run = run_to_end("two-queues");
-    let expected = [("job ID", [1, 1, 1, 0, 0], Some(1)), ("key, no TTL", [2, 2, 0, 0, 0], Some(2))];
+    let expected = [("Job ID", [1, 1, 1, 0, 0], Some(1)), ("Key without TTL", [2, 2, 0, 0, 0], Some(2))];
     assert_eq!(outcome(&run), expected);
     assert_eq!(run.lanes[0].adds[1].decision, DecisionCode::ExistingElsewhere);
     let queues: Vec<_> = run.lanes[1].keys.iter().map(|key| &*key.queue).collect();
@@ -134,12 +129,12 @@ fn the_same_id_in_two_queues_is_one_job_but_two_keys() {
 fn retry_after_a_lost_reply_runs_once_with_a_ttl() {
     let run = run_to_end("lost-reply");
     let expected = [
-        ("no deduplication", [3, 3, 0, 0, 0], Some(1)),
-        ("job ID", [2, 2, 1, 0, 0], Some(1)),
-        ("key, TTL 10s", [1, 1, 2, 0, 0], Some(1)),
+        ("No deduplication", [3, 3, 0, 0, 0], Some(1)),
+        ("Job ID", [2, 2, 1, 0, 0], Some(1)),
+        ("TTL", [1, 1, 2, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), expected);
-    assert_eq!(run_summaries(&run), ["`order` ran 3 times.", "`order` ran twice.", "`order` ran once."]);
+    assert_eq!(run_summaries(&run), ["Ran 3 times", "Ran twice", "Ran once"]);
     assert!(run.lines.iter().any(|line| line.lane.is_none() && line.text.contains("the response is lost")));
 }
 
@@ -161,7 +156,7 @@ fn builtin_scenarios_have_unique_ids_an_introduction_and_an_explanation() {
     ids.dedup();
     assert_eq!(ids.len(), 12);
     let (custom, scripted) = all.split_last().unwrap();
-    assert!(scripted.iter().all(|scenario| (scenario.text.len(), scenario.explanation.len()) == (1, 2)));
+    assert!(scripted.iter().all(|scenario| scenario.text.len() == 1 && scenario.explanation.len() >= 2));
     assert!(custom.id == "custom" && !custom.is_scripted());
 }
 
@@ -235,27 +230,6 @@ fn parse_accepts_bom_code_fences_and_any_line_ending() {
 }
 
 #[test]
-fn run_summary_names_the_payloads_that_ran() {
-    let cases: [(&[u32], &[u32], &str); 8] = [
-        (&[], &[], "No adds yet."),
-        (&[1, 2], &[], "No job has run yet."),
-        (&[1, 1], &[1], "v1 ran once."),
-        (&[1], &[1, 1], "v1 ran twice."),
-        (&[1, 2, 3], &[1, 2, 3], "The last job ran with the newest payload (v3)."),
-        (&[1, 2, 3, 4], &[1, 3], "The last job ran with an older payload (v3). Payloads v2 and v4 were not processed."),
-        (&[1, 2, 3, 4], &[1], "Only the first payload (v1) ran."),
-        (
-            &[1, 2, 3, 4, 5, 6, 8],
-            &[3, 8],
-            "The last job ran with the newest payload (v8). Payloads v1, v2 and v4 to v6 were not processed.",
-        ),
-    ];
-    for (added, runs, expected) in cases {
-        assert_eq!(super::describe::run_summary(added, runs, &Payloads::new(&[])), expected);
-    }
-}
-
-#[test]
 fn file_without_rule_sets_or_labels_plays_with_onceover_rules() {
     let text = r#"{"id": "my-custom", "title": "Saved run", "text": [], "queue": "q", "key": "k",
         "lanes": [{"strategy": "replace", "ttlMs": null, "delayMs": 0}, {"strategy": "jobId", "ttlMs": null, "delayMs": 0}],
@@ -263,9 +237,6 @@ fn file_without_rule_sets_or_labels_plays_with_onceover_rules() {
         "script": [{"atMs": 0, "act": {"do": "add", "v": 1}}, {"atMs": 100, "act": {"do": "add", "v": 2}},
             {"atMs": 200, "act": {"do": "add", "v": 3}}, {"atMs": 900, "act": {"do": "add", "v": 4}}], "lengthMs": 3000}"#;
     let run = play(parse(text).unwrap());
-    assert_eq!(outcome(&run), [("replace", [4, 3, 0, 1, 0], Some(4)), ("job ID", [2, 2, 2, 0, 0], Some(4))]);
-    assert_eq!(
-        run_summaries(&run)[0],
-        "The last job ran with the newest payload (v4). The v2 payload was not processed."
-    );
+    assert_eq!(outcome(&run), [("Replace", [4, 3, 0, 1, 0], Some(4)), ("Job ID", [2, 2, 2, 0, 0], Some(4))]);
+    assert_eq!(run_summaries(&run)[0], "Ran 3 times: v1, v3, v4");
 }

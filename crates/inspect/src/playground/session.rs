@@ -138,6 +138,13 @@ impl Session {
         }
     }
 
+    /// Advances to the end of the script, if there is one.
+    pub fn skip_to_end(&mut self) {
+        if let Some(end) = self.end() {
+            self.advance(end);
+        }
+    }
+
     /// Returns to time zero, keeping the scenario and the speed.
     pub fn reset(&mut self, at: Instant) {
         let speed = self.speed;
@@ -204,7 +211,7 @@ impl Session {
                 scenario: self.scenario.clone(),
                 played: if self.has_manual_actions { self.played.clone() } else { Vec::new() },
                 newest_v: self.newest_v,
-                lanes: self.lanes.iter().map(Lane::view).collect(),
+                lanes: self.lanes.iter().map(|lane| lane.view(&self.scenario.lanes)).collect(),
                 lines: self.lines.iter().cloned().collect(),
                 lines_dropped: self.total_lines - self.lines.len() as u64,
                 explanation: if is_explained { self.scenario.explanation.clone() } else { Vec::new() },

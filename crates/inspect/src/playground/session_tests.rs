@@ -171,7 +171,7 @@ fn poll_rate_does_not_affect_the_run() {
 
 #[test]
 fn the_clock_starts_stops_steps_and_runs_faster() {
-    let mut client = Client::new(builtin().remove(0));
+    let mut client = Client::new(builtin().remove(1));
     assert_eq!(client.wait(1_000).t_ms, 0, "the run has not started");
     client.act(PlaygroundAction::Run);
     assert_eq!(client.wait(500).t_ms, 500);
@@ -193,7 +193,7 @@ fn the_clock_starts_stops_steps_and_runs_faster() {
 
 #[test]
 fn clock_stops_without_polls() {
-    let mut client = Client::new(builtin().remove(1));
+    let mut client = Client::new(builtin().remove(2));
     client.act(PlaygroundAction::Run);
     client.at += Duration::from_secs(60);
     assert_eq!(client.act(PlaygroundAction::Look { since: None }).t_ms, 2_000);
@@ -215,7 +215,7 @@ fn step_reports_when_no_events_are_pending() {
 
 #[test]
 fn run_continues_manually_after_the_script() {
-    let mut client = Client::new(builtin().remove(0));
+    let mut client = Client::new(builtin().remove(1));
     client.act(PlaygroundAction::Run);
     assert_eq!(client.wait(4_000).clock, PlayClock::Done);
     let view = client.add();
@@ -280,21 +280,21 @@ fn sessions_are_isolated_and_the_oldest_is_evicted() {
     let (playgrounds, at) = (Playgrounds::default(), Instant::now());
     let poll = || PlaygroundAction::Look { since: None };
     let add = || PlaygroundAction::Add { v: None, key: None, queue: None };
-    let newest = |name: &str, act, at| run(&playgrounds.act(name, act, at).unwrap()).newest_v;
+    let has_add = |name: &str, act, at| !run(&playgrounds.act(name, act, at).unwrap()).played.is_empty();
     for number in 0..SESSIONS_MAX {
-        newest(&number.to_string(), add(), at + u32::try_from(number).unwrap() * MS);
+        has_add(&number.to_string(), add(), at + u32::try_from(number).unwrap() * MS);
     }
-    assert_eq!(newest("0", poll(), at + 20 * MS), 1);
-    assert_eq!(newest("new", poll(), at + 21 * MS), 0);
-    assert_eq!(newest("0", poll(), at + 22 * MS), 1);
-    assert_eq!(newest("1", poll(), at + 23 * MS), 0, "the least recently polled session was evicted");
-    assert_eq!(newest("0", poll(), at + SESSION_IDLE_MAX + 30 * MS), 0, "idle sessions expire");
+    assert!(has_add("0", poll(), at + 20 * MS));
+    assert!(!has_add("new", poll(), at + 21 * MS));
+    assert!(has_add("0", poll(), at + 22 * MS));
+    assert!(!has_add("1", poll(), at + 23 * MS), "the least recently polled session was evicted");
+    assert!(!has_add("0", poll(), at + SESSION_IDLE_MAX + 30 * MS), "idle sessions expire");
 }
 
 #[test]
 fn bad_requests_name_the_field() {
-    let mut client = Client::new(builtin().remove(0));
-    let mut invalid = builtin().remove(0);
+    let mut client = Client::new(builtin().remove(1));
+    let mut invalid = builtin().remove(1);
     invalid.lanes.clear();
     assert_eq!(
         client.expect_error(PlaygroundAction::Load { scenario: Box::new(invalid) }),
@@ -327,7 +327,7 @@ fn bad_requests_name_the_field() {
 
 #[test]
 fn explanation_appears_only_after_an_unchanged_script_has_finished() {
-    let scenario = builtin().remove(0);
+    let scenario = builtin().remove(1);
     let mut client = Client::new(scenario.clone());
     client.act(PlaygroundAction::Run);
     let last_event = client.wait(3_400);

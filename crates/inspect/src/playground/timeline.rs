@@ -149,16 +149,25 @@ impl Timeline {
             |how| count(self.jobs.iter().filter(|job| job.view.end.as_ref().is_some_and(|end| end.how == how)));
         let added: Vec<u32> = self.adds.iter().map(|add| add.v).collect();
         let runs: Vec<u32> = self.runs.iter().map(|run| run.v).collect();
+        let (jobs, removed, failed) =
+            (count(self.jobs.iter()), finished(LaneEnding::Removed), finished(LaneEnding::Failed));
+        let others = [
+            (self.deduplicated, "deduplicated"),
+            (removed, "removed"),
+            (self.rejected, "rejected"),
+            (failed, "failed"),
+        ];
         LaneTotals {
-            jobs: count(self.jobs.iter()),
+            jobs,
             runs: count(self.runs.iter()),
             absorbed: self.deduplicated,
-            removed: finished(LaneEnding::Removed),
+            removed,
             rejected: self.rejected,
-            failed: finished(LaneEnding::Failed),
+            failed,
             first_run: runs.first().copied(),
             last_run: runs.last().copied(),
-            ran: describe::run_summary(&added, &runs, &self.payloads),
+            ran: describe::headline(&added, &runs, &self.payloads),
+            counts: describe::counts(jobs, others),
         }
     }
 

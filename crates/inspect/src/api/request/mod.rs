@@ -34,7 +34,7 @@ pub use rules::{RuleOptions, SetRule, WhatIfQuery};
 pub use schedules::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
 pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 
-pub use crate::api::scenario::{Scenario, WorkerAction, WorkerSpec};
+pub use crate::api::scenario::{ComparedAdd, Scenario, WorkerAction, WorkerSpec};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -74,7 +74,15 @@ pub enum PlaygroundAction {
     Load {
         scenario: Box<Scenario>,
     },
-    /// Loads a scenario from the contents of a file.
+    /// Loads a scenario and advances to the end of its script.
+    Show {
+        scenario: Box<Scenario>,
+    },
+    /// Shows a deduplicated add with its own strategy and with others.
+    Compare {
+        add: Box<ComparedAdd>,
+    },
+    /// Shows a scenario from the contents of a file.
     Open {
         /// JSON, at most 256 KiB.
         text: String,

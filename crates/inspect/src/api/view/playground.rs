@@ -103,10 +103,10 @@ pub struct LaneDifference {
 #[serde(rename_all = "camelCase")]
 pub struct LaneView {
     pub spec: LaneSpec,
-    /// Describes `spec`, such as `extend, TTL 3s`.
+    /// What tells this lane from the others, such as `TTL + extend`.
     pub title: String,
-    /// The label of the lane's rule set.
-    pub system: String,
+    /// The rest of `spec`, such as `Onceover, TTL 3s`.
+    pub options: String,
     /// Oldest first, like `adds` and `keys`.
     pub jobs: Vec<LaneJob>,
     pub adds: Vec<LaneAdd>,
@@ -217,8 +217,10 @@ pub struct LaneTotals {
     /// The payload version that ran first.
     pub first_run: Option<u32>,
     pub last_run: Option<u32>,
-    /// Describes which payloads ran.
+    /// The result, such as `Ran twice: v1, v4`.
     pub ran: String,
+    /// The totals as text, such as `2 jobs, 3 deduplicated`.
+    pub counts: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

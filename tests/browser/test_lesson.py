@@ -1,0 +1,122 @@
+"""The Playground as a lesson: what a newcomer sees first, full screen, the image, and a user's own add."""
+from xml.etree import ElementTree
+
+import pytest
+from playwright.sync_api import expect
+
+from browser.playground import Play
+from kit.assertions import same, until
+from kit.connections import connect
+from kit.scenes import SIZES
+
+TITLES = ["TTL", "TTL + extend", "TTL + replace"]
+RESULTS = ["Ran twice: v1, v4", "Ran once: v1", "Ran once: v5"]
+CONTROLS = 'button, a, input, [tabindex="0"]'
+
+
+@pytest.fixture
+def play(page):
+    page.show("playground")
+    opened = Play(page)
+    opened.loaded("ttl-extend-replace")
+    return opened
+
+
+def controls(play):
+    return play.page.get_by_test_id("playground").locator(CONTROLS).filter(visible=True)
+
+
+def expect_lesson_in_view(play):
+    parts = [play.at("text"), *play.at("lane").all(), play.at("legend"), *play.at("explanation").all()]
+    for part in (play.at("run"), *parts):
+        expect(part).to_be_in_viewport(ratio=0.99)
+    tops = play.page.get_by_test_id("playground").evaluate(
+        "(root, ids) => ids.map((id) => root.querySelector(`[data-testid='playground.${id}']`).getBoundingClientRect().top)",
+        ["text", "lane", "legend", "explanation"],
+    )
+    same(tops, sorted(tops))
+
+
+def test_opens_with_the_answer(play):
+    """without a click, the question, the lanes and the answer are in view, with few controls and only the symbols in use"""
+    expect(play.at("name")).to_have_text(TITLES)
+    expect(play.at("ran")).to_have_text(RESULTS)
+    expect(play.at("explanation")).to_contain_text(["A TTL", "With extend", "With replace"])
+    expect(controls(play)).to_have_count(9)
+    for width, height in SIZES:
+        play.page.set_viewport_size({"width": width, "height": height})
+        expect_lesson_in_view(play)
+    play.show("double-click")
+    expect(play.at("name")).to_have_text(["No deduplication", "Job ID"])
+    expect(play.at("ran")).to_have_text(["Ran twice", "Ran once"])
+    expect(play.at("legend").locator("> *")).to_have_text(["created", "deduplicated", "waiting", "active", "key held"])
+
+
+def test_controls_on_request(play):
+    """Edit and Space reveal the controls, and a changed lane shows its result at once"""
+    play.at("edit").click()
+    play.lane(0, "ttl").click()
+    play.at("ttl.options").locator('[data-option="0"]').click()
+    expect(play.lane(0, "ran")).to_have_text("Ran once: v1")
+    play.at("edit").click()
+    expect(play.lane(0, "name")).to_have_text("Key without TTL")
+    expect(play.at("add")).to_have_count(0)
+    play.press("Space")
+    expect(play.at("v")).to_have_attribute("placeholder", "7")
+
+
+def test_full_screen(play):
+    """full screen has the whole lesson at twice the size, and no editing controls"""
+    play.page.set_viewport_size({"width": 1920, "height": 1080})
+    play.at("edit").click()
+    play.at("present").click()
+    expect(play.at("name")).to_have_text(TITLES)
+    until("the lesson is enlarged", lambda: play.lane(0, "ran").bounding_box()["height"] >= 44)
+    expect_lesson_in_view(play)
+    expect(controls(play)).to_have_count(7)
+
+
+def test_shares_the_image(play):
+    """Share opens on the image, which has the same titles and results"""
+    play.at("share").click()
+    expect(play.at("share.image")).to_be_visible()
+    with play.page.expect_download() as download:
+        play.at("share.svg").click()
+    texts = {node.text for node in ElementTree.parse(download.value.path()).iter()}
+    same({*TITLES, *RESULTS} - texts, set())
+
+
+def compare_newest_add(at, page):
+    at("nav.adds").click()
+    at("adds.row").filter(has_text="final").click()
+    page.get_by_role("button", name="Compare in Playground").click()
+    expect(at("playground.title")).to_have_text("Your add")
+    expect(at("playground.text")).to_contain_text("A job with draft holds the key doc-7. Which payload runs if your add with final")
+
+
+def test_compares_a_local_add(page):
+    """Compare in Playground plays the add's key, payloads and TTL"""
+    for version in ("draft", "final"):
+        page.add("docs", "doc-7", {"doc": 7, "version": version}, dedup={"ttl": 1_800_000})
+    compare_newest_add(page.at, page.page)
+    expect(page.at("playground.options").first).to_have_text("Onceover, TTL 30m")
+    expect(page.at("playground.name")).to_have_text(["TTL", "TTL + replace", "TTL + extend"])
+    expect(page.at("playground.ran")).to_have_text(["Ran once: draft", "Ran once: final", "Ran once: draft"])
+
+
+def test_compares_a_bullmq_add(redis, bullmq, stage):
+    """a captured BullMQ duplicate is played with BullMQ's rules and the options of the existing job"""
+    def send(version):
+        options = {"deduplication": {"id": "doc-7", "ttl": 1_800_000}}
+        bullmq.ask("send", "bullmq6", "shop", "docs", data={"version": version}, options=options)
+
+    send("draft")
+    connect(stage, redis.url, name="Shop", environment="staging")
+    for testid in ("nav.adds", "adds.closely.ask", "adds.closely.dialog.confirm"):
+        stage.click(testid)
+    until("the capture has started", lambda: "cmd=monitor" in redis("CLIENT", "LIST"))
+    send("final")
+    compare_newest_add(stage.at, stage.page)
+    expect(stage.at("playground.options").first).to_have_text("BullMQ, TTL 30m")
+    expect(stage.at("playground.name")).to_have_text(["TTL", "TTL + replace", "TTL + replace, delay 2s"])
+    expect(stage.at("playground.ran")).to_have_text(["Ran once: draft", "Ran once: draft", "Ran once: final"])
