@@ -94,11 +94,13 @@ class Broker:
 
     def stop(self, how=signal.SIGTERM, timeout=PATIENCE_S):
         """Ends the process and returns its exit code. `output` is then complete."""
-        if self.process.poll() is None:
+        # Another thread may start the broker again as soon as this process has ended.
+        process, readers = self.process, self.readers
+        if process.poll() is None:
             self.was_stopped = True
-            self.process.send_signal(how)
-        code = self.process.wait(timeout)
-        for reader in self.readers:
+            process.send_signal(how)
+        code = process.wait(timeout)
+        for reader in readers:
             reader.join(timeout)
         return code
 
