@@ -234,9 +234,9 @@ impl Server {
         state.unload();
     }
 
-    /// Discards the data of an ephemeral broker, and returns it. Clients stay connected and keep waiting. Those of Onceover are
-    /// closed, so that they read everything again.
-    pub fn reset(&mut self) -> Keyspace {
+    /// Discards the data of an ephemeral broker, and returns it for another thread to free. Clients stay connected and keep
+    /// waiting. Those of Onceover are closed, so that they read everything again.
+    pub fn reset(&mut self) -> impl Send + use<> {
         self.mode = Mode::Serving;
         let data = {
             let state = &mut *self.executor.state();

@@ -106,12 +106,12 @@ impl State {
         }
     }
 
-    /// Forgets the data and its adds. Returns the data, because freeing it takes time.
-    pub(crate) fn unload(&mut self) -> Keyspace {
-        (self.adds, self.run_id) = (AddLog::default(), new_run_id());
+    /// Forgets the data and its adds. Returns both, because freeing them takes time.
+    pub(crate) fn unload(&mut self) -> (Keyspace, AddLog) {
+        self.run_id = new_run_id();
         self.testing.iter_mut().for_each(|testing| *testing = Testing::default());
         self.update_usage(|usage| usage.databases.clear());
-        self.keyspace.clear()
+        (self.keyspace.clear(), std::mem::take(&mut self.adds))
     }
 
     pub(crate) fn update_usage(&mut self, change: impl FnOnce(&mut Usage)) {
