@@ -1,7 +1,7 @@
 //! A broker-wide feed of events, for the event streams of the HTTP interface.
 //!
 //! Events are published after the commit. They omit payloads and results, so the buffer stays small. It is also bounded: a subscriber that
-//! falls behind misses events, and is told how many. No items are created while there are no subscribers.
+//! falls behind misses events, and receives their count. No items are created while there are no subscribers.
 
 use crate::common::clock::wall_now;
 use crate::common::limits::NEWS_MAX;
