@@ -92,7 +92,8 @@ def test_watches_closely(window, redis, bullmq):
     """only where it is no production: who adds, and the data of absorbed adds, until somebody ends it"""
     window.connect(redis)
     window.click("nav.adds")
-    expect(window.at("adds.closely.ask")).to_have_attribute("aria-disabled", "true")
+    window.see("adds.row")
+    expect(window.at("adds.closely.ask")).to_have_count(0)
     for testid in ("header.places", "places.manage", "connect.environment.staging", "connect.save", "adds.closely.ask"):
         window.click(testid)
     window.click("adds.closely.dialog.confirm")

@@ -101,13 +101,13 @@ def test_as_text(page):
 
 
 def test_replayed(page):
-    """E opens a logged add; its edit points to it, and a run of a thousand over sixteen connections makes one job"""
+    """Shift+R opens a logged add; its edit points to it, and a run of a thousand over sixteen connections makes one job"""
     page.wire.call("PUSH", queue="runs", name="task", data={"n": 1}, uniqueKey="once", delay=60_000)
     page.wire.call("RemoveDeduplicationKey", queue="runs", deduplicationId="once")
     page.wire.call("Drain", queue="runs")
     seq = newest(page, "queue:runs")["seq"]
     page.at("adds.row", seq=seq).click()
-    open_with(page, "e")
+    open_with(page, "Shift+R")
     expect(page.page.get_by_role("heading", name="Edit and replay")).to_be_visible()
     page.at("composer.times").fill("1000")
     page.at("composer.connections").fill("16")

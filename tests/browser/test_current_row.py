@@ -62,7 +62,7 @@ def test_a_shortcut_acts_on_the_drawers_key_when_the_filter_hides_it(keys):
     keys.at("keys.row", key="user:1").click()
     keys.at("keys.filter").fill("user:2")
     expect(keys.at("keys.row")).to_have_count(1)
-    keys.at("keys.preview").click()
+    keys.at("keys.answer").locator("h2").click()
     press(keys, "x")
     expect(keys.at("keys.release.dialog")).to_contain_text("Release key user:1?")
 

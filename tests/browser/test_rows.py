@@ -245,17 +245,19 @@ def test_ordinary_rows(page):
 def test_narrow_lists(page):
     """beside a drawer in a small window, the list stays visible and the quick filters that do not fit are in a menu"""
     wide(page, 960, 600)
-    page.show("keys")
-    open_drawer(page, "keys")
-    table, drawer = (page.at(f"keys.{part}").bounding_box() for part in ("table", "drawer"))
+    page.show("jobs")
+    open_drawer(page, "jobs")
+    for _ in range(4):
+        page.page.get_by_role("separator", name="Drawer width").press("ArrowLeft")
+    table, drawer = (page.at(f"jobs.{part}").bounding_box() for part in ("table", "drawer"))
     assert table["x"] + table["width"] <= drawer["x"] + 1, (table, drawer)
-    page.at("keys.chips").click()
-    page.at("keys.chips.hot").click()
-    expect(page.at("keys.chip.hot")).to_have_attribute("aria-pressed", "true")
+    page.at("jobs.chips").click()
+    page.at("jobs.chips.failed").click()
+    expect(page.at("jobs.chip.failed")).to_have_attribute("aria-pressed", "true")
     wide(page, 1280, 800)
-    page.show("keys")
-    expect(page.at("keys.chip.hot")).to_have_attribute("aria-pressed", "false")
-    expect(page.at("keys.chips")).to_have_count(0)
+    page.show("jobs")
+    expect(page.at("jobs.chip.failed")).to_have_attribute("aria-pressed", "false")
+    expect(page.at("jobs.chips")).to_have_count(0)
 
 
 def test_compact_rows(page):

@@ -66,7 +66,7 @@ def created_twin(case):
     first = case.add(deduplication=HOUR)
     case.queue.connection.call({"cmd": "RemoveDeduplicationKey", "queue": case.name, "deduplicationId": "k"})
     case.add(deduplication=HOUR)
-    return ["Created: The key k was released by a client, but job", first.id[-6:], "has not finished. Both jobs can run"]
+    return ["Created: The key k was released by a client, but job", first.id[-6:], "had not finished. Both jobs could run"]
 
 
 def created_again(case):
@@ -79,38 +79,38 @@ def created_again(case):
 def existing_key(case):
     first = case.add(deduplication=HOUR)
     case.add(deduplication=HOUR)
-    return ["Deduplicated: No job was created. Job", first.id[-6:], "(waiting) holds the key k, which expires in", "expires in 59m|expires in 1h"]
+    return ["Deduplicated: No job was created. Job", first.id[-6:], "(waiting) held the key k, with", "with 59m|with 1h"]
 
 
 def existing_key_until_it_ends(case):
     case.add(deduplication={"id": "k"})
     case.start()
     case.add(deduplication={"id": "k"})
-    return ["(active) holds the key k until it finishes"]
+    return ["(active) held the key k, with no TTL"]
 
 
 def existing_job_id(case):
     case.add(job_id="order-123")
     case.add(job_id="order-123")
-    return ["Deduplicated: No job was created. A waiting job already has the ID order-123."]
+    return ["Deduplicated: No job was created. A waiting job already had the ID order-123."]
 
 
 def existing_elsewhere(case):
     case.raw(queue="notifications", jobId="order-124")
     case.add(job_id="order-124")
-    return ["Deduplicated: No job was created. Job order-124 already exists in queue notifications", "shared by all queues", "nothing was added to existing-elsewhere"]
+    return ["Deduplicated: No job was created. Job order-124 already existed in queue notifications", "shared by all queues", "nothing was added to existing-elsewhere"]
 
 
 def existing_hash(case):
     case.raw(dedup={"hash": True})
     case.raw(dedup={"hash": True})
-    return ["Deduplicated: No job was created. Job", "has the same payload hash"]
+    return ["Deduplicated: No job was created. Job", "had the same payload hash"]
 
 
 def extended(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={**HOUR, "ttl": 60_000, "extend": True})
-    return ["Extended: No job was created. Job", "(waiting) keeps the key. The remaining TTL was reset from ", " to 1m."]
+    return ["Extended: No job was created. Job", "(waiting) kept the key. The remaining TTL was reset from ", " to 1m."]
 
 
 def extended_no_ttl(case):
@@ -129,20 +129,20 @@ def moved(case):
     first = case.add(deduplication=HOUR)
     case.start()
     case.add({"n": 2}, deduplication={**HOUR, "replace": True})
-    return ["Key transferred: The key k now belongs to job", "(waiting)", f"{first.id[-6:]} is active and keeps running."]
+    return ["Key transferred: The key k passed to job", "(waiting)", f"{first.id[-6:]} was active and kept running."]
 
 
 def next_held(case):
     case.raw(uniqueKey="k", dedup={"keepLastIfActive": True})
     case.start()
     case.raw(uniqueKey="k", dedup={"keepLastIfActive": True})
-    return ["is active. This add becomes a job when the active job finishes."]
+    return ["was active, so this add was saved to run after it."]
 
 
 def next_updated(case):
     next_held(case)
     case.raw(uniqueKey="k", dedup={"keepLastIfActive": True})
-    return ["is active. This add replaced an earlier deferred add, whose payload was discarded."]
+    return ["was active. This add replaced an earlier deferred add, whose payload was discarded."]
 
 
 def rejected_extend(case):
@@ -156,7 +156,7 @@ def rejected_dependents(case):
     first = case.add(deduplication=HOUR)
     case.add(depends_on=[first.id])
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "replace": True})), "live jobs depend on it")
-    return ["Rejected: Job", first.id[-6:], "cannot be replaced because unfinished jobs depend on it. Nothing was changed."]
+    return ["Rejected: Job", first.id[-6:], "could not be replaced because unfinished jobs depended on it. Nothing was changed."]
 
 
 def rejected_invalid(case):
@@ -204,7 +204,7 @@ def data_differs(case):
 def key_not_taken(case):
     case.add(job_id="order-125")
     case.add(job_id="order-125", deduplication=HOUR)
-    return ["Deduplicated: No job was created. A waiting job already has the ID order-125"]
+    return ["Deduplicated: No job was created. A waiting job already had the ID order-125"]
 
 
 def job_id_not_used(case):

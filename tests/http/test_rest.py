@@ -59,7 +59,8 @@ def test_decisions(broker):
     again = client.good("POST", "/queues/decided/jobs", {**body, "prioriti": 5})
     same((again["id"], again["decision"]["code"], again["ignored"]), (first["id"], "existing.key", ["prioriti"]))
     rows = broker.rpc({"type": "adds", "limit": 5})["rows"]
-    same(again["decision"]["why"], next(row["why"] for row in rows if row["decision"] == "existing.key"))
+    contains(again["decision"]["why"], "(waiting) holds the key `user-42`, which expires in")
+    contains(next(row["why"] for row in rows if row["decision"] == "existing.key"), "(waiting) held the key `user-42`, with")
     jobs = [{"name": "n", "jobId": "twice", "attempts": 4}, {"name": "n", "jobId": "twice"}, {"name": "n", "delai": 1}]
     batch = client.good("POST", "/queues/decided/jobs/bulk", {"jobs": jobs})
     same([one["code"] for one in batch["decisions"]], ["created", "existing.job_id", "created"])

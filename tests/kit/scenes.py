@@ -358,7 +358,7 @@ SCENES = {
     "adds-filter-mistake": adds_mistake,
     "adds-paused": paused,
     "keys": plain("keys", "keys.row"),
-    "keys-open": plain("keys?open=sync/sync-task", "keys.preview"),
+    "keys-open": plain("keys?open=sync/sync-task", "keys.holds"),
     "keys-release": keys_release,
     "keys-window": keys_window,
     "keys-bulk": keys_bulk,

@@ -26,7 +26,7 @@ def test_whole_slice(display, data):
         first = app.add("emails", "order-1")
         same(app.add("emails", "order-1", {"n": 2}), first)
         app.window.click(at("adds.row", key="order-1", decision="existing.key"))
-        app.window.expect_text(at("adds.why"), "Deduplicated", first[-6:], "order-1", "which expires in")
+        app.window.expect_text(at("adds.why"), "Deduplicated", first[-6:], "order-1", "held the key")
         owner = {"queue": "emails", "deduplicationId": "order-1"}
 
         app.show("keys", "queue:emails")

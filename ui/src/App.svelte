@@ -24,6 +24,7 @@
   import { startConnections } from './connections/open.svelte';
   import UnavailableScreen from './connections/UnavailableScreen.svelte';
   import Lazy from './controls/Lazy.svelte';
+  import UnblockDialogs from './keys/UnblockDialogs.svelte';
   import { hasScreen, SCREEN_LETTERS, supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
   import { pressOnCurrentRow } from './lib/currentRow.svelte';
@@ -219,6 +220,7 @@
   <ComposerHost />
   <RemoteCodeDialog />
   <LeftAloneDialog />
+  <UnblockDialogs />
   <AllowDialog />
   <AlertsPanel />
 {/key}

@@ -8,7 +8,7 @@ use onceover_broker::common::config::{
     BrokerConfig, DataPlace, DedupWindow, data_file, default_data_folder, parse_completed_max, parse_connections_max,
     parse_host, parse_path, parse_port, tls_files,
 };
-use onceover_inspect::text::decision::sentence;
+use onceover_inspect::text::decision::logged_sentence;
 use onceover_maintenance::TargetFlags;
 use std::net::IpAddr;
 
@@ -168,7 +168,7 @@ impl BrokerFlags {
             connection: environment::connection_settings(env)?,
             webhooks: environment::webhook_settings(env)?,
             dedup_window: self.dedup_window.unwrap_or(defaults.dedup_window),
-            explainer: Some(Explainer(sentence)),
+            explainer: Some(Explainer(logged_sentence)),
             ..defaults
         })
     }

@@ -49,14 +49,14 @@ impl Guarded {
     /// Replays an add. Returns `None` if the job is gone, its ID has been reused, the payload to be sent has been edited, or the add
     /// would delete something that the plan does not name.
     pub async fn replay(&self, plan: Plan<ReplayJob>) -> Result<Option<AddResult>> {
-        let ReplayJob { job, data, losses } = self.open(plan, Capability::Replay).await?;
+        let ReplayJob { job, data, replace, losses } = self.open(plan, Capability::Replay).await?;
         let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
         if !current.is_some_and(|now| now.added_at == job.added_at && (data.is_some() || now.may_have_data_of(&job)))
-            || !self.replay_losses(&job).await?.iter().all(|loss| losses.contains(loss))
+            || !self.replay_losses(&job, replace).await?.iter().all(|loss| losses.contains(loss))
         {
             return Ok(None);
         }
-        self.write_one(Capability::Replay, self.backend.replay(&job, data.as_deref())).await.map(Some)
+        self.write_one(Capability::Replay, self.backend.replay(&job, data.as_deref(), replace)).await.map(Some)
     }
 
     pub async fn edit_data(&self, plan: Plan<EditJob>) -> Result<Outcome> {

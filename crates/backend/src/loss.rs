@@ -44,6 +44,14 @@ impl Plan<ReplayJob> {
         self.change.data = data;
         self
     }
+
+    /// Sets `replace`, and allows the add to delete the job `owner`. The plan is not applied if it would delete another job.
+    #[must_use]
+    pub fn replacing(mut self, owner: String) -> Plan<ReplayJob> {
+        self.change.replace = true;
+        self.change.losses.push(Loss::Owner(owner));
+        self
+    }
 }
 
 impl Guarded {
@@ -54,8 +62,8 @@ impl Guarded {
 
     /// Plans to send a job's add again with its own payload. Fails if the job does not allow that.
     pub async fn plan_replay(&self, job: Job) -> Result<Plan<ReplayJob>> {
-        let losses = self.replay_losses(&job).await?;
-        Ok(self.plan(ReplayJob { job, data: None, losses }))
+        let losses = self.replay_losses(&job, false).await?;
+        Ok(self.plan(ReplayJob { job, data: None, replace: false, losses }))
     }
 
     pub(crate) async fn add_losses(&self, queue: &QueueName, job: &NewJob) -> Result<Vec<Loss>> {
@@ -67,13 +75,14 @@ impl Guarded {
         }
     }
 
-    pub(crate) async fn replay_losses(&self, job: &Job) -> Result<Vec<Loss>> {
+    pub(crate) async fn replay_losses(&self, job: &Job, replace: bool) -> Result<Vec<Loss>> {
         let (action, capabilities) = (JobAction::Replay, self.capabilities());
         action.refusal_by_state(&capabilities, job).map_or(Ok(()), Err)?;
         let links = self.job_links(std::slice::from_ref(job), &[action]).await?.pop().unwrap_or_default();
         action.refusal(&capabilities, job, &links).map_or(Ok(()), Err)?;
         let id = links.has_custom_id.then_some(&*job.id);
-        self.losses(&job.queue.to_string(), id, job.key.as_deref(), links.dedup).await
+        let dedup = Dedup { replace: replace || links.dedup.replace, ..links.dedup };
+        self.losses(&job.queue.to_string(), id, job.key.as_deref(), dedup).await
     }
 
     async fn losses(&self, queue: &str, id: Option<&str>, key: Option<&str>, dedup: Dedup) -> Result<Vec<Loss>> {

@@ -63,6 +63,8 @@ pub struct AddJob {
 pub struct ReplayJob {
     pub job: Job,
     pub data: Option<String>,
+    /// Whether the add gets the `replace` option.
+    pub replace: bool,
     pub losses: Vec<Loss>,
 }
 

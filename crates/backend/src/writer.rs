@@ -31,9 +31,9 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::ChangeJobs))
     }
 
-    /// Sends a job's add again, optionally with other JSON data. The add is deduplicated like any other. The caller has checked
-    /// [`JobAction::refusal`](crate::JobAction::refusal).
-    async fn replay(&self, _job: &Job, _data: Option<&str>) -> Result<AddResult> {
+    /// Sends a job's add again, optionally with other JSON data or with `replace` set. The add is deduplicated like any other. The
+    /// caller has checked [`JobAction::refusal`](crate::JobAction::refusal).
+    async fn replay(&self, _job: &Job, _data: Option<&str>, _replace: bool) -> Result<AddResult> {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 

@@ -310,8 +310,8 @@ impl Writer for BullMq {
         change::change(&self.servers, jobs, change).await
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
-        replay::replay(&self.servers, job, data).await
+    async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+        replay::replay(&self.servers, job, data, replace).await
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {

@@ -10,7 +10,7 @@ use onceover_backend::{AddResult, Error, ErrorKind, Job, Refusal};
 use serde_json::Value as Json;
 
 /// Adds a job again. If `data` (JSON) is given, it replaces the payload.
-pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
+pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
     let keyspace = Keyspace::from(&job.queue);
     let conn = servers.for_queue(&keyspace).await?;
     let flavor = flavor::current(&conn, &keyspace).await?;
@@ -28,13 +28,18 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<
         return Err(Error::new(ErrorKind::InvalidInput, message));
     };
     // These options remain after a job has been detached from its parent or schedule, and the script does not apply them.
-    let parsed: Json = serde_json::from_str(options).unwrap_or_default();
+    let mut parsed: Json = serde_json::from_str(options).unwrap_or_default();
     for (option, refusal) in [("parent", Refusal::InFlow), ("repeat", Refusal::Scheduled), ("group", Refusal::InGroup)]
     {
         if !parsed[option].is_null() {
             return Err(refusal.into());
         }
     }
+    let changed = (replace && parsed["de"].is_object()).then(|| {
+        parsed["de"]["replace"] = true.into();
+        parsed.to_string()
+    });
+    let options = changed.as_deref().unwrap_or(options);
     let stored = StoredJob { name, data, options, key: key.unwrap_or_default() };
     match flavor {
         Flavor::BullMq => add::send(&conn, &keyspace, &stored).await,

@@ -178,8 +178,8 @@ impl Writer for Bunqueue {
         self.client_for_change(jobs.len()).change_jobs(jobs, change).await
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
-        add::send(&self.client, &self.client.replay_command(job, data).await?).await
+    async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+        add::send(&self.client, &self.client.replay_command(job, data, replace).await?).await
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {

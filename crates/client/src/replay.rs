@@ -34,7 +34,7 @@ const UNKNOWN_DELAY: &str = "The job was added with a delay, which the server ov
 
 impl Client {
     /// Reads a job and returns a command that adds it again, with `data` (JSON) as its payload if given.
-    pub async fn replay_command(&self, job: &Job, data: Option<&str>) -> Result<Push, Error> {
+    pub async fn replay_command(&self, job: &Job, data: Option<&str>, must_replace: bool) -> Result<Push, Error> {
         let gone = || Error::new(ErrorKind::InvalidInput, format!("Job {} and its payload no longer exist.", job.id));
         let PackedRecord { record, data: stored } = self.connection.packed_record(&job.id).await?.ok_or_else(gone)?;
         let delay = original_delay(&record).ok_or_else(|| Refusal::Unsupported(UNKNOWN_DELAY.to_owned()))?;
@@ -55,6 +55,9 @@ impl Client {
             let [ttl, extend, replace] =
                 ["Ttl", "Extend", "Replace"].map(|name| &record[format!("deduplication{name}")]);
             fields["dedup"] = json!({ "ttl": ttl, "extend": extend, "replace": replace });
+            if must_replace {
+                fields["dedup"]["replace"] = true.into();
+            }
         }
         Ok(Push { fields, data: data.map_or(stored, |data| self.pack_payload(data).map(Some))? })
     }

@@ -346,7 +346,7 @@ impl Inspector {
             }
             QueueAction::PauseQueue { queue } => queue_actions::pause(broker, queue).await,
             QueueAction::ResumeQueue { queue } => queue_actions::resume(broker, queue).await,
-            QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new).await,
+            QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new, plan).await,
             QueueAction::CleanQueue(request) => clean::clean(broker, plans, plan, request).await,
             QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, plans, plan, action, jobs).await,
             QueueAction::MuteAlert { cause, muted } => self.alerts.mute_cause(broker, &self.health, cause, muted).await,

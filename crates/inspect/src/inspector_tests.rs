@@ -46,7 +46,8 @@ fn add_and_duplicate_are_listed_with_explanations() {
     let bench = TestBroker::new();
     let first = bench.add(json!({}));
     assert_eq!((&first["ok"], &first["seq"]), (&json!(true), &json!(1)));
-    assert_eq!(first["message"], "Created: the key `k` was not in use.");
+    let id = first["jobId"].as_str().unwrap();
+    assert_eq!(first["message"], format!("Created job …{}.", &id[id.len() - 6..]));
     let second = bench.add(json!({ "dataText": "{\"n\": 2}" }));
     assert_eq!(second["jobId"], first["jobId"]);
     assert!(second["message"].as_str().unwrap().starts_with("Deduplicated: job …"));
@@ -139,7 +140,8 @@ fn logged_add_can_be_replayed() {
     assert_eq!(bench.call(json!({ "type": "add", "seq": 2 }))["row"]["replayOf"], 1);
     bench.call(bench.key_action("releaseKey"));
     let created = bench.call(json!({ "type": "replayAdd", "seq": 1 }));
-    assert!(created["message"].as_str().unwrap().contains("has not finished. Both jobs can run."), "{created}");
+    let logged = bench.call(json!({ "type": "add", "seq": created["seq"] }));
+    assert!(logged["row"]["why"].as_str().unwrap().contains("had not finished. Both jobs could run."), "{logged}");
     let job = bench.call(json!({ "type": "job", "id": created["jobId"] }));
     assert_eq!((&job["data"]["text"], &job["priority"]), (&json!("{\n  \"big\": 9007199254740993\n}"), &json!(5)));
     assert_eq!(bench.call(json!({ "type": "replayAdd", "seq": 99 }))["code"], "gone");

@@ -170,8 +170,8 @@ impl Writer for RemoteOnceover {
         self.client.change_jobs(jobs, change).await
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
-        self.send(&self.client.replay_command(job, data).await?).await
+    async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+        self.send(&self.client.replay_command(job, data, replace).await?).await
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {

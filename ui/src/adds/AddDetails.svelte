@@ -13,10 +13,10 @@
   import { supports } from '../lib/capabilities';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { capitalized, clock, count, momentTitle, shortId, visible } from '../lib/format';
-  import { hrefTo } from '../lib/links';
+  import { capitalized, clock, count, momentTitle, visible } from '../lib/format';
+  import { hrefTo, jobLinks } from '../lib/links';
   import { ask, followPulse } from '../lib/live.svelte';
-  import { joinKey, plainId } from '../lib/route.svelte';
+  import { joinKey } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import { settings } from '../lib/settings.svelte';
   import { CHIPS } from '../lib/words';
@@ -67,11 +67,10 @@
     run: (row) => replayedId && openReplay(replayedId, add?.data?.text ?? '', row.decision === 'created'),
   };
 
-  function linksOf(row: AddRow): Map<string, string> {
-    const job = row.jobId === null ? [] : [shortId(plainId(row.jobId)), plainId(row.jobId)];
-    const links = job.map((text): [string, string] => [text, hrefTo('jobs', { open: row.jobId ?? '' })]);
+  function linksOf(row: AddRow): [string, string][] {
+    const links = jobLinks(row.jobId);
     if (hasKey(row)) links.push([row.idText, hrefTo('keys', { open: joinKey(row.queue, row.idText) })]);
-    return new Map(links);
+    return links;
   }
 
   const isCompared = $derived(!!add?.data && !!add.ownerData && add.data.text !== add.ownerData.text);
@@ -90,7 +89,7 @@
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>
   {/if}
   {#if add}
-    {@const row = add.row}
+    {@const row = add.isJobGone ? { ...add.row, jobId: null } : add.row}
     <DrawerAnswer
       tone={toneOf(row)}
       icon={CHIPS[row.chip].icon}
@@ -98,11 +97,16 @@
       testid="adds.why"
     >
       <p><Sentence text={explanation(row)} links={linksOf(row)} /></p>
+      {#if add.since}<div class="t2" data-testid="adds.since"><Sentence text={add.since} /></div>{/if}
     </DrawerAnswer>
     <DrawerActions
       testid="adds"
       actions={[REMOTE_REPLAY, ...ADD_ACTIONS]}
-      prefer={['replay', 'remoteReplay', ...(replayedId && !job.value && !job.gone && !job.error ? [] : ['showJob'])]}
+      prefer={[
+        'replay',
+        'remoteReplay',
+        ...(replayedId && !job.value && !job.gone && !job.error ? [] : ['showJob', 'showKey']),
+      ]}
       {row}
       can={add.can}
     />

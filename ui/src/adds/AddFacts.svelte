@@ -28,7 +28,8 @@
       <Ident text={key.ownerId} id max={18} /> ({STATES[key.ownerState].text})
       <div class="t2">
         {#if key.expiresAt === null}No TTL
-        {:else}Key held until {clock(key.expiresAt, brokerNow(), settings.times === 'utc', false)}{key.ttlMs === null
+        {:else}Was due to expire at {clock(key.expiresAt, brokerNow(), settings.times === 'utc', false)}{key.ttlMs ===
+          null
             ? ''
             : ` (TTL ${span(key.ttlMs)})`}{/if}
       </div>
@@ -61,7 +62,7 @@
     {@render snapshot('Owner before add', add.keyBefore, 'adds.keyBefore')}
     {@render snapshot('Owner after add', add.keyAfter, 'adds.keyAfter')}
   {:else if add.keyAfter}
-    {@render snapshot('Key owner', add.keyAfter, 'adds.keyAfter')}
+    {@render snapshot('Owner then', add.keyAfter, 'adds.keyAfter')}
   {/if}
   {#if row.client}
     <dt>Client</dt>

@@ -27,12 +27,12 @@
 {#snippet warning(label: string, text: string)}
   <div class="warning" data-testid="adds.fact">
     <h3 class="hstack warn"><Icon name="warn" size={16} />{capitalized(label)}</h3>
-    <p class="t2"><Sentence {text} /></p>
+    {#if text}<p class="t2"><Sentence {text} /></p>{/if}
   </div>
 {/snippet}
 
 {#if isCompared && add.data && add.ownerData}
-  {#if isLoss}{@render warning(DISCARDED, 'The existing job keeps its own payload.')}
+  {#if isLoss}{@render warning(DISCARDED, '')}
   {:else}<h3>Payload differences</h3>{/if}
   {#if hasLog || (add.data.complete && add.ownerData.complete)}
     <Diff removed={add.data.text} added={add.ownerData.text} removedLabel="Discarded" addedLabel="Kept" addedFirst />

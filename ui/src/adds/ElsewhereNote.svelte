@@ -28,23 +28,16 @@
       >Stop</button
     >
   </p>
-{:else if place && at && (place.unknown || place.closely)}
+{:else if place && at && !isProduction(at) && (place.unknown || place.closely)}
   <p class="line t2" data-testid="adds.unknown">
-    <span class:warn={place.closely?.trouble}
-      >{place.closely?.trouble ?? place.unknown}
-      {#if place.closely && place.unknown && !place.closely.trouble && !isProduction(at)}Start a live capture to see the
-        client and payload of each add.{/if}</span
-    >
+    <span class:warn={place.closely?.trouble}>{place.closely?.trouble ?? place.unknown}</span>
     {#if place.closely}
       <button
         class="btn small push"
         type="button"
-        aria-disabled={isProduction(at)}
-        title={isProduction(at)
-          ? 'Not available in production, because it slows the server for all clients'
-          : 'Show the client of each add and the payloads of duplicates'}
+        title="Show the client of each add and the payloads of duplicates"
         data-testid="adds.closely.ask"
-        onclick={() => (asks = !isProduction(at))}>Live capture…</button
+        onclick={() => (asks = true)}>Live capture…</button
       >
     {/if}
   </p>

@@ -38,7 +38,7 @@ export function explanation(row: AddRow): string {
 
 /** Returns the sentence for a row. Remote sentences repeat the key, which has a column of its own. */
 export function rowSentence(row: AddRow): string {
-  return row.idKind === 'key' ? row.short.replace(`holds \`${row.idText}\``, 'holds this key') : row.short;
+  return row.idKind === 'key' ? row.short.replace(`held \`${row.idText}\``, 'held this key') : row.short;
 }
 
 /** Returns what an add lost or risks, or an empty string. */

@@ -29,4 +29,12 @@ ownerData: Text | null,
 /**
  * The response that the client received.
  */
-answered: string, can: Array<ActionStatus>, };
+answered: string, can: Array<ActionStatus>, 
+/**
+ * Describes what has happened to the job and the key since the add.
+ */
+since?: string, 
+/**
+ * Whether the job that `row` names no longer exists.
+ */
+isJobGone?: boolean, };

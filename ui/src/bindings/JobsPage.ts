@@ -30,4 +30,8 @@ note: string | null,
 /**
  * Whether `counts` are only lower bounds, because the server did not report all of them.
  */
-countsUnknown?: boolean, };
+countsUnknown?: boolean, 
+/**
+ * Explains why the jobs are not in the requested order.
+ */
+unsorted?: string, };

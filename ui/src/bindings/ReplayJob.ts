@@ -4,4 +4,8 @@ export type ReplayJob = { id: string,
 /**
  * A replacement payload, as JSON.
  */
-dataText: string | null, };
+dataText: string | null, 
+/**
+ * Sets `replace`. The value is the preview's `replaceable` job, and no other job is deleted.
+ */
+replaces?: string, };

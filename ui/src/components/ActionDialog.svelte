@@ -35,7 +35,7 @@
     if (busy || !open) return null;
     // A shortcut can open the dialog before the server has said that the action is impossible.
     if (can?.allowed === false) return can.reason ?? 'This action is not available.';
-    return plannedId && plannedId !== id ? 'Another job now holds the key.' : preview.error;
+    return plannedId && plannedId !== id ? 'The job changed after you opened this dialog.' : preview.error;
   });
 
   // A prop can be invalidated without changing, which must not replace the plan.

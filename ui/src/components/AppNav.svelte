@@ -1,12 +1,14 @@
 <!-- @component The navigation: one level, with counts. -->
 <script lang="ts">
   import { MediaQuery } from 'svelte/reactivity';
+  import type { QueuesView } from '../bindings/QueuesView';
   import { hasScreen, SCREEN_LABELS } from '../lib/capabilities';
+  import { Detail } from '../lib/detail.svelte';
   import { brief, count } from '../lib/format';
   import type { IconName } from '../lib/icons';
-  import { live } from '../lib/live.svelte';
+  import { ask, live } from '../lib/live.svelte';
   import { incompleteNote } from '../lib/places.svelte';
-  import { formatPlace, go, route, type Screen } from '../lib/route.svelte';
+  import { formatPlace, go, route, setParams, term, type Screen } from '../lib/route.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
   import Icon from './Icon.svelte';
 
@@ -39,12 +41,54 @@
   const narrowWindow = new MediaQuery('max-width: 1099px');
   const collapsed = $derived(settings.navCollapsed || narrowWindow.current);
 
+  /** With more queues than this, the Queues screen is the way to find one. */
+  const QUEUES_MAX = 100;
+  const QUEUE_TERM = /(^| )queue:(=?"[^"]*"|\S*)/g;
+  const queues = new Detail<QueuesView>();
+  const screen = $derived(route.place.screen);
+  const params = $derived(route.place.params);
+  const queueCount = $derived(['adds', 'keys', 'jobs'].includes(screen) ? (counts?.queues ?? 0) : 0);
+  const hasQueues = $derived(queueCount > 1 && queueCount <= QUEUES_MAX);
+  $effect(() => {
+    void [queueCount, screen];
+    if (hasQueues) void queues.load(() => ask({ type: 'queues' }), false);
+    else queues.value = null;
+  });
+
+  const isSelected = (queue: string) =>
+    params.queue === queue || ` ${params.q} `.includes(` ${term('queue', queue, '=')} `);
+
+  /** Limits the list to a queue, or removes that limit. The tab and the rest of the filter are kept. */
+  function toggleQueue(name: string) {
+    const queue = isSelected(name) ? '' : name;
+    const q = (params.q ?? '').replace(QUEUE_TERM, '').trim();
+    const filter: Record<string, string> =
+      screen === 'jobs' ? { q, queue } : { q: `${queue && term('queue', queue, '=')} ${q}`.trim() };
+    setParams({ ...filter, open: '', key: '', job: '' }, true);
+  }
+
   /** The number of jobs is the sum over the queues. */
   const isIncomplete = (screen: Screen) => incompleteNote(screen === 'jobs' ? 'queues' : screen) !== undefined;
 </script>
 
 <nav aria-label="Screens">
   {#each entries as entry (entry.screen)}
+    {#if entry === firstAtBottom && hasQueues}
+      <div class="queues" role="group" aria-label="Filter by queue">
+        {#each queues.value?.rows ?? [] as { name } (name)}
+          <button
+            class="cut"
+            class:on={isSelected(name)}
+            type="button"
+            title={name}
+            aria-pressed={isSelected(name)}
+            data-testid="nav.queue"
+            data-queue={name}
+            onclick={() => toggleQueue(name)}>{name}</button
+          >
+        {/each}
+      </div>
+    {/if}
     <a
       class:on={route.place.screen === entry.screen}
       class:bottom={entry === firstAtBottom}
@@ -99,10 +143,31 @@
     color: var(--text2);
     font-weight: 500;
   }
+  .queues {
+    min-height: 60px;
+    margin-top: var(--s2);
+    padding: var(--s2) 1px;
+    border-top: 1px solid var(--line);
+    overflow: hidden auto;
+  }
+  .cut {
+    display: block;
+    width: 100%;
+    height: 26px;
+    padding: 0 min(9px, 6%);
+    border: 0;
+    border-radius: var(--r2);
+    background: none;
+    color: var(--text2);
+    text-align: left;
+    cursor: pointer;
+  }
+  .cut:hover,
   a:hover {
     background: var(--hover);
     text-decoration: none;
   }
+  .cut.on,
   a.on {
     background: var(--raised);
     box-shadow:

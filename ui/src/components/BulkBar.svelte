@@ -31,7 +31,7 @@
       Select all{selection.counted ? ` ${count(total)}` : ''} matches
     </button>
   {/if}
-  {#each forMany(actions) as action (action.id)}
+  {#each forMany(actions, selection, total) as action (action.id)}
     <button
       type="button"
       class="btn"

@@ -2,6 +2,7 @@
   mouse user's arrow keys keep moving in the table. Esc closes it and gives the focus back. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
+  import { setSetting, settings } from '../lib/settings.svelte';
   import Icon from './Icon.svelte';
 
   interface Props {
@@ -15,7 +16,13 @@
   }
   let { label, testid, title, children, gone = false, onclose }: Props = $props();
 
+  /** Widths in px. The style sheet also keeps room for the list. */
+  const [MIN, MAX, STEP] = [360, 1200, 40];
   let panel = $state<HTMLElement>();
+
+  function widen(by: number) {
+    if (panel && by) setSetting('drawerWidth', Math.max(MIN, Math.min(Math.round(panel.offsetWidth + by), MAX)));
+  }
 
   $effect(() => {
     if (gone && document.activeElement === document.body) panel?.focus();
@@ -35,6 +42,7 @@
   aria-label={label}
   data-testid="{testid}.drawer"
   data-drawer
+  style:width={settings.drawerWidth ? `${settings.drawerWidth}px` : undefined}
   tabindex="-1"
   bind:this={panel}
   onkeydown={keydown}
@@ -53,12 +61,28 @@
     </button>
   </header>
   <div class="content">{@render children()}</div>
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex (a separator with a value is a widget) -->
+  <div
+    class="edge"
+    role="separator"
+    tabindex="0"
+    aria-label="Drawer width"
+    aria-orientation="vertical"
+    aria-valuemax={MAX}
+    aria-valuenow={settings.drawerWidth || MIN}
+    onpointerdown={(event) => event.currentTarget.setPointerCapture(event.pointerId)}
+    onpointermove={({ currentTarget: edge, pointerId, clientX }) =>
+      edge.hasPointerCapture(pointerId) && widen(edge.getBoundingClientRect().x - clientX)}
+    onkeydown={({ key }) => widen(key === 'ArrowLeft' ? STEP : key === 'ArrowRight' ? -STEP : 0)}
+  ></div>
 </aside>
 
 <style>
   .drawer {
     display: flex;
     flex-direction: column;
+    max-width: calc(100% - 400px);
+    min-width: 360px;
     min-height: 0;
     border-left: 1px solid var(--line);
     background: var(--bg2);
@@ -67,6 +91,17 @@
   .drawer:focus-visible {
     outline: none;
     border-left-color: var(--accent);
+  }
+  .edge {
+    position: absolute;
+    inset: 0 auto 0 0;
+    width: 5px;
+    cursor: col-resize;
+    touch-action: none;
+    user-select: none;
+  }
+  .edge:hover {
+    background: var(--accent);
   }
   header {
     display: flex;

@@ -92,6 +92,8 @@
     itemParams?: string[];
     /** Beside the filter. */
     beside?: Snippet;
+    /** Takes the place of the Add job button. */
+    primary?: Snippet | undefined;
     /** A switch in the menu. */
     toggle?: ListSwitch | undefined;
     /** Above the table. */
@@ -288,7 +290,11 @@
     {@render p.beside?.()}
     <span class="grow"></span>
     <ListMenu testid={screen} columns={p.columns} {choice} toggle={p.toggle} entries={p.entries ?? []} />
-    <AddJobButton testid="{screen}.add" queue={params.queue} primary={!open} />
+    {#if p.primary}{@render p.primary()}{:else}<AddJobButton
+        testid="{screen}.add"
+        queue={params.queue}
+        primary={!open}
+      />{/if}
   </div>
   <QuickTabs tabs={chips} on={chip} testid={screen} onpick={(id) => setParams({ [chipParam]: id })} />
   {#if p.pager.error && !filterError && live.connected}
@@ -322,7 +328,7 @@
       actions={p.actions}
       {selection}
       {choice}
-      ready={p.pager.ready || filterError !== null}
+      ready={p.pager.ready || filterError !== null || !live.connected}
       stale={isStale}
       {open}
       extraHeight={p.extraHeight}
@@ -346,7 +352,9 @@
         {@render p.cell(row, column, width, p.reasonOf && standing.ended.get(p.rowKey(row))?.reason)}
       {/snippet}
       {#snippet empty()}
-        {#if filterError}<InvalidFilter testid="{screen}.filter" {filter} error={filterError} />{:else}
+        {#if filterError}<InvalidFilter testid="{screen}.filter" {filter} error={filterError} />
+        {:else if !p.pager.ready}{p.label} are unavailable. Reconnecting…
+        {:else}
           <Empty
             what={p.what}
             icon={p.icon}

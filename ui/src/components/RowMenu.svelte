@@ -41,7 +41,7 @@
       >
         {#if many && selection}
           {@const n = selection.count(total)}
-          {#each forMany(actions) as action (action.id)}
+          {#each forMany(actions, selection, total) as action (action.id)}
             <DropdownMenu.Item
               class="menu-item {action.danger ? 'bad' : ''}"
               data-testid="{testid}.menu.{action.id}"
@@ -49,8 +49,7 @@
             >
               <Icon name={action.icon ?? 'dots'} size={16} /><span>{action.bulk?.label(n)}</span>
             </DropdownMenu.Item>
-          {/each}
-          {#if forMany(actions).length === 0}<div class="menu-note t2">No bulk actions available.</div>{/if}
+          {:else}<div class="menu-note t2">No bulk actions available.</div>{/each}
         {:else}
           <ActionItems testid="{testid}.menu" {actions} {row} />
         {/if}

@@ -6,7 +6,7 @@
   interface Props {
     text: string;
     /** Turns code and shortened IDs into links: their URLs, by text. */
-    links?: ReadonlyMap<string, string>;
+    links?: [string, string][];
   }
   let { text, links }: Props = $props();
 
@@ -15,13 +15,14 @@
     // An odd number of backticks means one belongs to the text itself; then nothing is marked.
     return split.length % 2 === 1 ? split : [text];
   });
+  const urls = $derived(new Map(links));
   const ids = (part: string) => part.split(/(…[0-9a-f]{6}\b)/);
 </script>
 
 {#snippet token(piece: string, isCode: boolean)}{#if isCode}<code>{visible(piece)}</code>{:else}<span class="id"
       >{piece}</span
     >{/if}{/snippet}
-{#snippet linked(piece: string, isCode: boolean)}{#if links?.has(piece)}<a href={links.get(piece)}
+{#snippet linked(piece: string, isCode: boolean)}{#if piece && urls.has(piece)}<a href={urls.get(piece)}
       >{@render token(piece, isCode)}</a
     >{:else}{@render token(piece, isCode)}{/if}{/snippet}
 

@@ -1,5 +1,6 @@
 <!-- @component Writes an add, predicts its decision and sends it. The draft is kept when the dialog closes. -->
 <script lang="ts">
+  import { untrack } from 'svelte';
   import ActionButton from '../components/ActionButton.svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import ConnectionLabel from '../components/ConnectionLabel.svelte';
@@ -7,7 +8,8 @@
   import type { Choice } from '../controls/choice';
   import Modal from '../controls/Modal.svelte';
   import Segmented from '../controls/Segmented.svelte';
-  import { perform, sendAdd } from '../lib/actions';
+  import UnblockButtons from '../keys/UnblockButtons.svelte';
+  import { perform, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { supports } from '../lib/capabilities';
   import { composer, type ComposerTab } from '../lib/composer.svelte';
@@ -67,8 +69,13 @@
       const started = await perform({ type: 'startRun', add, times, gapMs, connections }, true);
       if (started?.ok) composer.follow(true);
       else if (started) composer.problems.run = started.message;
-    } else if ((await sendAdd(add))?.ok) composer.open = false;
+    } else await sendOnce(perform);
     isSending = false;
+  }
+
+  async function sendOnce(request: Perform, plan?: string): Promise<void> {
+    const add = $state.snapshot(composer.draft);
+    if ((await request({ type: 'sendAdd', ...add, ...(plan && { replace: true, plan }) }))?.ok) composer.open = false;
   }
 
   function submitByKey(event: KeyboardEvent): void {
@@ -101,9 +108,12 @@
   <div class="vstack pinned">
     {#if canSend}
       <Prediction />
+      {#if origin !== null && !isSeries && !problem && composer.dry?.blockingKey}
+        <UnblockButtons held={composer.dry.blockingKey} replay={sendOnce} />
+      {/if}
       {#if supports('loadRuns')}
         {#if composer.run}<div class="card"><RunPill /></div>{/if}
-        {#key composer.edition}<SeriesFields />{/key}
+        {#key composer.edition}{#if origin === null || untrack(() => isSeries)}<SeriesFields />{/if}{/key}
       {/if}
     {:else}
       <p class={problem ? 'bad' : 'sub'} role="status">{problem ?? 'Nothing is sent to the server.'}</p>

@@ -39,7 +39,6 @@
       connectedSystem() === 'bullmq' ? 'is delayed' : 'has not started'
     }.`,
   );
-  const dataBytes = $derived(composer.dry?.dataBytes ?? null);
 
   void ask({ type: 'queues' }).then(
     ({ rows }) => (queues = rows.map(({ name }) => name)),
@@ -85,11 +84,7 @@
 <Field label="Payload">
   {#snippet note()}
     {#if add.dataText !== null}
-      <span class="sub num" class:bad={composer.wrong === 'data'} data-testid="composer.dataState">
-        {#if composer.wrong === 'data'}Invalid{:else if dataBytes !== null}Encoded size: {bytes(
-            dataBytes,
-          )}{:else}JSON{/if}
-      </span>
+      {#if composer.wrong === 'data'}<span class="sub bad">Invalid</span>{/if}
       <button
         class="btn ghost small push"
         type="button"

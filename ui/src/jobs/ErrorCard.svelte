@@ -7,11 +7,11 @@
 
   interface Props {
     error: JobError;
-    attemptsMax: number | null;
+    attemptsMax?: number | null;
     /** Shows the stack trace from the start. */
     expanded?: boolean;
   }
-  let { error, attemptsMax, expanded = false }: Props = $props();
+  let { error, attemptsMax = null, expanded = false }: Props = $props();
 </script>
 
 <div class="card card-row">
@@ -47,6 +47,9 @@
     white-space: pre-wrap;
     overflow-wrap: anywhere;
     outline-offset: 2px;
+  }
+  details pre {
+    white-space: pre;
   }
   summary {
     padding: var(--s1) 0;

@@ -74,7 +74,8 @@
     </ul>
     {#if seen.note ?? bulk.note}<p class="warn"><Sentence text={seen.note ?? bulk.note ?? ''} /></p>{/if}
     <p>
-      {#if bulk.action === 'retry'}Jobs return to waiting with the same IDs. Deduplication is skipped.
+      {#if possible === 0}This action does not apply to any of the selected jobs.
+      {:else if bulk.action === 'retry'}Jobs return to waiting with the same IDs. Deduplication is skipped.
       {:else if bulk.action === 'promote'}The jobs run as soon as a worker is available.
       {:else}
         The jobs' payloads and results will be deleted. This cannot be undone.

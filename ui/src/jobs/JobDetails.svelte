@@ -3,6 +3,7 @@
   import { Tabs } from 'bits-ui';
   import type { JobDetail } from '../bindings/JobDetail';
   import type { JobPart } from '../bindings/JobPart';
+  import type { JobRow } from '../bindings/JobRow';
   import CopyButton from '../components/CopyButton.svelte';
   import Drawer from '../components/Drawer.svelte';
   import DrawerActions from '../components/DrawerActions.svelte';
@@ -15,13 +16,14 @@
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { capitalized, visible } from '../lib/format';
-  import { hrefTo } from '../lib/links';
+  import { hrefTo, jobLinks } from '../lib/links';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { plainId, route, setParams } from '../lib/route.svelte';
+  import type { RowAction } from '../lib/rowActions.svelte';
   import { STATES } from '../lib/words';
   import ErrorCard from './ErrorCard.svelte';
   import FlowTree from './FlowTree.svelte';
-  import { JOB_ACTIONS, asking, jobName } from './jobActions.svelte';
+  import { JOB_ACTIONS, asking, jobName, openWith } from './jobActions.svelte';
   import JobDialogs from './JobDialogs.svelte';
   import JobEditor from './JobEditor.svelte';
   import JobFacts from './JobFacts.svelte';
@@ -45,6 +47,16 @@
     { value: 'Raw', label: 'Raw', count: 0 },
   ]);
   const tab = $derived(tabs.find(({ value }) => value === route.place.params.tab)?.value ?? 'Overview');
+  const blocker = $derived(job?.blocker);
+  const RETRY_CHILD: RowAction<JobRow> = {
+    id: 'retryChild',
+    label: 'Retry child…',
+    icon: 'redo',
+    changes: true,
+    needs: 'changeJobs',
+    hidden: () => !blocker?.id,
+    run: (row) => openWith(row, 'retryChild'),
+  };
   const isEditing = $derived(asking.what === 'edit');
 
   $effect(() => {
@@ -77,7 +89,7 @@
 {/snippet}
 
 {#snippet overview(job: JobDetail)}
-  {#if job.errors[0]}<ErrorCard error={job.errors[0]} attemptsMax={job.row.attemptsMax} />{/if}
+  {#if job.errors[0]}<ErrorCard error={job.errors[0]} attemptsMax={job.row.attemptsMax} expanded />{/if}
   {@render large('errors', 'Errors', 'the errors')}
   <h3>Payload</h3>
   {#if isEditing}
@@ -133,19 +145,24 @@
     {@const row = job.row}
     <div class:past={detail.gone || !live.connected}>
       <DrawerAnswer
-        tone={toneOfJob(row)}
+        tone={blocker ? 'danger' : toneOfJob(row)}
         icon={STATES[row.state].icon}
-        title={capitalized(STATES[row.state].text)}
+        title={blocker?.title ?? capitalized(STATES[row.state].text)}
         testid="jobs.answer"
       >
-        <p class="num">{summarize(row)}</p>
+        <p class="num">
+          {#if blocker}<Sentence text={blocker.text} links={jobLinks(blocker.id, blocker.name)} />{:else}{summarize(
+              row,
+            )}{/if}
+        </p>
+        {#if blocker?.error}<ErrorCard error={blocker.error} />{/if}
         {#if job.note}<p class="warn" data-testid="jobs.job.note"><Sentence text={job.note} /></p>{/if}
       </DrawerAnswer>
       {#if !detail.gone}
         <DrawerActions
           testid="jobs"
-          actions={JOB_ACTIONS}
-          prefer={isEditing ? [] : ['retry', 'promote', 'return', 'edit', 'replay', 'remoteReplay']}
+          actions={[RETRY_CHILD, ...JOB_ACTIONS]}
+          prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'remoteReplay']}
           {row}
           can={job.can}
         />

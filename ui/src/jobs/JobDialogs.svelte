@@ -4,7 +4,7 @@
   import type { JobDetail } from '../bindings/JobDetail';
   import ActionDialog from '../components/ActionDialog.svelte';
   import Ident from '../components/Ident.svelte';
-  import { middle, shortId } from '../lib/format';
+  import { middle, shortId, visible } from '../lib/format';
   import { plainId } from '../lib/route.svelte';
   import { jobInState } from '../lib/words';
   import { asking } from './jobActions.svelte';
@@ -25,6 +25,17 @@
 </script>
 
 <ActionDialog {...propsOf('retry')} title="Retry job {name}?" verb="Retry job">
+  <p>The job returns to waiting with the same ID and payload. Deduplication is skipped.</p>
+</ActionDialog>
+<ActionDialog
+  {...propsOf('retry')}
+  open={asking.what === 'retryChild' && asking.id === id}
+  id={job.blocker?.id ?? ''}
+  can={undefined}
+  testid="jobs.retryChild"
+  title="Retry child {middle(visible(job.blocker?.name ?? ''), 34)}?"
+  verb="Retry child"
+>
   <p>The job returns to waiting with the same ID and payload. Deduplication is skipped.</p>
 </ActionDialog>
 <ActionDialog {...propsOf('promote')} title="Run job {name} now?" verb="Run now">

@@ -4,14 +4,17 @@
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import UnblockButtons from '../keys/UnblockButtons.svelte';
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { visible } from '../lib/format';
   import { ask } from '../lib/live.svelte';
+  import { plainId } from '../lib/route.svelte';
   import { replaying } from './remoteReplay';
 
   const preview = new Detail<JobsPreview>();
   const warning = $derived(preview.error ?? preview.value?.note);
+  const held = $derived(preview.value?.blockingKey);
   const key = $derived(preview.value?.sample[0]?.key?.key);
 
   function load(id: string | null): void {
@@ -21,10 +24,12 @@
 
   $effect(() => load(replaying.id));
 
-  async function run(send: Perform): Promise<void> {
+  async function run(send: Perform, replaces?: string): Promise<void> {
     const { id, text, ownText } = replaying;
     const plan = preview.value?.plan;
-    if (id !== null && plan) await send({ type: 'replayJob', id, dataText: text === ownText ? null : text, plan });
+    if (id !== null && plan)
+      await send({ type: 'replayJob', id, dataText: text === ownText ? null : text, plan, replaces });
+    replaying.id = null;
   }
 
   $effect(() => () => (replaying.id = null));
@@ -41,10 +46,13 @@
 >
   <div class="vstack">
     <p>
-      The add uses the name and options of job <code>{visible(replaying.id ?? '')}</code>{#if key}, with key
-        <code>{visible(key)}</code>{/if}. Deduplication applies as usual.
+      The add uses the name and options of job <code>{visible(plainId(replaying.id ?? ''))}</code>{#if key}, with key
+        <code>{visible(key)}</code>{/if}. {held
+        ? 'The key is held, so this add will be deduplicated.'
+        : 'Deduplication applies as usual.'}
     </p>
     <JsonEditor bind:value={replaying.text} label="Payload" testid="jobs.replay.data" />
     {#if warning}<p class="warn" data-testid="jobs.replay.warning"><Sentence text={warning} /></p>{/if}
+    {#if held}<UnblockButtons {held} replay={run} />{/if}
   </div>
 </ConfirmDialog>

@@ -10,14 +10,13 @@ import { listFilter } from '../lib/listFilter';
 import { ask, live } from '../lib/live.svelte';
 import { connectionState, exactlyOf, go, joinKey, plainId, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
-import type { Selection } from '../lib/selection.svelte';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES, stateVerb } from '../lib/words';
 import { replayJob } from './remoteReplay';
 
 /** What the drawer of a job has open besides itself, and of which job. */
-export type Asking = 'retry' | 'promote' | 'remove' | 'fail' | 'edit' | null;
+export type Asking = 'retry' | 'promote' | 'remove' | 'fail' | 'edit' | 'retryChild' | null;
 export const asking = connectionState<{ what: Asking; id: string }>({ what: null, id: '' });
 
 /** The question before an action on many jobs; `note` says what was left out when they were chosen. */
@@ -46,7 +45,7 @@ const whyNotEditable = only(
 );
 
 /** Opens the drawer of a job with a question or the editor in it. */
-function openWith(row: JobRow, what: Asking) {
+export function openWith(row: JobRow, what: Asking) {
   setParams(what === 'edit' ? { open: row.id, tab: '' } : { open: row.id }, true);
   Object.assign(asking, { what, id: row.id });
 }
@@ -58,8 +57,8 @@ async function replayOf(row: JobRow) {
   else toasts.error('Cannot replay: the add that created this job is no longer in the add log.');
 }
 
-function chosen(selection: Selection<JobRow>): JobSelection {
-  if (!selection.all) return { by: 'ids', ids: selection.rows.map((row) => row.id) };
+/** Selects all jobs of the current list. */
+export function matching(): JobSelection {
   const { queue, state } = route.place.params;
   const exactly = exactlyOf(route.place.params);
   return {
@@ -74,7 +73,8 @@ function chosen(selection: Selection<JobRow>): JobSelection {
 function many(action: Action, label: (count: string) => string): NonNullable<RowAction<JobRow>['bulk']> {
   return {
     label,
-    run: (selection) => askForMany(action, chosen(selection)),
+    run: (selection) =>
+      askForMany(action, selection.all ? matching() : { by: 'ids', ids: selection.rows.map((row) => row.id) }),
   };
 }
 

@@ -2,7 +2,6 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { JobDetail } from '../bindings/JobDetail';
-  import type { KeyRow } from '../bindings/KeyRow';
   import AddList from '../components/AddList.svelte';
   import CopyButton from '../components/CopyButton.svelte';
   import Drawer from '../components/Drawer.svelte';
@@ -15,7 +14,7 @@
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { shortId, visible } from '../lib/format';
-  import { hrefTo } from '../lib/links';
+  import { hrefTo, jobLinks } from '../lib/links';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { plainId, splitKey } from '../lib/route.svelte';
   import { stateVerb } from '../lib/words';
@@ -93,17 +92,16 @@
     if (id) void owner.load(() => ask({ type: 'job', id }), true);
   });
 
-  function explain(row: KeyRow): string {
-    const id = shortId(plainId(row.ownerId));
-    const job = `Job ${id === visible(plainId(row.ownerId)) ? `\`${plainId(row.ownerId)}\`` : id} ${stateVerb(row.ownerState)}`;
-    if (row.kind === 'jobId') return `${job}. Adds with this ID are deduplicated until the job finishes.`;
-    return `${job}. It holds this key until ${row.expiresAt === null ? 'it finishes' : 'the TTL expires'}.`;
+  function explain({ row, windowNote }: LoadedKey): string {
+    return `Job \`${shortId(plainId(row.ownerId))}\` ${stateVerb(row.ownerState)}. ${windowNote ?? ''}`;
   }
 
-  function linksOf({ ownerId }: KeyRow): Map<string, string> {
-    const href = hrefTo('jobs', { open: ownerId });
-    return new Map([shortId(plainId(ownerId)), plainId(ownerId)].map((text) => [text, href]));
-  }
+  const child = $derived(blocker?.blocker);
+  const links = $derived([
+    ...jobLinks(key?.row.ownerState === 'gone' ? null : key?.row.ownerId, child && blocker?.row.name),
+    ...jobLinks(child?.id, child?.name),
+  ]);
+  const error = $derived(key?.row.ownerState === 'failed' ? blocker?.errors[0] : child?.error);
 </script>
 
 <Drawer label="{isJobId ? 'Job ID' : 'Key'} {visible(name.key)}" testid="keys" gone={detail.gone} {onclose}>
@@ -143,25 +141,16 @@
         title={diagnosis?.title ?? headline(row)}
         testid="keys.answer"
       >
-        <p class="num"><Sentence text={diagnosis?.explanation ?? row.holder ?? explain(row)} links={linksOf(row)} /></p>
-        {#if blocker?.errors[0] && row.ownerState === 'failed'}
-          <ErrorCard error={blocker.errors[0]} attemptsMax={blocker.row.attemptsMax} />
-        {/if}
+        <p class="num"><Sentence text={diagnosis?.explanation ?? row.holder ?? explain(key)} {links} /></p>
+        {#if error}<ErrorCard {error} />{/if}
       </DrawerAnswer>
       {#if detail.gone}<!-- Nothing can be done with it. -->
       {:else if diagnosis}<KeyFixes detail={key} {diagnosis} {menu} />
-      {:else}
-        {@render menu()}
-        <hr />
-      {/if}
+      {:else}{@render menu()}{/if}
 
       {#each alerts as item (item.code)}
         <AttentionCard {item} {row} can={key.can} testid="keys" without={['release', 'window']} />
       {/each}
-      {#if !diagnosis && !detail.gone}
-        <h3>{isJobId ? 'A job ID cannot be released' : 'If you release the key now'}</h3>
-        <p class="t2" data-testid="keys.preview"><Sentence text={key.release.text} /></p>
-      {/if}
       <hr />
       <KeyFacts {key} job={blocker} />
 

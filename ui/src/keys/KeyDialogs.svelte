@@ -25,7 +25,6 @@
 {#if row.kind !== 'jobId'}
   <ReleaseDialog
     open={asked === 'release'}
-    {row}
     preview={key.release}
     canReturn={can('return')?.allowed ?? false}
     {onclose}

@@ -4,7 +4,6 @@
   import type { KeyDetail } from '../bindings/KeyDetail';
   import Ident from '../components/Ident.svelte';
   import Moment from '../components/Moment.svelte';
-  import Sentence from '../components/Sentence.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
   import { brokerNow, second } from '../lib/clock.svelte';
@@ -12,7 +11,7 @@
   import { hrefTo } from '../lib/links';
   import { here } from '../lib/places.svelte';
   import { settings } from '../lib/settings.svelte';
-  import { STATES, STRATEGIES } from '../lib/words';
+  import { STRATEGIES } from '../lib/words';
 
   interface Props {
     key: KeyDetail;
@@ -35,13 +34,13 @@
   <dt>Queue</dt>
   <dd><a href={hrefTo('jobs', { queue: row.queue })}>{row.queue}</a></dd>
   <dt>Owner</dt>
-  <dd class="pair">
+  <dd>
     {#if row.ownerId === ''}None
+    {:else if row.ownerState === 'gone'}<span>Job <Ident text={row.ownerId} id max={26} /></span>
     {:else}
       <a href={hrefTo('jobs', { open: row.ownerId })} data-testid="keys.ownerLink"
         >Job <Ident text={row.ownerId} id max={26} /></a
       >
-      {#if row.ownerState !== 'gone' || !row.holder}<span class="t2">{STATES[row.ownerState].text}</span>{/if}
     {/if}
   </dd>
   {#if job}
@@ -59,7 +58,6 @@
       {#if row.expiresAt !== null}
         <div class="t2">At {clock(row.expiresAt, brokerNow(), settings.times === 'utc', false)}</div>
       {/if}
-      {#if key.windowNote && !row.holder}<div class="t2"><Sentence text={key.windowNote} /></div>{/if}
     </dd>
     <dt>Strategy</dt>
     <dd>{STRATEGIES[row.strategy]}{row.ttlMs === null ? '' : `, TTL ${span(row.ttlMs)}`}</dd>
@@ -96,10 +94,3 @@
     <dd><code>{visible(key.hashedText)}</code></dd>
   {/if}
 </dl>
-
-<style>
-  .pair {
-    flex-wrap: wrap;
-    row-gap: 0;
-  }
-</style>

@@ -9,7 +9,6 @@
   import Sentence from '../components/Sentence.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
   import { live } from '../lib/live.svelte';
-  import { here, isLookingOnly } from '../lib/places.svelte';
   import { askAboutOpenKey } from './keyActions.svelte';
 
   interface Props {
@@ -27,11 +26,9 @@
     'retry-child': { verb: 'Retry child', icon: 'redo', testid: 'keys.retryChild' },
   } as const;
 
-  /** Removing a job destroys data, so it is offered last. */
-  const fixes = $derived(
-    [...diagnosis.fixes].sort((a, b) => Number(a.action === 'remove') - Number(b.action === 'remove')),
-  );
-  const connection = $derived(here());
+  /** A release can run a flow twice and a removal destroys data, so the safer fixes come first. */
+  const ORDER = ['retry-child', 'release', 'retry', 'remove'];
+  const fixes = $derived(ORDER.flatMap((action) => diagnosis.fixes.filter((fix) => fix.action === action)));
 
   function refusalOf({ action }: Fix): string | null {
     if (action === 'release') return detail.release.allowed ? null : detail.release.reason;
@@ -59,18 +56,13 @@
           {:else}<b>{verb}</b>{/if}
           {#if at === 0}{@render menu()}{/if}
         </div>
-        <p class="t2" data-testid={fix.action === 'release' ? 'keys.preview' : undefined}>
+        <p class="t2">
           <Sentence text={fix.effect} />
         </p>
         {#if refusal}<p class="warn"><Sentence text={refusal} /></p>{/if}
       </li>
     {/each}
   </ul>
-  {#if connection && isLookingOnly() && live.canAct}
-    <p class="sub read-only">
-      <Icon name="lock" size={16} />This connection is read-only. You will be asked to allow changes.
-    </p>
-  {/if}
 {:else}{@render menu()}{/if}
 {#if diagnosis.prevention.length > 0}
   <h3>Prevention</h3>
@@ -91,11 +83,6 @@
   p,
   .change {
     overflow-wrap: anywhere;
-  }
-  .read-only {
-    display: flex;
-    gap: 10px;
-    margin-top: 10px;
   }
   .change {
     margin-top: 6px;

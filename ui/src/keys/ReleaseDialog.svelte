@@ -2,7 +2,6 @@
   nothing is released if the key has changed since. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import type { KeyRow } from '../bindings/KeyRow';
   import type { ReleasePreview } from '../bindings/ReleasePreview';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
@@ -12,17 +11,19 @@
   import { ask, followPulse } from '../lib/live.svelte';
   import { STATES } from '../lib/words';
   import { HostError } from '../platform';
+  import type { Replay } from './unblock.svelte';
 
   interface Props {
     open: boolean;
-    row: KeyRow;
     /** The preview that came with the key. */
     preview: ReleasePreview;
     /** Whether the owner's worker has disconnected, so that the job can also return to waiting. */
-    canReturn: boolean;
+    canReturn?: boolean;
+    /** Runs once the key has been released. */
+    replay?: Replay;
     onclose: () => void;
   }
-  let { open, row, preview, canReturn, onclose }: Props = $props();
+  let { open, preview, canReturn, replay, onclose }: Props = $props();
 
   /** The preview that the user is asked to confirm. */
   let seen = $state.raw<ReleasePreview | null>(null);
@@ -58,7 +59,7 @@
 
   async function renew(): Promise<void> {
     try {
-      current = await ask({ type: 'releasePreview', queue: row.queue, key: row.key });
+      current = await ask({ type: 'releasePreview', queue: preview.queue, key: preview.key });
       gone = false;
       if (seen && isSameOwner(seen, current)) seen = current;
     } catch (reason) {
@@ -77,9 +78,13 @@
   async function release(send: Perform): Promise<void> {
     if (!seen) return;
     const { queue, key, ownerId, generation, ownerState } = seen;
-    const result = await send({ type: 'releaseKey', queue, key, ownerId, generation, ownerState }, 'changed');
+    const result = await send(
+      { type: 'releaseKey', queue, key, ownerId, generation, ownerState },
+      !!replay || 'changed',
+    );
     if (result?.ok && alsoReturn) await send({ type: 'returnJob', id: ownerId });
-    if (result?.code !== 'changed') return;
+    if (result?.ok) return replay?.(send);
+    if (!result || (!replay && result.code !== 'changed')) return;
     refusal = result.message;
     await renew();
     staysOpen = true;
@@ -93,8 +98,8 @@
 
 <ConfirmDialog
   bind:open={() => open, (next) => !next && close()}
-  title="Release key {middle(visible(row.key), 34)}?"
-  verb="Release key"
+  title="Release key {middle(visible(preview.key), 34)}?"
+  verb="Release key{replay ? ' and replay' : ''}"
   testid="keys.release"
   boxTestid="keys.release.dialog"
   ready={!preview.risky}
@@ -124,8 +129,8 @@
         </label>
       {/if}
       <p>
-        The key belongs to queue <code>{row.queue}</code>.
-        {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This cannot be undone.'}
+        The key belongs to queue <code>{preview.queue}</code>.
+        {seen.undoable && !replay ? 'You can undo the release within 10 seconds.' : 'This cannot be undone.'}
       </p>
     {/if}
   </div>

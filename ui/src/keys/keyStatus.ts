@@ -9,10 +9,18 @@ import type { Tone } from '../lib/table';
 import { STATES, stateVerb } from '../lib/words';
 
 const SECTIONS = {
-  stuck: { rank: 0, title: 'Stuck keys', hint: 'These keys have no TTL and must be released manually' },
+  stuck: {
+    rank: 0,
+    title: 'Job finished or no longer exists',
+    hint: 'These keys must be released manually',
+  },
   retained: { rank: 1, title: 'Blocked job IDs', hint: 'These IDs cannot be reused until their jobs are removed' },
   blocked: { rank: 2, title: 'Blocked by a flow', hint: 'The job is waiting for a child that will not complete' },
-  renewed: { rank: 3, title: 'Held by renewals', hint: 'The job has finished, but `extend` keeps resetting the TTL' },
+  renewed: {
+    rank: 3,
+    title: 'Kept alive by duplicates',
+    hint: 'The job has finished, but `extend` keeps resetting the TTL',
+  },
   held: { rank: 4, title: 'Other keys', hint: 'These keys are released automatically', isRest: true },
 } satisfies Record<string, Section>;
 
@@ -39,7 +47,8 @@ export function markOf(row: KeyRow): { icon: IconName; tone: Tone } {
 
 /** Returns the title of an alert that the row's section and columns do not already state, or an empty string. */
 export function warningOf(row: KeyRow): string {
-  return row.stuck ? '' : (row.attention.find((alert) => alert.severity !== 'info')?.title ?? '');
+  const discarded = hasAlert(row, 'data_lost') ? 'Payload discarded' : '';
+  return row.stuck ? '' : (row.attention.find((alert) => alert.severity !== 'info')?.title ?? discarded);
 }
 
 /** Describes a key's owner in a few words. */
@@ -52,7 +61,7 @@ export function ownerText(row: KeyRow): string {
 /** Returns the drawer's headline for a key that does not need a fix. */
 export function headline(row: KeyRow): string {
   if (row.ownerId === '') return 'Not held';
-  if (hasFinished(row)) return row.expiresAt === null ? 'Held by a finished job' : 'Held until its TTL expires';
+  if (hasFinished(row)) return 'Held by a finished job';
   if (row.ownerState === 'waiting-children') return 'Held by a parent job';
   return `Held by ${row.ownerState === 'active' ? 'an' : 'a'} ${STATES[row.ownerState].text} job`;
 }

@@ -2,8 +2,7 @@
 import type { KeyAlertCode } from '../bindings/KeyAlertCode';
 import type { KeyRow } from '../bindings/KeyRow';
 import { asking as askingOfJob } from '../jobs/jobActions.svelte';
-import { copyText, perform } from '../lib/actions';
-import { openComposer } from '../lib/composer.svelte';
+import { copyText, perform, replay } from '../lib/actions';
 import { ask } from '../lib/live.svelte';
 import { go } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
@@ -18,17 +17,11 @@ function known(id: string, label?: string): Offer {
   return label ? { ...action, label } : action;
 }
 
-async function replayWithReplace(row: KeyRow) {
+/** Calls `use` with the number of the key's newest add whose payload was discarded. */
+async function withLost(row: KeyRow, use: (seq: number) => unknown) {
   const lost = await newestLost(row);
-  if (lost === null) return toasts.error('The add with the discarded payload is no longer in the add log.');
-  const draft = await ask({ type: 'draft', seq: lost });
-  openComposer({ ...draft.add, replace: true, extend: false }, lost);
-}
-
-async function showLost(row: KeyRow) {
-  const lost = await newestLost(row);
-  if (lost === null) return toasts.error('The add with the discarded payload is no longer in the add log.');
-  go('adds', { key: idOf(row), chip: 'dataDiffers', open: String(lost) });
+  if (lost === null) toasts.error('The add with the discarded payload is no longer in the add log.');
+  else use(lost);
 }
 
 const exactlyThis = (row: KeyRow) => ({ by: 'key', queue: row.queue, key: row.key }) as const;
@@ -87,12 +80,16 @@ const RUN_NOW: Offer = {
   hidden: (row) => row.ownerState !== 'delayed',
   run: (row) => void perform({ type: 'promoteJob', id: row.ownerId }),
 };
-const COMPARE: Offer = { id: 'compare', label: 'Show discarded payload', run: (row) => void showLost(row) };
-const REPLAY_REPLACE: Offer = {
-  id: 'replayReplace',
-  label: 'Replay and replace job…',
+const COMPARE: Offer = {
+  id: 'compare',
+  label: 'Show discarded payload',
+  run: (row) => void withLost(row, (seq) => go('adds', { key: idOf(row), chip: 'dataDiffers', open: String(seq) })),
+};
+const REPLAY_LOST: Offer = {
+  id: 'replayLost',
+  label: 'Replay…',
   changes: true,
-  run: (row) => void replayWithReplace(row),
+  run: (row) => void withLost(row, replay),
 };
 const DIAGNOSTICS: Offer = {
   id: 'diagnostics',
@@ -113,5 +110,5 @@ export const OFFERS: Record<KeyAlertCode, Offer[]> = {
   paused: [RESUME],
   starving: [known('adds'), RUN_NOW],
   long_hold: [RELEASE, known('window')],
-  data_lost: [COMPARE, REPLAY_REPLACE],
+  data_lost: [COMPARE, REPLAY_LOST],
 };

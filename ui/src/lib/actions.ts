@@ -1,6 +1,5 @@
 // The actions of the window: ask, then say what happened and offer the next step. Shared by buttons, keys and the palette.
 import type { ActionResult } from '../bindings/ActionResult';
-import type { NewAdd } from '../bindings/NewAdd';
 import type { RefusalCode } from '../bindings/RefusalCode';
 import type { ActionRequest } from '../platform';
 import { openLogged } from './composer.svelte';
@@ -66,16 +65,12 @@ export function copyAsCode(seq: number): Promise<void> {
 }
 
 /** Says what went wrong instead of failing. */
-async function said(work: Promise<void>): Promise<void> {
+export async function said(work: Promise<void>): Promise<void> {
   try {
     await work;
   } catch (reason) {
     toasts.error(reason instanceof Error ? reason.message : String(reason));
   }
-}
-
-export function sendAdd(add: NewAdd): Promise<ActionResult | null> {
-  return perform({ type: 'sendAdd', ...add });
 }
 
 /** Copies a text; must be called from a click or a key press. */

@@ -5,6 +5,7 @@ import type { ActionStatus } from '../bindings/ActionStatus';
 import { supports, whyUnsupported, type Capability } from './capabilities';
 import type { IconName } from './icons';
 import { live } from './live.svelte';
+import { route } from './route.svelte';
 import type { Selection } from './selection.svelte';
 
 export interface RowAction<Row> {
@@ -70,8 +71,17 @@ export function unavailable<Row>(
   });
 }
 
-export function forMany<Row>(actions: RowAction<Row>[]): RowAction<Row>[] {
-  return actions.filter((action) => action.bulk && exists(action));
+/** Returns the bulk actions that may apply to at least one selected row. `total` is the number of rows in the list. */
+export function forMany<Row>(actions: RowAction<Row>[], selection: Selection<Row>, total: number): RowAction<Row>[] {
+  const { all, counted, rows } = selection;
+  // In the tab of one state, the loaded rows stand for the others.
+  const hasUnseen = all && (!counted || total > rows.length) && !route.place.params.state;
+  return actions.filter(
+    (action) =>
+      action.bulk &&
+      exists(action) &&
+      (hasUnseen || rows.some((row) => !action.hidden?.(row) && !action.blocked?.(row))),
+  );
 }
 
 /** Whether a key press, already known to be a single key, is the action's. */

@@ -14,6 +14,8 @@ export interface Settings {
   /** Whether single keys such as L and R act. */
   singleKeys: boolean;
   navCollapsed: boolean;
+  /** In px, or 0 for the default. */
+  drawerWidth: number;
   /** What closing the desktop window does while the broker runs. */
   closing: Closing;
   /** The screen shown last, to start with it next time. */
@@ -30,6 +32,7 @@ const DEFAULTS: Settings = {
   times: 'mixed',
   singleKeys: true,
   navCollapsed: false,
+  drawerWidth: 0,
   closing: 'ask',
   lastScreen: '',
   language: 'typescript',

@@ -136,7 +136,7 @@
   label="Adds"
   {pager}
   everyMs={0}
-  columns={COLUMNS}
+  columns={COLUMNS.filter(({ id }) => id !== 'client' || !params.open)}
   placeholder="Filter by key or queue"
   icon="adds"
   emptyTitle="No adds yet"

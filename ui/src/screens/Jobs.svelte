@@ -4,6 +4,7 @@
   import type { JobRow } from '../bindings/JobRow';
   import type { JobState } from '../bindings/JobState';
   import type { JobsPage } from '../bindings/JobsPage';
+  import type { JobsSort } from '../bindings/JobsSort';
   import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import JobWhen from '../components/JobWhen.svelte';
@@ -15,14 +16,15 @@
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
-  import { JOB_ACTIONS, byState, jobName } from '../jobs/jobActions.svelte';
+  import { JOB_ACTIONS, askForMany, byState, jobName, matching } from '../jobs/jobActions.svelte';
   import JobDetails from '../jobs/JobDetails.svelte';
   import LeaseLeft from '../jobs/LeaseLeft.svelte';
   import ReplayDialog from '../jobs/ReplayDialog.svelte';
+  import { supports } from '../lib/capabilities';
   import { bytes, capitalized, plural, shortId, visible } from '../lib/format';
   import { JOBS_FIELDS } from '../lib/filter';
   import { listFilter } from '../lib/listFilter';
-  import { ask } from '../lib/live.svelte';
+  import { ask, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
   import { exactlyOf, plainId, route, setParams } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
@@ -36,8 +38,16 @@
   const COLUMNS: Record<string, Omit<Column<JobRow>, 'id'>> = {
     id: { label: 'ID', width: 76, fit: (row) => monoWidth(shortId(plainId(row.id))), max: 240, grow: 0.2 },
     name: { label: 'Name', width: 64, fit: (row) => textWidth(row.name), max: 170, sparse: true, grow: 0.4, drop: 2 },
-    queue: { label: 'Queue', width: 64, fit: (row) => textWidth(row.queue), max: 150, grow: 0.4, drop: 3 },
-    state: { label: 'State', width: 100, fit: (row) => textWidth(STATES[row.state].text) + ICON_PX },
+    queue: {
+      label: 'Queue',
+      width: 64,
+      fit: (row) => textWidth(row.queue),
+      max: 150,
+      grow: 0.4,
+      drop: 3,
+      sort: 'queue',
+    },
+    state: { label: 'State', width: 100, fit: (row) => textWidth(STATES[row.state].text) + ICON_PX, sort: 'state' },
     key: {
       label: 'Key',
       width: 90,
@@ -90,9 +100,9 @@
       sparse: true,
       drop: 6,
     },
-    entered: { label: 'Failed', width: 100, align: 'right', drop: 5 },
+    entered: { label: 'Failed', width: 100, align: 'right', drop: 5, sort: 'failed' },
     reason: { label: 'Reason', title: 'Failure reason', width: 150, off: true, drop: 9 },
-    created: { label: 'Created', width: 100, align: 'right', drop: 8 },
+    created: { label: 'Created', width: 100, align: 'right', drop: 8, sort: 'created' },
     size: {
       label: 'Payload',
       title: 'Size of a large payload, which is loaded on request',
@@ -128,6 +138,10 @@
   const params = $derived(route.place.params);
   const queue = $derived(params.queue ?? '');
   const jobState = $derived((params.state ?? '') as JobState | '');
+  /** The `sort` parameter's value for the order in which the server takes jobs. */
+  const PROCESSING = 'processing';
+  const isSorted = $derived(params.sort !== PROCESSING);
+  const sortDefault = $derived(jobState === 'failed' ? 'failed' : 'created');
   const columns = $derived(columnsOf(jobState));
 
   const pager: Pager<JobRow, JobsPage> = new Pager<JobRow, JobsPage>((after) =>
@@ -137,10 +151,12 @@
       state: jobState || null,
       filter: listFilter(),
       exactly: exactlyOf(params),
+      ...(isSorted && { sort: (params.sort || sortDefault) as JobsSort, reverse: params.rev === '1' }),
       after,
       limit: PAGE_ROWS,
     }),
   );
+  const unsorted = $derived(pager.last?.unsorted);
   const counts = $derived(pager.last?.countsUnknown ? undefined : pager.last?.counts);
   const chips = $derived([
     { id: '', label: 'All', n: counts?.all },
@@ -157,11 +173,16 @@
 
   function columnsOf(state: JobState | ''): Column<JobRow>[] {
     return (LAYOUTS[state] ?? DEFAULT_LAYOUT).split(' ').map((id) => {
-      const { drop, ...column } = COLUMNS[id]!;
+      const { drop, sort, ...column } = COLUMNS[id]!;
       const isEssential = (id === 'error' && state === 'failed') || (id === 'when' && state === 'delayed');
       // In an unfiltered list few rows have an error, so that column is the first to go.
       const order = id === 'error' && !params.q ? 10 : drop;
-      return { id, ...column, ...(!isEssential && order !== undefined && { drop: order }) };
+      return {
+        id,
+        ...column,
+        ...(sort && !unsorted && { sort }),
+        ...(!isEssential && order !== undefined && { drop: order }),
+      };
     });
   }
 
@@ -176,6 +197,14 @@
 
   const wraps = (row: JobRow, width: number) => width > 0 && lineCount(row.error ?? '', width) > 1;
 </script>
+
+{#snippet retryAll()}
+  {#if pager.rows.length > 0 && supports('changeJobs') && !live.readOnly}
+    <button class="btn" type="button" data-testid="jobs.retryAll" onclick={() => askForMany('retry', matching())}>
+      <Icon name="redo" size={16} />Retry all…
+    </button>
+  {/if}
+{/snippet}
 
 <ListScreen
   what="jobs"
@@ -206,6 +235,16 @@
   actions={JOB_ACTIONS}
   counted={pager.last?.counted ?? true}
   describe={byState}
+  {sortDefault}
+  gap={unsorted}
+  primary={jobState === 'failed' ? retryAll : undefined}
+  toggle={{
+    id: PROCESSING,
+    label: 'Processing order',
+    title: 'List jobs by state, with the next job to run first',
+    on: !isSorted,
+    set: (on) => setParams({ sort: on ? PROCESSING : '', rev: '' }),
+  }}
 >
   {#snippet beside()}
     <OnlyThis what="jobs" />

@@ -87,6 +87,12 @@
   ];
   /** Remote servers do not report these. */
   const LOCAL_ONLY = ['last', 'generation', 'client'];
+  /** Tabs that appear only when the URL selects them. */
+  const LINKED_TABS: Partial<Record<KeysChip, string>> = {
+    expiring: 'Expiring soon',
+    noTtl: 'No TTL',
+    hot: 'Many duplicates',
+  };
   const hasAlerts = $derived(supports('keyAlerts'));
   const columns = $derived(COLUMNS.filter((column) => hasAlerts || !LOCAL_ONLY.includes(column.id)));
   const params = $derived(route.place.params);
@@ -108,6 +114,8 @@
     }),
   );
   const counts = $derived(pager.last?.counts);
+  /** On a remote connection, the tab has the same count as the banner. */
+  const stuck = $derived(hasAlerts ? counts?.stuck : counts && (live.overview?.place?.stuck?.keys ?? 0));
   const actions = $derived(actionsFor(chip === 'jobIds'));
 
   function isDue(now: number): boolean {
@@ -145,12 +153,10 @@
   chips={[
     { id: '', label: 'All', n: counts?.all },
     // A remote connection has no other alerts, so there the two chips would be the same.
-    { id: hasAlerts || chip === 'stuck' ? 'stuck' : 'attention', label: 'Stuck', n: counts?.stuck, warn: true },
+    { id: hasAlerts || chip === 'stuck' ? 'stuck' : 'attention', label: 'Stuck', n: stuck, warn: true },
     ...(hasAlerts ? [{ id: 'attention', label: 'Warnings', n: counts?.attention }] : []),
     { id: 'jobIds', label: 'Job IDs', n: counts?.jobIds },
-    { id: 'expiring', label: 'Expiring soon', n: counts?.expiring },
-    { id: 'noTtl', label: 'No TTL', n: counts?.noTtl },
-    ...(hasAlerts ? [{ id: 'hot', label: 'Many duplicates', n: counts?.hot }] : []),
+    ...(LINKED_TABS[chip] ? [{ id: chip, label: LINKED_TABS[chip], n: counts?.[chip] }] : []),
   ]}
   rowKey={idOf}
   rowAttrs={(row) => ({
@@ -173,6 +179,7 @@
   sectionOf={isGrouped ? sectionOf : undefined}
   extraHeight={(row, widthOf) => extraHeight(row, widthOf('owner'))}
 >
+  {#snippet primary()}{/snippet}
   {#snippet notes()}
     <StuckKeys />
     <WhyAnswers filter={params.q ?? ''} isListEmpty={pager.rows.length === 0} />
@@ -192,9 +199,10 @@
       </span>
     {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
     {:else if column === 'left'}
-      {#if ended}<span class="t2" title={ended} data-testid="keys.ended">{ended}</span>
+      {#if ended}<!-- The owner's cell says why. -->
       {:else if isRetained(row) && !row.stuck}<span class="hstack t3"><Icon name="stateGone" size={16} />Never</span>
       {:else}<TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={row.stuck} />{/if}
+    {:else if column === 'owner' && ended}<span class="t2" data-testid="keys.ended">{ended}</span>
     {:else if column === 'owner'}
       {@const warning = warningOf(row)}
       <p class="t2 owner" title={plainText(row.holder ?? row.attention[0]?.title ?? '') || undefined}>

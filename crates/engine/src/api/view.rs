@@ -77,6 +77,17 @@ pub struct JobsQuery {
     pub limit: usize,
 }
 
+/// An order of jobs that is read from indexes. Jobs that compare equal are listed newest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum JobOrder {
+    Created,
+    /// By the queue's name.
+    Queue,
+    State,
+    /// Failed jobs by the time of their failure, and other jobs by the time of their creation.
+    Failed,
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct JobsPage {
     /// Generations, to be looked up with `Engine::job_by_key`.

@@ -44,6 +44,7 @@ mod rows;
 mod rule_sets;
 mod schedule;
 mod series;
+mod sorted_jobs;
 mod transition;
 mod webhook;
 mod workers;

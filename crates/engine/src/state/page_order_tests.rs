@@ -2,7 +2,7 @@
 
 use crate::api::command::{Command, JobCommand};
 use crate::api::effects::Effects;
-use crate::api::view::{JobsQuery, Look};
+use crate::api::view::{JobOrder, JobsQuery, Look};
 use crate::model::ids::{Generation, Origin};
 use crate::model::job_spec::{Group, JobSpec, RareOptions};
 use crate::model::job_state::JobState;
@@ -110,4 +110,32 @@ fn what_is_no_cursor_is_the_start() {
     }
     let state = Some(JobState::Waiting);
     assert!(page(&engine, &JobsQuery { state, after: Some("2.0.1.0.5.1.x".to_owned()), ..query }).0.len() <= 5);
+}
+
+#[test]
+fn sorted_pages_of_any_length_match_a_plain_sort() {
+    let engine = filled();
+    for order in [JobOrder::Created, JobOrder::Queue, JobOrder::State, JobOrder::Failed] {
+        let mut jobs: Vec<_> = engine.jobs().collect();
+        jobs.sort_by_key(|job| {
+            let state = PAGE_ORDER.iter().position(|state| *state == job.state_name(NOW));
+            let queue = (order == JobOrder::Queue).then(|| job.spec.queue.clone());
+            (state.filter(|_| order == JobOrder::State), queue, std::cmp::Reverse((job.created_at, job.key)))
+        });
+        for reverse in [false, true] {
+            for limit in [1, 7, usize::MAX] {
+                let (mut found, mut query) = (Vec::new(), JobsQuery { limit, ..JobsQuery::default() });
+                loop {
+                    let page = engine.sorted_jobs_page(&query, order, reverse, &mut |_| Look::Take);
+                    found.extend(page.jobs);
+                    query.after = page.next;
+                    if query.after.is_none() {
+                        break;
+                    }
+                }
+                assert!(found.iter().eq(jobs.iter().map(|job| &job.key)), "{order:?}, {reverse}, {limit}");
+            }
+            jobs.reverse();
+        }
+    }
 }

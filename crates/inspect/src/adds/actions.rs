@@ -7,6 +7,7 @@ use crate::query::core_access::{Outcome, broker_error, check_reply, done, read_c
 use crate::query::data::{can_replay, full_payload};
 use crate::text::decision::sentence;
 use crate::text::notes;
+use crate::text::words::short_id;
 use onceover_activity::Ending;
 use onceover_broker::{Answered, BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
@@ -38,12 +39,22 @@ pub fn add_for_replay(core: &CoreView<'_>, seq: u64) -> Result<Add, (RefusalCode
     }
 }
 
-/// Sends an add composed in the UI.
-pub async fn send_add(broker: &BrokerHandle, new_add: &NewAdd) -> Outcome {
-    match compose::build_add(broker, new_add).await? {
-        Ok(add) => push(broker, add, new_add.origin).await,
-        Err(text) => Ok(refused(RefusalCode::Rejected, text)),
+pub const NOT_REPLACEABLE: &str =
+    "Nothing was added. The job to be replaced has started or lost the key since the preview.";
+
+/// Sends an add composed in the UI. With `replaces`, the add is sent only if it would replace that job.
+pub async fn send_add(broker: &BrokerHandle, new_add: &NewAdd, replaces: Option<&str>) -> Outcome {
+    let add = match compose::build_add(broker, new_add).await? {
+        Ok(add) => add,
+        Err(text) => return Ok(refused(RefusalCode::Rejected, text)),
+    };
+    if replaces.is_some() {
+        let add = add.clone();
+        if read_core(broker, move |core| compose::dry_run::replaced_job(core, &add)).await?.as_deref() != replaces {
+            return Ok(refused(RefusalCode::Changed, NOT_REPLACEABLE.to_owned()));
+        }
     }
+    push(broker, add, new_add.origin).await
 }
 
 /// Clears the add log without changing jobs or keys.
@@ -61,7 +72,11 @@ async fn push(broker: &BrokerHandle, add: Add, replay_of: Option<u64>) -> Outcom
         let rounded = record.add.rounded().map(|rounded| format!(" {}", notes::rounded(rounded)));
         let is_created = record.decision.code.outcome() == AddOutcome::Created;
         let job = record.decision.job.as_ref().map(|job| (job.to_string(), is_created));
-        Some((sentence(record) + &rounded.unwrap_or_default(), job))
+        let text = match &record.decision.job {
+            Some(id) if is_created && record.add.rule_skipped().is_none() => format!("Created job {}.", short_id(id)),
+            _ => sentence(record),
+        };
+        Some((text + &rounded.unwrap_or_default(), job))
     };
     let (why, job) = read_core(broker, explain).await?.unzip();
     let job = job.flatten();

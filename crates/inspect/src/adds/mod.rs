@@ -5,3 +5,4 @@ pub(crate) mod export;
 pub mod lost;
 pub(crate) mod row;
 pub(crate) mod search;
+mod since;

@@ -1,6 +1,6 @@
 //! Filter fields, list rows and the detail view of add log entries. Pagination is in `search.rs`.
 
-use crate::adds::lost;
+use crate::adds::{lost, since};
 use crate::api::view::{AddDetail, AddRow, ApiError, BulkPosition, IdKind};
 use crate::payload::{self, Needle};
 use crate::query::core_access::{add_not_found, read_core};
@@ -202,7 +202,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
                 id_text,
                 warn: decision::warns(record),
                 job_id: record.decision.job.as_ref().map(ToString::to_string),
-                why: decision::sentence(record),
+                why: decision::logged_sentence(record),
                 short: decision::short_sentence(record),
                 facts: decision::facts(record, entry.took_us),
                 data_preview: record
@@ -248,6 +248,8 @@ struct AddSnapshot {
     entry: AddEntry,
     data: Option<Payload>,
     owner_data: Option<Payload>,
+    since: Option<String>,
+    is_job_gone: bool,
 }
 
 /// Copies an entry and its payloads. Runs on the core thread.
@@ -255,12 +257,15 @@ fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
     let entry = core.activity.get(seq)?.clone();
     let data = full_payload(core, &entry);
     let owner_data = lost::owner_data(core, &entry);
-    Some(AddSnapshot { revision: core.revision, now: core.now, entry, data, owner_data })
+    let since = entry.decided().and_then(|record| since::changes(core, record));
+    let job = entry.decided().and_then(|record| record.decision.job.as_ref());
+    let is_job_gone = job.is_some_and(|id| core.engine.job_by_id(id).is_none());
+    Some(AddSnapshot { revision: core.revision, now: core.now, entry, data, owner_data, since, is_job_gone })
 }
 
 /// Formats the detail view. Runs off the core thread.
 fn detail(snapshot: AddSnapshot) -> AddDetail {
-    let AddSnapshot { revision, now, entry, data, owner_data } = snapshot;
+    let AddSnapshot { revision, now, entry, data, owner_data, since, is_job_gone } = snapshot;
     let row = row(&entry);
     let record = entry.decided();
     let (key_before, key_after) = record.map_or((None, None), decision::key_states);
@@ -273,6 +278,8 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
         revision,
         now: now.0,
         asked,
+        since,
+        is_job_gone,
         steps: record.map_or_else(
             || vec![format!("Rejected before the job ID or key was checked: {}", row.why)],
             decision::steps,

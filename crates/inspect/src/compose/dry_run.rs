@@ -2,15 +2,17 @@
 //! log, with notes on invalid or ineffective options.
 
 use crate::api::request::NewAdd;
-use crate::api::view::{Chip, DryRun, Fact};
+use crate::api::view::{BlockingKey, Chip, DryRun, Fact};
 use crate::query;
 use crate::text::decision;
 use crate::text::words::{self, plural, short_id};
 use onceover_broker::CoreView;
 use onceover_engine::api::effects::AddRecord;
+use onceover_engine::model::deduplication_rule::is_key_of_rule;
 use onceover_engine::model::job::Job;
-use onceover_engine::model::job_spec::Add;
+use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::model::key::{DecisionCode, Outcome};
+use std::sync::Arc;
 
 /// The result of a dry run, copied from the core thread.
 pub struct Simulation {
@@ -18,6 +20,7 @@ pub struct Simulation {
     record: AddRecord,
     /// A warning about the finished job that the new job would replace.
     replaces: Option<String>,
+    blocking_key: Option<BlockingKey>,
 }
 
 /// Decides on an add without changing any state. Runs on the core thread.
@@ -25,7 +28,30 @@ pub fn simulate(core: &CoreView<'_>, add: &Add) -> Simulation {
     let record = core.engine.dry_run(core.now, add);
     let creates_job = record.decision.code.outcome() == Outcome::Created;
     let finished = add.custom_id.as_ref().filter(|_| creates_job).and_then(|id| core.engine.job_by_id(id));
-    Simulation { revision: core.revision, record, replaces: finished.map(replacement_note) }
+    let blocking_key = blocking_key(core, add, &record);
+    Simulation { revision: core.revision, record, replaces: finished.map(replacement_note), blocking_key }
+}
+
+fn blocking_key(core: &CoreView<'_>, add: &Add, record: &AddRecord) -> Option<BlockingKey> {
+    use DecisionCode::{ExistingHash, ExistingKey, Extended, ExtendedNoTtl, RejectedDependents, RejectedExtend};
+    let is_blocked = matches!(
+        record.decision.code,
+        ExistingKey | ExistingHash | Extended | ExtendedNoTtl | RejectedExtend | RejectedDependents
+    );
+    let key = record.add.dedup_key.as_deref().filter(|_| is_blocked)?;
+    let mut spec = JobSpec::clone(&add.spec);
+    spec.dedup.replace = true;
+    // The strategy for a rule's key comes from the rule.
+    let replacing = (!is_key_of_rule(key)).then(|| Add { spec: Arc::new(spec), ..add.clone() });
+    let replaceable = replacing.and_then(|add| replaced_job(core, &add));
+    Some(BlockingKey { queue: add.spec.queue.to_string(), key: key.to_owned(), replaceable })
+}
+
+/// Returns the ID of the job that the add would replace now.
+pub fn replaced_job(core: &CoreView<'_>, add: &Add) -> Option<String> {
+    let record = core.engine.dry_run(core.now, add);
+    let owner = record.decision.owner.as_ref().filter(|_| record.decision.code == DecisionCode::Replaced)?;
+    Some(owner.id.to_string())
 }
 
 /// Describes what is lost when a new job reuses the ID of a finished job.
@@ -42,7 +68,7 @@ fn replacement_note(job: &Job) -> String {
 
 /// Formats the result. Runs off the core thread.
 pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
-    let Simulation { revision, record, replaces } = simulation;
+    let Simulation { revision, record, replaces, blocking_key } = simulation;
     let decision = record.decision.code;
     let facts: Vec<Fact> = decision::predicted_facts(record);
     DryRun {
@@ -57,6 +83,7 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),
         notes: replaces.iter().cloned().chain(notes(new)).collect(),
         uncertain: None,
+        blocking_key: blocking_key.clone(),
     }
 }
 
@@ -74,6 +101,7 @@ pub fn invalid(revision: u64, now: i64, why: String) -> DryRun {
         data_bytes: None,
         notes: Vec::new(),
         uncertain: None,
+        blocking_key: None,
     }
 }
 

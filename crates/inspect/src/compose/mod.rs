@@ -48,7 +48,7 @@ fn read_draft(core: &CoreView<'_>, seq: u64) -> Option<Result<DraftView, String>
 fn notes(record: &AddRecord) -> Vec<String> {
     let spec = &record.add.spec;
     let mut notes = Vec::new();
-    if let Some((index, total)) = record.bulk {
+    if let Some((index, total)) = record.bulk.filter(|(_, total)| *total > 1) {
         notes
             .push(format!("The original was entry {index} of {total} in a bulk add. It will be sent as a single add."));
     }

@@ -71,7 +71,7 @@ pub fn parse_selection(jobs: JobSelection) -> Result<Selection, ApiError> {
         }
         JobSelection::Ids { ids } => Ok(Selection::Ids(ids)),
         JobSelection::Matching { queue, state, filter, exactly } => {
-            let query = JobsQuery { queue, state, filter, exactly, after: None, limit: 0 };
+            let query = JobsQuery { queue, state, filter, exactly, ..JobsQuery::default() };
             Ok(Selection::Matching(Box::new(row::parse_query(&query)?)))
         }
     }
@@ -162,6 +162,7 @@ pub async fn plan(
             sample: found.iter().take(SAMPLE_ROWS).map(|job| row::row(core, &inspector, job)).collect(),
             note: joined(has_more.then(too_many_note).into_iter().chain(plan.notes.clone())),
             plan: String::new(),
+            blocking_key: None,
         };
         (plan, preview)
     };

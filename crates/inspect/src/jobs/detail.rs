@@ -3,7 +3,7 @@
 use crate::api::request::JobPart;
 use crate::api::view::{ApiError, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
 use crate::jobs::allowed;
-use crate::jobs::family::family;
+use crate::jobs::family::{blocker, family};
 use crate::jobs::lifecycle::life_spans;
 use crate::jobs::record::record;
 use crate::jobs::row::row;
@@ -44,6 +44,7 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
     let result = result(core, job);
     Some(JobDetail {
         note: None,
+        blocker: blocker(core, job),
         revision: core.revision,
         now: core.now.0,
         row: row(core, &KeyInspector::new(core), job),
@@ -145,7 +146,7 @@ fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
     });
     let adds = related.take(JOB_ADDS_MAX).map(|(seq, record)| {
         let label = words::chip_label(words::chip(record.decision.code));
-        let sentence = crate::text::decision::sentence(record);
+        let sentence = crate::text::decision::logged_sentence(record);
         let (label, text) = match record.add.fault() {
             Some(fault) => {
                 (format!("{label} ({})", notes::INJECTED_FAULT), format!("{sentence} {}", notes::fault(fault)))

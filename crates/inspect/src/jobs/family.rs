@@ -1,9 +1,13 @@
 //! A job's parent, children and dependencies, and the reason why it is blocked.
 
-use crate::api::view::{Family, JobState, Relative};
+use crate::api::view::{BlockingJob, Family, JobState, Relative};
+use crate::query::job_errors::attempt_errors;
 use crate::query::limits::RELATIVES_SHOWN_MAX;
+use crate::query::local_key;
+use crate::text::blocker::{FailedJob, describe};
 use crate::text::words;
 use onceover_broker::CoreView;
+use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Job, StoredState};
 use std::collections::HashSet;
@@ -21,6 +25,17 @@ pub fn family(core: &CoreView<'_>, job: &Job) -> Family {
         waits_for: dependencies.take(RELATIVES_SHOWN_MAX).map(|id| relative(core, id)).collect(),
         note: note(core, job, &pending),
     }
+}
+
+/// Finds the failed or missing job that keeps `job` waiting.
+pub fn blocker(core: &CoreView<'_>, job: &Job) -> Option<BlockingJob> {
+    let record = core.engine.blocker(job, &mut BlockerCache::default())?;
+    let failed = core.engine.job_by_id(&record.job_id).map(|child| FailedJob {
+        id: child.id.to_string(),
+        name: child.spec.name.to_string(),
+        error: attempt_errors(child).into_iter().next(),
+    });
+    Some(describe(&local_key::blocker(&record), failed))
 }
 
 fn relative(core: &CoreView<'_>, id: &JobId) -> Relative {

@@ -1,8 +1,6 @@
 //! Job lists: filtering, paging, and the row that lists and details share.
-//!
-//! The engine defines the order: active, ready, delayed, waiting-children, failed, completed.
 
-use crate::api::request::{ExactMatch, JobsQuery};
+use crate::api::request::{ExactMatch, JobsQuery, JobsSort};
 use crate::api::view::{ApiError, ApiErrorCode, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
 use crate::jobs::excerpt;
 use crate::payload::Needle;
@@ -17,7 +15,7 @@ use crate::query::worker::worker;
 use crate::text::words::{self, count};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::reply;
-use onceover_engine::api::view::{JobsPage as EnginePage, JobsQuery as EngineQuery, Look};
+use onceover_engine::api::view::{JobOrder, JobsPage as EnginePage, JobsQuery as EngineQuery, Look};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job, StoredState};
 use onceover_engine::time::Timestamp;
@@ -76,6 +74,8 @@ pub async fn page(broker: &BrokerHandle, query: &JobsQuery) -> Result<JobsPage, 
 pub struct ParsedQuery {
     pub(crate) filter: Filter<Field>,
     page: EngineQuery,
+    order: Option<JobOrder>,
+    reverse: bool,
     /// Number of jobs scanned so far, including by earlier pages.
     scanned: u64,
 }
@@ -100,7 +100,13 @@ pub fn parse_query(query: &JobsQuery) -> Result<ParsedQuery, ApiError> {
         after,
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
     };
-    Ok(ParsedQuery { filter: parse_filter(query)?, page, scanned })
+    let order = query.sort.map(|sort| match sort {
+        JobsSort::Created => JobOrder::Created,
+        JobsSort::Queue => JobOrder::Queue,
+        JobsSort::State => JobOrder::State,
+        JobsSort::Failed => JobOrder::Failed,
+    });
+    Ok(ParsedQuery { filter: parse_filter(query)?, page, order, reverse: query.reverse, scanned })
 }
 
 /// Parses the query's filter and exact match. The caller applies `queue` and `state`.
@@ -116,10 +122,14 @@ pub fn parse_filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
 impl ParsedQuery {
     fn scan(&self, core: &CoreView<'_>, page: &EngineQuery) -> EnginePage {
         let budget = Cell::new(SEARCH_BYTES_MAX);
-        core.engine.jobs_page(page, core.now, &mut |job| match budget.get() {
+        let mut look = |job: &Job| match budget.get() {
             0 => Look::Stop,
             _ => Look::take_if(self.filter.accepts(&FilterRow { job, now: core.now, budget: &budget })),
-        })
+        };
+        match self.order {
+            Some(order) => core.engine.sorted_jobs_page(page, order, self.reverse, &mut look),
+            None => core.engine.jobs_page(page, core.now, &mut look),
+        }
     }
 }
 
@@ -142,7 +152,7 @@ impl Search {
             None => empty_page(core, &self.query),
         };
         let found = self.query.scan(core, &self.query.page);
-        let ParsedQuery { page: remaining, scanned, filter } = &mut self.query;
+        let ParsedQuery { page: remaining, scanned, filter, .. } = &mut self.query;
         *scanned += found.scanned as u64;
         remaining.limit -= found.jobs.len();
         page.next = found.next.as_ref().map(|next| format!("{scanned}:{next}"));
@@ -196,6 +206,7 @@ fn empty_page(core: &CoreView<'_>, query: &ParsedQuery) -> JobsPage {
         counts,
         note: None,
         counts_unknown: false,
+        unsorted: None,
     }
 }
 

@@ -9,7 +9,7 @@ use crate::query::key_alerts::KeyInspector;
 use crate::query::limits::{KEY_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
 use crate::query::local_key;
 use crate::query::worker::worker;
-use crate::text::diagnosis::{Context, diagnose, needs_fix};
+use crate::text::diagnosis::{Context, diagnose, needs_fix, shorten};
 use crate::text::words::code;
 use crate::{adds, jobs, query};
 use onceover_backend::{Key, System};
@@ -48,7 +48,7 @@ fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
         revision: core.revision,
         now: core.now.0,
         row: row(&inspector, &held),
-        diagnosis: diagnosis(&local_key::key(core, entry, &mut BlockerCache::default())),
+        diagnosis: diagnosis(core, &local_key::key(core, entry, &mut BlockerCache::default())),
         worker: owner.and_then(|job| worker(core, &inspector, job)),
         window_note: expiry_note(core, entry, owner),
         hashed_text: hashed_text(core, entry),
@@ -58,7 +58,7 @@ fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
     })
 }
 
-fn diagnosis(key: &Key) -> Option<Diagnosis> {
+fn diagnosis(core: &CoreView<'_>, key: &Key) -> Option<Diagnosis> {
     let context = Context {
         queue: &key.queue,
         system: System::Onceover,
@@ -67,7 +67,11 @@ fn diagnosis(key: &Key) -> Option<Diagnosis> {
         cannot_remove: None,
         obstacle: None,
     };
-    needs_fix(key).then(|| diagnose(key, context))
+    let mut diagnosis = needs_fix(key).then(|| diagnose(key, context))?;
+    let name = |id: &str| core.engine.job_by_id(&JobId::parse(id)).map(|job| &*job.spec.name);
+    let names = key.owner.as_ref().and_then(|owner| Some([name(&owner.id)?, name(&owner.blocked_by.as_ref()?.id)?]));
+    shorten(&mut diagnosis, key, names);
+    Some(diagnosis)
 }
 
 /// Returns the status of each action on a key, its owner and its last add. `refusal` is the reason why the key itself
@@ -109,7 +113,7 @@ fn job_id_detail(core: &CoreView<'_>, job: &Job) -> KeyDetail {
         revision: core.revision,
         now: core.now.0,
         row: job_ids::row(core, job, &mut blockers),
-        diagnosis: diagnosis(&local_key::job_id(core, job, &mut blockers)),
+        diagnosis: diagnosis(core, &local_key::job_id(core, job, &mut blockers)),
         worker: worker(core, &KeyInspector::new(core), job),
         window_note: Some("Job IDs are shared by all queues. An ID is in use until its job finishes.".to_owned()),
         hashed_text: None,
@@ -134,7 +138,7 @@ fn expiry_note(core: &CoreView<'_>, entry: &KeyEntry, owner: Option<&Job>) -> Op
         (DedupWindow::Ttl, Some(_), Some(job)) if job.is_live() => {
             "The key is held until its TTL expires, even if the job finishes first."
         }
-        (DedupWindow::Ttl, Some(_), _) => "The job has finished. The key is held until its TTL expires.",
+        (DedupWindow::Ttl, Some(_), _) => "The key is held until its TTL expires.",
     };
     Some(text.to_owned())
 }

@@ -72,6 +72,8 @@ pub const REMOTE_ADDS_MAX: usize = 50_000;
 pub const REMOTE_ADD_BYTES_MAX: usize = 1_024;
 /// Bytes of payload and of error message kept per job in a remote list.
 pub const REMOTE_ROW_BYTES_MAX: usize = 1_024;
+/// Jobs in a remote list that can be sorted. Servers do not sort, so the whole list must be read.
+pub const REMOTE_SORTED_JOBS_MAX: usize = 500;
 /// Keys or jobs refreshed or changed in one backend call.
 pub const REMOTE_BATCH_SIZE: usize = 100;
 /// Time spent polling a backend per request, so that the response is not delayed for long.

@@ -43,7 +43,7 @@ pub fn job_id(core: &CoreView<'_>, job: &Job, cache: &mut BlockerCache) -> Key {
     Key::job_id(queue(&job.spec.queue), owner, core.now.0)
 }
 
-fn blocker(record: &BlockerRecord) -> Blocker {
+pub fn blocker(record: &BlockerRecord) -> Blocker {
     let id = record.job_id.to_string();
     Blocker { queue: queue(&record.queue), id, state: state(record.state), depth: record.depth }
 }

@@ -15,10 +15,10 @@ use crate::remote::cache::{Cache, KeyName, name_of_add, with_current_ttl};
 use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
 use crate::text::content::{text_or_size, unsearched_note};
-use crate::text::decision::remote_sentence;
+use crate::text::decision::logged_remote_sentence;
 use crate::text::key::holder;
-use crate::text::words::{chip, decision_is, is_deduplicated, visible};
-use onceover_backend::{Add, Backend, Capability, Content, Decision, Key, KeyKind, StuckReason};
+use crate::text::words::{self, chip, decision_is, is_deduplicated, visible};
+use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, StuckReason};
 use onceover_engine::model::key::DecisionCode;
 use serde_json::Value;
 
@@ -88,7 +88,7 @@ fn stuck_fact(key: &Key) -> Fact {
     let label = if key.kind == KeyKind::JobId { "stuck job ID" } else { "stuck key" };
     let text = match key.stuck() {
         Some(StuckReason::Stray) => "This key never expires. It blocks new jobs until you release it.".to_owned(),
-        _ => holder(key),
+        _ => holder(key).replacen("Stuck: job", "Job", 1).trim_start_matches("Stuck: ").to_owned(),
     };
     Fact { label: label.to_owned(), text, warn: true }
 }
@@ -99,25 +99,23 @@ pub fn of_key(cache: &Cache, name: &KeyName, max: usize) -> Vec<AddRow> {
         KeyKind::Key => item.add.queue == name.0 && item.add.key.as_ref() == Some(&name.1),
         KeyKind::JobId => item.add.queue == name.0 && item.add.job.as_ref() == Some(&name.1),
     };
-    // The details already describe the key's current state, which each add would repeat.
-    let row = |item: AddItem<'_>| {
-        let why = remote_sentence(&Add { held_key: None, data: None, ..item.add.clone() });
-        AddRow { short: why.clone(), why, ..cache.add_row(&item) }
-    };
-    cache.adds().filter(has_key).take(max).map(row).collect()
+    cache.adds().filter(has_key).take(max).map(|item| cache.add_row(&item)).collect()
 }
 
 /// Returns an add's details. If the server has no record of its payloads, they come from its job.
 pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
     let add = &connection.cache().log.get(seq).cloned().ok_or_else(|| add_not_found(seq))?;
+    let job = match &add.job {
+        Some(id) => connection.backend.job(&add.queue.to_string(), id).await?.map(|detail| detail.job),
+        None => None,
+    };
+    let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
+    let is_job_gone = add.job.is_some() && state == JobState::Gone;
+    let since = current_state(connection, add, state).await?;
     let (data, owner_data, asked) = match connection.backend.load_add(add).await? {
         Some(add) => (add.data, add.existing_data, add.options.as_ref().map(option_list).unwrap_or_default()),
         None => {
-            let job = match &add.job {
-                Some(id) => connection.backend.job(&add.queue.to_string(), id).await?,
-                None => None,
-            };
-            let (recorded, stored) = (add.data.clone(), job.map(|job| job.job.data));
+            let (recorded, stored) = (add.data.clone(), job.map(|job| job.data));
             match add.decision {
                 // The payload waits for its own job, and was not discarded.
                 Decision::Deferred | Decision::DeferredUpdated if recorded.is_some() => (recorded, None, Vec::new()),
@@ -131,6 +129,9 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     Ok(AddDetail {
         revision: cache.revision,
         now: cache.now(),
+        // A warning already describes a stuck key and its job.
+        since: since.filter(|_| !row.warn),
+        is_job_gone,
         row,
         asked,
         steps: Vec::new(),
@@ -141,6 +142,27 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
         answered: String::new(),
         can: connection.can(),
     })
+}
+
+/// Describes an add's job and key as they are now. Servers do not record their earlier states.
+async fn current_state(connection: &Connection, add: &Add, state: JobState) -> Result<Option<String>, ApiError> {
+    let Some(id) = &add.job else { return Ok(None) };
+    let job = match state {
+        JobState::Gone => "The job no longer exists.".to_owned(),
+        JobState::Completed | JobState::Failed => format!("The job has {}.", state.as_str()),
+        JobState::WaitingChildren => "The job is now waiting for children.".to_owned(),
+        state if state.is_unfinished() => format!("The job is now {}.", state.as_str()),
+        _ => "The job has no state.".to_owned(),
+    };
+    let has_key =
+        add.decision != Decision::ExistingJobId && connection.backend.capabilities().reason(Capability::Keys).is_none();
+    let Some(key) = add.key.as_ref().filter(|_| has_key) else { return Ok(Some(job)) };
+    let key = match connection.backend.key(&add.queue.to_string(), key).await?.and_then(|key| key.owner) {
+        Some(owner) if owner.id == *id => "The key is still held.".to_owned(),
+        Some(owner) => format!("The key is now held by job {}.", words::code(&owner.id)),
+        None => "The key is no longer held.".to_owned(),
+    };
+    Ok(Some(format!("{job} {key}")))
 }
 
 /// Lists the options that have a value, with the names that BullMQ's documentation uses.
@@ -218,7 +240,12 @@ impl Cache {
         let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
         let held = held.map(|held| with_current_ttl(&held.key, now));
         let stuck = held.as_ref().filter(|key| key.is_stuck()).map(stuck_fact);
-        let why = remote_sentence(&Add { held_key: held, data: None, ..add.clone() });
+        let why = logged_remote_sentence(&Add { data: None, ..add.clone() });
+        let discarded = add.is_payload_discarded.then(|| Fact {
+            label: "payload discarded".to_owned(),
+            text: "The job kept its original payload. This add had a different one.".to_owned(),
+            warn: true,
+        });
         let decision = code(&add.decision);
         let (id_kind, id_text) = match (&add.key, &add.job) {
             (Some(key), _) => (IdKind::Key, key.clone()),
@@ -242,7 +269,7 @@ impl Cache {
             short: why.clone(),
             why,
             lost: None,
-            facts: stuck.into_iter().collect(),
+            facts: stuck.into_iter().chain(discarded).collect(),
             data_preview: add.data.as_ref().map_or_else(String::new, preview),
             size_bytes: add.data.as_ref().and_then(Content::bytes).unwrap_or(0),
             took_us: 0,

@@ -173,6 +173,7 @@ pub async fn preview(
     let row = |job: &Job| cache.job_row(job, &Value::Null);
     let more = planned.has_more.then(too_many_note);
     Ok(JobsPreview {
+        blocking_key: None,
         revision: cache.revision,
         now: cache.now(),
         total: jobs.len() as u64,
@@ -211,7 +212,7 @@ async fn find(connection: &Connection, selection: JobSelection) -> Result<Matche
             return Ok(matches);
         }
         JobSelection::Matching { queue, state, filter, exactly } => {
-            JobsQuery { queue, state, filter, exactly, after: None, limit: 0 }
+            JobsQuery { queue, state, filter, exactly, ..JobsQuery::default() }
         }
     };
     let filter = parse_filter(&query)?;

@@ -1,8 +1,9 @@
 //! Sends the composer's add to a remote server, and predicts its decision from the key and the job ID as they are now.
 
 use crate::actions::adds;
+use crate::adds::actions::NOT_REPLACEABLE;
 use crate::api::new_add::NewAdd;
-use crate::api::view::{ActionResult, ApiError, DryRun, RefusalCode};
+use crate::api::view::{ActionResult, ApiError, BlockingKey, DryRun, RefusalCode};
 use crate::compose::dry_run::invalid;
 use crate::query::core_access::{Outcome, done, refused};
 use crate::remote::changes::failed_change;
@@ -14,16 +15,20 @@ use crate::text::key::holder;
 use crate::text::rule::{self, DeduplicationRule};
 use crate::text::words::{chip, code};
 use onceover_activity::Ending;
-use onceover_backend::{AddTarget, Backend, Capability, Error, ErrorKind, JobState, Key, NewJob, System};
+use onceover_backend::{AddTarget, Backend, Capability, Error, ErrorKind, JobState, Key, Loss, NewJob, System};
 use onceover_engine::model::key::DecisionCode;
 
-pub async fn send(connection: &Connection, add: &NewAdd) -> Outcome {
+/// Sends an add. With `replaces`, the add is sent only if it would replace that job.
+pub async fn send(connection: &Connection, add: &NewAdd, replaces: Option<&str>) -> Outcome {
     connection.backend.check_write(Capability::Add)?;
     let (target, job) = match prepare(connection, add).await? {
         Ok(prepared) => prepared,
         Err(Invalid { message, .. }) => return Ok(refused(RefusalCode::Rejected, message)),
     };
     let plan = connection.backend.plan_add(target.queue.clone(), job).await?;
+    if replaces.is_some_and(|owner| !plan.losses.contains(&Loss::Owner(owner.to_owned()))) {
+        return Ok(refused(RefusalCode::Changed, NOT_REPLACEABLE.to_owned()));
+    }
     let report = match adds::add(&connection.backend, plan).await {
         Ok(report) => report,
         Err(error) => return failed_change(error),
@@ -116,6 +121,19 @@ async fn predict(
         }
     };
     Ok((Some(DecisionCode::Created), format!("This add will create a job. {reason}")))
+}
+
+/// Returns the key if it would deduplicate the add.
+pub fn blocking_key(connection: &Connection, job: &NewJob, held: &Key, system: System) -> Option<BlockingKey> {
+    let decide =
+        |replace| predict_duplicate(&NewJob { replace, extend: job.extend, ..NewJob::default() }, held, system).0;
+    decide(job.replace).filter(|decision| *decision != DecisionCode::Replaced)?;
+    let can_replace = system != System::Bull && decide(true) == Some(DecisionCode::Replaced);
+    Some(BlockingKey {
+        queue: connection.cache().names.display(&held.queue).to_owned(),
+        key: held.key.clone(),
+        replaceable: held.owner.as_ref().filter(|_| can_replace).map(|owner| owner.id.clone()),
+    })
 }
 
 fn predict_duplicate(job: &NewJob, held: &Key, system: System) -> (Option<DecisionCode>, String) {

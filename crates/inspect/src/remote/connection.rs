@@ -193,7 +193,7 @@ impl Connection {
             QueueAction::RetryJob { id } => changes::apply_one(self, plan, Action::Retry, id).await?,
             QueueAction::PromoteJob { id } => changes::apply_one(self, plan, Action::Promote, id).await?,
             QueueAction::RemoveJob { id } => changes::apply_one(self, plan, Action::Remove, id).await?,
-            QueueAction::SendAdd(add) => compose::send(self, &add).await?,
+            QueueAction::SendAdd(add) => compose::send(self, &add, plan).await?,
             QueueAction::EditJobData { id, data_mark, data_text, generation: _ } => {
                 edit::edit_data(self, id, &data_mark, &data_text).await?
             }
@@ -401,7 +401,10 @@ fn stuck(cache: &Cache) -> Option<StuckKeys> {
             since = since.min(stats.since);
         }
     }
-    let subject = stuck_rows(keys - job_ids, job_ids)?;
+    let subject = match (keys - job_ids, job_ids) {
+        (1.., 1..) => format!("{} stuck keys and job IDs", count(keys)),
+        (keys, job_ids) => stuck_rows(keys, job_ids)?,
+    };
     let (verb, ending) = (if keys == 1 { "is" } else { "are" }, if can_expire { "" } else { " and will never expire" });
     let title = format!("{subject} {verb} blocking new jobs{ending}.");
     let text = match deduplicated {
@@ -412,6 +415,8 @@ fn stuck(cache: &Cache) -> Option<StuckKeys> {
             format!("At least {} {were} blocked in the last {recent}.", plural(deduplicated, "add"))
         }
     };
+    let part = (1..keys).contains(&releasable).then(|| format!("{} of them can be released now. ", count(releasable)));
+    let text = part.unwrap_or_default() + &text;
     Some(StuckKeys { keys, releasable, title, text })
 }
 

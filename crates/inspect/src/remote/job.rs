@@ -3,8 +3,8 @@
 use crate::actions::jobs::refusals;
 use crate::api::request::JobPart;
 use crate::api::view::{
-    Action, ActionStatus, ApiError, ApiErrorCode, Family, JobDetail, JobError, JobState as ViewState, LifeSpan,
-    LogLine, Named, NotLoaded, Text, TimeEntry, TimelineEntry,
+    Action, ActionStatus, ApiError, ApiErrorCode, BlockingJob, Family, JobDetail, JobError, JobState as ViewState,
+    LifeSpan, LogLine, Named, NotLoaded, Text, TimeEntry, TimelineEntry,
 };
 use crate::jobs::lifecycle::{attempt_outcome, split_at_due, wait_span};
 use crate::query::core_access::not_found;
@@ -14,9 +14,10 @@ use crate::remote::cache::Cache;
 use crate::remote::connection::{Connection, locked};
 use crate::remote::edit::data_mark;
 use crate::remote::keys::state;
-use crate::remote::names::split_qualified_id;
+use crate::remote::names::{qualified_id, split_qualified_id};
+use crate::text::blocker::{FailedJob, describe};
 use crate::text::content::text_or_size;
-use crate::text::decision::remote_sentence;
+use crate::text::decision::logged_remote_sentence;
 use crate::text::queue::job_note;
 use crate::text::words::{chip_label, count};
 use onceover_backend::{Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState};
@@ -29,6 +30,10 @@ const RECORD_FIELDS: [JobField; 5] =
 pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiError> {
     let detail = read(connection, name).await?;
     let can = action_statuses(connection, &detail.job).await;
+    let (blocker, blocker_note) = match blocker(connection, &detail.job).await {
+        Ok(blocker) => (blocker, None),
+        Err(error) => (None, Some(format!("Cannot check whether a child has failed. {}", error.message))),
+    };
     let cache = connection.cache();
     let (job, options) = (&detail.job, parsed(&detail.options));
     let mut row = cache.job_row(job, &options);
@@ -62,10 +67,37 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
             .into_iter()
             .map(|(field, bytes)| NotLoaded { part: part_of(field), bytes })
             .collect(),
-        note: job_note(job, cache.queues.get(&job.queue), cache.now()),
+        note: blocker_note.or_else(|| job_note(job, cache.queues.get(&job.queue), cache.now())),
+        blocker,
         can,
         row,
     })
+}
+
+/// Finds the failed or missing job that keeps `job` waiting.
+async fn blocker(connection: &Connection, job: &Job) -> Result<Option<BlockingJob>, ApiError> {
+    if job.state != JobState::WaitingChildren {
+        return Ok(None);
+    }
+    let (backend, queue) = (&connection.backend, job.queue.to_string());
+    let mut held = backend.job_id(&queue, &job.id).await?;
+    // bunqueue finds only custom IDs that way.
+    if let (None, Some(key)) = (&held, &job.key) {
+        held = backend.key(&queue, key).await?;
+    }
+    let owner = held.and_then(|key| key.owner).filter(|owner| owner.id == job.id);
+    let Some(blocker) = owner.and_then(|owner| owner.blocked_by) else { return Ok(None) };
+    let child = match blocker.state {
+        JobState::Gone => None,
+        _ => backend.job(&blocker.queue.to_string(), &blocker.id).await?,
+    };
+    let failed = child.map(|BackendJob { job, errors: attempts, .. }| {
+        let mut cache = connection.cache();
+        cache.names.register(&job.queue);
+        let error = errors(&attempts).into_iter().chain(errors(job.error.as_slice())).next();
+        FailedJob { id: qualified_id(cache.names.display(&job.queue), &job.id), name: job.name, error }
+    });
+    Ok(Some(describe(&blocker, failed)))
 }
 
 /// Reads a job by its qualified ID.
@@ -284,7 +316,7 @@ impl Cache {
         let convert = |(seq, add): (u64, &Add)| TimelineEntry {
             at: add.at,
             label: chip_label(chip_of(add)).to_owned(),
-            text: remote_sentence(add),
+            text: logged_remote_sentence(add),
             add_seq: Some(seq),
         };
         let mut entries: Vec<TimelineEntry> = related.take(JOB_ADDS_MAX).map(convert).collect();

@@ -1,12 +1,12 @@
 //! Lists and searches the jobs of a remote connection.
 
-use crate::api::request::JobsQuery;
+use crate::api::request::{JobsQuery, JobsSort};
 use crate::api::view::{ApiError, ApiErrorCode, JobCounts, JobKey, JobRow, JobsPage, SearchMatch, Strategy};
 use crate::jobs::excerpt::excerpt_around;
 use crate::jobs::row::{Field, count_in_state};
 use crate::payload::Needle;
 use crate::query::filter::{Filter, Row};
-use crate::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, SEARCH_TIME_MAX};
+use crate::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, REMOTE_SORTED_JOBS_MAX, SEARCH_TIME_MAX};
 use crate::remote::cache::Cache;
 use crate::remote::connection::{Connection, locked};
 use crate::remote::keys::state;
@@ -18,6 +18,7 @@ use onceover_backend::{
     Queue,
 };
 use serde_json::Value;
+use std::cmp::Reverse;
 use std::time::Duration;
 
 /// How long results are reused. Filtered searches are more expensive, so they are kept longer.
@@ -58,7 +59,9 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
     let mut search = search(connection, query, &filter);
     let started = Instant::now();
     search.interrupted_at = None;
-    while search.rows.len() <= from + limit && (limit > 0 || !filter.is_empty()) {
+    let sorts = query.sort.is_some() && connection.cache().listed_jobs(query) <= REMOTE_SORTED_JOBS_MAX as u64;
+    let wanted = (from + limit).max(if sorts { REMOTE_SORTED_JOBS_MAX } else { 0 });
+    while search.rows.len() <= wanted && (limit > 0 || !filter.is_empty()) {
         let Some(rest) = &mut search.rest else { break };
         let batch = rest.next().await?;
         search.omissions = rest.omissions();
@@ -80,8 +83,8 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
         }
         drop(cache);
         let awaits_rows = filter.is_empty() && search.rows.len() < search.previous_rows.max(from + 1);
-        if started.elapsed() >= if awaits_rows { LIST_TIME_MAX } else { SEARCH_TIME_MAX } {
-            search.interrupted_at = (search.rows.len() <= from + limit).then(Instant::now);
+        if started.elapsed() >= if awaits_rows || sorts { LIST_TIME_MAX } else { SEARCH_TIME_MAX } {
+            search.interrupted_at = (search.rows.len() <= wanted).then(Instant::now);
             break;
         }
     }
@@ -107,7 +110,7 @@ pub fn missing_jobs_note(omissions: &[Omission], unsearched: u64) -> Option<Stri
 
 /// Resumes a recent search for the same query, or starts a new one.
 fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> Search {
-    let base_query = JobsQuery { after: None, limit: 0, ..query.clone() };
+    let base_query = JobsQuery { sort: None, reverse: false, after: None, limit: 0, ..query.clone() };
     let is_recent = |search: &Search| match search.interrupted_at {
         _ if !filter.is_empty() => search.started.elapsed() < SEARCH_MAX_AGE,
         // On a slow connection, a list that started over would never fill its page.
@@ -171,6 +174,27 @@ impl Cache {
         counts
     }
 
+    /// Counts the jobs in the query's queue and state, regardless of its filter.
+    fn listed_jobs(&self, query: &JobsQuery) -> u64 {
+        let counts = self.job_counts(query.queue.as_deref());
+        query.state.map_or(counts.all, |state| count_in_state(&counts, state))
+    }
+
+    /// Sorts jobs as the local broker does.
+    fn sort_jobs<T>(&self, rows: &mut [(&Job, T)], sort: JobsSort, reverse: bool) {
+        rows.sort_by_key(|&(job, _)| {
+            let state =
+                JobState::LISTED.iter().position(|state| *state == job.state).filter(|_| sort == JobsSort::State);
+            let queue = (sort == JobsSort::Queue).then(|| self.names.display(&job.queue));
+            let failed_at = job.finished_at.filter(|_| sort == JobsSort::Failed && job.state == JobState::Failed);
+            // Of two numeric IDs, the longer one is newer.
+            (state, queue, Reverse((failed_at.or(job.added_at), job.id.len(), &job.id)))
+        });
+        if reverse {
+            rows.reverse();
+        }
+    }
+
     /// Returns whether [`Cache::job_counts`] lacks a queue or one of its states.
     fn lacks_job_counts(&self, queue: Option<&str>) -> bool {
         let is_partial = |queue: &Queue| JobState::LISTED.iter().any(|state| !queue.counts.contains_key(state));
@@ -188,13 +212,18 @@ impl Cache {
         page: std::ops::Range<usize>,
     ) -> JobsPage {
         let counts = self.job_counts(query.queue.as_deref());
-        let available = query.state.map_or(counts.all, |state| count_in_state(&counts, state));
+        let available = self.listed_jobs(query);
         let is_complete = search.rest.is_none();
         let counts_unknown = self.lacks_job_counts(query.queue.as_deref());
         let is_counted_by_server = filter.is_empty() && !counts_unknown;
         let found = search.rows.len() as u64;
         let total = if filter.is_empty() { available.max(if counts_unknown { found } else { 0 }) } else { found };
-        let rows = search.rows.iter().zip(&search.found).skip(page.start).take(page.len());
+        let mut rows: Vec<_> = search.rows.iter().zip(&search.found).collect();
+        let can_sort = is_complete && available.max(found) <= REMOTE_SORTED_JOBS_MAX as u64;
+        if let Some(sort) = query.sort.filter(|_| can_sort) {
+            self.sort_jobs(&mut rows, sort, query.reverse);
+        }
+        let rows = rows.into_iter().skip(page.start).take(page.len());
         let row = |(job, found): (&Job, &Option<SearchMatch>)| JobRow {
             found: found.clone(),
             ..self.job_row(job, &Value::Null)
@@ -216,6 +245,9 @@ impl Cache {
             total,
             counted,
             counts_unknown,
+            unsorted: (query.sort.is_some() && !can_sort).then(|| {
+                format!("This server cannot sort jobs. Onceover sorts a queue or tab once it has read all its jobs, up to {REMOTE_SORTED_JOBS_MAX}.")
+            }),
             hidden: self.job_counts(None).all.saturating_sub(total),
             counts,
             note: notes.reduce(|first, second| format!("{first} {second}")),

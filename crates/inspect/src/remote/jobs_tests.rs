@@ -138,6 +138,7 @@ async fn a_replay_requires_valid_json() {
     let id = listed(&connection, "id:1").await.rows[0].id.clone();
     let replay = |data: &str| {
         Request::Connection(ConnectionRequest::ReplayJob(ReplayJob {
+            replaces: None,
             id: id.clone(),
             data_text: Some(data.to_owned()),
         }))

@@ -270,7 +270,8 @@ impl<'a> KeyItem<'a> {
             replaced: stats.replaced,
         };
         let urgency = || match key.stuck() {
-            Some(_) => (-1, descending(stats.deduplicated)),
+            // Ranking by the number of duplicates would make rows swap places as adds arrive.
+            Some(_) => (-1, descending(stats.deduplicated.min(1))),
             None => (key.verdict() as i64, key.expires_at().unwrap_or(i64::MAX)),
         };
         let owner_state = || self.owner().map_or(i64::MAX, |owner| owner.state as i64);

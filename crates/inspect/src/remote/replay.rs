@@ -2,17 +2,18 @@
 
 use crate::actions::adds;
 use crate::api::request::{JobSelection, ReplayJob};
-use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
+use crate::api::view::{Action, ActionResult, ApiError, BlockingKey, JobCounts, JobsPreview, RefusalCode};
 use crate::jobs::bulk::bad_request;
 use crate::query::core_access::{done, refused};
 use crate::query::plan_store::Subject;
 use crate::remote::changes::failed_change;
+use crate::remote::compose::blocking_key;
 use crate::remote::connection::Connection;
 use crate::remote::job::read;
 use crate::remote::names::qualified_id;
 use crate::text::plan::joined;
 use onceover_activity::Ending;
-use onceover_backend::Capability;
+use onceover_backend::{Backend, Capability, Job, JobAction, JobState, Key, NewJob, System};
 use serde_json::Value;
 
 /// Plans the replay of one job. The note says what it would delete.
@@ -22,8 +23,10 @@ pub async fn preview(connection: &Connection, selection: JobSelection) -> Result
         _ => return Err(bad_request("jobs: a replay takes one job ID")),
     };
     let plan = connection.backend.plan_replay(read(connection, id).await?.job).await?;
+    let blocking_key = find_blocking_key(connection, &plan.job).await?;
     let cache = connection.cache();
     Ok(JobsPreview {
+        blocking_key,
         revision: cache.revision,
         now: cache.now(),
         total: 1,
@@ -36,13 +39,27 @@ pub async fn preview(connection: &Connection, selection: JobSelection) -> Result
     })
 }
 
+/// Returns the job's key if it would deduplicate the replay.
+async fn find_blocking_key(connection: &Connection, job: &Job) -> Result<Option<BlockingKey>, ApiError> {
+    let (backend, queue) = (&connection.backend, job.queue.to_string());
+    let Some(key) = &job.key else { return Ok(None) };
+    let Some(held) = backend.key(&queue, key).await?.filter(Key::blocks_adds) else { return Ok(None) };
+    let links = backend.job_links(std::slice::from_ref(job), &[JobAction::Replay]).await?.pop().unwrap_or_default();
+    let system = backend.policy(&queue).await?.system;
+    let is_id_taken =
+        links.has_custom_id && (job.state.is_unfinished() || matches!(system, System::BullMq | System::Bull));
+    let is_deferred = links.dedup.keep_last && held.owner.as_ref().is_some_and(|owner| owner.state == JobState::Active);
+    let add = NewJob { replace: links.dedup.replace, extend: links.dedup.extend, ..NewJob::default() };
+    Ok(blocking_key(connection, &add, &held, system).filter(|_| !is_id_taken && !is_deferred))
+}
+
 /// Applies the plan of a preview, or without one plans first. The request can have another payload.
 pub async fn apply(
     connection: &Connection,
     plan_id: Option<&str>,
     request: ReplayJob,
 ) -> Result<ActionResult, ApiError> {
-    let (ReplayJob { id, data_text }, backend) = (request, &connection.backend);
+    let (ReplayJob { id, data_text, replaces }, backend) = (request, &connection.backend);
     // The plan remains available until changes are allowed and the payload is valid.
     if plan_id.is_some() {
         backend.check_write(Capability::Replay)?;
@@ -56,6 +73,10 @@ pub async fn apply(
             Ok(plan) => plan,
             Err(error) => return failed_change(error.into()),
         },
+    };
+    let plan = match replaces {
+        Some(owner) => plan.replacing(owner),
+        None => plan,
     };
     let queue = plan.job.queue.clone();
     let report = match adds::replay(backend, plan.with_data(data_text)).await {

@@ -4,9 +4,9 @@ use crate::actions::keys::removal_refusal;
 use crate::api::view::{ApiError, Diagnosis, WhySearch};
 use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
-use crate::text::diagnosis::{Context, add_doubts, diagnose, needs_fix};
+use crate::text::diagnosis::{Context, add_doubts, diagnose, needs_fix, shorten};
 use crate::why::server;
-use onceover_backend::{Backend, Key, KeyKind, QueueName, QueuePolicy, Verdict};
+use onceover_backend::{Backend, JobState, Key, KeyKind, QueueName, QueuePolicy, Verdict};
 
 /// Answers for one queue, or for the queues in which the text is in use. The answers name queues as the UI displays them.
 pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) -> Result<WhySearch, ApiError> {
@@ -64,10 +64,23 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
     };
     let mut diagnosis = diagnose(key, context);
     add_doubts(&mut diagnosis, &doubts);
+    let names = flow_names(connection, key).await?;
+    shorten(&mut diagnosis, key, names.as_ref().map(|names| names.each_ref().map(String::as_str)));
     let cache = connection.cache();
     for fix in &mut diagnosis.fixes {
         let queue = cache.names.find(&fix.queue).map_or(fix.queue.as_str(), |queue| cache.names.display(queue));
         fix.job = qualified_id(queue, &fix.job);
     }
     Ok(Some(diagnosis))
+}
+
+/// Returns the names of a key's owner and of the failed job that blocks it.
+async fn flow_names(connection: &Connection, key: &Key) -> Result<Option<[String; 2]>, ApiError> {
+    let Some(owner) = &key.owner else { return Ok(None) };
+    let Some(child) = owner.blocked_by.as_ref().filter(|child| child.state == JobState::Failed) else {
+        return Ok(None);
+    };
+    let owner = connection.backend.job(&key.queue.to_string(), &owner.id).await?;
+    let child = connection.backend.job(&child.queue.to_string(), &child.id).await?;
+    Ok(owner.zip(child).map(|(owner, child)| [owner.job.name, child.job.name]))
 }

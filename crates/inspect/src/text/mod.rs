@@ -1,5 +1,6 @@
 //! Sentences and formatted values, shared by the UI, the command line and MCP.
 
+pub(crate) mod blocker;
 pub mod content;
 pub mod decision;
 pub(crate) mod diagnosis;

@@ -5,7 +5,7 @@ use crate::api::view::{ApiError, ApiErrorCode, Why, WhySearch};
 use crate::query::core_access::{not_found, read_core};
 use crate::query::limits::WHY_LOCAL_QUEUES_MAX;
 use crate::query::local_key;
-use crate::text::decision::sentence;
+use crate::text::decision::logged_sentence;
 use crate::text::queue::Obstacle;
 use crate::text::words::visible;
 use crate::why::recent::{RecentAdds, is_relevant};
@@ -126,7 +126,7 @@ fn recent_adds(core: &CoreView<'_>, queue: &str, text: &str) -> RecentAdds {
 /// Converts a log entry to what a client of `ListAdds` reads, as far as an answer shows it.
 fn logged_add(entry: &AddEntry, queue: &str, code: &str) -> Add {
     let explanation = match &entry.add {
-        LoggedAdd::Decided(record) => sentence(record),
+        LoggedAdd::Decided(record) => logged_sentence(record),
         LoggedAdd::Refused(refused) => visible(&refused.text),
     };
     Add {

@@ -117,8 +117,24 @@ pub struct JobsQuery {
     pub state: Option<JobState>,
     pub filter: String,
     pub exactly: Option<ExactMatch>,
+    /// If absent, jobs are listed in processing order.
+    #[cfg_attr(test, ts(optional))]
+    pub sort: Option<JobsSort>,
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub reverse: bool,
     pub after: Option<String>,
     pub limit: u32,
+}
+
+/// The sortable columns of the job list. Times are sorted newest first, and so are the jobs of one queue or state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub enum JobsSort {
+    Created,
+    Queue,
+    State,
+    Failed,
 }
 
 /// The jobs that a bulk action applies to, at most 10,000.

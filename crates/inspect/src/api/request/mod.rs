@@ -27,8 +27,8 @@ pub use groups::{AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Queue
 pub use history::{HistoryPeriod, HistoryQuery, HotspotsQuery};
 pub use limits::{GroupPause, LimitChange, QueueRef};
 pub use lists::{
-    AddsChip, AddsQuery, ExactMatch, JobSelection, JobsQuery, KeyRef, KeySelection, KeyTtl, KeysChip, KeysQuery,
-    KeysSort,
+    AddsChip, AddsQuery, ExactMatch, JobSelection, JobsQuery, JobsSort, KeyRef, KeySelection, KeyTtl, KeysChip,
+    KeysQuery, KeysSort,
 };
 pub use rules::{RuleOptions, SetRule, WhatIfQuery};
 pub use schedules::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
@@ -43,6 +43,10 @@ pub struct ReplayJob {
     pub id: String,
     /// A replacement payload, as JSON.
     pub data_text: Option<String>,
+    /// Sets `replace`. The value is the preview's `replaceable` job, and no other job is deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub replaces: Option<String>,
 }
 
 /// A field of a job that can be large.

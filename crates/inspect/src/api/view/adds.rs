@@ -146,6 +146,14 @@ pub struct AddDetail {
     /// The response that the client received.
     pub answered: String,
     pub can: Vec<ActionStatus>,
+    /// Describes what has happened to the job and the key since the add.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub since: Option<String>,
+    /// Whether the job that `row` names no longer exists.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub is_job_gone: bool,
 }
 
 /// The state of a key at one point in time.

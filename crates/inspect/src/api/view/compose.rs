@@ -56,6 +56,21 @@ pub struct DryRun {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub uncertain: Option<bool>,
+    /// Set only by the local broker.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub blocking_key: Option<BlockingKey>,
+}
+
+/// The held key that would keep an add from creating a job.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct BlockingKey {
+    pub queue: String,
+    pub key: String,
+    /// The owner's ID, if `replace` would replace it. As the `plan` of a `sendAdd`, it keeps the add from deleting another job.
+    pub replaceable: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

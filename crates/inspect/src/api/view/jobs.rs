@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ActionStatus, JobState, LifeSpan, Named, Strategy, Text};
+use super::{ActionStatus, BlockingKey, JobState, LifeSpan, Named, Strategy, Text};
 use crate::api::request::JobPart;
 
-/// A page of jobs, ordered by state and then by queue: active, ready (next to run first), delayed (soonest first), waiting for
-/// children, failed and completed (newest first).
+/// A page of jobs. Processing order is by state and then by queue: active, ready (next to run first), delayed (soonest first),
+/// waiting for children, failed and completed (newest first).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
@@ -29,6 +29,10 @@ pub struct JobsPage {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub counts_unknown: bool,
+    /// Explains why the jobs are not in the requested order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub unsorted: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -169,6 +173,23 @@ pub struct JobDetail {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub note: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub blocker: Option<BlockingJob>,
+}
+
+/// The failed or missing job that keeps another job waiting.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct BlockingJob {
+    /// Absent if the job no longer exists.
+    pub id: Option<String>,
+    /// The text by which `title` and `text` refer to the job: its name, or else its ID.
+    pub name: String,
+    pub title: String,
+    pub text: String,
+    pub error: Option<JobError>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -265,4 +286,8 @@ pub struct JobsPreview {
     pub note: Option<String>,
     /// Identifies these jobs in their current states. The confirmation sends it back.
     pub plan: String,
+    /// Set only for a replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub blocking_key: Option<BlockingKey>,
 }

@@ -37,7 +37,7 @@ pub use alerts::{
 };
 pub use capabilities::{CapabilitiesView, Support};
 pub use clean::{CleanPreview, CleanableState};
-pub use compose::{DraftView, DryRun, ExportChunk, ParsedAdd, RunProgress, RunView};
+pub use compose::{BlockingKey, DraftView, DryRun, ExportChunk, ParsedAdd, RunProgress, RunView};
 pub use connections::{
     CaptureStatus, ConnectionList, ConnectionOpened, ConnectionProblem, ConnectionView, ConnectionsView,
     IncompleteList, KeyScan, ParsedAddress, PollResult, StuckKeys,
@@ -45,8 +45,8 @@ pub use connections::{
 pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
-    Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine, NotLoaded,
-    Relative, SearchMatch, TimeEntry, TimelineEntry,
+    BlockingJob, Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine,
+    NotLoaded, Relative, SearchMatch, TimeEntry, TimelineEntry,
 };
 pub use keys::{
     KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow, KeyWorker,

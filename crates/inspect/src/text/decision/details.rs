@@ -27,14 +27,14 @@ pub fn steps(record: &AddRecord) -> Vec<String> {
         } else {
             "not in use".to_owned()
         };
-        steps.push(format!("Job ID lookup: {} is {found}.", code(&id.to_string())));
+        steps.push(format!("Job ID lookup: {} was {found}.", code(&id.to_string())));
         if hit {
             steps.push("The job ID takes precedence, so the key was not checked.".to_owned());
         }
     }
     if let (Some(key), false) = (&record.add.dedup_key, is_id_hit(decision.code)) {
         if describer.has_rule_key() {
-            steps.push(format!("The add has no key, so {} assigned the key {}.", describer.rule(), code(key)));
+            steps.push(format!("The add had no key, so {} assigned the key {}.", describer.rule(), code(key)));
         } else if record.add.spec.dedup.from_hash {
             steps.push(format!("The key is the hash of the payload: {}.", code(key)));
         }
@@ -44,7 +44,7 @@ pub fn steps(record: &AddRecord) -> Vec<String> {
     if decision.code == DecisionCode::CreatedMarked {
         let (rule, owner) = (describer.rule(), describer.owner_id());
         steps.push(format!(
-            "The add has no key. It is a duplicate of job {owner} under {rule}, but the rule is in dry-run mode."
+            "The add had no key. It was a duplicate of job {owner} under {rule}, but the rule was in dry-run mode."
         ));
     }
     steps.extend(notes::rule_skipped(&record.add, Tense::Past));
@@ -61,13 +61,13 @@ fn key_lookup(record: &AddRecord) -> String {
     let key = describer.key_text();
     match (&record.key_before, &record.decision.freed) {
         (Some(before), _) => format!(
-            "Key lookup: {key} is held by job {} ({}), {}.",
+            "Key lookup: {key} was held by job {} ({}), {}.",
             short_id(&before.owner_id),
             describer.owner_state(),
             describer.ttl_status(before)
         ),
-        (None, Some(freed)) => format!("Key lookup: {key} is free. {}.", describer.previous_owner(freed)),
-        (None, None) => format!("Key lookup: {key} is free."),
+        (None, Some(freed)) => format!("Key lookup: {key} was free. {}.", describer.previous_owner(freed)),
+        (None, None) => format!("Key lookup: {key} was free."),
     }
 }
 
@@ -81,31 +81,33 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
     }
     let extends = dedup.extend && dedup.ttl.is_some_and(|ttl| ttl.0 > 0);
     match (dedup.keep_last, dedup.replace, dedup.extend) {
-        (true, _, _) => steps.push("`keepLastIfActive` is set.".to_owned()),
+        (true, _, _) => steps.push("`keepLastIfActive` was set.".to_owned()),
         (false, true, true) => {
-            steps.push("Both `replace` and `extend` are set. `replace` takes precedence.".to_owned())
+            steps.push("Both `replace` and `extend` were set. `replace` takes precedence.".to_owned())
         }
-        (false, true, false) => steps.push("`replace` is set.".to_owned()),
-        (false, false, true) if extends => steps.push(format!("`extend` is set, with a `ttl` of {}.", describer.ttl())),
-        (false, false, true) => steps.push("`extend` is set, but has no effect without a `ttl`.".to_owned()),
+        (false, true, false) => steps.push("`replace` was set.".to_owned()),
+        (false, false, true) if extends => {
+            steps.push(format!("`extend` was set, with a `ttl` of {}.", describer.ttl()))
+        }
+        (false, false, true) => steps.push("`extend` was set, but had no effect without a `ttl`.".to_owned()),
         (false, false, false) => {
-            steps.push("Neither `extend` nor `replace` is set, so the add is deduplicated.".to_owned())
+            steps.push("Neither `extend` nor `replace` was set, so the add was deduplicated.".to_owned())
         }
     }
     let status = match record.decision.owner.as_ref().and_then(|owner| owner.state) {
-        Some(JobState::Active) => "The owner is active",
-        Some(state) if state.is_live() => "The owner has not started",
-        Some(_) => "The owner has finished, but the key has not expired",
-        None => "The owner no longer exists",
+        Some(JobState::Active) => "The owner was active",
+        Some(state) if state.is_live() => "The owner had not started",
+        Some(_) => "The owner had finished, but the key had not expired",
+        None => "The owner no longer existed",
     };
     let effect = match record.decision.code {
-        DecisionCode::Replaced => "The new job replaces it",
-        DecisionCode::Moved => "It keeps running, and the key is transferred to the new job",
-        DecisionCode::Created => "The key is transferred to the new job",
-        DecisionCode::Extended => "The key's TTL is reset",
-        DecisionCode::NextHeld | DecisionCode::NextUpdated => "The add is deferred until the owner finishes",
-        DecisionCode::RejectedExtend => "The key's TTL is reset, and the add is rejected",
-        DecisionCode::RejectedDependents => "Unfinished jobs depend on it, so it cannot be replaced",
+        DecisionCode::Replaced => "The new job replaced it",
+        DecisionCode::Moved => "It kept running, and the key was transferred to the new job",
+        DecisionCode::Created => "The key was transferred to the new job",
+        DecisionCode::Extended => "The key's TTL was reset",
+        DecisionCode::NextHeld | DecisionCode::NextUpdated => "The add was deferred until the owner finished",
+        DecisionCode::RejectedExtend => "The key's TTL was reset, and the add was rejected",
+        DecisionCode::RejectedDependents => "Unfinished jobs depended on it, so it could not be replaced",
         DecisionCode::ExistingKey
         | DecisionCode::ExistingHash
         | DecisionCode::ExtendedNoTtl
@@ -128,7 +130,7 @@ fn outcome(record: &AddRecord) -> String {
     match (&decision.job, &decision.refusal) {
         (_, Some(refusal)) => format!("The client received this error: {}", code(refusal)),
         (Some(job), None) if words::is_deduplicated(decision.code) => {
-            format!("No job was created. The response contains the ID of job {}.", short_id(job))
+            format!("No job was created. The response contained the ID of job {}.", short_id(job))
         }
         (Some(job), None) => format!("Job {} was created.", short_id(job)),
         (None, None) => "No job was created.".to_owned(),
@@ -146,13 +148,14 @@ pub fn predicted_facts(record: &AddRecord) -> Vec<Fact> {
 }
 
 fn facts_in(tense: Tense, record: &AddRecord, took_us: u64) -> Vec<Fact> {
-    let was = tense.pick("was", "will be");
+    let (was, keeps, has) = (tense.pick("was", "will be"), tense.pick("kept", "keeps"), tense.pick("had", "has"));
     let describer = Describer::long(record);
     let mut facts: Vec<Fact> = notes::facts(&record.add, tense).collect();
     let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
     let flags = record.decision.facts;
     if flags.data_differs {
-        let text = format!("Job {} keeps its original payload. This add has a different one.", describer.owner_id());
+        let text =
+            format!("Job {} {keeps} its original payload. This add {has} a different one.", describer.owner_id());
         fact("payload discarded".to_owned(), text, true);
     }
     if flags.ignored_fields_differ {
@@ -167,7 +170,7 @@ fn facts_in(tense: Tense, record: &AddRecord, took_us: u64) -> Vec<Fact> {
             .collect();
         let named = if requested.is_empty() { String::new() } else { format!(" ({})", requested.join(", ")) };
         let text =
-            format!("Job {} keeps its original options. This add has different ones{named}.", describer.owner_id());
+            format!("Job {} {keeps} its original options. This add {has} different ones{named}.", describer.owner_id());
         fact("options discarded".to_owned(), text, true);
     }
     if flags.key_not_taken {

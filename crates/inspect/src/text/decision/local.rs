@@ -22,10 +22,17 @@ const ROW_CHARS: usize = 108;
 const QUEUE_CHARS: usize = 20;
 /// Trailing characters of a custom ID in a row. Related IDs usually differ at the end.
 const ID_CHARS: usize = 10;
+/// A custom ID with up to this many characters is not shortened.
+const WHOLE_ID_CHARS: usize = 20;
 
-/// Describes a decision and its cause in one or two sentences.
+/// Describes a decision that has just been made, and its cause, in one or two sentences.
 pub fn sentence(record: &AddRecord) -> String {
     Describer::long(record).sentence()
+}
+
+/// Describes a decision in the past tense, because its job and key may have changed since.
+pub fn logged_sentence(record: &AddRecord) -> String {
+    Describer { is_logged: true, ..Describer::long(record) }.sentence()
 }
 
 /// Describes the decision for an add that has not been sent.
@@ -35,7 +42,7 @@ pub fn prediction(record: &AddRecord) -> String {
 
 /// Describes a decision for a row. The first word names the decision. The row shows the key or ID, so the text does not.
 pub fn short_sentence(record: &AddRecord) -> String {
-    Describer { is_short: true, ..Describer::long(record) }.sentence()
+    Describer { is_short: true, is_logged: true, ..Describer::long(record) }.sentence()
 }
 
 /// Describes for a row an add that was rejected with this error message.
@@ -60,16 +67,23 @@ pub fn initial_state(spec: &JobSpec) -> JobState {
 pub struct Describer<'a> {
     record: &'a AddRecord,
     is_short: bool,
+    is_logged: bool,
     tense: Tense,
 }
 
 impl<'a> Describer<'a> {
     pub fn long(record: &'a AddRecord) -> Describer<'a> {
-        Describer { record, is_short: false, tense: Tense::Past }
+        Describer { record, is_short: false, is_logged: false, tense: Tense::Past }
+    }
+
+    /// Chooses the wording for a state that was current at the time of the add.
+    fn then<'t>(&self, past: &'t str, present: &'t str) -> &'t str {
+        if self.is_logged { past } else { present }
     }
 
     fn sentence(&self) -> String {
         let (id, owner) = (self.owner_id(), self.owner());
+        let (has, is) = (self.then("had", "has"), self.then("was", "is"));
         match (self.record.decision.code, self.is_short) {
             (DecisionCode::Created, _) => self.created(),
             (DecisionCode::CreatedFreed, _) => {
@@ -80,44 +94,45 @@ impl<'a> Describer<'a> {
             (DecisionCode::CreatedMarked, _) => self.created_under_dry_run(),
             (DecisionCode::ExistingKey | DecisionCode::ExistingHash, is_short) if self.has_rule_key() => {
                 let key = if is_short { "this key" } else { "the key" };
-                phrases::deduplicated(Some(&self.rule()), &self.holds(key), self.remaining())
+                self.deduplicated(Some(&self.rule()), key)
             }
-            (DecisionCode::ExistingKey, _) => phrases::deduplicated(None, &self.holds(&self.key()), self.remaining()),
+            (DecisionCode::ExistingKey, _) => self.deduplicated(None, &self.key()),
             (DecisionCode::ExistingJobId, _) => {
-                format!("Deduplicated: {} already has {}.", job_in_state(self.state()), self.custom_id())
+                format!("Deduplicated: {} already {has} {}.", job_in_state(self.state()), self.custom_id())
             }
             (DecisionCode::ExistingElsewhere, _) => self.in_other_queue(),
             (DecisionCode::ExistingHash, false) => {
-                format!("Deduplicated: job {id} has the same payload hash, {}.", self.key_text())
+                format!("Deduplicated: job {id} {has} the same payload hash, {}.", self.key_text())
             }
-            (DecisionCode::ExistingHash, true) => format!("Deduplicated: {owner} has the same payload hash."),
+            (DecisionCode::ExistingHash, true) => format!("Deduplicated: {owner} {has} the same payload hash."),
             (DecisionCode::Extended, _) => self.extended(),
             (DecisionCode::ExtendedNoTtl, false) => {
-                let has = self.tense.pick("had", "has");
+                let (holds, has) = (self.then("held", "holds"), self.tense.pick("had", "has"));
                 format!(
-                    "Deduplicated: job {id} holds the key. `extend` {has} no effect because the add {has} no `ttl`."
+                    "Deduplicated: job {id} {holds} the key. `extend` {has} no effect because the add {has} no `ttl`."
                 )
             }
             (DecisionCode::ExtendedNoTtl, true) => {
-                format!("Deduplicated: {owner} holds this key. `extend` has no effect without a `ttl`.")
+                format!("Deduplicated: {owner} held this key. `extend` had no effect without a `ttl`.")
             }
             (DecisionCode::Replaced, _) => self.replaced(),
             (DecisionCode::Moved, _) => self.transferred(),
-            (DecisionCode::NextHeld, false) => {
+            (DecisionCode::NextHeld, _) if self.is_logged => phrases::was_deferred(&format!("job {id}")),
+            (DecisionCode::NextHeld, _) => {
                 format!("Deferred: job {id} is active. This add becomes a job when the active job finishes.")
             }
-            (DecisionCode::NextHeld, true) => phrases::deferred(&format!("job {id}")),
             (DecisionCode::NextUpdated, _) if self.tense == Tense::Future => {
                 format!("Deferred: job {id} is active. This add will replace an earlier deferred add and its payload.")
             }
             (DecisionCode::NextUpdated, is_short) => {
                 let end = if is_short { "." } else { ", whose payload was discarded." };
-                phrases::deferred_again(&format!("job {id}"), "is") + end
+                phrases::deferred_again(&format!("job {id}"), is) + end
             }
             (DecisionCode::RejectedExtend, _) => self.rejected_extend(),
             (DecisionCode::RejectedDependents, is_short) => {
                 let end = if is_short { "" } else { self.tense.pick(" Nothing was changed.", "") };
-                format!("Rejected: job {id} cannot be replaced because unfinished jobs depend on it.{end}")
+                let (cannot, depend) = (self.then("could not", "cannot"), self.then("depended", "depend"));
+                format!("Rejected: job {id} {cannot} be replaced because unfinished jobs {depend} on it.{end}")
             }
             (DecisionCode::RejectedInvalid | DecisionCode::RejectedLimit | DecisionCode::RejectedStorage, is_short) => {
                 match self.record.decision.refusal.as_deref() {
@@ -196,15 +211,16 @@ impl<'a> Describer<'a> {
             None => "was released".to_owned(),
         };
         if !self.is_short {
+            let (has, can) = (self.then("had", "has"), self.then("could", "can"));
             return format!(
-                "Created: the key {} {loss}, but job {id} has not finished. Both jobs can run.",
+                "Created: the key {} {loss}, but job {id} {has} not finished. Both jobs {can} run.",
                 self.key_text()
             );
         }
         let status = if self.state() == Some(JobState::Active) { "running" } else { "waiting" };
         self.fit(
-            format!("Created a second job because the key {loss}. Job {id} is still {status}."),
-            format!("Created a second job while job {id} is still {status}. Both jobs can run."),
+            format!("Created a second job because the key {loss}. Job {id} was still {status}."),
+            format!("Created a second job while job {id} was still {status}. Both jobs could run."),
         )
     }
 
@@ -238,10 +254,11 @@ impl<'a> Describer<'a> {
         let (other, queue) = (self.record.decision.elsewhere.as_deref(), self.queue(&self.record.add.spec.queue));
         let text = if self.is_short {
             let other = self.queue(other.unwrap_or("another queue"));
-            format!("Deduplicated: this job ID is in use in {other}. IDs are shared by all queues")
+            format!("Deduplicated: this job ID was in use in {other}. IDs are shared by all queues")
         } else {
             let (id, other) = (self.owner_id(), code(other.unwrap_or("another")));
-            format!("Deduplicated: job {id} already exists in queue {other}. Job IDs are shared by all queues")
+            let exists = self.then("existed", "exists");
+            format!("Deduplicated: job {id} already {exists} in queue {other}. Job IDs are shared by all queues")
         };
         let was = self.tense.pick("was", "will be");
         self.fit(format!("{text}, so nothing {was} added to {queue}."), format!("{text}."))
@@ -253,15 +270,16 @@ impl<'a> Describer<'a> {
         let reset = match self.remaining().map(remaining_time) {
             Some(time) if time == ttl => format!("The TTL {was} reset to {ttl}."),
             Some(time) => format!("The remaining TTL {was} reset from {time} to {ttl}."),
-            None => format!("The key {} a TTL of {ttl}.", self.tense.pick("now has", "will get")),
+            None => format!("The key {} a TTL of {ttl}.", self.tense.pick(self.then("got", "now has"), "will get")),
         };
+        let (is, keeps) = (self.then("was", "is"), self.then("kept", "keeps"));
         match (self.has_rule_key(), self.is_short) {
-            (true, false) => format!("Extended: this add is a duplicate of {owner} under {rule}. {reset}"),
+            (true, false) => format!("Extended: this add {is} a duplicate of {owner} under {rule}. {reset}"),
             (true, true) => {
-                format!("{} The TTL {was} reset to {ttl}.", phrases::extended(Some(&rule), &owner, "this key"))
+                format!("{} The TTL {was} reset to {ttl}.", phrases::extended(Some(&rule), &owner, keeps, "this key"))
             }
-            (false, false) => format!("{} {reset}", phrases::extended(None, &owner, "the key")),
-            (false, true) => format!("{} {reset}", phrases::extended(None, &owner, "this key")),
+            (false, false) => format!("{} {reset}", phrases::extended(None, &owner, keeps, "the key")),
+            (false, true) => format!("{} {reset}", phrases::extended(None, &owner, keeps, "this key")),
         }
     }
 
@@ -286,8 +304,13 @@ impl<'a> Describer<'a> {
             );
         }
         let job = format!("{} ({})", self.new_job(), initial_state(&self.record.add.spec).as_str());
-        let text = if self.is_short { format!("Key transferred to {job}") } else { phrases::transferred(&key, &job) };
-        format!("{text}. Job {owner} is active and keeps running.")
+        if self.is_logged {
+            return format!(
+                "Key transferred{} to {job}. Job {owner} was active and kept running.",
+                if self.is_short { String::new() } else { format!(": {key} passed") }
+            );
+        }
+        format!("{}. Job {owner} is active and keeps running.", phrases::transferred(&key, &job))
     }
 
     fn rejected_extend(&self) -> String {
@@ -328,7 +351,7 @@ impl<'a> Describer<'a> {
     fn id(&self, id: &JobId) -> String {
         match id {
             JobId::Text(text) if self.is_short => match text.char_indices().rev().nth(ID_CHARS - 1) {
-                Some((start, _)) if text[..start].chars().nth(1).is_some() => code(&format!("…{}", &text[start..])),
+                Some((start, _)) if text.chars().nth(WHOLE_ID_CHARS).is_some() => code(&format!("…{}", &text[start..])),
                 _ => code(text),
             },
             _ => short_id(id),
@@ -373,8 +396,12 @@ impl<'a> Describer<'a> {
         self.record.decision.owner.as_ref()?.state
     }
 
-    fn holds(&self, key: &str) -> String {
-        phrases::holds(&format!("job {}", self.owner_id()), self.state().map(JobState::as_str), key)
+    fn deduplicated(&self, rule: Option<&str>, key: &str) -> String {
+        let (job, state) = (format!("job {}", self.owner_id()), self.state().map(JobState::as_str));
+        match self.is_logged {
+            true => phrases::was_deduplicated(rule, &job, state, key, self.remaining()),
+            false => phrases::deduplicated(rule, &phrases::holds(&job, state, key), self.remaining()),
+        }
     }
 
     /// Says how and when the previous owner lost the key, without final punctuation.

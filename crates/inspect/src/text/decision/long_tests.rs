@@ -273,9 +273,9 @@ fn steps_explain_the_decision() {
     assert_eq!(
         steps(&both),
         [
-            "Key lookup: `k` is held by job …a1b2c3 (active), with 41s remaining.",
-            "Both `replace` and `extend` are set. `replace` takes precedence.",
-            "The owner is active. It keeps running, and the key is transferred to the new job.",
+            "Key lookup: `k` was held by job …a1b2c3 (active), with 41s remaining.",
+            "Both `replace` and `extend` were set. `replace` takes precedence.",
+            "The owner was active. It kept running, and the key was transferred to the new job.",
             "Job …d4e5f6 was created.",
         ]
     );
@@ -284,14 +284,14 @@ fn steps_explain_the_decision() {
     assert_eq!(
         steps(&by_id),
         [
-            "Job ID lookup: `order-1` is in use by an unfinished job (waiting).",
+            "Job ID lookup: `order-1` was in use by an unfinished job (waiting).",
             "The job ID takes precedence, so the key was not checked.",
-            "No job was created. The response contains the ID of job …d4e5f6.",
+            "No job was created. The response contained the ID of job …d4e5f6.",
         ]
     );
     assert_eq!(
         steps(&record(decision(DecisionCode::Created))),
-        ["Key lookup: `k` is free.", "Job …d4e5f6 was created."]
+        ["Key lookup: `k` was free.", "Job …d4e5f6 was created."]
     );
 }
 

@@ -9,8 +9,9 @@ mod phrases;
 mod remote;
 
 pub(crate) use details::{facts, key_states, predicted_facts, steps, warns};
-pub use local::sentence;
-pub(crate) use local::{prediction, short_rejection, short_sentence};
+pub(crate) use local::{initial_state, prediction, short_rejection, short_sentence};
+pub use local::{logged_sentence, sentence};
+pub(crate) use remote::logged_remote_sentence;
 pub use remote::{add_result_sentence, remote_sentence};
 
 #[cfg(test)]

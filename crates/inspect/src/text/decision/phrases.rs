@@ -19,13 +19,26 @@ pub fn deduplicated(rule: Option<&str>, holds: &str, remaining: Option<Millis>) 
     format!("Deduplicated{}: {holds}{period}.", by(rule))
 }
 
+/// Like [`deduplicated`], in the past tense.
+pub fn was_deduplicated(
+    rule: Option<&str>,
+    job: &str,
+    state: Option<&str>,
+    key: &str,
+    remaining: Option<Millis>,
+) -> String {
+    let state = state.map_or_else(|| "no longer existed but".to_owned(), |state| format!("({state})"));
+    let ttl = remaining.map_or_else(|| "no TTL".to_owned(), |time| format!("{} left", remaining_time(time)));
+    format!("Deduplicated{}: {job} {state} held {key}, with {ttl}.", by(rule))
+}
+
 pub fn duplicate_id(job: &str) -> String {
     format!("Deduplicated: {job} already exists.")
 }
 
-/// Returns the first sentence about an add that reset the TTL of its key.
-pub fn extended(rule: Option<&str>, owner: &str, key: &str) -> String {
-    format!("Extended{}: {owner} keeps {key}.", by(rule))
+/// Returns the first sentence about an add that reset the TTL of its key. `verb` is "keeps" or "kept".
+pub fn extended(rule: Option<&str>, owner: &str, verb: &str, key: &str) -> String {
+    format!("Extended{}: {owner} {verb} {key}.", by(rule))
 }
 
 pub fn replaced(removed: &str, created: &str) -> String {
@@ -39,6 +52,10 @@ pub fn transferred(key: &str, job: &str) -> String {
 
 pub fn deferred(owner: &str) -> String {
     format!("Deferred: this add becomes a job when {owner} (active) finishes, unless a newer add replaces it.")
+}
+
+pub fn was_deferred(owner: &str) -> String {
+    format!("Deferred: {owner} was active, so this add was saved to run after it.")
 }
 
 /// Returns a clause without its final punctuation. `verb` is "is" or "was".

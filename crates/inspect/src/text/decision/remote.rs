@@ -30,6 +30,23 @@ pub fn remote_sentence(add: &Add) -> String {
     text
 }
 
+/// Describes a decision in the past tense. The caller reports the key's current state and a discarded payload separately.
+pub fn logged_remote_sentence(add: &Add) -> String {
+    let job = add.job.as_deref().map_or_else(|| "a job".to_owned(), job_phrase);
+    let key = add.key.as_deref().map_or_else(|| "this key".to_owned(), code);
+    let past = match (&add.decision, add.postponed_until) {
+        (Decision::ExistingKey, Some(until)) => {
+            Some(format!("Deduplicated: {job} held {key}, and was postponed by {}.", duration(Millis(until - add.at))))
+        }
+        (Decision::ExistingJobId, _) => Some(format!("Deduplicated: {job} already existed.")),
+        (Decision::Extended, _) => Some(phrases::extended(None, &job, "kept", &key) + " The TTL was reset."),
+        (Decision::Deferred, _) => Some(phrases::was_deferred(&job)),
+        _ => None,
+    };
+    let explanation = add.explanation.clone().or(past);
+    remote_sentence(&Add { explanation, held_key: None, is_payload_discarded: false, ..add.clone() })
+}
+
 /// Describes the decision for an add or a replay that the user sent.
 pub fn add_result_sentence(result: &AddResult) -> String {
     let job = job_phrase(&result.job);
@@ -58,7 +75,7 @@ fn decision(add: &Add) -> String {
             None => phrases::duplicate_id(&job),
         },
         Decision::ExistingKey => deduplicated(add, &job, &key),
-        Decision::Extended => phrases::extended(None, &job, &key) + " The TTL was reset.",
+        Decision::Extended => phrases::extended(None, &job, "keeps", &key) + " The TTL was reset.",
         Decision::Replaced => phrases::replaced(
             &add.replaced_job.as_deref().map_or_else(|| "the delayed job".to_owned(), job_phrase),
             &job,

@@ -70,8 +70,8 @@ fn created_with_a_key_that_became_free() {
             "Created job …d4e5f6. The key was released by a client 12m 34s ago, 1h before the TTL would have expired.",
         ),
         (freed_key_record(FreedBy::WindowEnded, 1_000, Some(0)), "Created job …d4e5f6"),
-        (twin(FreedBy::WindowEnded), "Created a second job because the key expired. Job …a1b2c3 is still waiting."),
-        (twin(FreedBy::RuleStopped), "Created a second job while job …a1b2c3 is still waiting. Both jobs can run."),
+        (twin(FreedBy::WindowEnded), "Created a second job because the key expired. Job …a1b2c3 was still waiting."),
+        (twin(FreedBy::RuleStopped), "Created a second job while job …a1b2c3 was still waiting. Both jobs could run."),
     ]);
 }
 
@@ -87,28 +87,28 @@ fn deduplicated() {
     check([
         (
             held_key_record(Code::ExistingKey, waiting, Some(3_565_000)),
-            "Deduplicated: job …a1b2c3 (waiting) holds this key, which expires in 59m 25s.",
+            "Deduplicated: job …a1b2c3 (waiting) held this key, with 59m 25s left.",
         ),
         (
             held_key_record(Code::ExistingKey, Some(JobState::Active), None),
-            "Deduplicated: job …a1b2c3 (active) holds this key until it finishes.",
+            "Deduplicated: job …a1b2c3 (active) held this key, with no TTL.",
         ),
-        (by_id(Code::ExistingJobId, JobState::Active, "order-1"), "Deduplicated: an active job already has this ID."),
+        (by_id(Code::ExistingJobId, JobState::Active, "order-1"), "Deduplicated: an active job already had this ID."),
         (
             held_key_record(Code::ExistingHash, waiting, None),
-            "Deduplicated: job …a1b2c3 (waiting) has the same payload hash.",
+            "Deduplicated: job …a1b2c3 (waiting) had the same payload hash.",
         ),
         (
             held_key_record(Code::ExtendedNoTtl, waiting, None),
-            "Deduplicated: job …a1b2c3 (waiting) holds this key. `extend` has no effect without a `ttl`.",
+            "Deduplicated: job …a1b2c3 (waiting) held this key. `extend` had no effect without a `ttl`.",
         ),
         (
             elsewhere("orders", "mails"),
-            "Deduplicated: this job ID is in use in `orders`. IDs are shared by all queues, so nothing was added to `mails`.",
+            "Deduplicated: this job ID was in use in `orders`. IDs are shared by all queues, so nothing was added to `mails`.",
         ),
         (
             elsewhere("notifications", "a-queue-with-a-very-long-name"),
-            "Deduplicated: this job ID is in use in `notifications`. IDs are shared by all queues.",
+            "Deduplicated: this job ID was in use in `notifications`. IDs are shared by all queues.",
         ),
     ]);
 }
@@ -124,11 +124,11 @@ fn extended_replaced_transferred_deferred_and_rejected() {
     check([
         (
             held_key_record(Code::Extended, waiting, Some(12_000)),
-            "Extended: job …a1b2c3 (waiting) keeps this key. The remaining TTL was reset from 12s to 1m.",
+            "Extended: job …a1b2c3 (waiting) kept this key. The remaining TTL was reset from 12s to 1m.",
         ),
         (
             held_key_record(Code::Extended, waiting, None),
-            "Extended: job …a1b2c3 (waiting) keeps this key. The key now has a TTL of 1m.",
+            "Extended: job …a1b2c3 (waiting) kept this key. The key got a TTL of 1m.",
         ),
         (
             held_key_record(Code::Replaced, Some(JobState::Delayed), None),
@@ -137,15 +137,15 @@ fn extended_replaced_transferred_deferred_and_rejected() {
         (tried, "Replaced job …a1b2c3 (delayed, 2 attempts) with job …d4e5f6, which has the new payload."),
         (
             held_key_record(Code::Moved, active, None),
-            "Key transferred to job …d4e5f6 (waiting). Job …a1b2c3 is active and keeps running.",
+            "Key transferred to job …d4e5f6 (waiting). Job …a1b2c3 was active and kept running.",
         ),
         (
             held_key_record(Code::NextHeld, active, None),
-            "Deferred: this add becomes a job when job …a1b2c3 (active) finishes, unless a newer add replaces it.",
+            "Deferred: job …a1b2c3 was active, so this add was saved to run after it.",
         ),
         (
             held_key_record(Code::NextUpdated, active, None),
-            "Deferred: job …a1b2c3 is active. This add replaced an earlier deferred add.",
+            "Deferred: job …a1b2c3 was active. This add replaced an earlier deferred add.",
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
@@ -153,7 +153,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),
-            "Rejected: job …a1b2c3 cannot be replaced because unfinished jobs depend on it.",
+            "Rejected: job …a1b2c3 could not be replaced because unfinished jobs depended on it.",
         ),
         (refused, "Rejected: exactly ˋthisˋ"),
     ]);
@@ -164,12 +164,9 @@ fn long_ids_and_names_leave_room_for_the_sentence() {
     use DecisionCode as Code;
     let mut returned = held_key_record(Code::ExistingKey, Some(JobState::Active), Some(600_000));
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-2026-12-00010559");
-    assert_eq!(
-        short_sentence(&returned),
-        "Deduplicated: job `…2-00010559` (active) holds this key, which expires in 10m."
-    );
-    returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-10559");
-    assert!(short_sentence(&returned).starts_with("Deduplicated: job `order-10559` (active)"));
+    assert_eq!(short_sentence(&returned), "Deduplicated: job `…2-00010559` (active) held this key, with 10m left.");
+    returned.decision.owner.as_mut().unwrap().id = JobId::parse("charge-ord_8884");
+    assert!(short_sentence(&returned).starts_with("Deduplicated: job `charge-ord_8884` (active)"));
 
     let mut elsewhere =
         record(Decision { elsewhere: Some("注文".repeat(40).into()), ..decision(Code::ExistingElsewhere) });

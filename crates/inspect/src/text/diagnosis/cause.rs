@@ -180,7 +180,7 @@ fn blocked(key: &Key, blocker: &Blocker) -> String {
     format!("It cannot run, because {relation}, job {}{queue}, {}.", code(&blocker.id), condition(blocker.state))
 }
 
-fn duplicates(key: &Key) -> Option<String> {
+pub fn duplicates(key: &Key) -> Option<String> {
     let duplicates = key.duplicates.filter(|duplicates| duplicates.count > 0)?;
     let at_least = if duplicates.is_minimum { "at least " } else { "" };
     let last = duplicates.last_at.map(|at| format!("; the latest was {}", ago(Millis(key.read_at.saturating_sub(at)))));

@@ -47,6 +47,24 @@ pub fn diagnose(key: &Key, context: Context<'_>) -> Diagnosis {
     }
 }
 
+/// Shortens a diagnosis for the drawer, which shows the number of duplicates and the owner's ID separately. `names` are those of
+/// the owner and of the child that blocks it. They replace the IDs, unless that would be ambiguous.
+pub fn shorten(diagnosis: &mut Diagnosis, key: &Key, names: Option<[&str; 2]>) {
+    if let Some(count) = cause::duplicates(key) {
+        diagnosis.explanation = diagnosis.explanation.replace(&format!(" {count}"), "");
+    }
+    let ids = key.owner.as_ref().and_then(|owner| Some([&owner.id, &owner.blocked_by.as_ref()?.id]));
+    let names = names.filter(|[owner, child]| owner != child && !owner.is_empty() && !child.is_empty());
+    let Some((ids, names)) = ids.filter(|[owner, child]| owner != child).zip(names) else { return };
+    for text in diagnosis.fixes.iter_mut().map(|fix| &mut fix.effect).chain([&mut diagnosis.explanation]) {
+        for (id, name) in ids.iter().zip(names) {
+            for noun in ["Job", "job"] {
+                *text = text.replace(&format!("{noun} {}", code(id)), &format!("{noun} {}", code(name)));
+            }
+        }
+    }
+}
+
 /// Describes a text that is in use neither as a key nor as a job ID.
 pub fn unused(text: &str, context: Context<'_>) -> Diagnosis {
     Diagnosis {

@@ -1,0 +1,143 @@
+"""Drawers and lists of BullMQ queues in the web UI."""
+import json
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from kit.assertions import same
+from kit.connections import connect
+
+KEY = {"deduplication": {"id": "order-42"}}
+
+
+@pytest.fixture
+def call(bullmq):
+    return lambda action, queue="mail", **fields: bullmq.ask(action, "bullmq5", "bull", queue, **fields)
+
+
+def show(stage, redis, screen):
+    connect(stage, redis.url)
+    stage.see("keys.table")
+    stage.click(f"nav.{screen}")
+
+
+def open_replay(stage, redis):
+    show(stage, redis, "jobs")
+    stage.click("jobs.row")
+    stage.see("jobs.answer")
+    stage.at("jobs.drawer").get_by_role("button", name="More actions").click()
+    stage.page.get_by_role("menuitem", name="Edit and replay").click()
+    expect(stage.at("jobs.replay.dialog")).to_contain_text("will be deduplicated")
+
+
+def test_release_and_replay(stage, redis, call):
+    call("send", options=KEY)
+    open_replay(stage, redis)
+    expect(stage.at("replay.replace")).to_have_count(0)
+    stage.click("replay.release")
+    expect(stage.at("keys.release.confirm")).to_have_text("Allow changes and release key and replay")
+    stage.click("keys.release.confirm")
+    expect(stage.at("jobs.row")).to_have_count(2)
+    same(redis("GET", "bull:mail:de:order-42"), "2")
+
+
+def test_replace_the_job(stage, redis, call):
+    call("send", options={**KEY, "delay": 3_600_000, "attempts": 7})
+    open_replay(stage, redis)
+    stage.click("replay.replace")
+    stage.click("replay.replace.dialog.confirm")
+    stage.see("jobs.row", id="mail/2")
+    same((redis("GET", "bull:mail:de:order-42"), redis("EXISTS", "bull:mail:1")), ("2", 0))
+    same(json.loads(redis("HGET", "bull:mail:2", "opts"))["attempts"], 7)
+
+
+def test_replace_spares_a_job_that_the_dialog_did_not_name(stage, redis, call):
+    options = {**KEY, "delay": 3_600_000}
+    call("send", options=options)
+    open_replay(stage, redis)
+    stage.click("replay.replace")
+    call("release", key="order-42")
+    later = call("send", options=options)
+    stage.click("replay.replace.dialog.confirm")
+    expect(stage.page.get_by_text("Nothing was added.").first).to_be_visible()
+    same(redis("GET", "bull:mail:de:order-42"), later)
+
+
+def test_blocked_parent(stage, redis, call):
+    call("flow", tree={"name": "send-invoice", "queueName": "mail", "opts": KEY, "children": [{"name": "fetch-tax", "queueName": "tax"}]})
+    child = call("take", "tax")
+    call("fail", "tax", id=child)
+    show(stage, redis, "keys")
+    stage.click("keys.row")
+    expect(stage.at("keys.answer").get_by_role("link")).to_have_text(["send-invoice", "fetch-tax"])
+    stage.at("keys.answer").get_by_role("link").first.click()
+    expect(stage.at("jobs.answer").locator("h2")).to_have_text("Blocked: fetch-tax failed")
+    expect(stage.at("jobs.failure")).to_contain_text("no stock")
+    stage.click("jobs.retryChild")
+    stage.click("jobs.retryChild.confirm")
+    expect(stage.at("jobs.answer").locator("h2")).to_have_text("Waiting for children")
+    same(call("state", "tax", id=child), "waiting")
+
+
+def test_an_old_add_says_what_has_changed(stage, redis, call):
+    for _ in range(2):
+        job = call("send", options=KEY)
+    call("take")
+    call("complete", id=job)
+    show(stage, redis, "adds")
+    stage.click("adds.row", decision="existing.key")
+    expect(stage.at("adds.why")).to_contain_text("Job 1 held order-42.")
+    expect(stage.at("adds.since")).to_have_text("The job has completed. The key is no longer held.")
+
+
+def test_stuck_keys_have_one_count_and_keep_their_order(stage, redis, call):
+    for key in ("a", "b"):
+        call("lose", id=call("add", key=key)["id"])
+        call("add", key=key)
+    failed = call("send", "invoices", options={"jobId": "invoice-1"})
+    call("take", "invoices")
+    call("fail", "invoices", id=failed)
+    call("send", "invoices", options={"jobId": failed})
+    show(stage, redis, "keys")
+    expect(stage.at("keys.stuck")).to_contain_text(re.compile(r"3 stuck keys and job IDs.*2 of them can be released now", re.S))
+    expect(stage.at("keys.chip.attention")).to_have_text("Stuck 3")
+    keys = stage.at("keys.row", queue="mail")
+    expect(keys).to_have_text([re.compile(r"Never\s*1\s*$")] * 2)
+    last = keys.last.get_attribute("data-key")
+    call("add", key=last)
+    expect(stage.at("keys.row", key=last)).to_have_text(re.compile(r"Never\s*2\s*$"))
+    # Leaving the screen discards the positions that the list keeps while it is being read.
+    stage.click("nav.queues")
+    stage.click("nav.keys")
+    expect(keys.last).to_have_attribute("data-key", last)
+    keys.last.click()
+    expect(stage.at("keys.collapsed")).to_have_text("At least 2 adds")
+    expect(stage.at("keys.answer")).not_to_contain_text("Onceover found")
+    expect(stage.at("keys.drawer").get_by_role("link", name=re.compile(r"^(Job )?\d$"))).to_have_count(0)
+
+
+def test_sorts_a_short_list_and_says_that_a_long_one_is_not_sorted(stage, redis, call):
+    call("many", count=3, options=[{}])
+    call("many", "bulk", count=501, options=[{}])
+    show(stage, redis, "jobs")
+    expect(stage.at("jobs.gap")).to_contain_text("This server cannot sort jobs")
+    stage.click("nav.queue", queue="mail")
+    expect(stage.at("jobs.row").get_by_test_id("ident")).to_have_text(["3", "2", "1"])
+    expect(stage.at("jobs.gap")).to_have_count(0)
+    stage.page.get_by_role("button", name="Created").click()
+    expect(stage.at("jobs.row").get_by_test_id("ident")).to_have_text(["1", "2", "3"])
+
+
+def test_a_list_that_never_loaded_is_unavailable(stage, redis, call):
+    call("send", options=KEY)
+    show(stage, redis, "keys")
+    stage.see("keys.row")
+    saved = redis.saved("")
+    redis.stop()
+    stage.see("banner.away")
+    stage.click("nav.jobs")
+    expect(stage.at("jobs.empty")).to_have_text("Jobs are unavailable. Reconnecting…")
+    redis.start()
+    redis.restore("", saved)
+    stage.see("jobs.row")

@@ -1,0 +1,27 @@
+<!-- @component Confirms a replay that releases a key or replaces a job. It outlives the replay dialog, which closes on success. -->
+<script lang="ts">
+  import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import { shortId } from '../lib/format';
+  import ReleaseDialog from './ReleaseDialog.svelte';
+  import { unblocking } from './unblock.svelte';
+
+  const onclose = () => (unblocking.what = null);
+</script>
+
+{#if unblocking.release}
+  <ReleaseDialog
+    open={unblocking.what === 'release'}
+    preview={unblocking.release}
+    replay={unblocking.replay}
+    {onclose}
+  />
+{/if}
+<ConfirmDialog
+  bind:open={() => unblocking.what === 'replace', onclose}
+  title="Replace job {shortId(unblocking.job)}?"
+  verb="Replace the job"
+  testid="replay.replace.dialog"
+  run={(send) => unblocking.replay(send, unblocking.job)}
+>
+  The job will be deleted, and the replay takes its place. This cannot be undone.
+</ConfirmDialog>
