@@ -1,4 +1,5 @@
-//! The activity log: a record of every change that a user makes through Onceover, on any server (docs/activity.md).
+//! The activity log: a record of every change that a user makes through Onceover, on any server
+//! (docs/monitoring.md, "Activity log").
 //!
 //! All of a user's processes share one file. A change is recorded as unconfirmed before it is sent, and again with its outcome, so a
 //! process that is killed in between still leaves an entry. A log that cannot be written never fails a change.

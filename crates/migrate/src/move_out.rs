@@ -1,4 +1,4 @@
-//! Moves queues to a bunqueue server (docs/move.md).
+//! Moves queues to a bunqueue server (docs/migration.md, "Move to bunqueue").
 //!
 //! Guarantees: a move changes only what its preview has planned. A local job is removed only after it has been read back from the
 //! server, and only if it still has nothing that the copy lacks. Nothing that the server already has is overwritten. While a job may

@@ -1,4 +1,4 @@
-//! The metrics in a queue's history, and the intervals at which they are stored (docs/history.md, "Charts").
+//! The metrics in a queue's history, and the intervals at which they are stored (docs/monitoring.md, "Charts").
 
 use crate::model::histogram::Histogram;
 use crate::model::key::{DecisionCode, Outcome};

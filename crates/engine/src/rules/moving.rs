@@ -1,4 +1,4 @@
-//! Removes a job that has been copied to another server (docs/move.md).
+//! Removes a job that has been copied to another server (docs/migration.md, "Move to bunqueue").
 
 use crate::api::effects::Effects;
 use crate::api::rejection::Rejection;

@@ -1,4 +1,4 @@
-//! Alerts about queues and keys, their log and their mutes (docs/alerts.md).
+//! Alerts about queues and keys, their log and their mutes (docs/monitoring.md, "Alerts").
 //!
 //! The local broker and each remote connection pass their queues' metrics to a `Tracker` every few seconds.
 

@@ -1,4 +1,4 @@
-//! Tests the deliberate differences from bunqueue 2.9.5 in docs/differences.md. Some are tested elsewhere:
+//! Tests the deliberate differences from bunqueue 2.9.5 in docs/comparison.md. Some are tested elsewhere:
 //!
 //! - keys above 1,000, orphan keys, keys on retry and disconnect, windows: the dedup vectors, `scenario_tests`
 //! - released jobs and ChangeDelay wake parked pulls: `delivery`
