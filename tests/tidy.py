@@ -31,19 +31,25 @@ OURS = {
     "onceover-bunqueue": {"onceover-backend", "onceover-client"},
     "onceover-remote-onceover": {"onceover-backend", "onceover-client"},
     "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-bunqueue", "onceover-remote-onceover", "onceover-client", "onceover-tls"},
-    "onceover-inspect": {"onceover-redis-server", "onceover-activity", "onceover-migrate", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-backend", "onceover-connect"},
-    "onceover-http": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-inspect", "onceover-broker"},
+    "onceover-hidden-chars": set(),
+    "onceover-explain": {"onceover-hidden-chars", "onceover-activity", "onceover-engine", "onceover-backend", "onceover-wire"},
+    "onceover-playground": {"onceover-explain", "onceover-engine", "onceover-backend", "onceover-wire"},
+    "onceover-actions": {"onceover-explain", "onceover-activity", "onceover-engine", "onceover-connect", "onceover-backend"},
+    "onceover-monitoring": {"onceover-explain", "onceover-engine", "onceover-broker", "onceover-backend"},
+    "onceover-inspect-remote": {"onceover-explain", "onceover-actions", "onceover-monitoring", "onceover-activity", "onceover-engine", "onceover-broker", "onceover-connect", "onceover-backend", "onceover-redis-server"},
+    "onceover-inspect": {"onceover-explain", "onceover-playground", "onceover-actions", "onceover-monitoring", "onceover-inspect-remote", "onceover-activity", "onceover-engine", "onceover-broker", "onceover-migrate", "onceover-connect", "onceover-backend", "onceover-redis-server", "onceover-wire"},
+    "onceover-http": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-inspect", "onceover-explain", "onceover-inspect-remote"},
     "onceover-maintenance": {"onceover-activity", "onceover-connect", "onceover-terminal", "onceover-migrate", "onceover-broker", "onceover-store"},
-    "onceover-terminal": {"onceover-inspect"},
+    "onceover-terminal": {"onceover-hidden-chars"},
     "onceover-version": {"onceover-broker"},
-    "onceover-args": {"onceover-activity", "onceover-terminal", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-inspect", "onceover-maintenance"},
-    "onceover-cli": {"onceover-activity", "onceover-broker", "onceover-maintenance", "onceover-terminal", "onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
-    "onceover-headless": {"onceover-redis-server", "onceover-activity", "onceover-terminal", "onceover-backend", "onceover-connect", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
+    "onceover-args": {"onceover-activity", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-explain", "onceover-maintenance", "onceover-terminal"},
+    "onceover-cli": {"onceover-activity", "onceover-broker", "onceover-maintenance", "onceover-args", "onceover-inspect", "onceover-explain", "onceover-actions", "onceover-backend", "onceover-connect", "onceover-terminal"},
+    "onceover-headless": {"onceover-activity", "onceover-args", "onceover-backend", "onceover-connect", "onceover-cli", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-inspect-remote", "onceover-maintenance", "onceover-redis-server", "onceover-terminal", "onceover-version"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-test-features": set(),
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-keyspace", "onceover-redis-server", "onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover": {"onceover-activity", "onceover-terminal", "onceover-args", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
+    "onceover": {"onceover-activity", "onceover-args", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-explain", "onceover-inspect-remote", "onceover-connect", "onceover-maintenance", "onceover-terminal", "onceover-version"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
@@ -60,7 +66,8 @@ HOMES = {
 FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
     "crates/broker/src/": "common outbox observe webhook core scheduler net load",
-    "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin history alerts whatif actions why remote activity",
+    "crates/explain/src/": "api text payload query rows compose changes",
+    "crates/inspect/src/": "query compose adds jobs keys admin history alerts whatif activity",
 }
 # What the engine must not touch: it is given the time and has no world around it.
 ENGINE_FORBIDS = ["std::time::Instant", "SystemTime", "std::fs", "std::net", "std::thread", "std::sync::Mutex", "tokio", "rusqlite"]

@@ -4,7 +4,7 @@
 use onceover_args::desktop::Launch;
 use onceover_broker::common::config::DedupWindow;
 use onceover_broker::{BrokerConfig, DataPlace};
-use onceover_inspect::api::view::DedupWindow as SavedWindow;
+use onceover_explain::api::view::DedupWindow as SavedWindow;
 use onceover_inspect::{SaveSettings, SavedSettings};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};

@@ -8,7 +8,7 @@ use onceover_broker::common::config::{
     BrokerConfig, DataPlace, DedupWindow, data_file, default_data_folder, parse_completed_max, parse_connections_max,
     parse_host, parse_path, parse_port, tls_files,
 };
-use onceover_inspect::text::decision::logged_sentence;
+use onceover_explain::text::decision::logged_sentence;
 use onceover_maintenance::TargetFlags;
 use std::net::IpAddr;
 

@@ -6,9 +6,9 @@ use crate::server::{ServerArgs, parse_queue};
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
 use onceover_backend::{JobChange, JobState, JobsQuery, NewJob};
+use onceover_explain::text::duration::parse_duration;
 
 use onceover_connect::ServerUrl;
-use onceover_inspect::duration::parse_duration;
 use serde_json::{Value, json};
 
 const LIMIT_DEFAULT: usize = 100;

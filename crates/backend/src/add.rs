@@ -17,6 +17,8 @@ pub struct Add {
     pub job: Option<String>,
     /// The deduplication key.
     pub key: Option<String>,
+    /// The custom job ID in the request, if the server records it.
+    pub requested_id: Option<String>,
     /// The ID of the job that this add replaced.
     pub replaced_job: Option<String>,
     /// The time to which the existing job was postponed.
@@ -27,6 +29,8 @@ pub struct Add {
     pub name: Option<String>,
     /// The payload as JSON.
     pub data: Option<Content>,
+    /// The size of the payload as it was sent, if that was not JSON.
+    pub data_bytes: Option<u64>,
     /// The options as JSON.
     pub options: Option<Content>,
     /// The payload that the existing job had at the time, if this add's different one was discarded.
@@ -59,11 +63,13 @@ impl Add {
             count: 1,
             job: None,
             key: None,
+            requested_id: None,
             replaced_job: None,
             postponed_until: None,
             schedule: None,
             name: None,
             data: None,
+            data_bytes: None,
             options: None,
             existing_data: None,
             client: None,

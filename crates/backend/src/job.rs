@@ -85,6 +85,8 @@ pub struct Job {
     pub key: Option<String>,
     /// The number of finished attempts; `None` if the server does not report it.
     pub attempts: Option<u64>,
+    /// Whether `attempts` counts only the failed ones, as on bunqueue and Onceover.
+    pub counts_only_failures: bool,
     pub added_at: Option<i64>,
     /// When a delayed job becomes ready.
     pub runs_at: Option<i64>,
@@ -112,6 +114,13 @@ pub struct RowLinks {
 }
 
 impl Job {
+    /// Returns the number of attempts, including a running or successful one.
+    pub fn started_attempts(&self) -> Option<u64> {
+        let has_uncounted =
+            self.state == JobState::Active || (self.state == JobState::Completed && self.counts_only_failures);
+        Some(self.attempts?.saturating_add(u64::from(has_uncounted)))
+    }
+
     /// Returns the payload's SHA-1 in hexadecimal, which a Redis script can compute too. Returns `None` if the payload was not read,
     /// or may have been altered by decoding it.
     pub fn data_digest(&self) -> Option<String> {

@@ -11,6 +11,7 @@ pub fn job(name: &str, data: &str) -> Job {
         version: String::new(),
         key: Some("order-7".to_owned()),
         attempts: None,
+        counts_only_failures: false,
         added_at: None,
         runs_at: None,
         truncated_digest: None,

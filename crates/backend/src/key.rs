@@ -140,6 +140,8 @@ pub struct Dedup {
     pub replace: bool,
     /// The newest duplicate is deferred until an active owner finishes.
     pub keep_last: bool,
+    /// Whether the server reported only the TTL. `extend` then says whether the TTL has been reset.
+    pub is_inferred: bool,
 }
 
 impl Owner {

@@ -65,7 +65,7 @@ pub use queue::{
     Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause,
     Throttle,
 };
-pub use refusal::{JobAction, JobLinks, Refusal};
+pub use refusal::{FAILED_NOT_EDITABLE, JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
 /// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.

@@ -3,6 +3,9 @@
 use crate::{Capabilities, Capability, Consequence, Dedup, Job, JobChange, JobState, Outcome};
 use std::fmt;
 
+pub const FAILED_NOT_EDITABLE: &str =
+    "This server cannot edit a failed job. Replay the job with another payload, or pause the queue and retry it first.";
+
 /// An action on one job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JobAction {
@@ -81,21 +84,25 @@ impl JobAction {
 
     /// Returns the refusal that follows from the connection and the job's state, without reading the job's links.
     pub fn refusal_by_state(self, capabilities: &Capabilities, job: &Job) -> Option<Refusal> {
-        use JobChange::{Promote, Remove, Retry};
         let capability = match (self, job.state) {
             (JobAction::Replay, _) => Capability::Replay,
             (JobAction::Edit, _) => Capability::EditData,
             (JobAction::Clean, _) => Capability::Clean,
-            (JobAction::Change(Remove), JobState::Completed) => Capability::RemoveCompleted,
+            (JobAction::Change(JobChange::Remove), JobState::Completed) => Capability::RemoveCompleted,
             (JobAction::Change(_), _) => Capability::ChangeJobs,
         };
         if let Some(reason) = capabilities.reason(capability) {
             return Some(Refusal::Unsupported(reason.to_owned()));
         }
-        match (self, job.state) {
+        self.state_refusal(job.state)
+    }
+
+    fn state_refusal(self, state: JobState) -> Option<Refusal> {
+        use JobChange::{Promote, Remove, Retry};
+        match (self, state) {
             (JobAction::Change(Remove) | JobAction::Clean, _) => None,
             (_, JobState::Gone) => Some(Refusal::Gone),
-            (JobAction::Edit, JobState::Active | JobState::Completed) => Some(Refusal::NotEditable(job.state)),
+            (JobAction::Edit, JobState::Active | JobState::Completed) => Some(Refusal::NotEditable(state)),
             (JobAction::Change(Retry), JobState::Failed | JobState::Completed)
             | (JobAction::Change(Promote), JobState::Delayed)
             | (JobAction::Replay | JobAction::Edit, _) => None,
@@ -104,9 +111,14 @@ impl JobAction {
         }
     }
 
-    /// Returns why the job does not allow the action, or `None` if it does.
+    /// Returns why the connection or the job does not allow the action, or `None` if both do.
     pub fn refusal(self, capabilities: &Capabilities, job: &Job, links: &JobLinks) -> Option<Refusal> {
-        let is_unfinished = job.state.is_unfinished();
+        self.refusal_by_state(capabilities, job).or_else(|| self.job_refusal(job.state, links))
+    }
+
+    /// Returns why a job with this state and these links does not allow the action, or `None` if it does.
+    pub fn job_refusal(self, state: JobState, links: &JobLinks) -> Option<Refusal> {
+        let is_unfinished = state.is_unfinished();
         let rules = match self {
             JobAction::Change(JobChange::Retry) => vec![(links.is_in_group, Refusal::InGroup)],
             JobAction::Change(JobChange::Promote) => {
@@ -127,29 +139,35 @@ impl JobAction {
             ],
         };
         let unsupported = links.unsupported.iter().find(|(action, _)| *action == self);
-        self.refusal_by_state(capabilities, job)
+        self.state_refusal(state)
             .or_else(|| rules.into_iter().find_map(|(applies, refusal)| applies.then_some(refusal)))
             .or_else(|| unsupported.map(|(_, reason)| Refusal::Unsupported(reason.clone())))
     }
 }
 
-impl fmt::Display for Refusal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let status = |state: &JobState| match state {
+impl JobState {
+    /// Returns the state as a predicate, such as `is waiting` or `has failed`.
+    pub fn predicate(self) -> String {
+        match self {
             JobState::InNoList => "is in no list".to_owned(),
             JobState::WaitingChildren => "is waiting for children".to_owned(),
-            JobState::Completed | JobState::Failed => format!("has {}", state.as_str()),
+            JobState::Completed | JobState::Failed => format!("has {}", self.as_str()),
             state => format!("is {}", state.as_str()),
-        };
+        }
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Refusal::NotFinished(state) => {
-                return write!(formatter, "The job {}. Only finished jobs can be retried.", status(state));
+                return write!(formatter, "The job {}. Only finished jobs can be retried.", state.predicate());
             }
             Refusal::NotDelayed(state) => {
-                return write!(formatter, "The job {}. Only delayed jobs can be promoted.", status(state));
+                return write!(formatter, "The job {}. Only delayed jobs can be promoted.", state.predicate());
             }
             Refusal::NotEditable(state) => {
-                return write!(formatter, "The job {}, so a new payload would have no effect.", status(state));
+                return write!(formatter, "The job {}, so a new payload would have no effect.", state.predicate());
             }
             Refusal::NotNamed(consequence) => {
                 return write!(formatter, "{consequence} To change the job anyway, select it individually.");

@@ -112,6 +112,8 @@ impl Describer {
                 count: add.count,
                 job: add.job.clone(),
                 key,
+                requested_id: None,
+                data_bytes: None,
                 replaced_job: add.removed.clone(),
                 postponed_until: add.postponed_until,
                 schedule: add.job.as_deref().and_then(schedule),

@@ -262,6 +262,7 @@ pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>,
         key: field("deid").map(str::to_owned),
         // BullMQ creates the field when the first attempt finishes.
         attempts: field("atm").or_else(|| field("attemptsMade")).unwrap_or("0").parse().ok(),
+        counts_only_failures: false,
         added_at: timestamp("timestamp"),
         runs_at,
         started_at: timestamp("processedOn"),

@@ -260,5 +260,11 @@ pub fn parse_dedup(options: &str) -> Option<Dedup> {
     let dedup = options.get("de").or_else(|| options.get("debounce"))?;
     let flag = |name: &str| dedup[name] == true;
     let ttl_ms = dedup["ttl"].as_f64().filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
-    Some(Dedup { ttl_ms, extend: flag("extend"), replace: flag("replace"), keep_last: flag("keepLastIfActive") })
+    Some(Dedup {
+        ttl_ms,
+        extend: flag("extend"),
+        replace: flag("replace"),
+        keep_last: flag("keepLastIfActive"),
+        is_inferred: false,
+    })
 }

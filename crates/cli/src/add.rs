@@ -3,11 +3,11 @@
 use crate::change::exit_code;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::{CHANGED, FAILURE, note, print_result};
+use onceover_actions::{adds, jobs};
 use onceover_args::client::ReplayOptions;
 use onceover_args::queue::QueueOptions;
 use onceover_backend::{Backend, Content, Error, ErrorKind, Guarded, NewJob};
-use onceover_inspect::actions::{adds, jobs};
-use onceover_inspect::text::visible;
+use onceover_explain::text::visible;
 use onceover_terminal::{self as terminal, Prompt};
 use serde_json::json;
 use std::io::{self, Read};

@@ -3,14 +3,14 @@
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_filter};
 use crate::listing::Listing;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
+use onceover_actions::jobs::CompletedJobs;
+use onceover_actions::{ActionError, jobs as actions, queue_name};
 use onceover_args::client::ChangeOptions;
 use onceover_backend::{
     Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Outcome, Refusal,
     Selection, Target,
 };
-use onceover_inspect::actions::jobs::{self as actions, CompletedJobs};
-use onceover_inspect::actions::{ActionError, queue_name};
-use onceover_inspect::text::visible;
+use onceover_explain::text::visible;
 use onceover_terminal as terminal;
 use serde_json::json;
 

@@ -3,12 +3,13 @@
 use crate::adds::{table_time, time};
 use crate::listing::Listing;
 use crate::{CHANGED, note};
+use onceover_actions::jobs::not_found;
+use onceover_actions::queue_name;
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
-use onceover_inspect::actions::jobs::{is_job_filter, not_found};
-use onceover_inspect::actions::queue_name;
-use onceover_inspect::text::content::text_or_size;
-use onceover_inspect::text::queue::GONE_JOB;
-use onceover_inspect::text::visible;
+use onceover_explain::rows::job::is_job_filter;
+use onceover_explain::text::content::text_or_size;
+use onceover_explain::text::queue::GONE_JOB;
+use onceover_explain::text::visible;
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
 use serde_json::value::RawValue;

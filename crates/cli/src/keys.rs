@@ -4,7 +4,7 @@ use crate::listing::Listing;
 use crate::{FAILURE, note, progress, scan_progress};
 use onceover_args::client::KeysOptions;
 use onceover_backend::{Backend, Error, Key, KeyKind, StuckReason, Verdict};
-use onceover_inspect::text::key::{assumption, holder, summary, time_left};
+use onceover_explain::text::key::{assumption, holder, summary, time_left};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
 use std::collections::BTreeSet;

@@ -1,9 +1,9 @@
 //! Reads a list for a command or an MCP tool, so that an incomplete list or a misspelled queue never looks like an empty result.
 
 use crate::{FAILURE, progress, scan_progress};
+use onceover_actions::queue_name;
 use onceover_backend::{Backend, Error, Omission, Page, Pages};
-use onceover_inspect::actions::queue_name;
-use onceover_inspect::text::content::incomplete_note;
+use onceover_explain::text::content::incomplete_note;
 
 /// A list of rows from one queue, or from all queues.
 pub struct Listing<'a, T> {

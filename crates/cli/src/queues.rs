@@ -3,7 +3,7 @@
 use crate::listing::Listing;
 use crate::{note, progress, scan_progress};
 use onceover_backend::{Backend, Error, JobState, Queue};
-use onceover_inspect::text::queue::{
+use onceover_explain::text::queue::{
     STRANDED_LABEL, lacks_workers, stranded_sentence, throttle_label, unknown_workers_reason,
 };
 use onceover_terminal::{self as terminal, Style, Text};

@@ -1,11 +1,11 @@
 //! Records the change of one command or MCP tool call in the activity log.
 
+use onceover_actions::queues::clean_change;
 use onceover_activity::{ActivityLog, Change, Ending, Location, Outcome, Recording, Server, Source, Verb};
 use onceover_args::client::{Operation, RuleAction};
 use onceover_backend::{ChangeCounter, Decision, Error, ErrorKind, Guarded, JobChange, QueueName, Tally, WriteAccess};
 use onceover_broker::common::config::data_file;
 use onceover_connect::ServerUrl;
-use onceover_inspect::actions::queues::clean_change;
 use onceover_terminal as terminal;
 use std::io;
 use std::sync::{Arc, OnceLock};

@@ -3,13 +3,13 @@
 use crate::change::exit_code;
 use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
+use onceover_actions::keys::DeferredAdd;
+use onceover_actions::{ActionError, keys as actions};
 use onceover_args::client::ReleaseOptions;
 use onceover_backend::{Backend, Error, Guarded};
 use onceover_connect::ServerUrl;
-use onceover_inspect::actions::ActionError;
-use onceover_inspect::actions::keys::{self as actions, DeferredAdd};
-use onceover_inspect::text::key::holder;
-use onceover_inspect::text::visible;
+use onceover_explain::text::key::holder;
+use onceover_explain::text::visible;
 use serde_json::json;
 
 pub async fn release(

@@ -5,8 +5,8 @@ use crate::{CHANGED, note};
 use onceover_args::client::RuleAction;
 use onceover_backend::Error;
 use onceover_connect::{ServerUrl, open_rules};
-use onceover_inspect::rule::{DeduplicationRule, sentence};
-use onceover_inspect::text::visible;
+use onceover_explain::text::rule::{DeduplicationRule, sentence};
+use onceover_explain::text::visible;
 use onceover_terminal as terminal;
 use serde_json::Value;
 

@@ -1,11 +1,11 @@
 //! `onceoverd why`: says what an add with a key or job ID would do now, why, and how to fix that.
 
 use crate::adds::time;
+use onceover_actions::why::ask;
 use onceover_args::client::WhyOptions;
 use onceover_backend::{Backend, Error};
 use onceover_connect::ServerUrl;
-use onceover_inspect::api::view::{Diagnosis, Fix, FixAction, Why};
-use onceover_inspect::why::ask;
+use onceover_explain::api::view::{Diagnosis, Fix, FixAction, Why};
 use onceover_terminal::{self as terminal, Style, Text};
 
 pub async fn run(backend: &dyn Backend, address: &ServerUrl, options: &WhyOptions) -> Result<u8, Error> {

@@ -12,8 +12,6 @@ use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Raw, Value};
 use std::collections::HashMap;
 
-pub(crate) const FAILED_NOT_EDITABLE: &str =
-    "This server cannot edit a failed job. Replay the job with another payload, or pause the queue and retry it first.";
 /// bunqueue keeps these fields of a flow job's payload itself, and rejects an update that has them.
 const FLOW_FIELDS: [&str; 5] = ["__parentId", "__parentQueue", "__childrenIds", "__flowParentId", "__flowParentIds"];
 

@@ -1,9 +1,8 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
-use crate::edit::FAILED_NOT_EDITABLE;
 use crate::{Client, ServerKind, parse, replay};
 use onceover_backend::budget::PageSize;
-use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
+use onceover_backend::{Consequence, Error, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState};
 use serde_json::{Value, json};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -36,7 +36,7 @@ pub(crate) fn dedup(record: &Value) -> Dedup {
         ttl_ms: record["deduplicationTtl"].as_u64(),
         extend: flag("deduplicationExtend"),
         replace: flag("deduplicationReplace"),
-        keep_last: false,
+        ..Dedup::default()
     }
 }
 
@@ -53,6 +53,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         version: format!("{}/{}/{}", job["createdAt"], state.as_str(), job["attempts"]),
         key: string(&job["uniqueKey"]),
         attempts: job["attempts"].as_u64(),
+        counts_only_failures: true,
         added_at: timestamp(&job["createdAt"]),
         runs_at: timestamp(&job["runAt"]).filter(|_| state == JobState::Delayed),
         started_at: timestamp(&job["startedAt"]),

@@ -19,7 +19,8 @@ use onceover_broker::{
 };
 use onceover_connect::ServerUrl;
 use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, RemoteAccess, Sockets};
-use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
+use onceover_inspect::{HttpHost, Inspector, Settings as UiSettings};
+use onceover_inspect_remote::Connections;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use onceover_redis_server as redis;
 use onceover_terminal as terminal;

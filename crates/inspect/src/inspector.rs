@@ -3,30 +3,30 @@
 //! Queries run as short closures on the core thread and return owned data, which is serialized on another thread.
 
 use crate::activity::{self, Viewer};
-use crate::adds;
 use crate::admin::overview::{self, StartupFailure};
 use crate::admin::settings::{self, Settings};
 use crate::admin::{self, clean, clients, queue_actions, queue_limits, queue_plan, queues, rules, schedules, webhooks};
 use crate::alerts::local::{Alerts, Notifier};
-use crate::api::request::{
-    ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, JobSelection, QueueAction,
-    QueueQuery, QueueRef, Request,
-};
-use crate::api::view::{Action, ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
 use crate::history::hotspots;
-use crate::jobs;
 use crate::jobs::plan::LocalPlans;
 use crate::keys::health::HealthCache;
 use crate::keys::{self, alert_groups, bulk, release};
-use crate::playground::{self, Playgrounds};
-use crate::query::core_access::{Outcome, read_core};
-use crate::remote::{Connections, Editor, build_address, built_in, parse_address};
-use crate::{whatif, why};
+use crate::query::core_access::read_core;
+use crate::{adds, jobs, whatif};
 use onceover_activity::{ActivityLog, Recording, Server};
 use onceover_backend::{Error, Instant, QueueName};
 use onceover_broker::{BrokerHandle, DataPlace};
 use onceover_connect::ServerUrl;
+use onceover_explain::api::request::{
+    ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, JobSelection, QueueAction,
+    QueueQuery, QueueRef, Request,
+};
+use onceover_explain::api::result::Outcome;
+use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
+use onceover_inspect_remote::{Connections, Editor, build_address, built_in, parse_address};
+use onceover_playground as playground;
+use onceover_playground::Playgrounds;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
@@ -286,7 +286,7 @@ impl Inspector {
             QueueQuery::Key { queue, key, job_id } => {
                 Reply::Key(Box::new(keys::detail::get(broker?, queue, key, job_id == Some(true)).await?))
             }
-            QueueQuery::Why { queue, key } => Reply::Why(why::local::search(broker?, queue, key).await?),
+            QueueQuery::Why { queue, key } => Reply::Why(crate::why::search(broker?, queue, key).await?),
             QueueQuery::ReleasePreview { queue, key } => {
                 Reply::ReleasePreview(release::view(broker?, queue, key).await?)
             }
@@ -301,7 +301,9 @@ impl Inspector {
             QueueQuery::JobsPreview { action, jobs } => {
                 jobs::bulk::preview(broker?, &self.plans, action, jobs).await?.into()
             }
-            QueueQuery::ReadAdd { text, origin } => Reply::AddRead(compose::parse_command(&text, origin).into()),
+            QueueQuery::ReadAdd { text, origin } => {
+                Reply::AddRead(onceover_explain::compose::check::parse_command(&text, origin).into())
+            }
             QueueQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker?, &new).await?)),
             QueueQuery::CleanPreview(request) => {
                 Reply::CleanPreview(clean::preview(broker?, &self.plans, request).await?)

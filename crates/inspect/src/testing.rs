@@ -1,34 +1,25 @@
-//! Shared test fixtures: hand-built adds and decisions, and an in-process broker. All durations are in milliseconds.
+//! Shared test fixtures: hand-built adds and keys, and an in-process broker. All durations are in milliseconds.
 
 use crate::Inspector;
-use crate::api::view::ApiError;
 use onceover_broker::{Broker, BrokerConfig, DataPlace, TimeSource};
 use onceover_engine::api::command::Command;
-use onceover_engine::api::effects::{AddRecord, Decision, Facts};
 use onceover_engine::api::worker_command::Pull;
-use onceover_engine::model::ids::{ConnId, EntryId, Generation, JobId, KeyText, Origin, QueueId};
+use onceover_engine::model::ids::{EntryId, Generation, JobId, KeyText, QueueId};
 use onceover_engine::model::job_spec::{Add, DedupRequest, JobSpec};
-use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{
-    DecisionCode, FreedBy, FreedSeen, KeyCounters, KeyEntry, KeySeen, KeyStats, OwnerSeen, TtlWindow,
-};
+use onceover_engine::model::key::{KeyCounters, KeyEntry, KeyStats, TtlWindow};
 use onceover_engine::time::{Millis, Timestamp};
+use onceover_explain::api::view::ApiError;
 use serde_json::{Value, json};
 use std::future::Future;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// The timestamp of every hand-built decision.
+/// The time on a test broker's clock.
 pub const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
 /// Returns the ID of the job that already holds the key. It ends in `a1b2c3`.
 pub fn old_id() -> JobId {
     JobId::parse("0192f0c1-1111-7222-8333-444400a1b2c3")
-}
-
-/// Returns the ID of the job that the add creates. It ends in `d4e5f6`.
-pub fn new_id() -> JobId {
-    JobId::parse("0192f0c1-1111-7222-8333-444400d4e5f6")
 }
 
 /// Returns a job spec for queue `q` with the given deduplication TTL.
@@ -58,72 +49,6 @@ pub fn entry(remaining: Option<i64>) -> KeyEntry {
         registered_at: Timestamp(NOW.0 - 10_000),
         stats: KeyCounters::new(KeyStats::default()),
     }
-}
-
-pub fn owner(state: Option<JobState>) -> OwnerSeen {
-    OwnerSeen { key: Generation(1), id: old_id(), state, attempts: 0, ended_at: None }
-}
-
-/// Describes a key that was freed `ago` before [`NOW`], with `unused` left of its TTL.
-pub fn freed(by: FreedBy, ago: i64, unused: Option<i64>) -> FreedSeen {
-    let at = Timestamp(NOW.0 - ago);
-    let would_end_at = unused.map(|unused| at.plus(Millis(unused)));
-    FreedSeen { owner_id: old_id(), by, at, would_end_at }
-}
-
-/// Returns a decision that creates [`new_id`] and finds no owner.
-pub fn decision(code: DecisionCode) -> Decision {
-    Decision {
-        code,
-        job: Some(new_id()),
-        job_key: Some(Generation(2)),
-        owner: None,
-        elsewhere: None,
-        freed: None,
-        refusal: None,
-        facts: Facts::default(),
-    }
-}
-
-/// Returns the record of an add with a 60s TTL whose key was free.
-pub fn record(decision: Decision) -> AddRecord {
-    AddRecord {
-        at: NOW,
-        origin: Origin::Client { conn: ConnId(1), request: 1 },
-        add: keyed_add(Some(60_000)),
-        bulk: None,
-        replay_of: None,
-        decision,
-        key_before: None,
-        key_after: None,
-    }
-}
-
-/// Returns the record of an add made while [`old_id`] holds key `k`.
-pub fn held_key_record(code: DecisionCode, state: Option<JobState>, remaining: Option<i64>) -> AddRecord {
-    let record = record(Decision { owner: Some(owner(state)), ..decision(code) });
-    AddRecord { key_before: Some(key_snapshot(remaining)), key_after: Some(key_snapshot(remaining)), ..record }
-}
-
-/// Returns the log's snapshot of [`entry`].
-pub fn key_snapshot(remaining: Option<i64>) -> KeySeen {
-    KeySeen::from(&entry(remaining))
-}
-
-pub fn with_spec(mut record: AddRecord, change: impl FnOnce(&mut JobSpec)) -> AddRecord {
-    change(Arc::make_mut(&mut record.add.spec));
-    record
-}
-
-/// Returns the record of an add that creates a job because its key was freed. See [`freed`].
-pub fn freed_key_record(by: FreedBy, ago: i64, unused: Option<i64>) -> AddRecord {
-    let freed = Some(Box::new(freed(by, ago, unused)));
-    record(Decision { freed, ..decision(DecisionCode::CreatedFreed) })
-}
-
-pub fn with_job_id(mut record: AddRecord, id: &str) -> AddRecord {
-    record.add.custom_id = Some(JobId::parse(id));
-    record
 }
 
 /// A deterministic pseudorandom number generator (SplitMix64).

@@ -85,6 +85,8 @@ fn parse_add(row: &Value) -> Option<Add> {
     Some(Add {
         job: parse::string(&row["jobId"]),
         key: parse::string(&row["deduplicationId"]),
+        requested_id: parse::string(&row["customId"]),
+        data_bytes: row["dataBytes"].as_u64(),
         replaced_job: parse::string(&row["replaced"]),
         name: parse::string(&row["name"]),
         data: parse::json(&row["data"]).map(Content::from),

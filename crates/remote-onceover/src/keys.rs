@@ -159,11 +159,19 @@ fn parse_key(row: &Value, now: i64) -> Option<Key> {
         Value::Null => None,
         blocker => Some(parse_blocker(blocker)?),
     };
+    let strategy = row["strategy"].as_str();
+    let dedup = Dedup {
+        ttl_ms: row["ttl"].as_u64(),
+        extend: strategy.map_or(!row["extended"].is_null(), |strategy| strategy == "extend"),
+        replace: strategy == Some("replace"),
+        keep_last: strategy == Some("keepLast"),
+        is_inferred: strategy.is_none(),
+    };
     let owner = Owner {
         version: row["registeredAt"].to_string(),
         added_at: parse::timestamp(&row["registeredAt"]),
         finished_at: parse::timestamp(&row["finishedAt"]),
-        dedup: Some(Dedup { ttl_ms: row["ttl"].as_u64(), extend: !row["extended"].is_null(), ..Dedup::default() }),
+        dedup: Some(dedup),
         blocked_by,
         ..Owner::new(row["jobId"].as_str()?, parse_state(&row["state"])?)
     };

@@ -1,6 +1,6 @@
 //! Makes text safe to print: no escape sequence, bidirectional control or other invisible character reaches the terminal.
 
-use onceover_inspect::text::{control_symbol, flag_hidden};
+use onceover_hidden_chars::{control_symbol, flag_hidden};
 
 /// Replaces control and invisible characters with symbols, except line breaks and tabs.
 #[must_use]

@@ -151,6 +151,7 @@ fn logs_and_keys_are_pages() {
         json!({"ok": true, "data": {"logs": [{"timestamp": NOW, "level": "info", "message": "m"}], "count": 9}})
     );
     let key = KeyRecord {
+        strategy: None,
         queue: "q".into(),
         key: "k".into(),
         job_id: id("a"),

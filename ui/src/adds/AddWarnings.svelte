@@ -16,7 +16,7 @@
   }
   let { add, isCompared }: Props = $props();
 
-  /** Must match `facts` in crates/inspect/src/text/decision/details.rs. */
+  /** Must match `facts` in crates/explain/src/text/decision/details.rs. */
   const DISCARDED = 'payload discarded';
   const hasLog = $derived(supports('addLog'));
   const warnings = $derived(add.row.facts.filter((fact) => fact.warn));

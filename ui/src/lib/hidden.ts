@@ -1,5 +1,5 @@
 // Characters that nobody sees, or that change how their neighbours are read: control characters, marks of direction, separators
-// of lines, fillers, tags. Line ends and tabs are not among them. `crates/inspect/src/text/hidden.rs` has the same list.
+// of lines, fillers, tags. Line ends and tabs are not among them. `crates/hidden-chars/src/lib.rs` has the same list.
 export const HIDDEN =
   /[\u007f-\u009f\u00ad\u034f\u061c\u115f\u1160\u200b-\u200f\u2028-\u202e\u2060-\u206f\u3164\ufeff\uffa0\ufff9-\ufffb\u{e0000}-\u{e007f}]/gu;
 

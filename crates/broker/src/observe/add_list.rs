@@ -44,6 +44,7 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "name": entry.name(),
         "deduplicationId": entry.key(),
         "customId": entry.custom_id(),
+        "dataBytes": entry.data_bytes,
     });
     match &entry.add {
         LoggedAdd::Refused(refused) => {

@@ -3,11 +3,11 @@
 use crate::mcp::McpServer;
 use crate::mcp::read::JobArgs;
 use crate::mcp::response::{Response, error_message};
+use onceover_actions::adds;
+use onceover_actions::jobs::{self, CompletedJobs};
+use onceover_actions::keys::{self, DeferredAdd};
 use onceover_activity::{Change, Verb};
 use onceover_backend::JobChange;
-use onceover_inspect::actions::adds;
-use onceover_inspect::actions::jobs::{self, CompletedJobs};
-use onceover_inspect::actions::keys::{self, DeferredAdd};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
 use rmcp::{schemars, tool, tool_router};

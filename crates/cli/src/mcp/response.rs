@@ -8,10 +8,10 @@ use crate::mcp::size::{BODY_BYTES_MAX, encoded_len};
 use onceover_backend::{
     Add, Duplicates, Job, JobDetail, JobState, Key, KeyKind, LARGE_BYTES, Omission, Queue, format_bytes,
 };
-use onceover_inspect::text::decision::remote_sentence;
-use onceover_inspect::text::key::{holder, time_left};
-use onceover_inspect::text::queue::{limits, throttle_sentence};
-use onceover_inspect::text::visible;
+use onceover_explain::text::decision::remote_sentence;
+use onceover_explain::text::key::{holder, time_left};
+use onceover_explain::text::queue::{limits, throttle_sentence};
+use onceover_explain::text::visible;
 use rmcp::schemars;
 use serde::Deserialize;
 use std::time::Duration;
@@ -134,7 +134,7 @@ pub fn key(key: &Key) -> String {
         fields += &format!(", ignoredAdds: {}", key.duplicates.map_or_else(|| "unknown".to_owned(), count));
     }
     let unchecked = unchecked_note(key)
-        .or_else(|| onceover_inspect::text::key::assumption(key))
+        .or_else(|| onceover_explain::text::key::assumption(key))
         .map_or_else(String::new, |note| format!(" {}", visible(&note)));
     format!("{name} in {queue} ({}): {}{unchecked} [{fields}]", time_left(key), holder(key))
 }

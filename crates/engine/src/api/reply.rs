@@ -6,7 +6,7 @@ use crate::model::deduplication_rule::DeduplicationRule;
 use crate::model::ids::{EntryId, Generation, JobId};
 use crate::model::job::{Blob, Job, LogLine};
 use crate::model::job_state::JobState;
-use crate::model::key::DecisionCode;
+use crate::model::key::{DecisionCode, DedupPolicy};
 use crate::model::limits::WORKER_STALE_AFTER;
 use crate::model::schedule::Schedule;
 use crate::model::settings::{DlqConfig, Rate, StallConfig};
@@ -119,6 +119,8 @@ pub struct KeyRecord {
     pub job_id: JobId,
     /// The owner's state. `None` if the owner no longer exists.
     pub state: Option<JobState>,
+    /// The strategy of the owner's add. `None` if the owner no longer exists.
+    pub strategy: Option<DedupPolicy>,
     pub ttl: Option<Millis>,
     pub expires_at: Option<Timestamp>,
     /// When the owner acquired the key.

@@ -386,6 +386,17 @@ impl DedupPolicy {
             _ => DedupPolicy::Default,
         }
     }
+
+    /// Returns the strategy's name in the protocol.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            DedupPolicy::Default => "default",
+            DedupPolicy::Extend { .. } => "extend",
+            DedupPolicy::Replace => "replace",
+            DedupPolicy::KeepLast { .. } => "keepLast",
+        }
+    }
 }
 
 /// Why a key was released. Used to explain the next add with that key.

@@ -5,7 +5,7 @@ use crate::api::view::{BlockerCache, KeyFilter};
 use crate::model::ids::{EntryId, Generation, JobId};
 use crate::model::job::{Job, StoredState};
 use crate::model::job_state::JobState;
-use crate::model::key::{KeyEntry, OwnerSeen};
+use crate::model::key::{DedupPolicy, KeyEntry, OwnerSeen};
 use crate::model::limits::{ANSWER_RECORDS_MAX, PAGE_SCAN_MAX};
 use crate::state::Engine;
 use crate::state::queue::ended_at;
@@ -61,6 +61,7 @@ impl Engine {
             key: Arc::from(&*entry.key),
             job_id: entry.owner_id.clone(),
             state: owner.map(|job| job.state_name(now)),
+            strategy: owner.map(|job| DedupPolicy::of(&job.spec.dedup)),
             ttl: entry.ttl(),
             expires_at: entry.expires_at(),
             registered_at: entry.registered_at,

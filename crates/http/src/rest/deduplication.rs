@@ -9,7 +9,7 @@ use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use onceover_broker::{BrokerDown, CoreView};
 use onceover_engine::api::command::{Command, KeyCommand};
-use onceover_inspect::api::view::RefusalCode;
+use onceover_explain::api::view::RefusalCode;
 use onceover_inspect::{add_for_replay, are_stuck};
 use serde_json::{Value, json};
 use std::sync::Arc;

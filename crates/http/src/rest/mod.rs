@@ -50,7 +50,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
 use onceover_broker::{BrokerDown, BrokerHandle};
-use onceover_inspect::Connections;
+use onceover_inspect_remote::Connections;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 

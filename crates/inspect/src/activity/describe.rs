@@ -2,15 +2,15 @@
 //!
 //! The matches have no wildcard, so a new request does not compile until it is described here.
 
-use crate::actions::queues::clean_change;
-use crate::api::request::{
-    BrokerAction, ConnectionRequest, JobSelection, KeyRef, QueueAction, Request, ScheduleVerb, WebhookVerb,
-};
-use crate::api::view::{Action, ApiError, ApiErrorCode, DataChoice, RefusalCode, Reply, SettingChange};
-use crate::remote::split_qualified_id;
-use crate::text::words::{plural, state_name, state_word};
+use onceover_actions::queues::clean_change;
 use onceover_activity::{Change, Ending, Outcome, Verb, quoted};
 use onceover_connect::ServerUrl;
+use onceover_explain::api::request::{
+    BrokerAction, ConnectionRequest, JobSelection, KeyRef, QueueAction, Request, ScheduleVerb, WebhookVerb,
+};
+use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, DataChoice, RefusalCode, Reply, SettingChange};
+use onceover_explain::rows::values::split_qualified_id;
+use onceover_explain::text::words::{plural, state_name, state_word};
 use std::path::Path;
 
 const RESTORE_KEYS: Verb = Verb::new("restore-keys", "Restore", "Restored");

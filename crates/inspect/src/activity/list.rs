@@ -1,13 +1,13 @@
 //! Lists and exports the entries of the activity log that a UI may see.
 
 use crate::adds::export::{csv_cell, format_timestamp};
-use crate::api::request::{ActivityRequest, ExportFormat};
-use crate::api::view::{ActivityPage, ActivityRow, ApiError, ApiErrorCode, ExportChunk, Reply};
-use crate::jobs::bulk::bad_request;
-use crate::text::words::visible_sentence;
 use onceover_activity::{ActivityLog, Entry, Outcome, Server, Source};
 use onceover_connect::ServerUrl;
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::request::{ActivityRequest, ExportFormat};
+use onceover_explain::api::result::bad_request;
+use onceover_explain::api::view::{ActivityPage, ActivityRow, ApiError, ApiErrorCode, ExportChunk, Reply};
+use onceover_explain::text::words::visible_sentence;
 use serde_json::json;
 use std::collections::HashMap;
 

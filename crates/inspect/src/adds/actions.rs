@@ -1,19 +1,21 @@
 //! Actions that send an add, replay a logged add, or clear the add log.
 
-use crate::api::request::NewAdd;
-use crate::api::view::{ActionResult, RefusalCode};
 use crate::compose;
-use crate::query::core_access::{Outcome, broker_error, check_reply, done, read_core, refused};
+use crate::query::core_access::{broker_error, check_reply, read_core};
 use crate::query::data::{can_replay, full_payload};
-use crate::text::decision::sentence;
-use crate::text::notes;
-use crate::text::words::short_id;
 use onceover_activity::Ending;
 use onceover_broker::{Answered, BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::model::deduplication_rule::as_sent;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::model::key::Outcome as AddOutcome;
+use onceover_explain::api::request::NewAdd;
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ActionResult, RefusalCode};
+use onceover_explain::changes::jobs::NOT_REPLACEABLE;
+use onceover_explain::text::decision::sentence;
+use onceover_explain::text::notes;
+use onceover_explain::text::words::short_id;
 
 /// Sends a logged add again, with the same options and payload.
 pub async fn replay_add(broker: &BrokerHandle, seq: u64) -> Outcome {
@@ -38,9 +40,6 @@ pub fn add_for_replay(core: &CoreView<'_>, seq: u64) -> Result<Add, (RefusalCode
         (None, reason) => Err((RefusalCode::NotPossible, reason.unwrap_or_default())),
     }
 }
-
-pub const NOT_REPLACEABLE: &str =
-    "Nothing was added. The job to be replaced has started or lost the key since the preview.";
 
 /// Sends an add composed in the UI. With `replaces`, the add is sent only if it would replace that job.
 pub async fn send_add(broker: &BrokerHandle, new_add: &NewAdd, replaces: Option<&str>) -> Outcome {

@@ -4,17 +4,18 @@
 //! The export is split into chunks bounded in entries and bytes, so that neither the core nor the UI holds the whole
 //! log as text.
 
-use crate::adds::row::{client_label, row};
+use crate::adds::row::row;
 use crate::adds::search::{Search, parse_query};
-use crate::api::request::{AddsQuery, ExportFormat, ExportRequest};
-use crate::api::view::{AddRow, ApiError, ExportChunk, IdKind};
-use crate::compose::{draft, send};
-use crate::payload;
 use crate::query::core_access::run_search;
 use onceover_broker::BrokerHandle;
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::request::{AddsQuery, ExportFormat, ExportRequest};
+use onceover_explain::api::view::{AddRow, ApiError, ExportChunk, IdKind};
+use onceover_explain::compose::{draft, send};
+use onceover_explain::payload;
+use onceover_explain::rows::add::client_name;
 use serde_json::{Map, Value, json};
 
 /// A chunk ends with the first entry that takes it past this size.
@@ -91,7 +92,7 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
     let decided = entry.decided();
     put("seq", json!(row.seq));
     put("at", json!(format_timestamp(entry.at())));
-    put("client", json!(client_label(&entry.source)));
+    put("client", json!(client_name(entry.source.label())));
     put("queue", json!(row.queue));
     put("name", json!(row.name));
     put("jobId", json!(decided.and_then(|record| record.add.custom_id.as_ref().map(ToString::to_string))));

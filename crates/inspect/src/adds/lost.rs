@@ -1,9 +1,6 @@
 //! Describes what a discarded payload contained, by comparing it with the payload of the existing job.
 
-use crate::payload::line;
 use crate::query::data::job_data;
-use crate::query::limits::{COMPARED_BYTES_MAX, PREVIEW_CHARS_MAX};
-use crate::text::words::{count, visible};
 use onceover_broker::CoreView;
 use onceover_broker::observe::add_log::{Activity, AddEntry};
 use onceover_engine::model::ids::Generation;
@@ -11,6 +8,9 @@ use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, Outcome, OwnerSeen};
+use onceover_explain::payload::line;
+use onceover_explain::query::limits::{COMPARED_BYTES_MAX, PREVIEW_CHARS_MAX};
+use onceover_explain::text::words::{count, visible};
 use onceover_wire::fingerprint;
 use onceover_wire::msgpack::{Map, Raw, Value};
 use std::borrow::Cow;

@@ -1,8 +1,8 @@
 //! Tests for the description of discarded payloads.
 
 use super::*;
-use crate::payload::parse;
 use crate::testing::TestBroker;
+use onceover_explain::payload::parse;
 use serde_json::{Value as Json, json};
 
 fn diff(lost: &str, kept: &str) -> Option<String> {

@@ -1,16 +1,8 @@
-//! Filter fields, list rows and the detail view of add log entries. Pagination is in `search.rs`.
+//! The facts, list rows and detail view of add log entries. Pagination is in `search.rs`.
 
 use crate::adds::{lost, since};
-use crate::api::view::{AddDetail, AddRow, ApiError, BulkPosition, IdKind};
-use crate::payload::{self, Needle};
-use crate::query::core_access::{add_not_found, read_core};
-use crate::query::data::{can_replay, full_payload, payload_text, search_payload};
-use crate::query::filter::{Fields, Kind, Row, id_has_word, id_matches};
-use crate::query::filter_choices;
-use crate::query::limits::PREVIEW_CHARS_MAX;
-use crate::text::options::requested;
-use crate::text::{decision, words};
-use onceover_backend::explain_rejection;
+use crate::query::core_access::read_core;
+use crate::query::data::{can_replay, full_payload};
 use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
@@ -18,134 +10,64 @@ use onceover_engine::model::fault::Fault;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::result::add_not_found;
+use onceover_explain::api::view::{AddDetail, AddRow, ApiError, BulkPosition, IdKind};
+use onceover_explain::payload::{self};
+use onceover_explain::rows::add::AddFacts;
+use onceover_explain::rows::add::explain_invalid_add;
+use onceover_explain::rows::values::payload_text;
+use onceover_explain::rows::values::{Data, Id, Queue};
+use onceover_explain::text::options::requested;
+use onceover_explain::text::{decision, words};
 use std::cell::Cell;
 
-/// A field that the add log can be filtered by.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Field {
-    Queue,
-    Key,
-    Id,
-    Name,
-    Decision,
-    Client,
-    Size,
-    Latency,
-    Age,
-    Added,
-    Replay,
-    Run,
+/// Returns the facts about an add. `budget` counts the payload bytes that a search may still read.
+pub fn facts<'a>(
+    entry: &'a AddEntry,
+    now: Timestamp,
+    budget: Option<&'a Cell<usize>>,
+) -> AddFacts<'a, impl Fn() -> Option<String>> {
+    let record = entry.decided();
+    AddFacts {
+        seq: entry.seq,
+        at: entry.at().0,
+        queue: entry.queue().map(Queue::named),
+        name: entry.name(),
+        key: entry.key(),
+        requested_id: match &entry.add {
+            LoggedAdd::Decided(record) => record.add.custom_id.as_ref().map(Id::Local),
+            LoggedAdd::Refused(refused) => refused.add.custom_id.as_deref().map(Id::Text),
+        },
+        job: record.and_then(|record| record.decision.job.as_ref()).map(Id::Local),
+        decision: record.map_or(DecisionCode::RejectedInvalid, |record| record.decision.code),
+        client: || Some(entry.source.label()),
+        data: record.and_then(|record| record.add.data.as_deref()).map(|data| Data::Packed(data, budget)),
+        data_bytes: Some(entry.data_bytes as u64),
+        latency_us: Some(entry.took_us),
+        replay_of: record.and_then(|record| record.replay_of),
+        run: if let AddSource::Client(client) = &entry.source { client.run().map(|mark| mark.run) } else { None },
+        now: now.0,
+    }
 }
 
-/// Field names in the filter syntax, including aliases.
-pub const FIELDS: Fields<Field> = &[
-    ("queue", Kind::Text, Field::Queue),
-    ("key", Kind::Text, Field::Key),
-    ("id", Kind::Id, Field::Id),
-    ("job", Kind::Id, Field::Id),
-    ("name", Kind::Text, Field::Name),
-    ("decision", filter_choices::DECISION, Field::Decision),
-    ("client", Kind::Text, Field::Client),
-    ("size", Kind::Number, Field::Size),
-    ("latency", Kind::Duration, Field::Latency),
-    ("took", Kind::Duration, Field::Latency),
-    ("age", Kind::Duration, Field::Age),
-    ("replay", Kind::Number, Field::Replay),
-    ("run", Kind::Number, Field::Run),
-    ("time", Kind::Timestamp, Field::Added),
-    ("added", Kind::Timestamp, Field::Added),
-];
-
-fn decision_code(entry: &AddEntry) -> DecisionCode {
-    entry.decided().map_or(DecisionCode::RejectedInvalid, |record| record.decision.code)
-}
-
-/// A log entry with the context needed to evaluate a filter.
-pub struct FilterRow<'a> {
-    pub entry: &'a AddEntry,
-    pub now: Timestamp,
-    /// Remaining payload bytes that may be searched.
-    pub budget: &'a Cell<usize>,
-}
-
-impl Row<Field> for FilterRow<'_> {
-    fn text(&self, field: Field, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
-        let entry = self.entry;
-        match field {
-            Field::Queue => entry.queue().is_some_and(predicate),
-            Field::Key => entry.key().is_some_and(predicate),
-            Field::Name => job_name(entry).is_some_and(predicate),
-            Field::Id => any_id_matches(entry, predicate),
-            Field::Decision => words::decision_is(decision_code(entry), predicate),
-            Field::Client => {
-                let label = client_label(&entry.source);
-                predicate(&label) || label.rsplit_once(" #").is_some_and(|(name, _)| predicate(name))
-            }
-            Field::Size | Field::Latency | Field::Age | Field::Added | Field::Replay | Field::Run => false,
+pub fn row(entry: &AddEntry) -> AddRow {
+    let facts = facts(entry, entry.at(), None);
+    let record = match &entry.add {
+        LoggedAdd::Decided(record) => record,
+        LoggedAdd::Refused(refused) => {
+            // The add may have had a key that the decoder could not read.
+            let (why, short) = (explain_invalid_add(&refused.text), decision::short_rejection(&refused.text));
+            return AddRow { warn: true, ..facts.row(why, short, IdKind::Unknown) };
         }
-    }
-
-    fn number(&self, field: Field) -> Option<i64> {
-        match field {
-            Field::Size => i64::try_from(self.entry.data_bytes).ok(),
-            Field::Latency => i64::try_from(self.entry.took_us / 1_000).ok(),
-            Field::Added => Some(self.entry.at().0),
-            Field::Age => Some(self.now.since(self.entry.at()).0),
-            Field::Replay => self.entry.decided()?.replay_of.and_then(|seq| i64::try_from(seq).ok()),
-            Field::Run => match &self.entry.source {
-                AddSource::Client(client) => client.run().and_then(|mark| i64::try_from(mark.run).ok()),
-                AddSource::App | AddSource::Http | AddSource::Broker | AddSource::Earlier(_) => None,
-            },
-            Field::Queue | Field::Key | Field::Name | Field::Id | Field::Decision | Field::Client => None,
-        }
-    }
-
-    fn has_word(&self, word: &Needle) -> bool {
-        let entry = self.entry;
-        let texts = [entry.queue(), entry.key(), job_name(entry)];
-        texts.iter().flatten().any(|text| word.is_in(text.as_bytes()))
-            || id_contains_word(entry, word)
-            || entry
-                .decided()
-                .and_then(|record| record.add.data.as_ref())
-                .is_some_and(|data| search_payload(data, word, self.budget))
-    }
-}
-
-fn job_name(entry: &AddEntry) -> Option<&str> {
-    match &entry.add {
-        LoggedAdd::Decided(record) => Some(&record.add.spec.name),
-        LoggedAdd::Refused(refused) => refused.add.name.as_deref(),
-    }
-}
-
-/// Returns whether the requested or the returned job ID satisfies `predicate`.
-fn any_id_matches(entry: &AddEntry, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
-    match &entry.add {
-        LoggedAdd::Decided(record) => {
-            let ids = [record.add.custom_id.as_ref(), record.decision.job.as_ref()];
-            ids.into_iter().flatten().any(|id| id_matches(id, predicate))
-        }
-        LoggedAdd::Refused(refused) => refused.add.custom_id.as_deref().is_some_and(predicate),
-    }
-}
-
-fn id_contains_word(entry: &AddEntry, word: &Needle) -> bool {
-    match &entry.add {
-        LoggedAdd::Decided(record) => {
-            let ids = [record.add.custom_id.as_ref(), record.decision.job.as_ref()];
-            ids.into_iter().flatten().any(|id| id_has_word(id, word))
-        }
-        LoggedAdd::Refused(refused) => refused.add.custom_id.as_ref().is_some_and(|id| word.is_in(id.as_bytes())),
-    }
-}
-
-/// Returns a label for the sender of an add, such as a process and connection, `UI` or `scheduler`.
-pub fn client_label(source: &AddSource) -> String {
-    match source {
-        AddSource::Client(_) | AddSource::Http | AddSource::Earlier(_) => source.label(),
-        AddSource::App => "UI".to_owned(),
-        AddSource::Broker => "scheduler".to_owned(),
+    };
+    let row = facts.row(decision::logged_sentence(record), decision::short_sentence(record), IdKind::None);
+    AddRow {
+        id_kind: if row.id_kind == IdKind::Key && record.add.spec.dedup.from_hash { IdKind::Hash } else { row.id_kind },
+        warn: decision::warns(record),
+        facts: decision::facts(record, entry.took_us),
+        bulk: record.bulk.filter(|(_, total)| *total > 1).map(|(index, total)| BulkPosition { index, total }),
+        fault: entry.fault().map(|fault| fault.as_str().to_owned()),
+        ..row
     }
 }
 
@@ -155,85 +77,6 @@ pub fn short_row(entry: &AddEntry) -> AddRow {
     let (id, job) = (words::elide_middle(&row.id_text), row.job_id.as_deref().and_then(words::elide_middle));
     let cut = id.is_some() || job.is_some();
     AddRow { id_text: id.unwrap_or(row.id_text), job_id: job.or(row.job_id), cut, ..row }
-}
-
-pub fn row(entry: &AddEntry) -> AddRow {
-    let decision = decision_code(entry);
-    let base = AddRow {
-        seq: entry.seq,
-        at: entry.at().0,
-        client: client_label(&entry.source),
-        queue: entry.queue().unwrap_or_default().to_owned(),
-        name: job_name(entry).unwrap_or_default().to_owned(),
-        id_kind: IdKind::None,
-        id_text: String::new(),
-        decision,
-        chip: words::chip(decision),
-        warn: true,
-        job_id: None,
-        why: String::new(),
-        short: String::new(),
-        lost: None,
-        facts: Vec::new(),
-        data_preview: String::new(),
-        size_bytes: entry.data_bytes as u64,
-        took_us: entry.took_us,
-        replay_of: None,
-        bulk: None,
-        fault: entry.fault().map(|fault| fault.as_str().to_owned()),
-        cut: false,
-        group: None,
-    };
-    match &entry.add {
-        LoggedAdd::Refused(refused) => {
-            let (id_kind, id_text) = match (&refused.add.key, &refused.add.custom_id) {
-                (Some(key), _) => (IdKind::Key, key.clone()),
-                (None, Some(id)) => (IdKind::JobId, id.clone()),
-                // The add may have had a key that the decoder could not read.
-                (None, None) => (IdKind::Unknown, String::new()),
-            };
-            let (why, short) = (explain_invalid_add(&refused.text), decision::short_rejection(&refused.text));
-            AddRow { id_kind, id_text, why, short, ..base }
-        }
-        LoggedAdd::Decided(record) => {
-            let (id_kind, id_text) = identity(record);
-            AddRow {
-                id_kind,
-                id_text,
-                warn: decision::warns(record),
-                job_id: record.decision.job.as_ref().map(ToString::to_string),
-                why: decision::logged_sentence(record),
-                short: decision::short_sentence(record),
-                facts: decision::facts(record, entry.took_us),
-                data_preview: record
-                    .add
-                    .data
-                    .as_ref()
-                    .map_or_else(String::new, |data| payload::line(data, PREVIEW_CHARS_MAX)),
-                replay_of: record.replay_of,
-                bulk: record.bulk.filter(|(_, total)| *total > 1).map(|(index, total)| BulkPosition { index, total }),
-                ..base
-            }
-        }
-    }
-}
-
-/// Explains an add that was rejected with `error` before it reached the engine.
-#[must_use]
-pub fn explain_invalid_add(error: &str) -> String {
-    explain_rejection(&words::visible(error))
-}
-
-/// Returns the job ID or key that determined the decision.
-fn identity(record: &AddRecord) -> (IdKind, String) {
-    let by_id = matches!(record.decision.code, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere);
-    match (&record.add.dedup_key, &record.add.custom_id) {
-        (Some(_), Some(id)) if by_id => (IdKind::JobId, id.to_string()),
-        (Some(key), _) if record.add.spec.dedup.from_hash => (IdKind::Hash, key.to_string()),
-        (Some(key), _) => (IdKind::Key, key.to_string()),
-        (None, Some(id)) => (IdKind::JobId, id.to_string()),
-        (None, None) => (IdKind::None, String::new()),
-    }
 }
 
 /// Returns the detail view of an add, or `NotFound` if it is no longer in the log.

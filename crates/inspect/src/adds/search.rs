@@ -5,18 +5,19 @@
 //! explanations and previews are built from the clones afterward.
 
 use crate::adds::lost;
-use crate::adds::row::{FIELDS, Field, FilterRow, short_row};
-use crate::api::request::{AddsChip, AddsQuery, ExactMatch};
-use crate::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError, ApiErrorCode};
+use crate::adds::row::{facts, short_row};
 use crate::query::core_access::run_search;
-use crate::query::filter::Filter;
-use crate::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
-use crate::text::words::count;
 use onceover_broker::observe::add_log::{Activity, AddEntry, Group, Mark};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::request::{AddsChip, AddsQuery};
+use onceover_explain::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError, ApiErrorCode};
+use onceover_explain::query::filter::Filter;
+use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
+use onceover_explain::rows::add::{Field, build_filter};
+use onceover_explain::text::words::count;
 use std::cell::Cell;
 use std::collections::HashMap;
 
@@ -73,16 +74,6 @@ pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
         since: query.since,
         grouped: query.grouped && query.within.is_none(),
         within: query.within,
-    })
-}
-
-/// Builds the filter from a query's filter text and exact match. The chip is applied separately.
-pub fn build_filter(query: &AddsQuery) -> Result<Filter<Field>, ApiError> {
-    let filter = Filter::parse(&query.filter, FIELDS)?;
-    Ok(match &query.exactly {
-        Some(ExactMatch::Key { queue, key }) => filter.with_exact(Field::Key, key).with_exact(Field::Queue, queue),
-        Some(ExactMatch::Job { id }) => filter.with_exact(Field::Id, id),
-        None => filter,
     })
 }
 
@@ -219,7 +210,7 @@ impl Search {
     }
 
     fn accepts(&self, core: &CoreView<'_>, entry: &AddEntry, budget: &Cell<usize>) -> bool {
-        let row = FilterRow { entry, now: core.now, budget };
+        let row = facts(entry, core.now, Some(budget));
         self.query.mark.is_none_or(|mark| entry.is(mark)) && self.query.filter.accepts(&row)
     }
 

@@ -1,11 +1,11 @@
 //! Describes what has happened to an add's job and key since the add.
 
-use crate::text::decision::initial_state;
-use crate::text::words::short_id;
 use onceover_broker::CoreView;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::FreedBy;
+use onceover_explain::text::decision::initial_state;
+use onceover_explain::text::words::short_id;
 
 /// Returns `None` if nothing has changed.
 pub fn changes(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {

@@ -1,7 +1,7 @@
 //! Backups and restores that the UI requests, including backups that replace a file.
 
-use crate::text::words::code;
 use onceover_broker::{BrokerHandle, Progress, check_backup_source, check_backup_target};
+use onceover_explain::text::words::code;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};

@@ -2,14 +2,14 @@
 //!
 //! The protocol carries no program name, so commands are used only to infer a client's role.
 
-use crate::api::view::{ClientProcess, ClientRole, ClientsView, Lease, ProtocolProblem, WorkerRow};
-use crate::query::limits::{LEASES_SHOWN_MAX, PROBLEMS_MAX};
 use onceover_broker::CoreView;
 use onceover_broker::observe::connections::{ConnInfo, ProblemEntry};
 use onceover_engine::api::reply::WorkerRecord;
 use onceover_engine::api::view::{JobsQuery, Look};
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::job_state::JobState;
+use onceover_explain::api::view::{ClientProcess, ClientRole, ClientsView, Lease, ProtocolProblem, WorkerRow};
+use onceover_explain::query::limits::{LEASES_SHOWN_MAX, PROBLEMS_MAX};
 use std::collections::{BTreeMap, HashMap};
 
 /// Connections are grouped by process if it is known.

@@ -1,10 +1,11 @@
 //! The UI's actions on an ephemeral broker.
 
-use crate::api::view::RefusalCode;
-use crate::query::core_access::{Outcome, broker_error, done, read_core, refused};
-use crate::text::words::exact_duration;
+use crate::query::core_access::{broker_error, read_core};
 use onceover_broker::{BrokerHandle, TestingError};
 use onceover_engine::time::Millis;
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::RefusalCode;
+use onceover_explain::text::words::exact_duration;
 use onceover_redis_server::RedisPort;
 
 pub async fn skip_ahead(broker: &BrokerHandle, redis: &RedisPort, ms: u64) -> Outcome {

@@ -1,8 +1,9 @@
 //! Changes the port that the broker listens on.
 
-use crate::api::view::{ApiError, ApiErrorCode, RefusalCode};
-use crate::query::core_access::{Outcome, done, read_core, refused};
+use crate::query::core_access::read_core;
 use onceover_broker::{BrokerHandle, BrokerStatus};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ApiError, ApiErrorCode, RefusalCode};
 use std::net::SocketAddr;
 
 /// Listens on another port at the same IP address.

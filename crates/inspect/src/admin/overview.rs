@@ -1,12 +1,9 @@
 //! The broker's status, address and navigation counts. The overview is also available without a running broker, so that
 //! the UI can explain what went wrong.
 
-use crate::adds::row::client_label;
 use crate::admin::clients;
-use crate::api::view::{AlertSummary, BrokerState, DedupWindow, NavCounts, Notice, Overview, RedisPortView};
 use crate::jobs::row::total_count;
 use crate::keys::health::Health;
-use crate::text::words::duration;
 use onceover_broker::common::clock::Jump;
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::observe::health::{Event, HealthNotice};
@@ -14,11 +11,14 @@ use onceover_broker::{BrokerHandle, BrokerStatus, CoreView, ListenError};
 use onceover_engine::model::key;
 use onceover_engine::model::limits::{SWEEP_EVERY, WORKER_SILENT_MAX};
 use onceover_engine::time::{Millis, Timestamp};
+use onceover_explain::api::result::placeholder;
+use onceover_explain::api::view::{BrokerState, DedupWindow, NavCounts, Notice, Overview};
+use onceover_explain::rows::add::client_name;
+use onceover_explain::text::words::duration;
 use std::net::SocketAddr;
 
 /// Number of recent adds searched for the last client when none is connected.
 const RECENT_ADDS_SEARCHED: usize = 100;
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Describes a broker that failed to start, for display in the UI.
 #[derive(Clone, Debug)]
@@ -37,7 +37,8 @@ pub struct StartupFailure {
 pub fn from_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
     let newest = core.connections.newest().map(|client| client.label());
     let newest_adds = || core.activity.iter().take(RECENT_ADDS_SEARCHED);
-    let newest_add = || newest_adds().find(|entry| is_from_client(entry)).map(|entry| client_label(&entry.source));
+    let newest_add =
+        || newest_adds().find(|entry| is_from_client(entry)).map(|entry| client_name(entry.source.label()));
     let totals = core.engine.totals();
     Overview {
         revision: core.revision,
@@ -164,38 +165,5 @@ pub fn from_startup_failure(failure: &StartupFailure) -> Overview {
         data_file: Some(failure.data_file.clone()),
         started_at: failure.at,
         ..placeholder()
-    }
-}
-
-/// Returns an overview with placeholder values.
-pub fn placeholder() -> Overview {
-    Overview {
-        revision: 0,
-        now: 0,
-        stale_at: None,
-        version: VERSION.to_owned(),
-        broker: BrokerState::Stopped,
-        host: String::new(),
-        port: 0,
-        http_url: None,
-        redis: RedisPortView::default(),
-        data_file: None,
-        data_bytes: 0,
-        clock_offset_ms: None,
-        storage_trouble: None,
-        started_at: 0,
-        counts: NavCounts::default(),
-        adds_per_s: 0.0,
-        connections: 0,
-        workers: 0,
-        dedup_window: DedupWindow::Ttl,
-        ever_connected: false,
-        last_client: None,
-        first_add_seq: None,
-        read_only: false,
-        notices: Vec::new(),
-        alarms: Vec::new(),
-        alerts: AlertSummary::default(),
-        place: None,
     }
 }

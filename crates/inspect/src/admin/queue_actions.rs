@@ -1,11 +1,13 @@
 //! Actions on an entire queue, executed with the same commands that clients use.
 
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, ConfigureQueue, RefusalCode};
-use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
-use crate::text::words::code;
+use crate::query::core_access::{CommandResult, act, read_core};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
 use onceover_engine::time::Millis;
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ActionResult, ApiError, ApiErrorCode, ConfigureQueue, RefusalCode};
+use onceover_explain::changes::queues::pause_message;
+use onceover_explain::text::words::code;
 use std::sync::Arc;
 
 pub async fn pause(broker: &BrokerHandle, queue: String) -> Outcome {
@@ -16,13 +18,6 @@ pub async fn pause(broker: &BrokerHandle, queue: String) -> Outcome {
 pub async fn resume(broker: &BrokerHandle, queue: String) -> Outcome {
     let message = pause_message(&queue, false);
     run_on_queue(broker, queue, message, |queue| Command::Queue(QueueCommand::Resume { queue })).await
-}
-
-pub fn pause_message(queue: &str, is_paused: bool) -> String {
-    match is_paused {
-        true => format!("Paused {}. Adds are still accepted, but no jobs will start.", code(queue)),
-        false => format!("Resumed {}.", code(queue)),
-    }
 }
 
 async fn run_on_queue(

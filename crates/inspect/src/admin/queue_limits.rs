@@ -1,16 +1,17 @@
 //! Reads and changes queue and group limits, using the same commands that clients use.
 
 use crate::admin::queue_actions::refuse_if_missing;
-use crate::api::request::{GroupPause, LimitChange, QueueRef};
-use crate::api::view::{ApiError, ApiErrorCode, GroupRow, GroupsView, QueueLimits, RateLimit, RefusalCode};
-use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
-use crate::query::limits::GROUPS_SHOWN_MAX;
-use crate::text::words::{code, exact_duration, plural, remaining_time};
+use crate::query::core_access::{CommandResult, act, read_core};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, GroupAction, GroupCommand, LimitCommand};
 use onceover_engine::api::view::GroupView;
 use onceover_engine::model::settings::{Limits, Rate};
 use onceover_engine::time::{Millis, Timestamp};
+use onceover_explain::api::request::{GroupPause, LimitChange, QueueRef};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ApiError, ApiErrorCode, GroupRow, GroupsView, QueueLimits, RateLimit, RefusalCode};
+use onceover_explain::query::limits::GROUPS_SHOWN_MAX;
+use onceover_explain::text::words::{code, exact_duration, plural, remaining_time};
 use std::sync::Arc;
 
 /// The largest integer that JavaScript clients can represent exactly.

@@ -1,12 +1,8 @@
 //! Plans and applies the removals that concern a whole queue of the local broker: clean, drain and obliterate.
 
 use crate::admin::queue_actions::refuse_if_missing;
-use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
 use crate::jobs::plan::{self, Applied, LocalPlan, LocalPlans};
-use crate::query::core_access::{Outcome, done, read_core, refused};
-use crate::query::plan_store::Subject;
-use crate::text::plan::{Reasons, joined};
-use crate::text::words::{code, plural};
+use crate::query::core_access::read_core;
 use onceover_activity::Ending;
 use onceover_backend::{Consequence, JobAction, Refusal};
 use onceover_broker::{BrokerHandle, CoreView};
@@ -14,10 +10,13 @@ use onceover_engine::api::command::PlannedChange;
 use onceover_engine::api::view::{JobsQuery, Look};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
+use onceover_explain::changes::queues::leftover_note;
+use onceover_explain::query::plan_store::Subject;
+use onceover_explain::text::plan::{Reasons, joined};
+use onceover_explain::text::words::{code, plural};
 use std::sync::Arc;
-
-/// Why a cleanup keeps an old job.
-pub const STILL_NEEDED: &str = "a flow, a schedule, a group or a deferred add still needs";
 
 /// A plan that is being collected, with the figures for its preview.
 pub struct Scan {
@@ -176,11 +175,4 @@ pub fn result(summary: String, kept: u64, applied: &Applied) -> ActionResult {
         Some(error) => ActionResult { ending, ..refused(RefusalCode::NotPossible, format!("{message} {error}")) },
         None => ActionResult { ending, ..done(message) },
     }
-}
-
-/// Returns sentences, each with a leading space, about the jobs that a plan left out and those that had changed.
-pub fn leftover_note(kept: u64, changed: u64) -> String {
-    let kept = (kept > 0).then(|| format!(" Kept {} that {STILL_NEEDED}.", plural(kept, "job")));
-    let changed = (changed > 0).then(|| format!(" Skipped {} that changed after the preview.", plural(changed, "job")));
-    kept.into_iter().chain(changed).collect()
 }

@@ -1,11 +1,11 @@
 //! The queue list, with each queue's counts, settings and available actions.
 
 use crate::admin::{queue_limits, rules};
-use crate::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
 use crate::jobs::row::total_count;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
 use onceover_engine::time::Millis;
+use onceover_explain::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
 
 /// Lists queues by name. Runs on the core thread.
 pub fn view(core: &CoreView<'_>) -> QueuesView {

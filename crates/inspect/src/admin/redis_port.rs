@@ -1,9 +1,9 @@
 //! Turns the local broker's Redis port on and off.
 
 use crate::admin::settings::{Settings, capitalize};
-use crate::api::view::{ActionResult, RefusalCode};
-use crate::query::core_access::{done, refused};
 use onceover_broker::BrokerHandle;
+use onceover_explain::api::result::{done, refused};
+use onceover_explain::api::view::{ActionResult, RefusalCode};
 use onceover_redis_server::RedisPort;
 
 /// Opens or closes the port, and saves the choice for the next start.

@@ -1,14 +1,15 @@
 //! Reads and changes deduplication rules, using the same commands that clients use.
 
-use crate::api::request::{BrokerAction, Request, RuleOptions, SetRule};
-use crate::api::view::{ActionResult, ActiveRule, ApiError, ApiErrorCode, RefusalCode};
-use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
-use crate::text::rule::sentence;
-use crate::text::words::code;
+use crate::query::core_access::{CommandResult, act, read_core};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, RuleCommand};
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
 use onceover_engine::time::Millis;
+use onceover_explain::api::request::{BrokerAction, Request, RuleOptions, SetRule};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ActionResult, ActiveRule, ApiError, ApiErrorCode, RefusalCode};
+use onceover_explain::text::rule::sentence;
+use onceover_explain::text::words::code;
 use std::sync::Arc;
 
 /// Converts a requested rule to the engine's type and validates it. The error names the invalid field.

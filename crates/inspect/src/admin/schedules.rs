@@ -1,15 +1,16 @@
 //! The schedule list and its actions.
 
-use crate::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
-use crate::api::view::{ApiError, ApiErrorCode, RefusalCode, ScheduleRow, SchedulesView};
-use crate::payload::Needle;
-use crate::query::core_access::{Outcome, act_with_reply, done, read_core, refused};
-use crate::text::schedule::describe;
-use crate::text::words::code;
+use crate::query::core_access::{act_with_reply, read_core};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::api::reply::{Reply, ScheduleReply};
 use onceover_engine::model::schedule::{RunOutcome, Schedule, Timing};
+use onceover_explain::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ApiError, ApiErrorCode, RefusalCode, ScheduleRow, SchedulesView};
+use onceover_explain::payload::Needle;
+use onceover_explain::text::schedule::describe;
+use onceover_explain::text::words::code;
 use std::sync::Arc;
 
 /// Maximum rows per page.

@@ -2,12 +2,12 @@
 
 use super::*;
 use crate::testing::TestBroker;
-use crate::text::words::exact_duration;
 use onceover_engine::api::command::SaveSchedule;
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
 use onceover_engine::model::schedule::Rule;
 use onceover_engine::time::Millis;
 use onceover_engine::time::calendar::Pattern;
+use onceover_explain::text::words::exact_duration;
 use serde_json::{Value, json};
 
 fn save(bench: &TestBroker, name: &str, timing: Timing, timezone: Option<&str>, key: Option<&str>) {

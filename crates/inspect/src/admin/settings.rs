@@ -6,15 +6,16 @@
 use crate::admin::http::{self, HttpHost};
 use crate::admin::transfer::{self, MovePlans};
 use crate::admin::{backup, ephemeral, redis_port};
-use crate::api::view::{
-    ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
-};
-use crate::query::core_access::{Outcome, act, done, read_core, refused};
-use crate::text::words::{code, plural};
+use crate::query::core_access::{act, read_core};
 use onceover_broker::Progress;
 use onceover_broker::common::config::parse_path;
 use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
 use onceover_engine::api::command::{ChunkedCommand, Command};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{
+    ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
+};
+use onceover_explain::text::words::{code, plural};
 use onceover_migrate::{Import, Move};
 use onceover_redis_server::RedisPort;
 use serde::{Deserialize, Serialize};

@@ -1,9 +1,9 @@
 //! Imports and moves that the UI requests. A move takes two requests, so its plan is kept in between.
 
-use crate::api::view::{ActionResult, RefusalCode};
-use crate::query::core_access::{done, refused};
 use onceover_activity::{Ending, Outcome};
 use onceover_broker::{BrokerHandle, Progress};
+use onceover_explain::api::result::{done, refused};
+use onceover_explain::api::view::{ActionResult, RefusalCode};
 use onceover_migrate::{Error, Finished, Move, MovePlan, plan_move};
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};

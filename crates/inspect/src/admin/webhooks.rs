@@ -1,12 +1,13 @@
 //! The webhook list and its actions. A new webhook is encoded as a client request, so that it gets the same validation.
 
-use crate::api::request::{NewWebhook, WebhookAct, WebhookVerb};
-use crate::api::view::{ApiError, RefusalCode, WebhookRow, WebhooksView};
-use crate::query::core_access::{Outcome, act_with_reply, done, read_core, refused};
+use crate::query::core_access::{act_with_reply, read_core};
 use bytes::BytesMut;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, WebhookCommand};
 use onceover_engine::model::webhook::{WEBHOOKS_MAX, Webhook};
+use onceover_explain::api::request::{NewWebhook, WebhookAct, WebhookVerb};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ApiError, RefusalCode, WebhookRow, WebhooksView};
 use onceover_wire::decode;
 use onceover_wire::json::write_json;
 use onceover_wire::reach::origin;

@@ -1,10 +1,10 @@
 //! Reads the few jobs of the local broker that an alert check needs, without scanning a queue.
 
-use crate::alerts::monitor::RECENT_PERIOD;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::{JobsQuery, Look, QueueView};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
+use onceover_monitoring::alerts::monitor::RECENT_PERIOD;
 
 /// The queue and the tag of the jobs that `ui/src/start/demo.ts` adds.
 const DEMO_QUEUE: &str = "test";

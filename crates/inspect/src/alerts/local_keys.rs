@@ -1,15 +1,16 @@
 //! Finds the local broker's keys that need an alert, without scanning all keys, which would delay clients.
 
-use crate::alerts::monitor::{AffectedKeys, MINUTE};
-use crate::api::view::{AlertKind, KeyAlertCode};
 use crate::keys::health::Health;
 use crate::query::key_alerts::{KeyInspector, POSTPONEMENTS_MAX};
-use crate::query::limits::KEY_STEP_MAX;
 use crate::query::local_key;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::{EntryId, QueueId};
 use onceover_engine::model::key::{DecisionCode, KeyEntry, Outcome};
+use onceover_explain::api::view::{AlertKind, KeyAlertCode};
+use onceover_explain::query::limits::KEY_STEP_MAX;
+use onceover_monitoring::alerts::AlertKindExt;
+use onceover_monitoring::alerts::monitor::{AffectedKeys, MINUTE};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 

@@ -1,9 +1,9 @@
 //! Tests of the composer against a broker: drafts, dry runs, runs over TCP and log exports.
 
-use crate::api::view::ApiErrorCode;
 use crate::testing::TestBroker;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::job_spec::Payload;
+use onceover_explain::api::view::ApiErrorCode;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -27,9 +27,11 @@ fn logged_payload(bench: &TestBroker, seq: u64) -> Payload {
 
 /// Adds a job with a raw MessagePack payload, which may hold values that JSON cannot express.
 fn add_raw(bench: &TestBroker, data: &[u8]) {
-    let add =
-        crate::compose::send::add(&crate::api::request::NewAdd { queue: "q".into(), ..Default::default() }, Some(data))
-            .unwrap();
+    let add = onceover_explain::compose::send::add(
+        &onceover_explain::api::request::NewAdd { queue: "q".into(), ..Default::default() },
+        Some(data),
+    )
+    .unwrap();
     let broker = bench.broker.as_ref().unwrap().handle();
     bench.block_on(broker.act(Command::Push { add, replay_of: None })).unwrap();
 }
@@ -212,7 +214,7 @@ fn log_can_be_exported_and_cleared() {
     let seqs: Vec<u64> = lines.iter().map(|line| line["seq"].as_u64().unwrap()).collect();
     assert_eq!(seqs, (1..=451).rev().collect::<Vec<_>>());
     assert_eq!(
-        crate::payload::parse(lines[0]["data"].as_str().unwrap(), Some(NON_JSON_PAYLOAD)).unwrap(),
+        onceover_explain::payload::parse(lines[0]["data"].as_str().unwrap(), Some(NON_JSON_PAYLOAD)).unwrap(),
         NON_JSON_PAYLOAD
     );
     let row = &lines[1];

@@ -1,17 +1,17 @@
 //! Dry runs: the engine's admission logic decides on an add without applying it. The result is explained as in the add
 //! log, with notes on invalid or ineffective options.
 
-use crate::api::request::NewAdd;
-use crate::api::view::{BlockingKey, Chip, DryRun, Fact};
-use crate::query;
-use crate::text::decision;
-use crate::text::words::{self, plural, short_id};
 use onceover_broker::CoreView;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::model::key::{DecisionCode, Outcome};
+use onceover_explain::api::request::NewAdd;
+use onceover_explain::api::view::{BlockingKey, DryRun, Fact};
+use onceover_explain::compose::check::rejected_field;
+use onceover_explain::text::decision;
+use onceover_explain::text::words::{self, plural, short_id};
 use std::sync::Arc;
 
 /// The result of a dry run, copied from the core thread.
@@ -57,7 +57,7 @@ pub fn replaced_job(core: &CoreView<'_>, add: &Add) -> Option<String> {
 /// Describes what is lost when a new job reuses the ID of a finished job.
 fn replacement_note(job: &Job) -> String {
     let id = short_id(&job.id);
-    match (job.failure(), query::job_errors::attempt_errors(job).len() as u64) {
+    match (job.failure(), onceover_explain::query::job_errors::attempt_errors(job).len() as u64) {
         (Some(_), 0) => format!("The new job will replace the failed job {id}."),
         (Some(_), errors) => {
             format!("The new job will replace the failed job {id} and its {}.", plural(errors, "error"))
@@ -87,44 +87,6 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
     }
 }
 
-/// Builds the result for an add that fails validation before it reaches the engine.
-pub fn invalid(revision: u64, now: i64, why: String) -> DryRun {
-    DryRun {
-        revision,
-        now,
-        decision: DecisionCode::RejectedInvalid,
-        chip: Chip::Rejected,
-        warn: true,
-        field: rejected_field(&why),
-        why,
-        facts: Vec::new(),
-        data_bytes: None,
-        notes: Vec::new(),
-        uncertain: None,
-        blocking_key: None,
-    }
-}
-
-/// Returns the option that a rejection message refers to. Most messages start with the option's name.
-fn rejected_field(message: &str) -> Option<String> {
-    const PHRASES: [(&str, &str); 8] = [
-        ("Queue name", "queue"),
-        ("Job name", "name"),
-        ("Job data", "data"),
-        ("The data", "data"),
-        ("Deduplication requires", "dedup.key"),
-        ("group.priority", "priority"),
-        ("group.maxSize", "groupMaxSize"),
-        ("Dependency job", "dependsOn"),
-    ];
-    if let Some((_, field)) = PHRASES.iter().find(|(phrase, _)| message.starts_with(phrase)) {
-        return Some((*field).to_owned());
-    }
-    let first = message.split([' ', ':', '[']).next().unwrap_or_default();
-    let option = first.split('.').next().unwrap_or_default();
-    onceover_wire::schema::fields_of("PUSH")?.iter().any(|field| field.name == option).then(|| first.to_owned())
-}
-
 /// Lists notes on options that have no effect in combination with others.
 fn notes(new: &NewAdd) -> Vec<String> {
     let mut notes = Vec::new();
@@ -146,4 +108,4 @@ fn notes(new: &NewAdd) -> Vec<String> {
 
 #[cfg(test)]
 #[path = "dry_run_tests.rs"]
-mod dry_run_tests;
+mod tests;

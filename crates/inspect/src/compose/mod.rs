@@ -1,23 +1,19 @@
 //! The composer: converts logged adds to editable drafts, and validates drafts and converts them to engine adds.
 
-pub(crate) mod draft;
 pub(crate) mod dry_run;
 pub(crate) mod runs;
-pub(crate) mod send;
 
-use crate::api::new_add::NewAdd;
-use crate::api::view::{ApiError, DraftView, DryRun, ParsedAdd, Text};
-use crate::payload;
-use crate::query::core_access::{add_not_found, not_found, read_core};
+use crate::query::core_access::read_core;
 use crate::query::data::{can_replay, full_payload};
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_spec::{Add, Payload};
-use onceover_wire::decode;
+use onceover_explain::api::new_add::NewAdd;
+use onceover_explain::api::result::{add_not_found, not_found};
+use onceover_explain::api::view::{ApiError, DraftView, DryRun, Text};
+use onceover_explain::compose::{check, draft, send};
+use onceover_explain::payload;
 use onceover_wire::long_integer::{exact_payload, for_each_rounded};
-use onceover_wire::msgpack::{Raw, Value};
-use onceover_wire::request::{DecodeErrorKind, Request};
 
 /// Limits the text form of a payload. The frame decoder enforces the limit on the encoded payload.
 const DATA_TEXT_BYTES_MAX: usize = 30 * 1024 * 1024;
@@ -82,33 +78,6 @@ pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<T
     Ok(Text { complete: text.is_some() || data.is_empty(), text: text.unwrap_or_default(), bytes: data.len() as u64 })
 }
 
-/// Parses the JSON text of a PUSH command into a draft, and lists the fields that the decoder ignores.
-pub fn parse_command(text: &str, origin: Option<u64>) -> ParsedAdd {
-    let base = ParsedAdd { revision: 0, add: None, error: None, ignored: Vec::new() };
-    let command = match payload::parse_exact(text, None) {
-        Ok(command) => command,
-        Err(error) => return ParsedAdd { error: Some(error.to_string().replace("The data is", "This is")), ..base },
-    };
-    let Ok(Value::Map(fields)) = Raw::parse(&command).map(Raw::value) else {
-        return ParsedAdd { error: Some("The command must be an object.".to_owned()), ..base };
-    };
-    let ignored = onceover_wire::schema::unknown_options("PUSH", fields);
-    let decoded = match decode(&command).result {
-        Ok(Request::Engine(Command::Push { add, .. })) => Ok(add),
-        Ok(_) => Err("cmd must be \"PUSH\"".to_owned()),
-        Err(error) if error.kind == DecodeErrorKind::Invalid => Err(error.text),
-        Err(_) => Err("cmd must be \"PUSH\"".to_owned()),
-    };
-    match decoded {
-        Ok(add) => {
-            let data_text = add.data.as_deref().and_then(|data| payload::edit(&exact_payload(&add, data)));
-            let data_text = Some(data_text.unwrap_or_default());
-            ParsedAdd { add: Some(NewAdd { origin, data_text, ..draft::options(&add) }), ignored, ..base }
-        }
-        Err(error) => ParsedAdd { error: Some(error), ignored, ..base },
-    }
-}
-
 /// Returns the decision that the add would get now, without sending it.
 pub async fn dry_run(broker: &BrokerHandle, new_add: &NewAdd) -> Result<DryRun, ApiError> {
     match build_add(broker, new_add).await? {
@@ -119,7 +88,7 @@ pub async fn dry_run(broker: &BrokerHandle, new_add: &NewAdd) -> Result<DryRun, 
         }
         Err(reason) => {
             let (revision, now) = read_core(broker, |core| (core.revision, core.now.0)).await?;
-            Ok(dry_run::invalid(revision, now, reason))
+            Ok(check::invalid(revision, now, reason))
         }
     }
 }

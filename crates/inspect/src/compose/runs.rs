@@ -1,13 +1,15 @@
 //! Starts, stops and reports on runs, which send one add many times.
 
-use crate::api::request::{NewAdd, StartRun};
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RunProgress, RunView};
-use crate::compose::{self, send};
-use crate::query::core_access::{Outcome, done, read_core, refused};
-use crate::text::words::{count, duration, plural};
+use crate::compose;
+use crate::query::core_access::read_core;
 use onceover_broker::BrokerHandle;
 use onceover_broker::load::run::{RUN_CONNECTIONS, RUN_GAP_MAX, RUN_TIMES, RunPlan, RunState, RunStats};
 use onceover_engine::time::Millis;
+use onceover_explain::api::request::{NewAdd, StartRun};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RunProgress, RunView};
+use onceover_explain::compose::send;
+use onceover_explain::text::words::{count, duration, plural};
 use std::time::Duration;
 
 pub async fn start(broker: &BrokerHandle, request: StartRun) -> Outcome {

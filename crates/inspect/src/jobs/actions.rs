@@ -1,24 +1,21 @@
 //! Actions on a single job. Each runs an engine command the same way as a client's command and describes the result.
 
-use crate::api::request::JobSelection;
-use crate::api::view::{Action, ActionResult, RefusalCode};
 use crate::compose;
-use crate::jobs::allowed::{edit_refusal, return_refusal};
+use crate::jobs::allowed::refusal;
 use crate::jobs::bulk;
 use crate::jobs::plan::LocalPlans;
-use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
+use crate::query::core_access::{CommandResult, act, read_core};
 use crate::query::data::job_data;
-use crate::query::plan_store::Subject;
-use crate::text::plan::joined;
-use crate::text::words::short_id;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::worker_command::Claim;
 use onceover_engine::model::ids::{Generation, JobId};
-use onceover_engine::model::job::Job;
-
-/// Returns the reason why an action is not currently allowed on a job.
-type RefusalCheck = fn(&CoreView<'_>, &Job) -> Option<String>;
+use onceover_explain::api::request::JobSelection;
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{Action, ActionResult, RefusalCode};
+use onceover_explain::query::plan_store::Subject;
+use onceover_explain::text::plan::joined;
+use onceover_explain::text::words::short_id;
 
 /// Retries, promotes, removes or fails a job.
 pub async fn change(
@@ -52,7 +49,7 @@ pub async fn change(
 
 fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId) -> ActionResult {
     let Some(job) = core.engine.job_by_id(id) else { return job_gone(id) };
-    let Some(reason) = bulk::refusal(core, action, job) else {
+    let Some(reason) = refusal(core, action, job) else {
         return refused(
             RefusalCode::Changed,
             format!("Job {} changed after the preview. Nothing was changed.", short_id(id)),
@@ -107,7 +104,7 @@ pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, version
 fn edit_refused(core: &CoreView<'_>, id: &JobId, generation: u64, text: &str) -> ActionResult {
     let job = core.engine.job_by_id(id).filter(|job| job.key == Generation(generation));
     let Some(job) = job else { return job_gone(id) };
-    match edit_refusal(core, job) {
+    match refusal(core, Action::Edit, job) {
         Some(reason) => refused(RefusalCode::NotPossible, format!("Nothing was saved. {reason}")),
         None => refused(RefusalCode::Changed, format!("Nothing was saved. {text}.")),
     }
@@ -120,7 +117,7 @@ pub async fn return_to_waiting(broker: &BrokerHandle, id: String) -> Outcome {
     let refusal = read_core(broker, move |core| match core.engine.job_by_id(&job_id) {
         None => Some(job_gone(&job_id)),
         Some(job) => {
-            let reason = return_refusal(core, job);
+            let reason = refusal(core, Action::Return, job);
             reason.map(|reason| {
                 refused(RefusalCode::NotPossible, format!("Cannot move job {} to waiting. {reason}", short_id(&job_id)))
             })
@@ -131,11 +128,11 @@ pub async fn return_to_waiting(broker: &BrokerHandle, id: String) -> Outcome {
     }
     let claim = current_claim(broker, &job).await?;
     let message = format!("Job {} is waiting again.", short_id(&job));
-    run_command(broker, Command::Job(JobCommand::MoveToWait { claim }), job, message, return_refusal).await
+    run_command(broker, Command::Job(JobCommand::MoveToWait { claim }), job, message, Action::Return).await
 }
 
 /// Returns a claim with the job's current lock token, so that the command cannot affect a later delivery.
-async fn current_claim(broker: &BrokerHandle, id: &JobId) -> Result<Claim, crate::api::view::ApiError> {
+async fn current_claim(broker: &BrokerHandle, id: &JobId) -> Result<Claim, onceover_explain::api::view::ApiError> {
     let id = id.clone();
     read_core(broker, move |core| {
         let delivery = core.engine.job_by_id(&id).and_then(|job| job.delivery.as_deref());
@@ -149,24 +146,18 @@ pub fn job_gone(id: &JobId) -> ActionResult {
     refused(RefusalCode::Gone, format!("Job {} no longer exists.", short_id(id)))
 }
 
-async fn run_command(
-    broker: &BrokerHandle,
-    command: Command,
-    id: JobId,
-    message: String,
-    check: RefusalCheck,
-) -> Outcome {
+async fn run_command(broker: &BrokerHandle, command: Command, id: JobId, message: String, action: Action) -> Outcome {
     let result = match act(broker, command).await? {
         CommandResult::Applied => ActionResult { job_id: Some(id.to_string()), ..done(message) },
         CommandResult::Rejected(text) => {
-            let refusal = move |core: &CoreView<'_>| match core.engine.job_by_id(&id) {
+            let explain = move |core: &CoreView<'_>| match core.engine.job_by_id(&id) {
                 None => job_gone(&id),
                 Some(job) => {
-                    let reason = check(core, job).unwrap_or_else(|| format!("{text}."));
+                    let reason = refusal(core, action, job).unwrap_or_else(|| format!("{text}."));
                     ActionResult { detail: Some(text), ..refused(RefusalCode::NotPossible, reason) }
                 }
             };
-            read_core(broker, refusal).await?
+            read_core(broker, explain).await?
         }
     };
     Ok(result)

@@ -1,88 +1,57 @@
-//! Checks which actions a job currently allows. Each `*_refusal` function returns the reason why its action is not
-//! allowed, or `None` if it is. The UI's controls, bulk actions and refusal messages all use these checks.
+//! Checks which actions a local job allows. The rules that all servers share are in [`JobAction::job_refusal`].
 
-use crate::api::view::{Action, ActionStatus};
 use crate::jobs::detail::creating_add;
 use crate::query::data::{can_replay, full_payload};
 use crate::query::key_alerts::KeyInspector;
-use crate::text::words::{self, short_id};
+use crate::query::local_key;
+use onceover_backend::{FAILED_NOT_EDITABLE, JobAction, JobChange, JobLinks, JobState};
 use onceover_broker::CoreView;
-use onceover_engine::model::job::{Job, StoredState};
-use onceover_engine::model::job_state::JobState;
+use onceover_engine::model::job::Job;
+use onceover_explain::api::view::{Action, ActionStatus};
+use onceover_explain::text::words::{code, short_id};
 
 /// Returns the status of every job action.
 pub fn statuses(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
-    let refusals = [
-        (Action::Retry, retry_refusal(core, job)),
-        (Action::Promote, promote_refusal(core, job)),
-        (Action::Edit, edit_refusal(core, job)),
-        (Action::Return, return_refusal(core, job)),
-        (Action::Fail, fail_refusal(core, job)),
-        (Action::Remove, remove_refusal(job)),
-        (Action::Replay, replay_refusal(core, job)),
-    ];
-    refusals.into_iter().map(|(action, reason)| ActionStatus { action, allowed: reason.is_none(), reason }).collect()
+    use Action::{Edit, Fail, Promote, Remove, Replay, Retry, Return};
+    let status = |action| {
+        let reason = refusal(core, action, job);
+        ActionStatus { action, allowed: reason.is_none(), reason }
+    };
+    [Retry, Promote, Edit, Return, Fail, Remove, Replay].map(status).to_vec()
 }
 
-pub fn retry_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    if job.is_live() {
-        return Some(format!("The job {}. Only completed and failed jobs can be retried.", status(core, job)));
+/// Returns why the job does not allow the action, or `None` if it does.
+pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String> {
+    let state = local_key::state(Some(job.state_name(core.now)));
+    let links = JobLinks { is_locked: job.delivery.is_some(), ..JobLinks::default() };
+    let shared = |action: JobAction| action.job_refusal(state, &links).map(|refusal| refusal.to_string());
+    let only = |jobs: &str| Some(format!("The job {}. Only {jobs}.", state.predicate()));
+    match (action, state) {
+        (Action::Retry, _) => shared(JobAction::Change(JobChange::Retry)).or_else(|| key_taken(core, job)),
+        (Action::Promote, _) => shared(JobAction::Change(JobChange::Promote)),
+        (Action::Edit, JobState::Failed) => Some(FAILED_NOT_EDITABLE.to_owned()),
+        (Action::Edit, _) => shared(JobAction::Edit),
+        (Action::Fail, JobState::WaitingChildren | JobState::Completed | JobState::Failed) => {
+            only("waiting and active jobs can be marked as failed")
+        }
+        (Action::Fail, _) => None,
+        (Action::Return, JobState::Active) => KeyInspector::new(core)
+            .worker_left_at(job)
+            .is_none()
+            .then(|| "The job's worker is still connected.".to_owned()),
+        (Action::Return, _) => only("active jobs can be moved back to waiting"),
+        (Action::Replay, _) => match creating_add(core, job) {
+            Some(entry) => can_replay(entry, full_payload(core, entry).is_some()).reason,
+            None => Some("The add that created this job is no longer in the add log.".to_owned()),
+        },
+        _ => shared(JobAction::Change(JobChange::Remove))
+            .map(|reason| format!("{reason} Wait for it to finish, or mark it as failed first.")),
     }
+}
+
+fn key_taken(core: &CoreView<'_>, job: &Job) -> Option<String> {
     let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now))?;
     let is_live = core.engine.job_by_key(holder.owner).is_some_and(Job::is_live);
-    (is_live && holder.owner != job.key).then(|| {
-        format!("The job's key {} is now held by job {}.", words::code(&holder.key), short_id(&holder.owner_id))
-    })
-}
-
-pub fn remove_refusal(job: &Job) -> Option<String> {
-    let active = job.delivery.is_some();
-    active.then(|| "The job is active. Wait for it to finish, or mark it as failed first.".to_owned())
-}
-
-pub fn promote_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    let reason = || format!("The job {}. Only delayed jobs can be run early.", status(core, job));
-    (job.state_name(core.now) != JobState::Delayed).then(reason)
-}
-
-pub fn edit_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    match job.state {
-        StoredState::Queued | StoredState::Blocked => None,
-        StoredState::Active | StoredState::Completed | StoredState::Failed => {
-            Some(format!("The job {}. A payload can be edited only before the job starts.", status(core, job)))
-        }
-    }
-}
-
-pub fn fail_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    match job.state {
-        StoredState::Queued | StoredState::Active => None,
-        StoredState::Blocked | StoredState::Completed | StoredState::Failed => {
-            Some(format!("The job {}. Only waiting and active jobs can be marked as failed.", status(core, job)))
-        }
-    }
-}
-
-pub fn return_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    if job.delivery.is_none() {
-        return Some(format!("The job {}. Only active jobs can be moved back to waiting.", status(core, job)));
-    }
-    let is_connected = KeyInspector::new(core).worker_left_at(job).is_none();
-    is_connected.then(|| "The job's worker is still connected.".to_owned())
-}
-
-fn replay_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    match creating_add(core, job) {
-        Some(entry) => can_replay(entry, full_payload(core, entry).is_some()).reason,
-        None => Some("The add that created this job is no longer in the add log.".to_owned()),
-    }
-}
-
-/// Returns the job's state as a predicate, such as `is waiting` or `has failed`.
-fn status(core: &CoreView<'_>, job: &Job) -> String {
-    match job.state_name(core.now) {
-        state @ (JobState::Completed | JobState::Failed) => format!("has already {}", state.as_str()),
-        JobState::WaitingChildren => "is waiting for children".to_owned(),
-        state => format!("is {}", state.as_str()),
-    }
+    (is_live && holder.owner != job.key)
+        .then(|| format!("The job's key {} is now held by job {}.", code(&holder.key), short_id(&holder.owner_id)))
 }

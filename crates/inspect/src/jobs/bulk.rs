@@ -1,67 +1,31 @@
 //! Bulk job actions and their previews. Jobs that do not allow the action are skipped and reported with a reason; the
 //! other changes are not rolled back.
 
-use crate::api::request::{JobSelection, JobsQuery};
-use crate::api::view::{Action, ActionResult, ApiError, ApiErrorCode, JobCounts, JobsPreview, RefusalCode, Skipped};
 use crate::jobs::actions::job_gone;
-use crate::jobs::allowed::{fail_refusal, promote_refusal, remove_refusal, retry_refusal};
+use crate::jobs::allowed::refusal;
 use crate::jobs::plan::{self, Applied, LocalPlan, LocalPlans, links, planned};
 use crate::jobs::row::{self, MatchAll, ParsedQuery};
-use crate::query::core_access::{Outcome, done, read_core, refused};
+use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
-use crate::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
-use crate::query::plan_store::Subject;
-use crate::text::plan::{joined, notes};
-use crate::text::words::{count, plural};
 use onceover_activity::Ending;
 use onceover_backend::{Candidate, Consequence, JobAction, JobChange, Refusal, Target, Targets};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::PlannedChange;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BulkAction {
-    Retry,
-    Remove,
-    Promote,
-}
+use onceover_explain::api::request::{JobSelection, JobsQuery};
+use onceover_explain::api::result::{Outcome, bad_request, done, refused};
+use onceover_explain::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode, Skipped};
+use onceover_explain::changes::jobs::{BulkAction, count_with_verb, selection_kind, too_many_note};
+use onceover_explain::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use onceover_explain::query::plan_store::Subject;
+use onceover_explain::text::plan::{joined, notes};
+use onceover_explain::text::words::count;
 
 /// The parsed form of a request's job selection.
 pub enum Selection {
     Ids(Vec<String>),
     Matching(Box<ParsedQuery>),
-}
-
-impl BulkAction {
-    pub fn from_action(action: Action) -> Result<BulkAction, ApiError> {
-        match action {
-            Action::Retry => Ok(BulkAction::Retry),
-            Action::Remove => Ok(BulkAction::Remove),
-            Action::Promote => Ok(BulkAction::Promote),
-            Action::Release
-            | Action::Window
-            | Action::Replay
-            | Action::Pause
-            | Action::Resume
-            | Action::Edit
-            | Action::Fail
-            | Action::Return
-            | Action::Drain
-            | Action::Clean
-            | Action::Obliterate => Err(bad_request("action: must be retry, remove or promote")),
-        }
-    }
-
-    /// Formats the result message, such as "Retried 3 jobs."
-    pub fn message(self, jobs: u64) -> String {
-        let jobs = plural(jobs, "job");
-        match self {
-            BulkAction::Retry => format!("Retried {jobs}."),
-            BulkAction::Remove => format!("Removed {jobs}."),
-            BulkAction::Promote => format!("Promoted {jobs}."),
-        }
-    }
 }
 
 pub fn parse_selection(jobs: JobSelection) -> Result<Selection, ApiError> {
@@ -75,10 +39,6 @@ pub fn parse_selection(jobs: JobSelection) -> Result<Selection, ApiError> {
             Ok(Selection::Matching(Box::new(row::parse_query(&query)?)))
         }
     }
-}
-
-pub fn bad_request(message: &str) -> ApiError {
-    ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() }
 }
 
 /// Returns the IDs of the selected jobs, and whether more than [`BULK_JOBS_MAX`] may match.
@@ -97,16 +57,6 @@ async fn resolve(broker: &BrokerHandle, selection: Selection) -> Result<(Vec<Job
         found.map(|job| job.id.clone()).collect()
     });
     Ok((ids.await?, more))
-}
-
-/// Returns why the job does not allow the action.
-pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String> {
-    match action {
-        Action::Retry => retry_refusal(core, job),
-        Action::Promote => promote_refusal(core, job),
-        Action::Fail => fail_refusal(core, job),
-        _ => remove_refusal(job),
-    }
 }
 
 /// Plans a retry, a promotion, a removal or a forced failure. The preview lacks the plan's ID.
@@ -169,17 +119,6 @@ pub async fn plan(
     read_core(broker, build).await
 }
 
-pub fn selection_kind(jobs: &JobSelection) -> onceover_backend::Selection {
-    match jobs {
-        JobSelection::Ids { .. } => onceover_backend::Selection::Named,
-        JobSelection::Matching { .. } => onceover_backend::Selection::Matching,
-    }
-}
-
-pub fn too_many_note() -> String {
-    format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64))
-}
-
 /// Returns what the action would do, and stores its plan.
 pub async fn preview(
     broker: &BrokerHandle,
@@ -231,9 +170,4 @@ pub async fn apply(
             .collect()
     };
     Ok(ActionResult { left_alone: read_core(broker, list_skipped).await?, ending, ..result })
-}
-
-/// Formats `1 was` or `3 were`.
-pub fn count_with_verb(number: u64) -> String {
-    format!("{} {}", count(number), if number == 1 { "was" } else { "were" })
 }

@@ -1,20 +1,13 @@
 //! Job details: payload, result, timestamps, errors, timeline, logs and allowed actions.
 
-use crate::api::request::JobPart;
-use crate::api::view::{ApiError, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
 use crate::jobs::allowed;
 use crate::jobs::family::{blocker, family};
 use crate::jobs::lifecycle::life_spans;
 use crate::jobs::record::record;
 use crate::jobs::row::row;
-use crate::payload;
-use crate::query::core_access::{not_found, read_core};
-use crate::query::data::{job_data, payload_text};
-use crate::query::job_errors::attempt_errors;
-use crate::query::key_alerts::{KeyInspector, finish_time};
-use crate::query::limits::{JOB_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
-use crate::text::options::options;
-use crate::text::{notes, words};
+use crate::query::core_access::read_core;
+use crate::query::data::job_data;
+use crate::query::key_alerts::KeyInspector;
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::fault::Fault;
@@ -22,6 +15,15 @@ use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState;
+use onceover_explain::api::request::JobPart;
+use onceover_explain::api::result::not_found;
+use onceover_explain::api::view::{ApiError, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
+use onceover_explain::payload;
+use onceover_explain::query::job_errors::{attempt_errors, finish_time};
+use onceover_explain::query::limits::{JOB_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
+use onceover_explain::rows::values::payload_text;
+use onceover_explain::text::options::options;
+use onceover_explain::text::{notes, words};
 
 pub async fn get(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
     let missing = job_not_found(&id);
@@ -146,7 +148,7 @@ fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
     });
     let adds = related.take(JOB_ADDS_MAX).map(|(seq, record)| {
         let label = words::chip_label(words::chip(record.decision.code));
-        let sentence = crate::text::decision::logged_sentence(record);
+        let sentence = onceover_explain::text::decision::logged_sentence(record);
         let (label, text) = match record.add.fault() {
             Some(fault) => {
                 (format!("{label} ({})", notes::INJECTED_FAULT), format!("{sentence} {}", notes::fault(fault)))

@@ -1,15 +1,15 @@
 //! A job's parent, children and dependencies, and the reason why it is blocked.
 
-use crate::api::view::{BlockingJob, Family, JobState, Relative};
-use crate::query::job_errors::attempt_errors;
-use crate::query::limits::RELATIVES_SHOWN_MAX;
 use crate::query::local_key;
-use crate::text::blocker::{FailedJob, describe};
-use crate::text::words;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Job, StoredState};
+use onceover_explain::api::view::{BlockingJob, Family, JobState, Relative};
+use onceover_explain::query::job_errors::attempt_errors;
+use onceover_explain::query::limits::RELATIVES_SHOWN_MAX;
+use onceover_explain::text::blocker::{FailedJob, describe};
+use onceover_explain::text::words;
 use std::collections::HashSet;
 
 pub fn family(core: &CoreView<'_>, job: &Job) -> Family {

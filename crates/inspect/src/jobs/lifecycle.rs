@@ -1,14 +1,13 @@
 //! Splits a job's lifecycle into spans: delays, waits, attempts and backoffs.
 
-use crate::api::view::{JobState, LifeSpan};
-use crate::query::key_alerts::finish_time;
-use crate::text::words::{code, state_view};
 use onceover_broker::CoreView;
 use onceover_engine::model::job::{Job, TimelineEntry};
 use onceover_engine::model::job_state::JobState as State;
 use onceover_engine::model::limits::TIMELINE_MAX;
-
-const ERROR_CHARS_MAX: usize = 160;
+use onceover_explain::api::view::{JobState, LifeSpan};
+use onceover_explain::query::job_errors::finish_time;
+use onceover_explain::rows::lifecycle::{attempt_outcome, split_at_due, wait_span};
+use onceover_explain::text::words::state_view;
 
 pub fn life_spans(core: &CoreView<'_>, job: &Job) -> Vec<LifeSpan> {
     let (steps, mut spans) = (job.timeline(), Vec::new());
@@ -39,37 +38,6 @@ pub fn life_spans(core: &CoreView<'_>, job: &Job) -> Vec<LifeSpan> {
         }
     }
     spans
-}
-
-pub fn wait_span(from: i64, to: Option<i64>) -> LifeSpan {
-    let text = if to.is_some() { "Waited for a worker" } else { "Waiting to start" };
-    LifeSpan { from, to, state: JobState::Waiting, text: text.to_owned(), worker: None }
-}
-
-/// Splits a delay or backoff at `due` into the delay and the wait that followed. Returns the span unchanged if `due` is
-/// outside it.
-pub fn split_at_due(span: LifeSpan, due: i64, now: i64) -> Vec<LifeSpan> {
-    let to = span.to;
-    match span.from < due && due < to.unwrap_or(now) {
-        true => vec![LifeSpan { to: Some(due), ..span }, wait_span(due, to)],
-        false => vec![span],
-    }
-}
-
-/// Returns the display state and label of an attempt, given the state that the job entered next.
-pub fn attempt_outcome(state: JobState, error: Option<&str>) -> (JobState, String) {
-    match (state, error) {
-        (JobState::Active, _) => (state, "Running".to_owned()),
-        (JobState::Completed, _) => (state, "Completed".to_owned()),
-        (_, Some(error)) => (JobState::Failed, format!("Failed: {}", first_line(error))),
-        (JobState::Failed, None) => (state, "Failed".to_owned()),
-        (_, None) => (JobState::Active, "Ran and returned to the queue".to_owned()),
-    }
-}
-
-/// Returns the first line of an error, truncated and formatted as inline code.
-pub fn first_line(error: &str) -> String {
-    code(&error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX).collect::<String>())
 }
 
 fn attempt_span(core: &CoreView<'_>, job: &Job, step: &TimelineEntry, next: Option<&TimelineEntry>) -> LifeSpan {

@@ -4,7 +4,6 @@ pub(crate) mod actions;
 pub(crate) mod allowed;
 pub(crate) mod bulk;
 pub(crate) mod detail;
-pub(crate) mod excerpt;
 mod family;
 pub(crate) mod flow;
 pub(crate) mod lifecycle;

@@ -1,9 +1,6 @@
 //! Plans for the jobs of the local broker. The engine compares each job with the plan in the same step that changes it.
 
-use crate::api::view::{ApiError, JobCounts};
 use crate::query::core_access::act_with_reply;
-use crate::query::limits::BULK_BATCH_SIZE;
-use crate::query::plan_store::PlanStore;
 use onceover_backend::{Consequence, JobLinks};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJob};
@@ -11,6 +8,9 @@ use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
+use onceover_explain::api::view::{ApiError, JobCounts};
+use onceover_explain::query::limits::BULK_BATCH_SIZE;
+use onceover_explain::query::plan_store::PlanStore;
 
 pub type LocalPlans = PlanStore<LocalPlan>;
 

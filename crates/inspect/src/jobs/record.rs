@@ -2,11 +2,11 @@
 //!
 //! Nil fields are omitted. The payload and result are inserted as text, so numbers are not rounded.
 
-use crate::payload::quoted;
-use crate::query::job_errors::last_error_message;
-use crate::text::options::options;
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
+use onceover_explain::payload::quoted;
+use onceover_explain::query::job_errors::last_error_message;
+use onceover_explain::text::options::options;
 use std::fmt::Write as _;
 
 /// Formats the record, using `format_payload` for the payload and the result.

@@ -1,70 +1,26 @@
 //! Job lists: filtering, paging, and the row that lists and details share.
 
-use crate::api::request::{ExactMatch, JobsQuery, JobsSort};
-use crate::api::view::{ApiError, ApiErrorCode, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
-use crate::jobs::excerpt;
-use crate::payload::Needle;
 use crate::query::core_access::run_search;
-use crate::query::data::search_payload;
-use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_matches};
-use crate::query::filter_choices;
-use crate::query::job_errors::last_error_message;
-use crate::query::key_alerts::{KeyInspector, finish_time};
-use crate::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
+use crate::query::key_alerts::KeyInspector;
+use crate::query::local_key;
 use crate::query::worker::worker;
-use crate::text::words::{self, count};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::reply;
 use onceover_engine::api::view::{JobOrder, JobsPage as EnginePage, JobsQuery as EngineQuery, Look};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job, StoredState};
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::request::{JobsQuery, JobsSort};
+use onceover_explain::api::view::{ApiError, ApiErrorCode, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
+use onceover_explain::query::filter::Filter;
+use onceover_explain::query::job_errors::{finish_time, last_error_message};
+use onceover_explain::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
+use onceover_explain::rows::job::JobFacts;
+use onceover_explain::rows::job::{Field, count_in_state, parse_filter};
+use onceover_explain::rows::values::{Data, Id, Queue};
+use onceover_explain::text::words::{self, count};
 use std::cell::Cell;
 use std::sync::Arc;
-
-/// The fields that a job filter can use.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Field {
-    Queue,
-    State,
-    Id,
-    Name,
-    Key,
-    Error,
-    Attempts,
-    Priority,
-    Age,
-    /// Failure reason of a permanently failed job.
-    Reason,
-    /// Time since the job failed permanently.
-    Failed,
-    Added,
-    Finished,
-}
-
-const FIELDS: Fields<Field> = &[
-    ("queue", Kind::Text, Field::Queue),
-    ("state", filter_choices::STATE, Field::State),
-    ("id", Kind::Id, Field::Id),
-    ("job", Kind::Id, Field::Id),
-    ("name", Kind::Text, Field::Name),
-    ("key", Kind::Text, Field::Key),
-    ("error", Kind::Text, Field::Error),
-    ("attempts", Kind::Number, Field::Attempts),
-    ("priority", Kind::Number, Field::Priority),
-    ("age", Kind::Duration, Field::Age),
-    ("reason", filter_choices::FAILURE_REASON, Field::Reason),
-    ("failed", Kind::Duration, Field::Failed),
-    ("added", Kind::Timestamp, Field::Added),
-    ("finished", Kind::Timestamp, Field::Finished),
-    ("ended", Kind::Timestamp, Field::Finished),
-];
-
-/// Returns whether a word has the form of a job filter in the UI, such as `added:today`.
-#[must_use]
-pub fn is_job_filter(word: &str) -> bool {
-    word.split_once(':').is_some_and(|(name, _)| FIELDS.iter().any(|(field, ..)| *field == name))
-}
 
 /// Returns a page of jobs. The page may be partial if the search reaches `SEARCH_TIME_MAX`.
 pub async fn page(broker: &BrokerHandle, query: &JobsQuery) -> Result<JobsPage, ApiError> {
@@ -109,22 +65,12 @@ pub fn parse_query(query: &JobsQuery) -> Result<ParsedQuery, ApiError> {
     Ok(ParsedQuery { filter: parse_filter(query)?, page, order, reverse: query.reverse, scanned })
 }
 
-/// Parses the query's filter and exact match. The caller applies `queue` and `state`.
-pub fn parse_filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
-    let filter = Filter::parse(&query.filter, FIELDS)?;
-    Ok(match &query.exactly {
-        Some(ExactMatch::Key { queue, key }) => filter.with_exact(Field::Key, key).with_exact(Field::Queue, queue),
-        Some(ExactMatch::Job { id }) => filter.with_exact(Field::Id, id),
-        None => filter,
-    })
-}
-
 impl ParsedQuery {
     fn scan(&self, core: &CoreView<'_>, page: &EngineQuery) -> EnginePage {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         let mut look = |job: &Job| match budget.get() {
             0 => Look::Stop,
-            _ => Look::take_if(self.filter.accepts(&FilterRow { job, now: core.now, budget: &budget })),
+            _ => Look::take_if(self.filter.accepts(&facts(job, core.now, Some(&budget)))),
         };
         match self.order {
             Some(order) => core.engine.sorted_jobs_page(page, order, self.reverse, &mut look),
@@ -159,7 +105,7 @@ impl Search {
         remaining.after = found.next;
         let jobs = found.jobs.iter().filter_map(|key| core.engine.job_by_key(*key));
         let jobs: Vec<&Job> = jobs.collect();
-        let matches = jobs.iter().map(|job| excerpt::find_match(core, job, filter.words()));
+        let matches = jobs.iter().map(|job| facts(job, core.now, None).excerpt(filter));
         let rows = rows(core, jobs.iter().copied()).into_iter().zip(matches);
         page.rows.extend(rows.map(|(row, found)| JobRow { found, ..row }));
         let total = core.engine.listed_len(remaining.queue.as_deref(), remaining.state) as u64;
@@ -260,66 +206,6 @@ pub fn total_count(counts: reply::JobCounts) -> u64 {
     live + counts.waiting_children + counts.completed + counts.failed
 }
 
-pub fn count_in_state(counts: &JobCounts, state: JobState) -> u64 {
-    match state {
-        JobState::Waiting => counts.waiting,
-        JobState::Prioritized => counts.prioritized,
-        JobState::Delayed => counts.delayed,
-        JobState::Active => counts.active,
-        JobState::WaitingChildren => counts.waiting_children,
-        JobState::Completed => counts.completed,
-        JobState::Failed => counts.failed,
-        JobState::Gone => 0,
-    }
-}
-
-/// A job with the context needed to evaluate a filter.
-struct FilterRow<'a> {
-    pub(crate) job: &'a Job,
-    now: Timestamp,
-    /// Payload bytes that this step may still search.
-    budget: &'a Cell<usize>,
-}
-
-impl Row<Field> for FilterRow<'_> {
-    fn text(&self, field: Field, matches: &mut dyn FnMut(&str) -> bool) -> bool {
-        let job = self.job;
-        match field {
-            Field::Queue => matches(&job.spec.queue),
-            Field::State => matches(job.state_name(self.now).as_str()),
-            Field::Id => id_matches(&job.id, matches),
-            Field::Name => matches(&job.spec.name),
-            Field::Key => job.dedup_key.as_ref().is_some_and(|key| matches(key)),
-            Field::Error => last_error_message(job).is_some_and(matches),
-            Field::Reason => job.failure().is_some_and(|failure| matches(failure.reason.as_str())),
-            Field::Attempts | Field::Priority | Field::Age | Field::Added | Field::Finished | Field::Failed => false,
-        }
-    }
-
-    fn number(&self, field: Field) -> Option<i64> {
-        match field {
-            Field::Attempts => Some(i64::from(attempts_made(self.job))),
-            Field::Priority => Some(i64::from(self.job.priority)),
-            Field::Added => Some(self.job.created_at.0),
-            Field::Finished => (!self.job.is_live()).then(|| finish_time(self.job).0),
-            Field::Age => Some(self.now.since(self.job.created_at).0),
-            Field::Failed => self.job.failure().map(|failure| self.now.since(failure.entered_at).0),
-            Field::Queue | Field::State | Field::Id | Field::Name | Field::Key | Field::Error | Field::Reason => None,
-        }
-    }
-
-    fn has_word(&self, word: &Needle) -> bool {
-        let job = self.job;
-        let matches = |text: &str| word.is_in(text.as_bytes());
-        matches(&job.spec.name)
-            || matches(&job.spec.queue)
-            || job.dedup_key.as_ref().is_some_and(|key| matches(key))
-            || last_error_message(job).is_some_and(matches)
-            || id_has_word(&job.id, word)
-            || matches!(&job.data, Blob::InMemory(data) if search_payload(data, word, self.budget))
-    }
-}
-
 /// Counts the attempts that have started: the failed ones, plus the running or successful one.
 pub fn attempts_made(job: &Job) -> u32 {
     match job.state {
@@ -333,29 +219,35 @@ pub fn rows<'a>(core: &CoreView<'_>, jobs: impl Iterator<Item = &'a Job>) -> Vec
     jobs.map(|job| row(core, &inspector, job)).collect()
 }
 
-pub fn row(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> JobRow {
-    let state = job.state_name(core.now);
-    let state = words::state_view(Some(state));
-    JobRow {
-        id: job.id.to_string(),
-        custom_id: job.has_custom_id,
-        name: job.spec.name.to_string(),
-        queue: job.spec.queue.to_string(),
-        state,
-        key: job_key(core, job),
-        attempts_made: attempts_made(job),
-        attempts_max: Some(job.spec.max_attempts),
-        created_at: Some(job.created_at.0),
-        run_at: (state == JobState::Delayed).then_some(job.run_at.0),
+/// Returns the facts about a job. A payload that is not in memory is not searched.
+fn facts<'a>(job: &'a Job, now: Timestamp, budget: Option<&'a Cell<usize>>) -> JobFacts<'a> {
+    JobFacts {
+        id: Id::Local(&job.id),
+        queue: Queue::named(&job.spec.queue),
+        name: &job.spec.name,
+        state: local_key::state(Some(job.state_name(now))),
+        key: job.dedup_key.as_deref(),
+        error: last_error_message(job),
+        is_error_partial: false,
+        reason: job.failure().map(|failure| failure.reason.as_str()),
+        started_attempts: Some(attempts_made(job).into()),
+        priority: Some(job.priority.into()),
+        added_at: Some(job.created_at.0),
+        runs_at: Some(job.run_at.0),
         started_at: job.started_at.map(|at| at.0),
         finished_at: (!job.is_live()).then(|| finish_time(job).0),
-        error: last_error_message(job).and_then(|error| error.lines().next()).map(str::to_owned),
+        data: if let Blob::InMemory(data) = &job.data { Some(Data::Packed(data, budget)) } else { None },
+        now: now.0,
+    }
+}
+
+pub fn row(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> JobRow {
+    JobRow {
+        custom_id: job.has_custom_id,
+        attempts_max: Some(job.spec.max_attempts),
         stalls: job.stall_count,
         holder: holder(core, inspector, job),
-        reason: job.failure().map(|failure| failure.reason.as_str().to_owned()),
-        found: None,
-        large_bytes: None,
-        attempts_unknown: false,
+        ..facts(job, core.now, None).row(job_key(core, job))
     }
 }
 
@@ -385,7 +277,7 @@ fn job_key(core: &CoreView<'_>, job: &Job) -> Option<JobKey> {
         holder_id: entry.filter(|entry| entry.owner != job.key).map(|entry| entry.owner_id.to_string()),
         ttl_ms: ttl.map(|ttl| ttl.0),
         expires_at: held.and_then(|entry| entry.expires_at()).map(|end| end.0),
-        strategy: words::strategy(dedup),
+        strategy: Some(words::strategy(dedup)),
         absorbed: held.map_or(0, |entry| entry.stats().collapsed),
     })
 }

@@ -1,51 +1,50 @@
 //! Actions on a single key. Each command carries the owner or generation that the user saw, so a key that has changed
 //! since is not affected. Bulk actions are in `bulk.rs`.
 
-use crate::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request};
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, JobState, RefusalCode};
-use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
-use crate::query::limits::KEY_TTL_MS_MAX;
-use crate::text::words::{ago, code, exact_duration, remaining_time, short_id, state_view};
+use crate::query::core_access::{CommandResult, act, read_core};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, KeyCommand, WindowChange};
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::time::{Millis, Timestamp};
+use onceover_explain::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ActionResult, ApiError, ApiErrorCode, JobState, RefusalCode};
+use onceover_explain::query::limits::KEY_TTL_MS_MAX;
+use onceover_explain::text::words::{ago, code, exact_duration, remaining_time, short_id, state_view};
 use std::sync::Arc;
 
 pub const OWNER_STATE_CHANGED: &str =
     "The key was not released, because the state of its job changed after the preview.";
 
-impl KeyRef {
-    /// Returns the current state of the owner that this reference names.
-    pub(crate) fn current_state(&self, core: &CoreView<'_>) -> JobState {
-        state_view(core.engine.job_by_key(Generation(self.generation)).map(|job| job.state_name(core.now)))
-    }
+/// Returns the current state of the owner that the reference names.
+pub(crate) fn current_state(key: &KeyRef, core: &CoreView<'_>) -> JobState {
+    state_view(core.engine.job_by_key(Generation(key.generation)).map(|job| job.state_name(core.now)))
+}
 
-    /// Returns whether the owner still holds the key, but has left the state in which the preview showed it.
-    pub(crate) fn has_other_state(&self, core: &CoreView<'_>) -> bool {
-        let entry = core.engine.key(&self.queue, &self.key, core.now);
-        entry.is_some_and(|entry| entry.owner == Generation(self.generation))
-            && self.owner_state.is_some_and(|seen| seen != self.current_state(core))
-    }
+/// Returns whether the owner still holds the key, but has left the state in which the preview showed it.
+pub(crate) fn has_other_state(key: &KeyRef, core: &CoreView<'_>) -> bool {
+    let entry = core.engine.key(&key.queue, &key.key, core.now);
+    entry.is_some_and(|entry| entry.owner == Generation(key.generation))
+        && key.owner_state.is_some_and(|seen| seen != current_state(key, core))
+}
 
-    /// Returns the command that releases the key if its owner has not changed.
-    pub fn release(&self) -> Command {
-        Command::Key(KeyCommand::ReleaseKey {
-            queue: Arc::from(&*self.queue),
-            key: Arc::from(&*self.key),
-            owner: JobId::parse(&self.owner_id),
-            generation: Generation(self.generation),
-        })
-    }
+/// Returns the command that releases the key if its owner has not changed.
+pub fn release_command(key: &KeyRef) -> Command {
+    Command::Key(KeyCommand::ReleaseKey {
+        queue: Arc::from(&*key.queue),
+        key: Arc::from(&*key.key),
+        owner: JobId::parse(&key.owner_id),
+        generation: Generation(key.generation),
+    })
+}
 
-    /// Returns the command that undoes the release.
-    pub fn restore(&self) -> Command {
-        Command::Key(KeyCommand::RestoreKey {
-            queue: Arc::from(&*self.queue),
-            key: Arc::from(&*self.key),
-            generation: Generation(self.generation),
-        })
-    }
+/// Returns the command that undoes the release.
+pub fn restore_command(key: &KeyRef) -> Command {
+    Command::Key(KeyCommand::RestoreKey {
+        queue: Arc::from(&*key.queue),
+        key: Arc::from(&*key.key),
+        generation: Generation(key.generation),
+    })
 }
 
 /// Rejects an empty queue or key, so that an empty form cannot release anything.
@@ -63,10 +62,10 @@ fn validate(key: KeyRef) -> Result<KeyRef, ApiError> {
 pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
     let seen = validate(key)?;
     let key = KeyRef { owner_state: None, ..seen.clone() };
-    if read_core(broker, move |core| seen.has_other_state(core)).await? {
+    if read_core(broker, move |core| has_other_state(&seen, core)).await? {
         return Ok(refused(RefusalCode::Changed, OWNER_STATE_CHANGED.to_owned()));
     }
-    let result = match act(broker, key.release()).await? {
+    let result = match act(broker, release_command(&key)).await? {
         CommandResult::Applied => {
             let message = format!("Released {}.", code(&key.key));
             let job_id = Some(key.owner_id.clone());
@@ -99,7 +98,7 @@ pub fn change_refused(core: &CoreView<'_>, key: &KeyRef, text: String) -> Action
 
 pub async fn restore(broker: &BrokerHandle, key: KeyRef) -> Outcome {
     let key = validate(key)?;
-    let result = match act(broker, key.restore()).await? {
+    let result = match act(broker, restore_command(&key)).await? {
         CommandResult::Applied => {
             let owner = short_id(&JobId::parse(&key.owner_id));
             ActionResult {
@@ -161,7 +160,7 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
     let result = match act(broker, Command::Key(KeyCommand::SetKeyWindow(change))).await? {
         CommandResult::Applied => {
             let undo = previous.map(|(ttl, until)| {
-                Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(key.ttl_request(ttl, until))))
+                Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(ttl_request(&key, ttl, until))))
             });
             let job_id = Some(key.owner_id.clone());
             ActionResult { job_id, undo, ..done(ttl_message(&key.key, ttl, until, now)) }
@@ -171,18 +170,9 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
     Ok(result)
 }
 
-impl KeyRef {
-    fn ttl_request(&self, ttl: Option<Millis>, until: Option<Timestamp>) -> KeyTtl {
-        let KeyRef { queue, key, owner_id, generation, .. } = self.clone();
-        KeyTtl {
-            queue,
-            key,
-            owner_id,
-            generation,
-            ttl_ms: ttl.map(|ttl| ttl.0),
-            expires_at: until.map(|until| until.0),
-        }
-    }
+fn ttl_request(key: &KeyRef, ttl: Option<Millis>, until: Option<Timestamp>) -> KeyTtl {
+    let KeyRef { queue, key, owner_id, generation, .. } = key.clone();
+    KeyTtl { queue, key, owner_id, generation, ttl_ms: ttl.map(|ttl| ttl.0), expires_at: until.map(|until| until.0) }
 }
 
 fn ttl_message(key: &str, ttl: Option<Millis>, until: Option<Timestamp>, now: Timestamp) -> String {

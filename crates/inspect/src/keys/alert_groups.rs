@@ -1,16 +1,17 @@
 //! Groups key alerts by code and queue, so that one problem is reported once however many keys it affects.
 
-use crate::api::view::{ApiError, KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView};
 use crate::keys::health::{Health, HealthCache};
-use crate::keys::row::{HeldKey, row};
+use crate::keys::row::row;
 use crate::query::core_access::read_core;
-use crate::query::key_alerts::{AlertCodes, KeyInspector, POSTPONEMENTS_MAX, adds_were, severity, severity_index};
-use crate::query::limits::KEY_ALERT_ROWS_MAX;
-use crate::text::words::{code, plural};
+use crate::query::key_alerts::{KeyInspector, POSTPONEMENTS_MAX, adds_were};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::{EntryId, QueueId};
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::view::{ApiError, KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView};
+use onceover_explain::query::limits::KEY_ALERT_ROWS_MAX;
+use onceover_explain::rows::alert_codes::{AlertCodes, severity, severity_index};
+use onceover_explain::text::words::{code, plural};
 use std::collections::BTreeMap;
 
 /// The keys of one queue that have the same alert.
@@ -74,7 +75,7 @@ fn group_view(
     entry: &KeyEntry,
 ) -> KeyAlertGroup {
     let queue = &inspector.queue(entry.queue).name;
-    let key = row(inspector, &HeldKey { core, entry, queue, codes: health.codes(entry) });
+    let key = row(core, inspector, entry, health.codes(entry));
     let key_alert = key.attention.iter().find(|alert| alert.code == group.code).filter(|_| group.keys == 1).cloned();
     KeyAlertGroup {
         what: key_alert.unwrap_or_else(|| group_alert(group, &code(queue))),

@@ -1,16 +1,12 @@
 //! Bulk key release, with its preview and undo. Keys that have changed since they were loaded are skipped and reported
 //! with a reason; the other releases are not rolled back.
 
-use crate::api::request::{KeyRef, KeySelection, KeysQuery, QueueAction, Request};
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use crate::keys::actions::{self, OWNER_STATE_CHANGED, change_refused, restore_refused};
 use crate::keys::health::HealthCache;
-use crate::keys::row::{self, HeldKey, ParsedQuery};
+use crate::keys::row;
 use crate::keys::search::MatchAll;
-use crate::query::core_access::{Outcome, done, read_core, refused};
+use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
-use crate::query::limits::{BULK_BATCH_SIZE, BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
-use crate::text::words::{count, job_in_state, jobs_in_state, plural, state_view};
 use onceover_activity::Ending;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
@@ -18,6 +14,13 @@ use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
+use onceover_explain::api::request::{KeyRef, KeySelection, KeysQuery, QueueAction, Request};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ActionResult, ApiError, KeysPreview, RefusalCode};
+use onceover_explain::changes::keys::{ReleaseSummary, check_limit, describe_owners, restore_message, skipped_row};
+use onceover_explain::query::limits::{BULK_BATCH_SIZE, BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use onceover_explain::rows::key::{ParsedQuery, parse_query};
+use onceover_explain::text::words::count;
 use std::collections::BTreeMap;
 
 /// The parsed form of a request's key selection.
@@ -31,19 +34,8 @@ fn parse_selection(keys: KeySelection) -> Result<Selection, ApiError> {
         KeySelection::Refs { keys } => Ok(Selection::Refs(check_limit(keys)?)),
         KeySelection::Matching { filter, chip } => {
             let query = KeysQuery { filter, chip, ..KeysQuery::default() };
-            Ok(Selection::Matching(Box::new(row::parse_query(&query)?)))
+            Ok(Selection::Matching(Box::new(parse_query(&query)?)))
         }
-    }
-}
-
-/// Rejects more than [`BULK_KEYS_MAX`] keys.
-pub fn check_limit(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, ApiError> {
-    match keys.len() {
-        0..=BULK_KEYS_MAX => Ok(keys),
-        _ => Err(ApiError {
-            code: ApiErrorCode::BadRequest,
-            message: format!("keys: at most {} per request", count(BULK_KEYS_MAX as u64)),
-        }),
     }
 }
 
@@ -82,17 +74,14 @@ pub async fn preview(broker: &BrokerHandle, keys: KeySelection, health: &HealthC
 }
 
 fn build_preview(core: &CoreView<'_>, entries: &[&KeyEntry], mut keys: Vec<KeyRef>, more: bool) -> KeysPreview {
-    keys.iter_mut().for_each(|key| key.owner_state = Some(key.current_state(core)));
+    keys.iter_mut().for_each(|key| key.owner_state = Some(actions::current_state(key, core)));
     let inspector = KeyInspector::new(core);
     let mut by_state: BTreeMap<u8, (Option<JobState>, u64)> = BTreeMap::new();
     for entry in entries {
         let state = core.engine.job_by_key(entry.owner).map(|job| job.state_name(core.now));
         by_state.entry(risk(state)).or_insert((state, 0)).1 += 1;
     }
-    let row = |entry: &&KeyEntry| {
-        let held = HeldKey { core, entry, queue: &inspector.queue(entry.queue).name, codes: Default::default() };
-        row::row(&inspector, &held)
-    };
+    let row = |entry: &&KeyEntry| row::row(core, &inspector, entry, Default::default());
     KeysPreview {
         revision: core.revision,
         now: core.now.0,
@@ -132,26 +121,6 @@ fn risk(state: Option<JobState>) -> u8 {
     }
 }
 
-/// Describes the owners in this state, and what the next add does after the release.
-pub fn describe_owners(state: Option<JobState>, keys: u64) -> KeyGroup {
-    let (object, article) = if keys == 1 { ("this key", "the") } else { ("these keys", "a") };
-    let next = match state {
-        None | Some(JobState::Completed | JobState::Failed) => format!("Releasing {object} will unblock new jobs."),
-        Some(JobState::Waiting | JobState::Prioritized | JobState::WaitingChildren) => {
-            format!("If you release {object}, the same work could run twice.")
-        }
-        Some(JobState::Delayed) => {
-            format!("If you release {object}, a duplicate could run before {article} delayed job, and both would run.")
-        }
-        Some(JobState::Active) => {
-            format!("If you release {object}, two copies of {article} job could run at the same time.")
-        }
-    };
-    let jobs = if keys == 1 { job_in_state(state) } else { jobs_in_state(state) };
-    let owners = format!("{} held by {jobs}", plural(keys, "key"));
-    KeyGroup { state: state_view(state), keys, owners, next }
-}
-
 /// Runs a command for each key, in batches. Returns the changed keys, the rejected keys with their reasons, and the
 /// error that stopped the run, if any.
 async fn run(
@@ -174,47 +143,6 @@ async fn run(
     (changed, refused, None)
 }
 
-/// The result of a bulk release.
-pub struct ReleaseSummary<'a> {
-    pub keys: u64,
-    /// Keys skipped because their owners were active.
-    pub active: u64,
-    /// Keys skipped because they had changed.
-    pub changed: u64,
-    /// The error that stopped the release early.
-    pub error: Option<&'a str>,
-}
-
-impl ReleaseSummary<'_> {
-    pub fn message(&self) -> String {
-        let ReleaseSummary { keys, active, changed, error } = *self;
-        let mut message = format!("Released {}.", plural(keys, "key"));
-        if active > 0 {
-            let jobs = if active == 1 { "its job is" } else { "their jobs are" };
-            message.push_str(&format!(" Skipped {} because {jobs} active.", plural(active, "key")));
-        }
-        if changed > 0 {
-            message.push_str(&format!(" {} had changed and {} skipped.", count(changed), were(changed)));
-        }
-        if let Some(error) = error {
-            message.push_str(&format!(" The action then stopped with an error: {error}"));
-        }
-        message
-    }
-}
-
-/// Formats the result message of a bulk restore.
-pub fn restore_message(keys: u64, failed: u64, error: Option<&str>) -> String {
-    let mut message = format!("{} {} held again.", plural(keys, "key"), if keys == 1 { "is" } else { "are" });
-    if failed > 0 {
-        message.push_str(&format!(" {} could not be restored.", count(failed)));
-    }
-    if let Some(error) = error {
-        message.push_str(&format!(" The action then stopped with an error: {error}"));
-    }
-    message
-}
-
 pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, skip_active: bool) -> Outcome {
     let mut keys = check_limit(keys)?;
     let mut active = 0;
@@ -227,10 +155,11 @@ pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, skip_active: bool
         .await?;
         active = (requested - keys.len()) as u64;
     }
-    let partition = move |core: &CoreView<'_>| keys.into_iter().partition::<Vec<_>, _>(|key| key.has_other_state(core));
+    let partition =
+        move |core: &CoreView<'_>| keys.into_iter().partition::<Vec<_>, _>(|key| actions::has_other_state(key, core));
     let (moved_on, mut keys) = read_core(broker, partition).await?;
     keys.iter_mut().for_each(|key| key.owner_state = None);
-    let (released, changed, error) = run(broker, &keys, KeyRef::release).await;
+    let (released, changed, error) = run(broker, &keys, actions::release_command).await;
     let requested = keys.len() + moved_on.len();
     let summary = ReleaseSummary {
         keys: released.len() as u64,
@@ -262,7 +191,7 @@ pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
     if keys.len() == 1 {
         return actions::restore(broker, keys.remove(0)).await;
     }
-    let (succeeded, failed, error) = run(broker, &check_limit(keys)?, KeyRef::restore).await;
+    let (succeeded, failed, error) = run(broker, &check_limit(keys)?, actions::restore_command).await;
     let (total, has_skipped) = (succeeded.len() as u64, !failed.is_empty());
     let message = restore_message(total, failed.len() as u64, error.as_deref());
     let skipped = read_core(broker, move |core| {
@@ -281,12 +210,4 @@ pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
 
 fn is_active(core: &CoreView<'_>, entry: &KeyEntry) -> bool {
     core.engine.job_by_key(entry.owner).is_some_and(|job| job.state_name(core.now) == JobState::Active)
-}
-
-pub fn skipped_row(key_ref: &KeyRef, reason: String) -> Skipped {
-    Skipped { id: key_ref.key.clone(), queue: key_ref.queue.clone(), reason }
-}
-
-fn were(total: u64) -> &'static str {
-    if total == 1 { "was" } else { "were" }
 }

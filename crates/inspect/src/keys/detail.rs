@@ -1,17 +1,13 @@
 //! Key details: the key's row, its owner's worker, recent adds and the release preview.
 
-use crate::api::view::{Action, ActionStatus, ApiError, Diagnosis, KeyDetail};
 use crate::keys::job_ids;
 use crate::keys::release::{self, preview};
-use crate::keys::row::{HeldKey, row};
-use crate::query::core_access::{not_found, read_core};
+use crate::keys::row::row;
+use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
-use crate::query::limits::{KEY_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
-use crate::query::local_key;
 use crate::query::worker::worker;
-use crate::text::diagnosis::{Context, diagnose, needs_fix, shorten};
-use crate::text::words::code;
-use crate::{adds, jobs, query};
+use crate::query::{self, local_key};
+use crate::{adds, jobs};
 use onceover_backend::{Key, System};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView, canonical_json};
@@ -19,6 +15,10 @@ use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
+use onceover_explain::api::view::{Action, ActionStatus, ApiError, Diagnosis, KeyDetail};
+use onceover_explain::changes::keys::key_not_found;
+use onceover_explain::query::limits::{KEY_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
+use onceover_explain::text::diagnosis::{Context, diagnose, needs_fix, shorten};
 
 /// Returns the details of a held key or of an unfinished job's ID. With `is_job_id`, the job can be in any queue.
 pub async fn get(broker: &BrokerHandle, queue: String, key: String, is_job_id: bool) -> Result<KeyDetail, ApiError> {
@@ -32,22 +32,17 @@ pub async fn get(broker: &BrokerHandle, queue: String, key: String, is_job_id: b
     found.await?.ok_or(missing)
 }
 
-pub fn key_not_found(key: &str) -> ApiError {
-    not_found(format!("Key {} is no longer held by any job.", code(key)))
-}
-
 fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
     let Some(entry) = core.engine.key(queue, key, core.now) else {
         return job_by_custom_id(core, queue, key).map(|job| job_id_detail(core, job));
     };
     let owner = core.engine.job_by_key(entry.owner);
     let inspector = KeyInspector::new(core);
-    let held = HeldKey { core, entry, queue, codes: inspector.codes(entry, owner) };
     let adds: Vec<&AddEntry> = core.activity.of_key(queue, key, LOG_SCAN_MAX).take(KEY_ADDS_MAX).collect();
     Some(KeyDetail {
         revision: core.revision,
         now: core.now.0,
-        row: row(&inspector, &held),
+        row: row(core, &inspector, entry, inspector.codes(entry, owner)),
         diagnosis: diagnosis(core, &local_key::key(core, entry, &mut BlockerCache::default())),
         worker: owner.and_then(|job| worker(core, &inspector, job)),
         window_note: expiry_note(core, entry, owner),

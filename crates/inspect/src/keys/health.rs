@@ -4,17 +4,19 @@
 //! serves clients, and its result is reused for a while. A smaller scan takes one step and is repeated after every
 //! change.
 
-use crate::api::view::ApiError;
 use crate::keys::alert_groups::AlertGroups;
 use crate::keys::row::is_hot;
 use crate::query::core_access::read_core;
-use crate::query::key_alerts::{AlertCodes, KeyInspector};
-use crate::query::limits::KEY_STEP_MAX;
-use crate::query::paging::Rank;
+use crate::query::key_alerts::KeyInspector;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::EntryId;
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::view::ApiError;
+use onceover_explain::query::limits::KEY_STEP_MAX;
+use onceover_explain::query::paging::Rank;
+use onceover_explain::rows::alert_codes::AlertCodes;
+use onceover_explain::rows::key::urgency;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -41,11 +43,6 @@ pub struct Health {
     worst_first: Vec<(i64, i64, EntryId)>,
     /// When the passage of time alone invalidates the result, for example because a TTL expires.
     stale_at: Option<Timestamp>,
-}
-
-/// Returns a key's position in the alert order: most severe first, then earliest expiry.
-pub fn urgency(entry: &KeyEntry, codes: AlertCodes) -> (i64, i64) {
-    (-i64::from(codes.rank()), entry.expires_at().map_or(i64::MAX, |expiry| expiry.0))
 }
 
 impl Health {
@@ -115,7 +112,7 @@ impl Scan {
             if !codes.is_empty() {
                 self.health.codes.insert(entry.entry, codes);
                 self.health.alert_groups.record(entry, codes);
-                let (severity, expiry) = urgency(entry, codes);
+                let (severity, expiry) = urgency(codes, entry.expires_at().map(|end| end.0), entry.stats().collapsed);
                 self.health.worst_first.push((severity, expiry, entry.entry));
             }
             self.health.stuck += u64::from(codes.is_stuck());

@@ -2,27 +2,24 @@
 //!
 //! There can be millions, so a page scans a bounded number of them.
 
-use crate::api::request::KeysSort;
-use crate::api::view::{KeyCounts, KeyKind, KeyRow, KeysPage};
-use crate::keys::row::{Field, ParsedQuery, strategy};
-use crate::payload::Needle;
-use crate::query::filter::{Row, id_matches};
-use crate::query::key_alerts::stuck_alert;
-use crate::query::limits::JOB_ID_SCAN_MAX;
 use crate::query::local_key;
-use crate::query::paging::Rank;
-use crate::text::words;
+use onceover_backend::JobState;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Job;
+use onceover_engine::model::job::StoredState;
 use onceover_engine::time::Timestamp;
-
-struct JobIdRow<'a> {
-    job: &'a Job,
-    now: Timestamp,
-    id: String,
-}
+use onceover_explain::api::request::KeysSort;
+use onceover_explain::api::view::Strategy;
+use onceover_explain::api::view::{KeyCounts, KeyKind, KeyRow, KeysPage};
+use onceover_explain::query::limits::JOB_ID_SCAN_MAX;
+use onceover_explain::query::paging::Rank;
+use onceover_explain::rows::alert_codes::AlertCodes;
+use onceover_explain::rows::alert_codes::stuck_alert;
+use onceover_explain::rows::key::KeyFacts;
+use onceover_explain::rows::key::ParsedQuery;
+use onceover_explain::rows::values::{Id, Queue};
 
 /// Returns a page of job IDs, with `counts` for the chips. Scans only the newest IDs, starting at the cursor if the
 /// order is newest first.
@@ -35,23 +32,31 @@ pub fn page(core: &CoreView<'_>, query: &ParsedQuery, counts: KeyCounts) -> Keys
     let in_order = newest_first && query.filter.is_empty();
     let scan_limit = if in_order { query.page.limit + 1 } else { JOB_ID_SCAN_MAX };
     let jobs = core.engine.custom_ids(after).take(scan_limit);
-    let candidates: Vec<JobIdRow<'_>> =
-        jobs.map(|job| JobIdRow { job, now: core.now, id: job.id.to_string() }).collect();
-    let accepted = candidates.iter().filter(|candidate| query.filter.accepts(*candidate));
-    let rows: Vec<(Rank<'_>, &JobIdRow<'_>)> =
-        accepted.map(|candidate| (query.prefer_exact(&candidate.id, candidate.rank(query.sort)), candidate)).collect();
+    let candidates: Vec<(&Job, String)> = jobs.map(|job| (job, job.id.to_string())).collect();
+    let (mut rows, mut blockers) = (Vec::new(), BlockerCache::default());
+    for (job, id) in &candidates {
+        let facts = facts(core, job, id, &mut blockers);
+        if query.filter.accepts(&facts) {
+            let rank = facts.rank(query);
+            let is_by_age = sorts_newest_first(query.sort) && rank.numbers.0 != i64::MIN;
+            rows.push((
+                if is_by_age { Rank { numbers: (-job.created_at.0, 0), texts: ("", ""), ..rank } } else { rank },
+                *job,
+            ));
+        }
+    }
     let total = if query.filter.is_empty() { counts.job_ids } else { rows.len() as u64 };
     let (rows, next) = query.page.select(rows);
-    let mut blockers = BlockerCache::default();
     KeysPage {
         revision: core.revision,
         now: core.now.0,
-        rows: rows.into_iter().map(|(_, candidate)| row(core, candidate.job, &mut blockers)).collect(),
+        rows: rows.into_iter().map(|(_, job)| row(core, job, &mut blockers)).collect(),
         next: next.map(|sort_key| sort_key.cursor()),
         total,
         hidden: counts.job_ids.saturating_sub(total),
         ended: Vec::new(),
         counts,
+        note: None,
     }
 }
 
@@ -64,68 +69,37 @@ fn sorts_newest_first(sort: KeysSort) -> bool {
     }
 }
 
-impl JobIdRow<'_> {
-    fn rank(&self, sort: KeysSort) -> Rank<'_> {
-        let queue: &str = &self.job.spec.queue;
-        let newest = (-self.job.created_at.0, ("", ""));
-        let (number, texts) = match sort {
-            KeysSort::Key => (0, (self.id.as_str(), queue)),
-            KeysSort::Queue => (0, (queue, self.id.as_str())),
-            KeysSort::Age => (self.job.created_at.0, ("", "")),
-            KeysSort::Owner => (0, (self.job.state_name(self.now).as_str(), self.id.as_str())),
-            KeysSort::Attention | KeysSort::TimeLeft | KeysSort::Collapsed | KeysSort::LastDecision => newest,
-            KeysSort::Extended | KeysSort::Replaced | KeysSort::Strategy => newest,
-        };
-        Rank { numbers: (number, 0), texts, tiebreaker: self.job.key.0 }
+fn facts<'a>(
+    core: &CoreView<'_>,
+    job: &'a Job,
+    id: &'a str,
+    blockers: &mut BlockerCache,
+) -> KeyFacts<'a, impl Fn() -> (JobState, Option<Strategy>) + use<>> {
+    let mut alerts = AlertCodes::default();
+    if job.state == StoredState::Blocked {
+        alerts.insert_stuck(&local_key::job_id(core, job, blockers));
     }
-}
-
-impl Row<Field> for JobIdRow<'_> {
-    fn text(&self, field: Field, matches: &mut dyn FnMut(&str) -> bool) -> bool {
-        match field {
-            Field::Queue => matches(&self.job.spec.queue),
-            Field::Key | Field::Owner => id_matches(&self.job.id, matches),
-            Field::State => matches(self.job.state_name(self.now).as_str()),
-            Field::Strategy | Field::Alert | Field::TimeLeft => false,
-            Field::Age | Field::Deduplicated | Field::Extended | Field::Replaced => false,
-        }
-    }
-
-    fn number(&self, field: Field) -> Option<i64> {
-        match field {
-            Field::Age => Some(self.now.since(self.job.created_at).0),
-            Field::Queue | Field::Key | Field::Owner | Field::State | Field::Strategy => None,
-            Field::Alert | Field::TimeLeft | Field::Deduplicated | Field::Extended | Field::Replaced => None,
-        }
-    }
-
-    fn has_word(&self, word: &Needle) -> bool {
-        word.is_in(self.id.as_bytes())
-            || word.is_in(self.job.spec.queue.as_bytes())
-            || word.is_in(self.job.spec.name.as_bytes())
+    let state = local_key::state(Some(job.state_name(core.now)));
+    KeyFacts {
+        id: job.key.0,
+        kind: KeyKind::JobId,
+        queue: Queue::named(&job.spec.queue),
+        key: id,
+        owner_id: Some(Id::Text(id)),
+        owner: move || (state, None),
+        held_since: Some(job.created_at.0),
+        ttl_ms: None,
+        expires_at: None,
+        last_add_at: None,
+        deduplicated: 0,
+        extended: 0,
+        replaced: 0,
+        alerts,
+        now: core.now.0,
     }
 }
 
 pub fn row(core: &CoreView<'_>, job: &Job, blockers: &mut BlockerCache) -> KeyRow {
     let alert = stuck_alert(&local_key::job_id(core, job, blockers));
-    KeyRow {
-        queue: job.spec.queue.to_string(),
-        key: job.id.to_string(),
-        kind: KeyKind::JobId,
-        owner_id: job.id.to_string(),
-        owner_state: words::state_view(Some(job.state_name(core.now))),
-        generation: job.key.0,
-        registered_at: Some(job.created_at.0),
-        ttl_ms: None,
-        expires_at: None,
-        strategy: strategy(Some(job)),
-        collapsed: 0,
-        data_differs: 0,
-        extended: 0,
-        replaced: 0,
-        last_decision: None,
-        stuck: alert.is_some(),
-        attention: alert.into_iter().collect(),
-        holder: None,
-    }
+    facts(core, job, &job.id.to_string(), blockers).row(job.key.0, alert.into_iter().collect())
 }

@@ -6,7 +6,6 @@ pub(crate) mod bulk;
 pub(crate) mod detail;
 pub(crate) mod health;
 mod job_ids;
-pub(crate) mod order;
 pub(crate) mod release;
 pub(crate) mod row;
 pub(crate) mod search;

@@ -1,19 +1,19 @@
 //! Previews the effect of releasing a key, based on the state of its owner.
 
-use crate::api::view::{ApiError, ReleasePreview};
-use crate::keys::detail::{job_by_custom_id, key_not_found};
+use crate::keys::detail::job_by_custom_id;
 use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
 use crate::query::worker::worker;
-use crate::text::key::{DEFERRED_ADD_REMAINS, release_effect};
-use crate::text::words::{code, short_id, state_view};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
-
-pub const JOB_ID_NOT_RELEASABLE: &str = "A job ID cannot be released. Remove the job instead.";
+use onceover_explain::api::view::{ApiError, ReleasePreview};
+use onceover_explain::changes::keys::JOB_ID_NOT_RELEASABLE;
+use onceover_explain::changes::keys::key_not_found;
+use onceover_explain::text::key::{DEFERRED_ADD_REMAINS, release_effect};
+use onceover_explain::text::words::{code, short_id, state_view};
 
 /// Previews the release of a key or of an unfinished job's custom ID.
 pub async fn view(broker: &BrokerHandle, queue: String, key: String) -> Result<ReleasePreview, ApiError> {

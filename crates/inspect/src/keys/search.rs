@@ -3,19 +3,21 @@
 //! An unfiltered page sorted by alert or by time left is read from the engine's expiry index. Any other page scans all
 //! keys in bounded steps, between which the core serves clients, and keeps only the rows of that page.
 
-use crate::api::request::{KeysChip, KeysQuery, KeysSort};
-use crate::api::view::{ApiError, KeyAlertCode, KeyCounts, KeysPage};
 use crate::keys::health::{Health, HealthCache};
 use crate::keys::job_ids;
-use crate::keys::row::{EXPIRING, HeldKey, ParsedQuery, parse_query, recently_released, row};
+use crate::keys::row::{facts, recently_released, row};
 use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
-use crate::query::limits::KEY_STEP_MAX;
-use crate::query::paging::SortKey;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::EntryId;
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::request::{KeysChip, KeysQuery, KeysSort};
+use onceover_explain::api::view::{ApiError, KeyAlertCode, KeyCounts, KeysPage};
+use onceover_explain::query::limits::KEY_STEP_MAX;
+use onceover_explain::query::paging::SortKey;
+use onceover_explain::rows::key::{EXPIRING, ParsedQuery, parse_query};
+use onceover_explain::text::content::undecided_note;
 use std::sync::Arc;
 
 pub async fn page(broker: &BrokerHandle, query: &KeysQuery, health: &HealthCache) -> Result<KeysPage, ApiError> {
@@ -39,13 +41,15 @@ pub struct Search {
     /// Whether more rows follow `rows`.
     more: bool,
     total: u64,
+    /// The number of keys for which the filter depends on an unknown value.
+    undecided: u64,
     page: Option<KeysPage>,
 }
 
 impl Search {
     #[must_use]
     pub fn new(query: ParsedQuery, health: Arc<Health>) -> Search {
-        Search { query, health, cursor: None, rows: Vec::new(), more: false, total: 0, page: None }
+        Search { query, health, cursor: None, rows: Vec::new(), more: false, total: 0, undecided: 0, page: None }
     }
 
     #[must_use]
@@ -101,8 +105,8 @@ impl Search {
         let rest = core.engine.keys_by_end(from);
         let rest = rest.filter(|entry| !by_alert || self.health.codes(entry).is_empty());
         for entry in rest.take(fetch_limit.saturating_sub(self.rows.len())) {
-            let held = HeldKey { core, entry, queue: "", codes: Default::default() };
-            self.rows.push((held.rank(*sort).to_sort_key(), entry.entry));
+            let rank = facts(core, entry, "", Default::default()).rank(&self.query);
+            self.rows.push((rank.to_sort_key(), entry.entry));
         }
         self.more = self.rows.len() > page.limit;
         self.rows.truncate(page.limit);
@@ -117,10 +121,13 @@ impl Search {
         for entry in core.engine.keys_by_entry(self.cursor).take(KEY_STEP_MAX) {
             scanned += 1;
             self.cursor = Some(entry.entry);
-            let held =
-                HeldKey { core, entry, queue: &inspector.queue(entry.queue).name, codes: self.health.codes(entry) };
-            if matches_chip(self.query.chip, &held, &self.health) && self.query.filter.accepts(&held) {
-                rows.push((self.query.prefer_exact(&entry.key, held.rank(self.query.sort)), entry.entry));
+            match decide(core, &inspector, entry, &self.query, &self.health) {
+                Some(true) => {
+                    let facts = facts(core, entry, &inspector.queue(entry.queue).name, self.health.codes(entry));
+                    rows.push((facts.rank(&self.query), entry.entry));
+                }
+                Some(false) => {}
+                None => self.undecided += 1,
             }
         }
         self.total += rows.len() as u64;
@@ -135,21 +142,16 @@ impl Search {
         let counts = self.counts(core);
         let next = self.rows.last().filter(|_| self.more).map(|(sort_key, _)| sort_key.cursor());
         let entries = self.rows.iter().filter_map(|(_, entry)| core.engine.key_by_entry(*entry));
-        let to_row = |entry| {
-            row(
-                &inspector,
-                &HeldKey { core, entry, queue: &inspector.queue(entry.queue).name, codes: self.health.codes(entry) },
-            )
-        };
         KeysPage {
             revision: core.revision,
             now: core.now.0,
-            rows: entries.map(to_row).collect(),
+            rows: entries.map(|entry| row(core, &inspector, entry, self.health.codes(entry))).collect(),
             next,
             total: self.total,
             hidden: counts.all.saturating_sub(self.total),
             ended: recently_released(core),
             counts,
+            note: undecided_note(self.undecided, "key"),
         }
     }
 
@@ -167,16 +169,17 @@ impl Search {
     }
 }
 
-fn matches_chip(chip: KeysChip, held: &HeldKey<'_>, health: &Health) -> bool {
-    match chip {
-        KeysChip::All => true,
-        KeysChip::Attention => !held.codes.is_empty(),
-        KeysChip::Stuck => held.codes.is_stuck(),
-        KeysChip::Expiring => held.time_left().is_some_and(|left| left < EXPIRING),
-        KeysChip::NoTtl => held.entry.expires_at().is_none(),
-        KeysChip::Hot => health.is_hot(held.entry),
-        KeysChip::JobIds => false,
-    }
+/// Returns whether a key matches the query's chip and filter, or `None` if that depends on an unknown value.
+fn decide(
+    core: &CoreView<'_>,
+    inspector: &KeyInspector<'_>,
+    entry: &KeyEntry,
+    query: &ParsedQuery,
+    health: &Health,
+) -> Option<bool> {
+    let facts = facts(core, entry, &inspector.queue(entry.queue).name, health.codes(entry));
+    let is_in_chip = if query.chip == KeysChip::Hot { health.is_hot(entry) } else { facts.is_in(query.chip) };
+    if is_in_chip { query.filter.decide(&facts) } else { Some(false) }
 }
 
 /// An incremental search for all matching keys, up to a limit.
@@ -219,11 +222,10 @@ impl MatchAll {
     }
 
     fn matches(&self, core: &CoreView<'_>, inspector: &KeyInspector<'_>, entry: &KeyEntry) -> bool {
-        let held = HeldKey { core, entry, queue: &inspector.queue(entry.queue).name, codes: self.health.codes(entry) };
         // Releasing these keys can run a job twice, so a bulk release has to ask for them with the `Stuck` chip.
         let is_opt_in = |code| matches!(code, KeyAlertCode::Renewed | KeyAlertCode::Blocked);
-        let is_left_out = self.query.chip == KeysChip::Attention && held.codes.iter().all(is_opt_in);
-        !is_left_out && matches_chip(self.query.chip, &held, &self.health) && self.query.filter.accepts(&held)
+        let is_left_out = self.query.chip == KeysChip::Attention && self.health.codes(entry).iter().all(is_opt_in);
+        !is_left_out && decide(core, inspector, entry, &self.query, &self.health) == Some(true)
     }
 }
 

@@ -1,16 +1,11 @@
 //! Runs queries and commands on the broker core and converts their results for the API.
-//!
-//! An expected rejection is an `ActionResult` with `ok: false`. `ApiError` is for requests that could not be processed.
 
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
-use crate::query::limits::SEARCH_TIME_MAX;
 use onceover_backend::Instant;
 use onceover_broker::{BrokerDown, BrokerHandle, BrokerStatus, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
-
-/// The result of an action, or the error that prevented it from running.
-pub type Outcome = Result<ActionResult, ApiError>;
+use onceover_explain::api::view::{ApiError, ApiErrorCode};
+use onceover_explain::query::limits::SEARCH_TIME_MAX;
 
 /// Converts the error for a query or command that got no response from the core.
 pub fn broker_error(broker: &BrokerHandle, error: &BrokerDown) -> ApiError {
@@ -71,35 +66,4 @@ pub async fn run_search<S: Send + 'static>(
             return Ok(search);
         }
     }
-}
-
-pub fn not_found(message: String) -> ApiError {
-    ApiError { code: ApiErrorCode::NotFound, message }
-}
-
-/// Returns the error for an add that was evicted from the add log.
-pub fn add_not_found(seq: u64) -> ApiError {
-    not_found(format!("Add #{seq} is no longer in the add log."))
-}
-
-/// Returns the result for a successful action.
-pub fn done(message: String) -> ActionResult {
-    ActionResult {
-        ok: true,
-        message,
-        code: None,
-        detail: None,
-        job_id: None,
-        seq: None,
-        undo: None,
-        left_alone: Vec::new(),
-        ending: None,
-        // Set when the response is sent.
-        revision: 0,
-    }
-}
-
-/// Returns the result for a rejected action.
-pub fn refused(code: RefusalCode, message: String) -> ActionResult {
-    ActionResult { ok: false, code: Some(code), ..done(message) }
 }

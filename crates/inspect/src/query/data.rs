@@ -1,24 +1,12 @@
 //! Loads, searches and formats the payloads of jobs and logged adds.
 
-use crate::api::view::{Action, ActionStatus, Text};
-use crate::payload::{self, Needle};
-use crate::query::limits::TEXT_BYTES_MAX;
-use crate::text::words;
 use onceover_broker::CoreView;
 use onceover_broker::observe::add_log::{AddEntry, LoggedAdd};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
-use std::cell::Cell;
-
-/// Returns whether the payload contains `word`, and subtracts the payload's size from `budget`.
-///
-/// The whole payload is searched even if it exceeds the budget; callers check the budget between rows. An empty payload
-/// costs one byte, so that the budget always runs out.
-pub fn search_payload(data: &Payload, word: &Needle, budget: &Cell<usize>) -> bool {
-    budget.set(budget.get().saturating_sub(data.len().max(1)));
-    payload::contains(data, word)
-}
+use onceover_explain::api::view::{Action, ActionStatus};
+use onceover_explain::text::words;
 
 /// Returns an add's complete payload. If the log truncated it, reads it from the job that the add created, provided
 /// that job still exists.
@@ -38,12 +26,6 @@ pub fn job_data(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
         Blob::InMemory(data) => Some(data.clone()),
         Blob::OnDisk => core.payload(job).ok().flatten(),
     }
-}
-
-/// Formats a payload for display. `bytes` is its original size, which exceeds `data.len()` if it was truncated.
-pub fn payload_text(data: &[u8], bytes: usize) -> Text {
-    let preview = payload::text(data, TEXT_BYTES_MAX);
-    Text { text: preview.text, bytes: bytes as u64, complete: preview.complete && data.len() == bytes }
 }
 
 /// Returns whether the add can be replayed and, if not, the reason.

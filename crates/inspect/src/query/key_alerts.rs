@@ -3,11 +3,8 @@
 //! A scan computes alert codes for every key, so codes are cheap and have no text. Messages are built only for the rows
 //! that are displayed. Alerts are always ordered most severe first.
 
-use crate::api::view::{KeyAlert, KeyAlertCode, Severity};
 use crate::query::local_key;
-use crate::text::key::holder;
-use crate::text::words::{duration, plural, short_id};
-use onceover_backend::{JobState, Key, KeyKind, Owner, StuckReason};
+use onceover_backend::Key;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::{BlockerCache, QueueView};
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
@@ -17,6 +14,10 @@ use onceover_engine::model::key::{DedupWindow, KeyEntry};
 use onceover_engine::model::limits::SWEEP_EVERY;
 use onceover_engine::model::limits::WORKER_STALE_AFTER;
 use onceover_engine::time::{Millis, Timestamp};
+use onceover_explain::api::view::{KeyAlert, KeyAlertCode};
+use onceover_explain::query::job_errors::finish_time;
+use onceover_explain::rows::alert_codes::{AlertCodes, severity, stuck_alert};
+use onceover_explain::text::words::{duration, plural, short_id};
 use std::cell::RefCell;
 use std::sync::Arc;
 
@@ -30,127 +31,6 @@ pub const POSTPONEMENTS_MAX: u64 = 50;
 const LONG_HOLD: Millis = Millis(3_600_000);
 /// Number of stalls at which a job is reported.
 const LEASES_LOST_MIN: u32 = 2;
-
-/// All alert codes, most severe first.
-const CODES: [KeyAlertCode; 13] = [
-    KeyAlertCode::OwnerMissing,
-    KeyAlertCode::OwnerEnded,
-    KeyAlertCode::Retained,
-    KeyAlertCode::Renewed,
-    KeyAlertCode::Blocked,
-    KeyAlertCode::WorkerGone,
-    KeyAlertCode::LeaseLost,
-    KeyAlertCode::Twin,
-    KeyAlertCode::NoWorker,
-    KeyAlertCode::Starving,
-    KeyAlertCode::Paused,
-    KeyAlertCode::LongHold,
-    KeyAlertCode::DataLost,
-];
-
-/// Returns the position of `code` in order of severity. Lower is more severe.
-pub fn severity_index(code: KeyAlertCode) -> u32 {
-    let index = CODES.iter().position(|other| *other == code);
-    index.expect("CODES lists every code") as u32
-}
-
-/// A bit set of alert codes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct AlertCodes {
-    bits: u16,
-    is_stuck: bool,
-}
-
-impl AlertCodes {
-    /// Returns whether the key is stuck, as [`Key::stuck`] defines it.
-    pub fn is_stuck(self) -> bool {
-        self.is_stuck
-    }
-
-    fn insert_if(&mut self, code: KeyAlertCode, condition: bool) {
-        self.bits |= u16::from(condition) << severity_index(code);
-    }
-
-    pub fn is_empty(self) -> bool {
-        self.bits == 0
-    }
-
-    /// Iterates over the codes, most severe first.
-    pub fn iter(self) -> impl Iterator<Item = KeyAlertCode> {
-        CODES.into_iter().enumerate().filter(move |(index, _)| self.bits >> index & 1 == 1).map(|(_, code)| code)
-    }
-
-    /// Returns the highest severity in the set, from 1 (info) to 3 (error), or 0 if the set is empty.
-    pub fn rank(self) -> u8 {
-        match self.iter().next().map(severity) {
-            None => 0,
-            Some(Severity::Info) => 1,
-            Some(Severity::Warn) => 2,
-            Some(Severity::Error) => 3,
-        }
-    }
-}
-
-pub fn severity(code: KeyAlertCode) -> Severity {
-    match code {
-        KeyAlertCode::OwnerMissing
-        | KeyAlertCode::OwnerEnded
-        | KeyAlertCode::Retained
-        | KeyAlertCode::Renewed
-        | KeyAlertCode::Blocked => Severity::Error,
-        KeyAlertCode::WorkerGone
-        | KeyAlertCode::LeaseLost
-        | KeyAlertCode::Twin
-        | KeyAlertCode::NoWorker
-        | KeyAlertCode::Starving => Severity::Warn,
-        KeyAlertCode::Paused | KeyAlertCode::LongHold | KeyAlertCode::DataLost => Severity::Info,
-    }
-}
-
-/// Returns the name of `code` as it appears in filters and JSON.
-pub fn code_name(code: KeyAlertCode) -> &'static str {
-    match code {
-        KeyAlertCode::OwnerMissing => "owner_missing",
-        KeyAlertCode::OwnerEnded => "owner_ended",
-        KeyAlertCode::Retained => "retained",
-        KeyAlertCode::Renewed => "renewed",
-        KeyAlertCode::Blocked => "blocked",
-        KeyAlertCode::WorkerGone => "worker_gone",
-        KeyAlertCode::LeaseLost => "lease_lost",
-        KeyAlertCode::Twin => "twin",
-        KeyAlertCode::NoWorker => "no_worker",
-        KeyAlertCode::Paused => "paused",
-        KeyAlertCode::Starving => "starving",
-        KeyAlertCode::LongHold => "long_hold",
-        KeyAlertCode::DataLost => "data_lost",
-    }
-}
-
-/// Returns the alert code for a stuck key or job ID.
-pub fn stuck_code(key: &Key) -> Option<KeyAlertCode> {
-    let is_finished = |owner: &Owner| matches!(owner.state, JobState::Completed | JobState::Failed);
-    Some(match key.stuck()? {
-        StuckReason::Stray if key.owner.as_ref().is_some_and(is_finished) => KeyAlertCode::OwnerEnded,
-        StuckReason::Stray => KeyAlertCode::OwnerMissing,
-        StuckReason::Retained => KeyAlertCode::Retained,
-        StuckReason::Renewed { .. } => KeyAlertCode::Renewed,
-        StuckReason::Blocked(_) => KeyAlertCode::Blocked,
-    })
-}
-
-/// Returns the alert for a stuck key or job ID.
-pub fn stuck_alert(key: &Key) -> Option<KeyAlert> {
-    let (alert_code, owner) = (stuck_code(key)?, key.owner.as_ref()?);
-    let title = match (key.stuck()?, key.kind) {
-        (StuckReason::Stray, _) => "Stuck key",
-        (StuckReason::Retained, _) => "Job ID is held by a retained job",
-        (StuckReason::Renewed { .. }, _) => "Key is kept alive by duplicates",
-        (StuckReason::Blocked(_), KeyKind::Key) => "Key is held by a blocked job",
-        (StuckReason::Blocked(_), KeyKind::JobId) => "Job ID is held by a blocked job",
-    };
-    let (title, text, since) = (title.to_owned(), holder(key), owner.finished_at);
-    Some(KeyAlert { code: alert_code, severity: severity(alert_code), title, text, since, heals_at: None })
-}
 
 /// The queue state that key alerts depend on.
 #[derive(Clone, Debug)]
@@ -212,9 +92,8 @@ impl<'a> KeyInspector<'a> {
         codes.insert_if(KeyAlertCode::OwnerMissing, owner.is_none() && !may_outlive);
         codes.insert_if(KeyAlertCode::DataLost, entry.stats().data_differs > 0 && !is_key_of_rule(&entry.key));
         codes.insert_if(KeyAlertCode::Twin, self.has_twins(entry, queue));
-        if let Some(code) = self.stuck_key(entry, owner).as_ref().and_then(stuck_code) {
-            codes.insert_if(code, true);
-            codes.is_stuck = true;
+        if let Some(key) = self.stuck_key(entry, owner) {
+            codes.insert_stuck(&key);
         }
         let Some(job) = owner else { return codes };
         codes.insert_if(KeyAlertCode::OwnerEnded, !job.is_live() && !may_outlive);
@@ -383,12 +262,6 @@ fn recovery_time(job: &Job, delivery: &Delivery, core: &CoreView<'_>, queue: &st
     let stall = core.engine.queues().into_iter().find(|view| *view.name == *queue)?.stall;
     let interval = job.spec.rare.as_ref().and_then(|rare| rare.stall_timeout).unwrap_or(stall.stall_interval);
     stall.enabled.then(|| job.last_heartbeat.plus(interval).plus(SWEEP_EVERY).plus(SWEEP_EVERY))
-}
-
-/// Returns when the job completed or failed, falling back to its creation time.
-pub fn finish_time(job: &Job) -> Timestamp {
-    let failed = job.failure().map(|failure| failure.entered_at);
-    job.completed_at.or(failed).unwrap_or(job.created_at)
 }
 
 fn last_heartbeat(owner: Option<&Job>, entry: &KeyEntry) -> Timestamp {

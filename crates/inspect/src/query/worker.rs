@@ -1,9 +1,9 @@
 //! Identifies the worker of an active job.
 
-use crate::api::view::KeyWorker;
 use crate::query::key_alerts::KeyInspector;
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
+use onceover_explain::api::view::KeyWorker;
 
 /// Returns the worker of an active job. Its name comes from the registered worker, the connection's client or the lock
 /// owner, in that order of preference.

@@ -11,15 +11,16 @@ mod simulate;
 mod summary;
 
 use crate::admin::rules;
-use crate::api::request::WhatIfQuery;
-use crate::api::scenario::Scenario;
-use crate::api::view::{ApiError, WhatIfField, WhatIfQueue, WhatIfView};
-use crate::query::core_access::{broker_error, not_found};
-use crate::query::limits::PAGE_ROWS_MAX;
-use crate::text::rule::proposal;
+use crate::query::core_access::broker_error;
 use analysis::{Analysis, proposed_fields};
 use onceover_broker::BrokerHandle;
 use onceover_broker::observe::add_log::AddSource;
+use onceover_explain::api::request::WhatIfQuery;
+use onceover_explain::api::result::not_found;
+use onceover_explain::api::scenario::Scenario;
+use onceover_explain::api::view::{ApiError, WhatIfField, WhatIfQueue, WhatIfView};
+use onceover_explain::query::limits::PAGE_ROWS_MAX;
+use onceover_explain::text::rule::proposal;
 use read::{LoggedAdd, Sample};
 use std::collections::BTreeMap;
 
@@ -102,7 +103,7 @@ fn programs(sample: &Sample) -> Vec<String> {
         _ => false,
     };
     for run in sample.adds.chunk_by(same_client).filter(|run| !run[0].has_explicit_key) {
-        let label = crate::adds::row::client_label(&run[0].source);
+        let label = onceover_explain::rows::add::client_name(run[0].source.label());
         let name = label.rsplit_once(" #").map_or(&*label, |(name, _)| name);
         *adds.entry(name.to_owned()).or_default() += run.len();
     }

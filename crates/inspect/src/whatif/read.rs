@@ -1,9 +1,6 @@
 //! Copies a queue's adds and their job times out of the add log, so that they can be analyzed off the core thread.
 
-use crate::api::view::{ApiError, WhatIfQueue};
 use crate::query::core_access::run_search;
-use crate::query::key_alerts::finish_time;
-use crate::query::limits::LOG_STEP_MAX;
 use crate::whatif::simulate::JobTimes;
 use onceover_broker::observe::add_log::{AddEntry, AddSource};
 use onceover_broker::{BrokerHandle, CoreView};
@@ -13,6 +10,9 @@ use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::{Add, JobSpec, Payload};
 use onceover_engine::model::key::{DecisionCode, DedupWindow, Outcome};
 use onceover_engine::time::Timestamp;
+use onceover_explain::api::view::{ApiError, WhatIfQueue};
+use onceover_explain::query::job_errors::finish_time;
+use onceover_explain::query::limits::LOG_STEP_MAX;
 use onceover_wire::long_integer::exact_payload;
 use std::borrow::Cow;
 use std::cmp::Reverse;

@@ -1,11 +1,11 @@
 //! Formats groups of adds as rows, ordered by number of differing payloads and then by size.
 
 use crate::adds::lost::difference;
-use crate::api::view::{Chip, WhatIfAdd, WhatIfGroup, WhatIfValue};
-use crate::payload::line;
-use crate::text::words::visible;
 use crate::whatif::analysis::{Analysis, Group};
 use crate::whatif::simulate::Prediction;
+use onceover_explain::api::view::{Chip, WhatIfAdd, WhatIfGroup, WhatIfValue};
+use onceover_explain::payload::line;
+use onceover_explain::text::words::visible;
 use onceover_wire::field_at;
 use onceover_wire::fingerprint;
 use onceover_wire::msgpack::{Raw, Value};

@@ -3,10 +3,10 @@
 //! Time is scaled down so that the TTL is at most 10s. A gap between adds that exceeds the TTL is shortened, but still
 //! exceeds it.
 
-use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerSpec};
-use crate::text::words::{code, duration, exact_duration, plural};
 use crate::whatif::analysis::{Analysis, Group};
 use onceover_engine::time::Millis;
+use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerSpec};
+use onceover_explain::text::words::{code, duration, exact_duration, plural};
 use std::cmp::Reverse;
 
 const ADDS_MAX: usize = 24;

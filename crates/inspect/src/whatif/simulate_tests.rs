@@ -60,7 +60,7 @@ impl Log {
 fn random_add(dice: &mut Rng) -> Add {
     let name = if dice.below(8) == 0 { "other" } else { "job" };
     let a = if dice.below(8) == 0 { String::new() } else { format!("\"a\": {},", dice.below(3)) };
-    let data = crate::payload::parse(&format!("{{{a} \"b\": {{\"c\": {}}}}}", dice.below(2)), None).unwrap();
+    let data = onceover_explain::payload::parse(&format!("{{{a} \"b\": {{\"c\": {}}}}}", dice.below(2)), None).unwrap();
     Add { data: Some(data.into()), ..Add::new(JobSpec::new("q", name)) }
 }
 

@@ -183,6 +183,9 @@ fn key_record(out: &mut BytesMut, key: &KeyRecord, now: Timestamp) {
     map.or_nil("remainingMs", key.expires_at.map(|end| end.since(now)), millis);
     map.time("registeredAt", key.registered_at.0);
     map.int("hits", key.hits as i64);
+    if let Some(strategy) = key.strategy {
+        map.str("strategy", strategy.as_str());
+    }
     if let Some(renewed_at) = key.renewed_at {
         map.int("extended", key.extended as i64);
         map.time("renewedAt", renewed_at.0);

@@ -7,7 +7,7 @@ use crate::rest::deduplication::{Rejection, reject, success};
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use onceover_inspect::PortLists;
+use onceover_inspect_remote::port_lists::PortLists;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

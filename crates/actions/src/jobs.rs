@@ -1,0 +1,147 @@
+//! Retries, promotes and removes jobs.
+
+use crate::report::stop_note;
+use crate::{ActionError, Report, queue_name};
+use onceover_backend::{
+    Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Plan, Refusal,
+    Selection, System,
+};
+use onceover_explain::changes::jobs::{BulkAction, count_with_verb};
+use onceover_explain::text::words::{self, visible};
+
+/// Whether a retry includes completed jobs. Running one again repeats its effects, so the user must have asked for that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CompletedJobs {
+    Skip,
+    Retry,
+}
+
+/// Reads a job that must exist.
+///
+/// # Errors
+/// Refuses if the job does not exist.
+pub async fn find(backend: &dyn Backend, queue: &str, id: &str) -> Result<JobDetail, ActionError> {
+    match backend.job(queue, id).await? {
+        Some(job) => Ok(job),
+        None => Err(ActionError::Refused(not_found(backend, queue, id).await)),
+    }
+}
+
+/// Says that a queue has no such job, and names any other queues with the same name or explains a shortened ID.
+pub async fn not_found(backend: &dyn Backend, queue: &str, id: &str) -> String {
+    let message = format!("Job {} was not found in {}.", visible(id), visible(queue));
+    match words::short_id_digits(id).filter(|_| backend.system() == System::Onceover) {
+        Some(digits) => format!(
+            "{message} This looks like a shortened ID. To get the full ID, search the queue for these digits, for example with \
+             `onceoverd jobs --find {digits}`."
+        ),
+        None => queue_name::with_other_prefixes(backend, queue, message).await,
+    }
+}
+
+/// Returns "retried", "promoted" or "removed". The command line also uses these as JSON keys.
+pub fn past_tense(change: JobChange) -> &'static str {
+    match change {
+        JobChange::Retry => "retried",
+        JobChange::Promote => "promoted",
+        JobChange::Remove => "removed",
+    }
+}
+
+/// Returns why the job does not allow each of the actions. A backend can still refuse an action that passes this check.
+///
+/// # Errors
+/// The job's links cannot be read.
+pub async fn refusals<const N: usize>(
+    backend: &dyn Backend,
+    job: &Job,
+    actions: [JobAction; N],
+) -> Result<[Option<Refusal>; N], Error> {
+    let capabilities = backend.capabilities();
+    let open: Vec<JobAction> =
+        actions.into_iter().filter(|action| action.refusal_by_state(&capabilities, job).is_none()).collect();
+    let links = if open.is_empty() { None } else { backend.job_links(std::slice::from_ref(job), &open).await?.pop() };
+    let links = links.unwrap_or_default();
+    Ok(actions.map(|action| action.refusal(&capabilities, job, &links)))
+}
+
+/// Plans a change to the jobs that allow it. Changes nothing.
+///
+/// # Errors
+/// The jobs' links cannot be read.
+pub async fn plan(
+    backend: &Guarded,
+    jobs: Vec<Job>,
+    change: JobChange,
+    selection: Selection,
+    completed: CompletedJobs,
+) -> Result<Plan<ChangeJobs>, Error> {
+    let is_skipped =
+        |job: &Job| (change, job.state, completed) == (JobChange::Retry, JobState::Completed, CompletedJobs::Skip);
+    backend.plan_jobs(jobs, change, selection, |job| is_skipped(job).then_some(Refusal::Completed)).await
+}
+
+/// Returns the sentences of a preview about a plan's consequences and the jobs that it skips.
+pub fn notes(plan: &ChangeJobs) -> Vec<String> {
+    onceover_explain::text::plan::notes(&plan.targets, &plan.skipped, |job| job.id.clone())
+}
+
+/// Applies a plan's change to each of its jobs that has not changed since it was read.
+///
+/// Calls `on_outcome` for every job that was attempted, and for each one that the plan skips if its refusal `is_reported`.
+pub async fn apply(
+    backend: &Guarded,
+    plan: Plan<ChangeJobs>,
+    is_reported: impl Fn(&Refusal) -> bool,
+    mut on_outcome: impl FnMut(&Job, &Outcome),
+) -> Report<Job> {
+    let mut report = Report::new();
+    let mut record = |job: Job, outcome: Outcome| {
+        if !matches!(outcome, Outcome::Failed(_)) {
+            on_outcome(&job, &outcome);
+        }
+        report.record_one(job, outcome);
+    };
+    for (job, refusal) in plan.skipped.iter().filter(|(_, refusal)| is_reported(refusal)) {
+        record(job.clone(), refusal.clone().into());
+    }
+    if !plan.targets.is_empty()
+        && let Err(error) = backend.change_jobs(plan, record).await
+    {
+        report.error = Some(error);
+    }
+    report
+}
+
+/// Plans and applies a change to one job, and returns the sentences about its consequences.
+///
+/// # Errors
+/// The change was not applied, or may not have been.
+pub async fn apply_one(
+    backend: &Guarded,
+    job: Job,
+    change: JobChange,
+    completed: CompletedJobs,
+) -> Result<Vec<String>, ActionError> {
+    let plan = plan(backend, vec![job], change, Selection::Named, completed).await?;
+    let notes = notes(&plan);
+    apply(backend, plan, |_| true, |_, _| {}).await.into_result("job").map(|()| notes)
+}
+
+/// Summarizes a report, for example "Retried 3 jobs. 1 was skipped."
+pub fn summary(report: &Report<Job>, change: JobChange) -> String {
+    let action = match change {
+        JobChange::Retry => BulkAction::Retry,
+        JobChange::Promote => BulkAction::Promote,
+        JobChange::Remove => BulkAction::Remove,
+    };
+    let mut text = action.message(report.applied.len() as u64);
+    if !report.skipped.is_empty() {
+        text += &format!(" {} skipped.", count_with_verb(report.skipped.len() as u64));
+    }
+    text += &report.unknown_note("job");
+    if let Some(error) = &report.error {
+        text += &stop_note(error);
+    }
+    text
+}

@@ -1,0 +1,150 @@
+//! Releases and restores deduplication keys.
+
+use crate::{ActionError, Report, SkipReason, queue_name};
+use onceover_backend::{
+    Backend, Capabilities, Capability, Error, Guarded, JobAction, JobChange, Key, KeyKind, Plan, ReleaseKeys,
+    RestoreKeys, Verdict,
+};
+use onceover_connect::ServerUrl;
+use onceover_explain::text::words::{code, visible};
+use onceover_explain::text::{key, shell};
+
+/// What a release does with an add that is deferred until the key's owner finishes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DeferredAdd {
+    /// Keeps the add.
+    Keep,
+    /// Discards the add.
+    Discard,
+    /// Discards the add only if no unfinished owner will turn it into a job.
+    DiscardIfOrphaned,
+}
+
+impl DeferredAdd {
+    pub fn is_discarded(self, key: &Key) -> bool {
+        match self {
+            DeferredAdd::Keep => false,
+            DeferredAdd::Discard => true,
+            DeferredAdd::DiscardIfOrphaned => key.verdict() != Verdict::Held,
+        }
+    }
+}
+
+/// Reads a key in order to release it. `address` is used in the command that a refusal suggests.
+///
+/// # Errors
+/// Refuses if the key is not held, or is held by a job other than `expected_owner`.
+pub async fn find(
+    backend: &dyn Backend,
+    address: &ServerUrl,
+    queue: &str,
+    name: &str,
+    expected_owner: Option<&str>,
+) -> Result<Key, ActionError> {
+    let Some(found) = backend.key(queue, name).await? else {
+        let not_held = format!("Key {} is not held in {}.", visible(name), visible(queue));
+        // The key is free either way, so a failed lookup only shortens the message.
+        let Ok(Some(job_id)) = backend.job_id(queue, name).await else {
+            return Err(ActionError::Refused(queue_name::with_other_prefixes(backend, queue, not_held).await));
+        };
+        let (holder, fix) = (key::holder(&job_id), removal_advice(backend, address, &job_id).await);
+        return Err(ActionError::Refused(format!(
+            "{not_held} It is a job ID, which cannot be released. {holder} {fix}"
+        )));
+    };
+    match expected_owner {
+        Some(id) if found.owner.as_ref().is_none_or(|owner| owner.id != id) => Err(ActionError::Refused(format!(
+            "Key {} is not held by job {}. {}",
+            visible(name),
+            visible(id),
+            key::holder(&found)
+        ))),
+        _ => Ok(found),
+    }
+}
+
+/// Says how to free a job ID, or why that is not possible now.
+async fn removal_advice(backend: &dyn Backend, address: &ServerUrl, id: &Key) -> String {
+    // `remove` checks the job again, so its command is also offered if this lookup fails.
+    if let Ok(Some(reason)) = removal_refusal(backend, id).await {
+        return format!("The job cannot be removed now. {reason}");
+    }
+    let command = shell::command("remove", &address.arguments(), &[("queue", &id.queue.to_string())], &id.key);
+    format!("To free the ID, remove the job{}", command.map_or_else(|| ".".to_owned(), |line| format!(": {line}")))
+}
+
+/// Explains why the job that holds a job ID cannot be removed. Returns `None` if it can, and for a key.
+pub async fn removal_refusal(backend: &dyn Backend, id: &Key) -> Result<Option<String>, Error> {
+    if id.kind != KeyKind::JobId {
+        return Ok(None);
+    }
+    let Some(detail) = backend.job(&id.queue.to_string(), &id.key).await? else { return Ok(None) };
+    let remove = JobAction::Change(JobChange::Remove);
+    let links = backend.job_links(std::slice::from_ref(&detail.job), &[remove]).await?.pop().unwrap_or_default();
+    // The capabilities of this connection do not matter, because the fix can be run on another one.
+    let refusal = remove.refusal(&Capabilities::all(), &detail.job, &links);
+    Ok(refusal.map(|refusal| refusal.to_string()))
+}
+
+/// Describes what releasing the key would do.
+pub fn preview(key: &Key, deferred: DeferredAdd) -> String {
+    key::release(key, deferred.is_discarded(key))
+}
+
+/// Returns whether a release of the key can be undone. Restoring a stuck key would only make it stuck again.
+pub fn can_restore(backend: &dyn Backend, key: &Key) -> bool {
+    backend.capabilities().supports(Capability::Restore)
+        && matches!(key.verdict(), Verdict::Held | Verdict::HeldUntilExpiry)
+}
+
+/// The release of keys as they were read, in one plan for each way to treat a deferred add.
+pub struct ReleasePlan(Vec<Plan<ReleaseKeys>>);
+
+pub fn plan_release(backend: &Guarded, keys: &[Key], deferred: DeferredAdd) -> ReleasePlan {
+    let (discarding, keeping): (Vec<Key>, Vec<Key>) = keys.iter().cloned().partition(|key| deferred.is_discarded(key));
+    let groups = [(keeping, false), (discarding, true)].into_iter().filter(|(keys, _)| !keys.is_empty());
+    ReleasePlan(groups.map(|(keys, drop_deferred)| backend.plan(ReleaseKeys { keys, drop_deferred })).collect())
+}
+
+/// Releases each key that has not changed since it was read.
+pub async fn release(backend: &Guarded, plan: ReleasePlan) -> Report<Key> {
+    let mut report = Report::new();
+    for plan in plan.0 {
+        if !report.record(&plan.keys.clone(), backend.release(plan).await) {
+            break;
+        }
+    }
+    report
+}
+
+/// Returns released keys to their owners. `keys` are the values that were passed to [`plan_release`].
+pub async fn restore(backend: &Guarded, keys: &[Key]) -> Report<Key> {
+    let mut report = Report::new();
+    if !keys.is_empty() {
+        report.record(keys, backend.restore(backend.plan(RestoreKeys(keys.to_vec()))).await);
+    }
+    report
+}
+
+/// Explains why a stale key was not released. `current` is the key as it is now.
+pub fn stale_release_message(name: &str, current: Option<&Key>) -> String {
+    match current.map(|key| key.owner.as_ref()) {
+        None => format!("Key {} is already free. Nothing was changed.", code(name)),
+        Some(None) => format!("Key {} is no longer held. Nothing was changed.", code(name)),
+        Some(Some(owner)) => format!(
+            "The key changed after it was loaded and now belongs to job {} ({}). It was not released.",
+            code(&owner.id),
+            owner.state.as_str()
+        ),
+    }
+}
+
+/// Explains why a key was not restored.
+pub fn restore_skip_message(key: &Key, reason: &SkipReason) -> String {
+    match reason {
+        SkipReason::Stale => {
+            format!("Cannot restore key {}: the key or its owner has changed since the release.", code(&key.key))
+        }
+        SkipReason::Refused(reason) => reason.clone(),
+    }
+}

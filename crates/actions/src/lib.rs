@@ -1,0 +1,14 @@
+//! Guarded changes on a backend, shared by the UI, the command line and MCP.
+//!
+//! A front end reads the keys or jobs, makes a [`Plan`](onceover_backend::Plan) for them, shows it to its user, and then applies it.
+//! A target that has changed since it was read is skipped. The result is a [`Report`].
+
+pub mod adds;
+pub mod jobs;
+pub mod keys;
+pub mod queue_name;
+pub mod queues;
+mod report;
+pub mod why;
+
+pub use report::{ActionError, Report, SkipReason};

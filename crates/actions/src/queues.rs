@@ -1,0 +1,81 @@
+//! Pauses, resumes and cleans queues.
+
+use crate::queue_name;
+use crate::report::stop_note;
+use onceover_activity::Change;
+use onceover_backend::{Backend, CleanJobs, Cleaned, Cleanup, Error, ErrorKind, JobState, Queue};
+use onceover_explain::changes::queues::{STILL_NEEDED, leftover_note};
+use onceover_explain::text::key::millis;
+use onceover_explain::text::words::{exact_duration, plural};
+
+/// Reads a queue in order to change it. Also returns a warning if the server does not list the queue.
+///
+/// # Errors
+/// The name is misspelled, or the server cannot be read.
+pub async fn find(backend: &dyn Backend, name: &str) -> Result<(Queue, Option<String>), Error> {
+    let warning = queue_name::check(backend, name).await?;
+    Ok((backend.queue(name).await?, warning))
+}
+
+/// Describes what pausing or resuming the queue would do.
+pub fn pause_preview(queue: &Queue, is_paused: bool) -> String {
+    let count = |state| queue.counts.get(&state).copied();
+    let waiting =
+        count(JobState::Waiting).zip(count(JobState::Prioritized)).map(|(plain, prioritized)| plain + prioritized);
+    let waiting = waiting.map_or_else(|| "waiting jobs".to_owned(), |waiting| plural(waiting, "waiting job"));
+    match is_paused {
+        true => format!(
+            "Workers will stop taking jobs ({waiting}). Active jobs will finish, and adds will still be accepted."
+        ),
+        false => format!("Workers will take jobs again ({waiting})."),
+    }
+}
+
+/// Returns the cleanup of the jobs that are older than `age_ms` now, so that jobs which arrive during a prompt are not removed.
+///
+/// # Errors
+/// The server cannot clean jobs in this state, or cannot be read.
+pub async fn cleanup(
+    backend: &dyn Backend,
+    state: JobState,
+    age_ms: u64,
+    limit: Option<u64>,
+) -> Result<Cleanup, Error> {
+    let until = backend.now().await?.saturating_sub_unsigned(age_ms);
+    let cleanup = Cleanup { state, until, limit: limit.unwrap_or(u64::MAX) };
+    backend.capabilities().require(cleanup.capability())?;
+    Ok(cleanup)
+}
+
+/// Describes a cleanup for the activity log.
+pub fn clean_change(queue: &str, state: &str, age_ms: u64) -> Change {
+    Change::clean(queue, state, (age_ms > 0).then(|| exact_duration(millis(age_ms))))
+}
+
+/// Describes what a cleanup would do.
+pub fn clean_preview(plan: &CleanJobs, age_ms: u64) -> String {
+    let state = plan.cleanup.state;
+    let jobs = format!("Up to {}", plural(plan.targets.len() as u64, &format!("{} job", state.as_str())));
+    let age = exact_duration(millis(age_ms));
+    let selected = match (age_ms, state.is_unfinished()) {
+        (0, _) => jobs,
+        (_, true) => format!("{jobs} added more than {age} ago"),
+        (_, false) => format!("{jobs} that finished more than {age} ago"),
+    };
+    let kept = (plan.kept > 0).then(|| format!(" {} that {STILL_NEEDED} will be kept.", plural(plan.kept, "job")));
+    let more = if plan.has_more { " These are the oldest ones. The next step lists more." } else { "" };
+    let has_keys = plan.targets.iter().any(|target| target.job.key.is_some());
+    let keys = if has_keys { " Keys that they still hold may be released." } else { "" };
+    format!("{selected} will be removed permanently.{keys}{}{more}", kept.unwrap_or_default())
+}
+
+/// Summarizes a cleanup, including the error that stopped it.
+pub fn clean_summary(state: JobState, cleaned: &Cleaned) -> String {
+    let removed = plural(cleaned.removed, &format!("{} job", state.as_str()));
+    let text = format!("Removed {removed}.{}", leftover_note(cleaned.kept, cleaned.skipped));
+    match &cleaned.error {
+        Some(error) if error.kind == ErrorKind::Unconfirmed => format!("{text} More may have been removed. {error}"),
+        Some(error) => text + &stop_note(error),
+        None => text,
+    }
+}

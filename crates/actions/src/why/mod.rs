@@ -1,0 +1,174 @@
+//! Answers what an add with a key or job ID would do now (docs/cli.md, "why").
+//!
+//! `local` and `server` gather the same facts, from the local broker and from any backend. The answer is built from them here, so it
+//! does not depend on the front end.
+
+pub mod recent;
+pub mod server;
+
+pub use server::ask;
+
+use crate::why::recent::RecentAdds;
+use onceover_backend::{Add, Decision, JobState, Key, QueueName, System};
+use onceover_explain::api::view::{BlockKind, Diagnosis, Why, WhySearch};
+use onceover_explain::text::diagnosis::{Context, add_doubts, collision, diagnose, unused};
+use onceover_explain::text::queue::Obstacle;
+use onceover_explain::text::rule::{self, DeduplicationRule};
+use onceover_explain::text::words::{code, count, plural};
+
+pub const EMPTY_TEXT: &str =
+    "The key or job ID is empty. An add without either is never a duplicate, unless its queue has a rule.";
+/// Answers that a search of all queues returns.
+const SEARCH_ANSWERS_MAX: usize = 5;
+
+/// An answer, and the complete adds behind [`Why::recent_adds`].
+#[derive(Debug)]
+pub struct Answer {
+    pub why: Why,
+    pub adds: Vec<Add>,
+}
+
+/// What a server knows about a text in one queue.
+pub struct Facts {
+    pub queue: QueueName,
+    pub text: String,
+    pub system: System,
+    pub rule: Option<DeduplicationRule>,
+    pub key: Option<Key>,
+    pub job_id: Option<Key>,
+    /// The job that is stored under the name that the key would have.
+    pub colliding_job: Option<Key>,
+    /// Why the job that holds the job ID cannot be removed.
+    pub cannot_remove: Option<String>,
+    /// The state of a finished job in this queue that has the text as its ID, but no longer blocks adds.
+    pub finished: Option<JobState>,
+    pub obstacle: Option<Obstacle>,
+    /// Why any prediction for this queue can be wrong.
+    pub doubts: Vec<String>,
+    pub recent: RecentAdds,
+}
+
+impl Facts {
+    pub fn answer(mut self, server: Option<&[String]>) -> Answer {
+        let id_caveat = self.id_caveat();
+        if id_caveat.is_some() {
+            self.job_id = None;
+            self.recent.rows.iter_mut().for_each(|adds| adds.retain(|add| add.key.as_ref() == Some(&self.text)));
+        }
+        let context = Context {
+            queue: &self.queue,
+            system: self.system,
+            server,
+            discards_deferred: false,
+            cannot_remove: self.cannot_remove.as_deref(),
+            obstacle: self.obstacle,
+        };
+        let mut held: Vec<&Key> = self.key.iter().chain(&self.job_id).collect();
+        held.sort_by_key(|key| (!key.is_stuck(), !key.blocks_adds()));
+        let collision = self.colliding_job.as_ref().map(|job| collision(&self.text, job, context));
+        let mut diagnoses = collision.into_iter().chain(held.into_iter().map(|key| diagnose(key, context)));
+        let mut diagnosis = diagnoses.next().unwrap_or_else(|| unused(&self.text, context));
+        let mut also = diagnoses.next();
+        if let Some(caveat) = id_caveat.filter(|_| diagnosis.kind.is_none()) {
+            let (queue, text) = (code(&self.queue.to_string()), code(&self.text));
+            "Not blocked as a key, but not usable as a job ID".clone_into(&mut diagnosis.title);
+            diagnosis.explanation =
+                format!("New jobs with key {text} are not blocked in {queue}. No job holds that key. {caveat}");
+        }
+        if diagnosis.kind == Some(BlockKind::JobId) && self.system.is_reserved_job_id(&self.text) {
+            diagnosis.explanation += &format!(
+                " Do not use this ID again: {} stores the queue's own data under that name, so the job can make adds or workers fail with a WRONGTYPE error.",
+                self.system.name()
+            );
+        }
+        if let Some(state) = self.finished.filter(|_| diagnosis.kind.is_none()) {
+            let (id, state) = (code(&self.text), state.as_str());
+            diagnosis.explanation +=
+                &format!(" Job {id} has {state}, and a job ID deduplicates only until its job finishes.");
+        }
+        if let Some(note) = self.rule_note(&diagnosis) {
+            diagnosis.explanation += &format!(" {note}");
+        }
+        also.iter_mut().chain([&mut diagnosis]).for_each(|diagnosis| add_doubts(diagnosis, &self.doubts));
+        let why = Why {
+            prefix: self.queue.prefix,
+            queue: self.queue.name,
+            key: self.text,
+            diagnosis,
+            also,
+            recent_adds: self.recent.summaries(),
+            recent_adds_note: self.recent.note,
+        };
+        Answer { why, adds: self.recent.rows.unwrap_or_default() }
+    }
+
+    /// Returns whether the answer depends on the queue's [`Obstacle`], which takes another read.
+    pub fn has_waiting_owner(&self) -> bool {
+        let held = self.key.iter().chain(&self.job_id).filter(|key| key.queue == self.queue);
+        held.filter_map(|key| key.owner.as_ref()).any(Obstacle::affects)
+    }
+
+    /// Returns whether there is an answer although the server does not list the queue. A rule, or an ID that is in use in another
+    /// queue, also applies to a queue that has never had a job.
+    pub fn shows_queue_is_in_use(&self) -> bool {
+        self.key.is_some() || self.job_id.is_some() || self.rule.is_some()
+    }
+
+    /// Explains why the text cannot be a custom job ID on this system. It is then treated only as a key, so that the key `42` is not
+    /// confused with job 42.
+    fn id_caveat(&self) -> Option<String> {
+        let system = self.system.name();
+        // Early versions and clients in other languages accept any ID.
+        let has_blocked = self.recent.rows.iter().flatten().any(|add| add.decision == Decision::ExistingJobId)
+            || self.job_id.as_ref().and_then(|id| id.duplicates).is_some_and(|duplicates| duplicates.count > 0);
+        let is_generated = self.text.bytes().all(|byte| byte.is_ascii_digit());
+        let rejection = self.system.job_id_rejection(&self.text);
+        if let Some(reason) = rejection.filter(|_| if is_generated { !has_blocked } else { self.job_id.is_none() }) {
+            return Some(format!(
+                "Do not use it as `jobId`: {system} for Node.js rejects the add, because the ID {reason}."
+            ));
+        }
+        (self.system.is_reserved_job_id(&self.text) && self.job_id.is_none()).then(|| {
+            format!("Do not use it as `jobId`: {system} can store the queue's own data under that name, and then ignores the add.")
+        })
+    }
+
+    /// Points to the queue's rule, which can be the reason for a missing job although the text blocks nothing.
+    fn rule_note(&self, diagnosis: &Diagnosis) -> Option<String> {
+        let rule = self.rule.as_ref().filter(|rule| !rule.mark && !diagnosis.blocked)?;
+        let mut keys = self.recent.rows.iter().flatten().filter_map(|add| add.key.as_deref());
+        let hint = keys.find(|key| recent::is_rule_key_with(key, &self.text)).map(|key| {
+            format!(" The rule gave the key {} to recent adds with this value. Check that key too.", code(key))
+        });
+        let rule = rule::sentence(rule);
+        Some(format!("A rule applies to adds that have no key or job ID. {rule}{}", hint.unwrap_or_default()))
+    }
+}
+
+/// Collects the answers of a search. `checked` of `total` queues were read.
+pub fn search_result(text: &str, found: Vec<Facts>, checked: usize, total: usize) -> WhySearch {
+    let mut answers: Vec<Why> = found.into_iter().map(|facts| facts.answer(None).why).collect();
+    answers.retain(|why| why.diagnosis.kind.is_some());
+    answers.sort_by_key(|why| (!why.diagnosis.stuck, !why.diagnosis.blocked));
+    let hidden = answers.len().saturating_sub(SEARCH_ANSWERS_MAX);
+    answers.truncate(SEARCH_ANSWERS_MAX);
+    let advice = "To check one queue, add `queue:NAME` to the filter.";
+    let note = if checked < total {
+        Some(format!(
+            "Checked {} of {} for {}. {advice}",
+            count(checked as u64),
+            plural(total as u64, "queue"),
+            code(text)
+        ))
+    } else if hidden > 0 {
+        Some(format!("{} is also in use in {}. {advice}", code(text), plural(hidden as u64, "more queue")))
+    } else {
+        answers.is_empty().then(|| format!("No job in any queue holds {} as a key or custom job ID.", code(text)))
+    };
+    WhySearch { answers, note }
+}
+
+/// Returns whether a job ID is held in the queue itself. A search would otherwise list an ID that spans queues once for each queue.
+pub fn is_held_in(job_id: &Key, queue: &QueueName) -> bool {
+    job_id.queue == *queue
+}

@@ -1,0 +1,87 @@
+//! Selects the recent adds that had a key or job ID.
+
+use onceover_backend::Add;
+use onceover_engine::model::deduplication_rule::is_key_of_rule;
+use onceover_explain::api::view::RecentAdd;
+use onceover_explain::query::limits::{KEY_ADDS_MAX, REMOTE_ADD_BYTES_MAX, WHY_ADDS_SCAN_MAX};
+use onceover_explain::text::decision::remote_sentence;
+use onceover_explain::text::words::plural;
+use serde_json::Value;
+
+/// The result of searching a queue's adds, newest first.
+#[derive(Debug, Default)]
+pub struct RecentAdds {
+    /// `None` if the adds were not read.
+    pub rows: Option<Vec<Add>>,
+    /// Why `rows` is missing or may be incomplete.
+    pub note: Option<String>,
+    scanned: usize,
+}
+
+impl RecentAdds {
+    pub fn start() -> RecentAdds {
+        RecentAdds { rows: Some(Vec::new()), ..RecentAdds::default() }
+    }
+
+    pub fn unavailable(reason: &str) -> RecentAdds {
+        RecentAdds { note: Some(format!("Recent adds are not available. {reason}")), ..RecentAdds::default() }
+    }
+
+    /// Counts the next add of the queue, and keeps it if it is given. Returns whether the search should continue.
+    pub fn record(&mut self, relevant: Option<Add>) -> bool {
+        let rows = self.rows.get_or_insert_default();
+        if let Some(mut add) = relevant {
+            add.data.iter_mut().for_each(|data| data.truncate(REMOTE_ADD_BYTES_MAX));
+            // The answer already describes the current state, which each add would repeat.
+            rows.push(Add { held_key: None, ..add });
+        }
+        self.scanned += 1;
+        if rows.len() == KEY_ADDS_MAX {
+            return false;
+        }
+        if self.scanned == WHY_ADDS_SCAN_MAX {
+            self.stop();
+        }
+        self.scanned < WHY_ADDS_SCAN_MAX
+    }
+
+    /// Notes that the search ended before the oldest add.
+    pub fn stop(&mut self) {
+        self.note =
+            Some(format!("Only the newest {} of this queue were searched.", plural(self.scanned as u64, "add")));
+    }
+
+    pub fn summaries(&self) -> Option<Vec<RecentAdd>> {
+        let summary = |add: &Add| RecentAdd {
+            at: add.at,
+            decision: add.decision.as_str().to_owned(),
+            count: add.count,
+            job: add.job.clone(),
+            why: remote_sentence(add),
+        };
+        Some(self.rows.as_ref()?.iter().map(summary).collect())
+    }
+}
+
+/// Returns whether an add had `text` as its key, as its job ID, or as a value that the queue's rule compares, or whether it
+/// replaced the job with that ID.
+pub fn is_relevant(text: &str, key: Option<&str>, job: Option<&str>, replaced: Option<&str>, decision: &str) -> bool {
+    // After other decisions, `job` is the key's owner and not the ID that the add asked for.
+    let names_own_job = decision.starts_with("created")
+        || matches!(decision, "replaced" | "moved" | "existing.job_id" | "existing.elsewhere");
+    key.is_some_and(|key| key == text || is_rule_key_with(key, text))
+        || (names_own_job && job == Some(text))
+        || replaced == Some(text)
+}
+
+/// Returns whether a rule built the key from this value. Such a key is `rule:` and a JSON array of the job name and the values.
+pub fn is_rule_key_with(key: &str, value: &str) -> bool {
+    let Some((_, json)) = key.split_once(':').filter(|_| is_key_of_rule(key) && key.contains(value)) else {
+        return false;
+    };
+    let is_value = |field: &Value| match field {
+        Value::String(text) => text == value,
+        other => serde_json::from_str::<Value>(value).is_ok_and(|value| value == *other),
+    };
+    serde_json::from_str::<Vec<Value>>(json).is_ok_and(|fields| fields.iter().skip(1).any(is_value))
+}

@@ -1,0 +1,140 @@
+//! Gathers the facts for an answer from a backend.
+
+use crate::keys::removal_refusal;
+use crate::queue_name;
+use crate::why::recent::{RecentAdds, is_relevant};
+use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
+use onceover_backend::{
+    AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobState, QueueName, QueuePolicy, System,
+};
+use onceover_connect::ServerUrl;
+use onceover_explain::api::view::{Why, WhySearch};
+use onceover_explain::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX};
+use onceover_explain::text::content::incomplete_note;
+use onceover_explain::text::queue::Obstacle;
+
+/// Answers what an add to `queue` with this key or job ID would do now. `address` is used in the commands of the fixes.
+///
+/// # Errors
+/// The text is empty, the queue is unknown, or the server cannot be read.
+pub async fn ask(backend: &dyn Backend, address: &ServerUrl, queue: &str, text: &str) -> Result<Answer, Error> {
+    let mut facts = read_checked(backend, queue, text).await?;
+    facts.recent = recent_adds(backend, &facts.queue.to_string(), text).await;
+    // On a replica, a command with this address would fail.
+    let (capabilities, arguments) = (backend.capabilities(), address.arguments());
+    let read_only = capabilities.reason(Capability::Release);
+    let mut answer = facts.answer(read_only.is_none().then_some(&arguments));
+    let diagnosis = &mut answer.why.diagnosis;
+    if let Some(reason) = read_only.filter(|_| !diagnosis.fixes.is_empty()) {
+        diagnosis.explanation += &format!(" {reason}");
+    }
+    if !diagnosis.blocked {
+        let explanation = std::mem::take(&mut diagnosis.explanation);
+        diagnosis.explanation = queue_name::with_other_prefixes(backend, queue, explanation).await;
+    }
+    Ok(answer)
+}
+
+/// Answers like [`ask`], without recent adds and without commands.
+pub async fn predict(backend: &dyn Backend, queue: &str, text: &str) -> Result<Why, Error> {
+    Ok(read_checked(backend, queue, text).await?.answer(None).why)
+}
+
+/// Looks for a key or job ID in the first of `queues`.
+pub async fn search(backend: &dyn Backend, queues: &[QueueName], text: &str) -> Result<WhySearch, Error> {
+    let (mut found, checked) = (Vec::new(), queues.len().min(WHY_QUEUES_MAX));
+    for queue in &queues[..checked] {
+        match read(backend, &queue.to_string(), text).await {
+            Ok(facts) => found.push(Facts { job_id: facts.job_id.filter(|id| is_held_in(id, queue)), ..facts }),
+            // The queue was deleted after it was listed.
+            Err(error) if error.kind == ErrorKind::InvalidInput => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(search_result(text, found, checked, queues.len()))
+}
+
+async fn read_checked(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, Error> {
+    if text.is_empty() {
+        return Err(Error::new(ErrorKind::InvalidInput, EMPTY_TEXT));
+    }
+    let unlisted = queue_name::check(backend, queue).await?;
+    let facts = read(backend, queue, text).await?;
+    match unlisted.filter(|_| !facts.shows_queue_is_in_use()) {
+        Some(message) => Err(Error::new(ErrorKind::InvalidInput, message)),
+        None => Ok(Facts { finished: finished_state(backend, &facts).await, ..facts }),
+    }
+}
+
+async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, Error> {
+    let QueuePolicy { queue, system, rule, doubts } = backend.policy(queue).await?;
+    let invalid = |error| Error::new(ErrorKind::Other, format!("The server returned an invalid rule: {error}"));
+    let rule = rule.map(|json| serde_json::from_str(&json)).transpose().map_err(invalid)?;
+    let name = queue.to_string();
+    let (key, job_id) = (backend.key(&name, text).await?, backend.job_id(&name, text).await?);
+    let shares_names = key.is_none() && matches!(system, System::BullMq | System::Bull);
+    let colliding_job = if shares_names { backend.job_id(&name, &format!("de:{text}")).await? } else { None };
+    let cannot_remove = match &job_id {
+        Some(id) => removal_refusal(backend, id).await?,
+        None => None,
+    };
+    let (text, recent) = (text.to_owned(), RecentAdds::default());
+    let mut facts = Facts {
+        queue,
+        text,
+        system,
+        rule,
+        key,
+        job_id,
+        colliding_job,
+        cannot_remove,
+        finished: None,
+        obstacle: None,
+        doubts,
+        recent,
+    };
+    if facts.has_waiting_owner() {
+        // The prediction does not depend on the queue's state, so a failed read only shortens the explanation.
+        facts.obstacle = backend.queue(&name).await.ok().as_ref().and_then(Obstacle::of);
+    }
+    Ok(facts)
+}
+
+/// Returns the state of the job with the queried ID, if that job has finished and has therefore freed its ID.
+async fn finished_state(backend: &dyn Backend, facts: &Facts) -> Option<JobState> {
+    if facts.job_id.is_some() || !matches!(facts.system, System::Onceover | System::Bunqueue) {
+        return None;
+    }
+    // The prediction does not depend on this job, so a failed read only shortens the explanation.
+    let state = backend.job(&facts.queue.to_string(), &facts.text).await.ok()??.job.state;
+    matches!(state, JobState::Completed | JobState::Failed).then_some(state)
+}
+
+/// Searches the queue's adds. An error becomes a note, because the prediction does not depend on them.
+async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) -> RecentAdds {
+    if let Some(reason) = backend.capabilities().reason(Capability::PastAdds) {
+        return RecentAdds::unavailable(reason);
+    }
+    let (mut recent, mut pages) = (RecentAdds::start(), backend.adds(Some(queue), AddsMode::Past));
+    let started = Instant::now();
+    loop {
+        let rows = match pages.next().await {
+            Ok(Some(page)) => page.rows,
+            Ok(None) => break,
+            Err(error) => return RecentAdds::unavailable(&error.message),
+        };
+        for add in rows {
+            let (job, replaced) = (add.job.as_deref(), add.replaced_job.as_deref());
+            let is_wanted = is_relevant(text, add.key.as_deref(), job, replaced, add.decision.as_str());
+            if !recent.record(is_wanted.then_some(add)) {
+                return recent;
+            }
+        }
+        if started.elapsed() >= WHY_ADDS_TIME_MAX {
+            recent.stop();
+            return recent;
+        }
+    }
+    recent.note = incomplete_note(&pages.omissions(), "add");
+    recent
+}

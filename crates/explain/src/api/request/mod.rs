@@ -1,0 +1,122 @@
+//! The UI's requests. Each is a JSON object with a `type`, and is answered with a view or a `view::ApiError`.
+//!
+//! `UPDATE_SNAPSHOTS=1 cargo test bindings` generates the TypeScript types in `ui/src/bindings` from these.
+
+use serde::{Deserialize, Serialize};
+
+mod activity;
+mod clean;
+pub mod compose;
+mod connections;
+mod envelope;
+mod groups;
+pub mod history;
+pub mod limits;
+pub mod lists;
+pub mod rules;
+pub mod schedules;
+pub mod webhooks;
+
+pub use crate::api::new_add::NewAdd;
+pub use activity::ActivityRequest;
+pub use clean::CleanRequest;
+pub use compose::{ExportFormat, ExportRequest, StartRun};
+pub use connections::{ConnectionDraft, OpenConnection, RecentConnection};
+pub use envelope::{Envelope, Request};
+pub use groups::{AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, QueueAction, QueueQuery};
+pub use history::{HistoryPeriod, HistoryQuery, HotspotsQuery};
+pub use limits::{GroupPause, LimitChange, QueueRef};
+pub use lists::{
+    AddsChip, AddsQuery, ExactMatch, JobSelection, JobsQuery, JobsSort, KeyRef, KeySelection, KeyTtl, KeysChip,
+    KeysQuery, KeysSort,
+};
+pub use rules::{RuleOptions, SetRule, WhatIfQuery};
+pub use schedules::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
+pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
+
+pub use crate::api::scenario::{ComparedAdd, Scenario, WorkerAction, WorkerSpec};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct ReplayJob {
+    pub id: String,
+    /// A replacement payload, as JSON.
+    pub data_text: Option<String>,
+    /// Sets `replace`. The value is the preview's `replaceable` job, and no other job is deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub replaces: Option<String>,
+}
+
+/// A field of a job that can be large.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub enum JobPart {
+    #[default]
+    Data,
+    Result,
+    Options,
+    Progress,
+    Errors,
+    Logs,
+    /// The entire job record, as a client receives it.
+    Record,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum PlaygroundAction {
+    /// Returns the current state without changing it.
+    Look {
+        /// If the session is still at this revision, the response omits `run`.
+        since: Option<u64>,
+    },
+    /// Loads a scenario and resets the run.
+    Load {
+        scenario: Box<Scenario>,
+    },
+    /// Loads a scenario and advances to the end of its script.
+    Show {
+        scenario: Box<Scenario>,
+    },
+    /// Shows a deduplicated add with its own strategy and with others.
+    Compare {
+        add: Box<ComparedAdd>,
+    },
+    /// Shows a scenario from the contents of a file.
+    Open {
+        /// JSON, at most 256 KiB.
+        text: String,
+    },
+    /// Starts or resumes the run, or restarts it if it has finished.
+    Run,
+    Pause,
+    /// Advances to the next event.
+    Step,
+    Reset,
+    Speed {
+        /// 1, 2 or 5.
+        speed: u32,
+    },
+    /// Sends one add to all lanes at the same instant.
+    Add {
+        /// The payload version. Defaults to the next one.
+        v: Option<u32>,
+        /// Overrides the scenario's key or job ID.
+        key: Option<String>,
+        /// Overrides the scenario's queue.
+        queue: Option<String>,
+    },
+    Work {
+        /// The zero-based lane, or absent for all lanes.
+        lane: Option<u8>,
+        what: WorkerAction,
+    },
+    /// Changes the worker's settings without restarting the run.
+    SetWorker {
+        worker: WorkerSpec,
+    },
+}

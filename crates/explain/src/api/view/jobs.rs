@@ -1,0 +1,294 @@
+//! Views of the job list and the job drawer.
+
+use serde::{Deserialize, Serialize};
+
+use super::{ActionStatus, BlockingKey, JobState, LifeSpan, Named, Strategy, Text};
+use crate::api::request::JobPart;
+
+/// A page of jobs. Processing order is by state and then by queue: active, ready (next to run first), delayed (soonest first),
+/// waiting for children, failed and completed (newest first).
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct JobsPage {
+    pub revision: u64,
+    pub now: i64,
+    pub rows: Vec<JobRow>,
+    pub next: Option<String>,
+    /// The number of matching jobs. With a filter, this may be a lower bound.
+    pub total: u64,
+    /// Whether `total` is exact.
+    pub counted: bool,
+    /// The number of jobs that the queue, state and filter exclude.
+    pub hidden: u64,
+    /// The counts of the selected queue, or of all queues.
+    pub counts: JobCounts,
+    /// Set if a search reached its time limit before it filled the page. `next` continues the search.
+    pub note: Option<String>,
+    /// Whether `counts` are only lower bounds, because the server did not report all of them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub counts_unknown: bool,
+    /// Explains why the jobs are not in the requested order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub unsorted: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct JobCounts {
+    pub all: u64,
+    pub waiting: u64,
+    pub prioritized: u64,
+    pub delayed: u64,
+    pub active: u64,
+    pub waiting_children: u64,
+    pub completed: u64,
+    pub failed: u64,
+}
+
+/// A search match with its surrounding text.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct SearchMatch {
+    /// The field that matched: `key`, `error` or `data`.
+    pub place: String,
+    pub before: String,
+    pub word: String,
+    pub after: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct JobRow {
+    pub id: String,
+    /// Whether a client chose the ID. The UI shortens generated IDs.
+    pub custom_id: bool,
+    pub name: String,
+    pub queue: String,
+    pub state: JobState,
+    pub key: Option<JobKey>,
+    /// The number of attempts started.
+    pub attempts_made: u32,
+    pub attempts_max: Option<u32>,
+    pub created_at: Option<i64>,
+    /// When a delayed job becomes ready.
+    pub run_at: Option<i64>,
+    /// The start of the current or last attempt.
+    pub started_at: Option<i64>,
+    pub finished_at: Option<i64>,
+    /// The first line of the last error.
+    pub error: Option<String>,
+    /// How often the job stalled or lost its lock.
+    pub stalls: u32,
+    /// The worker of an active job.
+    pub holder: Option<JobHolder>,
+    /// The protocol's failure reason for a dead letter.
+    pub reason: Option<String>,
+    /// Set if the search matched text that the row does not otherwise show.
+    pub found: Option<SearchMatch>,
+    /// The payload's size, if it is too large to load with a list from a remote server.
+    pub large_bytes: Option<u64>,
+    /// Whether `attemptsMade` is a placeholder, because the server did not report it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub attempts_unknown: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct JobHolder {
+    /// The name of the registered worker, or else of the process, or else of the lock's owner.
+    pub name: String,
+    /// The process and connection that pulled the job. Absent if that connection has closed.
+    pub client: Option<String>,
+    pub pid: Option<u32>,
+    /// If the worker is gone, when it disconnected or was last seen.
+    pub gone_since: Option<i64>,
+    /// When the lock expires. Absent if the job has no lock.
+    pub lease_ends_at: Option<i64>,
+    /// The lock's full duration.
+    pub lease_ms: Option<i64>,
+    pub renewals: u32,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct JobKey {
+    pub key: String,
+    /// Whether this job owns the key.
+    pub held: bool,
+    /// The key's owner, if that is another job.
+    pub holder_id: Option<String>,
+    pub ttl_ms: Option<i64>,
+    pub expires_at: Option<i64>,
+    /// Absent if the server does not report it. `ttlMs` is then unknown too.
+    pub strategy: Option<Strategy>,
+    /// The number of adds that were deduplicated against this job.
+    pub absorbed: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct JobDetail {
+    pub revision: u64,
+    pub now: i64,
+    pub row: JobRow,
+    /// Higher priorities run first.
+    pub priority: i32,
+    /// The options that differ from the defaults, with their protocol names.
+    pub options: Vec<Named>,
+    pub times: Vec<TimeEntry>,
+    /// The intervals of the job's timeline, oldest first.
+    pub life: Vec<LifeSpan>,
+    pub in_flow: bool,
+    pub family: Family,
+    /// Must be sent back to edit the payload.
+    pub generation: u64,
+    /// An opaque version of the payload, which must be sent back to edit it.
+    pub data_mark: String,
+    /// The add that created the job, if it is still in the add log.
+    pub add_seq: Option<u64>,
+    pub progress: Option<String>,
+    pub data: Text,
+    pub result: Option<Text>,
+    /// Newest first.
+    pub errors: Vec<JobError>,
+    /// Oldest first.
+    pub timeline: Vec<TimelineEntry>,
+    /// Oldest first.
+    pub logs: Vec<LogLine>,
+    /// The job record as a client receives it.
+    pub raw: Text,
+    /// Fields on a remote server that are too large to load until they are requested with `JobData`.
+    pub not_loaded: Vec<NotLoaded>,
+    pub can: Vec<ActionStatus>,
+    /// Explains why a remote job is gone, or which limit keeps it from starting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub note: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub blocker: Option<BlockingJob>,
+}
+
+/// The failed or missing job that keeps another job waiting.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct BlockingJob {
+    /// Absent if the job no longer exists.
+    pub id: Option<String>,
+    /// The text by which `title` and `text` refer to the job: its name, or else its ID.
+    pub name: String,
+    pub title: String,
+    pub text: String,
+    pub error: Option<JobError>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct NotLoaded {
+    pub part: JobPart,
+    /// Absent if the server does not report the size.
+    pub bytes: Option<u64>,
+}
+
+/// A job's parent and dependencies.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct Family {
+    pub parent: Option<Relative>,
+    /// The first few children.
+    pub children: Vec<Relative>,
+    pub children_total: u64,
+    /// The first few dependencies that are not children.
+    pub waits_for: Vec<Relative>,
+    /// Explains why the job is blocked.
+    pub note: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct Relative {
+    pub id: String,
+    pub state: JobState,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct TimeEntry {
+    pub label: String,
+    pub at: i64,
+}
+
+/// A failed attempt.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct JobError {
+    /// Starts at 1.
+    pub attempt: u32,
+    pub at: Option<i64>,
+    pub message: String,
+    /// Empty if the worker sent no stack trace.
+    pub stack: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct TimelineEntry {
+    pub at: i64,
+    pub label: String,
+    /// May be empty.
+    pub text: String,
+    /// The corresponding entry in the add log.
+    pub add_seq: Option<u64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct LogLine {
+    pub at: Option<i64>,
+    /// Empty if the worker sent no level.
+    pub level: String,
+    pub text: String,
+}
+
+/// The expected effect of a bulk action.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct JobsPreview {
+    pub revision: u64,
+    pub now: i64,
+    /// The number of selected jobs.
+    pub total: u64,
+    /// The number of jobs whose current state allows the action.
+    pub possible: u64,
+    pub counts: JobCounts,
+    /// The number of jobs that hold a key.
+    pub keys: u64,
+    pub sample: Vec<JobRow>,
+    /// What the action does to other work, which jobs it skips, and whether more jobs match than it can change.
+    pub note: Option<String>,
+    /// Identifies these jobs in their current states. The confirmation sends it back.
+    pub plan: String,
+    /// Set only for a replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub blocking_key: Option<BlockingKey>,
+}

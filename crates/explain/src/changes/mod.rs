@@ -1,0 +1,5 @@
+//! Validates requests for changes and describes their results, for the local broker and for connections.
+
+pub mod jobs;
+pub mod keys;
+pub mod queues;

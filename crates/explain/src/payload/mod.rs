@@ -1,0 +1,31 @@
+//! Displays, edits and searches MessagePack payloads without losing information.
+//!
+//! The broker treats payloads as opaque. They come from clients, so depth and output size are limited here. A truncated or
+//! malformed payload is displayed as far as it can be read, with a marker where it ends.
+
+mod edit;
+mod merge;
+mod parse;
+pub mod search;
+pub mod show;
+
+use onceover_wire::json::AsJson;
+use onceover_wire::msgpack::Raw;
+
+pub use edit::edit;
+pub use parse::{parse, parse_exact};
+pub use search::{Needle, contains, find};
+pub use show::{line, quoted, text, utc};
+
+/// The MessagePack type byte of a 32-bit float, which the reader widens to 64 bits.
+const FLOAT32: u8 = 0xca;
+
+/// Formats a payload as indented JSON, as the HTTP API represents it. Returns `None` unless it is exactly one MessagePack
+/// value.
+pub fn json(payload: &[u8]) -> Option<String> {
+    serde_json::to_string_pretty(&AsJson(Raw::parse(payload).ok()?)).ok()
+}
+
+#[cfg(test)]
+#[path = "payload_tests.rs"]
+mod payload_tests;

@@ -1,0 +1,181 @@
+//! Filters and displays adds, for the local broker and for connections.
+
+use crate::api::request::{AddsQuery, ExactMatch};
+use crate::api::view::{AddRow, ApiError, IdKind};
+use crate::payload::Needle;
+use crate::query::filter::{Fields, Filter, Kind, Row};
+use crate::query::filter_choices;
+use crate::rows::values::{Data, Id, Predicate, Queue, any_has_word};
+use crate::text::words;
+use onceover_backend::explain_rejection;
+use onceover_engine::model::key::DecisionCode;
+
+/// A field that the add log can be filtered by.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Field {
+    Queue,
+    Key,
+    Id,
+    Name,
+    Decision,
+    Client,
+    Size,
+    Latency,
+    Age,
+    Added,
+    Replay,
+    Run,
+}
+
+/// Field names in the filter syntax, including aliases.
+pub const FIELDS: Fields<Field> = &[
+    ("queue", Kind::Text, Field::Queue),
+    ("key", Kind::Text, Field::Key),
+    ("id", Kind::Id, Field::Id),
+    ("job", Kind::Id, Field::Id),
+    ("name", Kind::Text, Field::Name),
+    ("decision", filter_choices::DECISION, Field::Decision),
+    ("client", Kind::Text, Field::Client),
+    ("size", Kind::Number, Field::Size),
+    ("latency", Kind::Duration, Field::Latency),
+    ("took", Kind::Duration, Field::Latency),
+    ("age", Kind::Duration, Field::Age),
+    ("replay", Kind::Number, Field::Replay),
+    ("run", Kind::Number, Field::Run),
+    ("time", Kind::Timestamp, Field::Added),
+    ("added", Kind::Timestamp, Field::Added),
+];
+
+/// Builds the filter from a query's filter text and exact match. The chip is applied separately.
+pub fn build_filter(query: &AddsQuery) -> Result<Filter<Field>, ApiError> {
+    let filter = Filter::parse(&query.filter, FIELDS)?;
+    Ok(match &query.exactly {
+        Some(ExactMatch::Key { queue, key }) => filter.with_exact(Field::Key, key).with_exact(Field::Queue, queue),
+        Some(ExactMatch::Job { id }) => filter.with_exact(Field::Id, id),
+        None => filter,
+    })
+}
+
+/// Explains an add that was rejected with `error` before it reached the engine.
+#[must_use]
+pub fn explain_invalid_add(error: &str) -> String {
+    explain_rejection(&words::visible(error))
+}
+
+/// Returns the name to display for a sender in a broker's add log.
+#[must_use]
+pub fn client_name(label: String) -> String {
+    match &*label {
+        "window" => "UI".to_owned(),
+        "broker" => "scheduler".to_owned(),
+        _ => label,
+    }
+}
+
+/// What a server knows about an add. Timestamps are in ms.
+pub struct AddFacts<'a, C> {
+    pub seq: u64,
+    pub at: i64,
+    pub queue: Option<Queue<'a>>,
+    pub name: Option<&'a str>,
+    pub key: Option<&'a str>,
+    /// The custom job ID in the request.
+    pub requested_id: Option<Id<'a>>,
+    /// The job that was created or returned.
+    pub job: Option<Id<'a>>,
+    pub decision: DecisionCode,
+    /// Returns the sender's label, which is formatted only on demand.
+    pub client: C,
+    pub data: Option<Data<'a>>,
+    pub data_bytes: Option<u64>,
+    pub latency_us: Option<u64>,
+    pub replay_of: Option<u64>,
+    /// The load run that sent the add.
+    pub run: Option<u64>,
+    pub now: i64,
+}
+
+impl<C: Fn() -> Option<String>> AddFacts<'_, C> {
+    /// Builds a row without facts or warnings. `unnamed` is the kind of an add that has neither a key nor a custom job ID.
+    pub fn row(&self, why: String, short: String, unnamed: IdKind) -> AddRow {
+        let is_by_id = matches!(self.decision, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere);
+        let (id_kind, id_text) = match (self.key, self.requested_id) {
+            (key, Some(id)) if is_by_id || key.is_none() => (IdKind::JobId, id.to_string()),
+            (Some(key), _) => (IdKind::Key, key.to_owned()),
+            (None, _) => (unnamed, String::new()),
+        };
+        AddRow {
+            seq: self.seq,
+            at: self.at,
+            client: (self.client)().map(client_name).unwrap_or_default(),
+            queue: self.queue.map_or("", |queue| queue.display).to_owned(),
+            name: self.name.unwrap_or_default().to_owned(),
+            id_kind,
+            id_text,
+            decision: self.decision,
+            chip: words::chip(self.decision),
+            warn: false,
+            job_id: self.job.map(|id| id.to_string()),
+            why,
+            short,
+            lost: None,
+            facts: Vec::new(),
+            data_preview: self.data.map_or_else(String::new, Data::preview),
+            size_bytes: self.data_bytes.unwrap_or(0),
+            took_us: self.latency_us.unwrap_or(0),
+            replay_of: self.replay_of,
+            bulk: None,
+            fault: None,
+            cut: false,
+            group: None,
+        }
+    }
+
+    fn ids(&self) -> impl Iterator<Item = Id<'_>> {
+        self.requested_id.into_iter().chain(self.job)
+    }
+}
+
+impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
+    fn text(&self, field: Field, is: Predicate<'_>) -> bool {
+        match field {
+            Field::Queue => self.queue.is_some_and(|queue| queue.matches(is)),
+            Field::Key => self.key.is_some_and(is),
+            Field::Name => self.name.is_some_and(is),
+            Field::Id => self.ids().any(|id| id.matches(is)),
+            Field::Decision => words::decision_names(self.decision).any(is),
+            Field::Client => (self.client)()
+                .map(client_name)
+                .is_some_and(|label| is(&label) || label.rsplit_once(" #").is_some_and(|(name, _)| is(name))),
+            Field::Size | Field::Latency | Field::Age | Field::Added | Field::Replay | Field::Run => false,
+        }
+    }
+
+    fn number(&self, field: Field) -> Option<i64> {
+        let number = match field {
+            Field::Added => return Some(self.at),
+            Field::Age => return Some(self.now.saturating_sub(self.at)),
+            Field::Size => self.data_bytes?,
+            Field::Latency => self.latency_us? / 1_000,
+            Field::Replay => self.replay_of?,
+            Field::Run => self.run?,
+            Field::Queue | Field::Key | Field::Name | Field::Id | Field::Decision | Field::Client => return None,
+        };
+        i64::try_from(number).ok()
+    }
+
+    fn has_word(&self, word: &Needle) -> bool {
+        any_has_word([self.queue.map(|queue| queue.display), self.key, self.name], word)
+            || self.ids().any(|id| id.has_word(word))
+            || self.data.is_some_and(|data| data.has_word(word))
+    }
+
+    fn is_partial(&self, field: Option<Field>) -> bool {
+        match field {
+            None => self.data.is_some_and(Data::is_partial),
+            Some(Field::Size) => self.data_bytes.is_none(),
+            Some(Field::Client) => (self.client)().is_none(),
+            Some(_) => false,
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! The values that keys, jobs and adds have in common, in the forms that the local broker and connections store them.
+
+use crate::api::view::{JobState, Text};
+use crate::payload::{self, Needle};
+use crate::query::limits::{PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
+use crate::text::content::text_or_size;
+use crate::text::visible;
+use onceover_backend::{Content, JobState as BackendState};
+use onceover_engine::model::ids::JobId;
+use std::cell::Cell;
+use std::fmt;
+use std::io::Write as _;
+
+/// Tests one text of a field against a filter term.
+pub type Predicate<'a> = &'a mut dyn FnMut(&str) -> bool;
+
+#[derive(Clone, Copy)]
+pub struct Queue<'a> {
+    /// The name in lists, which has a prefix if another queue has the same name.
+    pub display: &'a str,
+    pub name: &'a str,
+}
+
+impl<'a> Queue<'a> {
+    #[must_use]
+    pub fn named(name: &'a str) -> Queue<'a> {
+        Queue { display: name, name }
+    }
+
+    pub(crate) fn matches(self, is: Predicate<'_>) -> bool {
+        is(self.display) || (self.name.len() != self.display.len() && is(self.name))
+    }
+}
+
+/// A job ID. It displays as the ID that the UI uses in requests.
+#[derive(Clone, Copy)]
+pub enum Id<'a> {
+    Local(&'a JobId),
+    Text(&'a str),
+    Remote { queue: &'a str, id: &'a str },
+}
+
+impl Id<'_> {
+    /// Does not allocate for a local ID, because one page can test thousands of them.
+    pub(crate) fn matches(self, is: Predicate<'_>) -> bool {
+        match self {
+            Id::Local(JobId::Text(text)) => is(text),
+            Id::Local(id) => {
+                let mut buffer = [0_u8; 36];
+                write!(&mut buffer[..], "{id}").expect("a UUID has 36 characters");
+                is(std::str::from_utf8(&buffer).expect("a UUID is ASCII"))
+            }
+            Id::Text(id) => is(id),
+            // Links in the UI use the qualified ID, and users type the plain one.
+            Id::Remote { queue, id } => is(id) || is(&qualified_id(queue, id)),
+        }
+    }
+
+    pub(crate) fn has_word(self, word: &Needle) -> bool {
+        match self {
+            Id::Local(JobId::Uuid(_)) if !word.can_be_in_uuid() => false,
+            Id::Local(_) => self.matches(&mut |text| word.is_in(text.as_bytes())),
+            Id::Text(id) | Id::Remote { id, .. } => word.is_in(id.as_bytes()),
+        }
+    }
+}
+
+impl fmt::Display for Id<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Id::Local(id) => id.fmt(formatter),
+            Id::Text(id) => formatter.write_str(id),
+            Id::Remote { queue, id } => formatter.write_str(&qualified_id(queue, id)),
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+pub enum Data<'a> {
+    /// MessagePack. A search subtracts its size from the budget, which callers check between rows.
+    Packed(&'a [u8], Option<&'a Cell<usize>>),
+    Json(&'a Content),
+}
+
+impl Data<'_> {
+    pub(crate) fn has_word(self, word: &Needle) -> bool {
+        match self {
+            Data::Packed(data, budget) => {
+                // An empty payload costs one byte, so that the budget always runs out.
+                budget.inspect(|budget| budget.set(budget.get().saturating_sub(data.len().max(1))));
+                payload::contains(data, word)
+            }
+            Data::Json(json) => word.is_in(json.decoded_json().as_bytes()),
+        }
+    }
+
+    pub(crate) fn is_partial(self) -> bool {
+        matches!(self, Data::Json(json) if !json.is_loaded())
+    }
+
+    /// Formats the start of the payload on one line.
+    #[must_use]
+    pub fn preview(self) -> String {
+        match self {
+            Data::Packed(data, _) => payload::line(data, PREVIEW_CHARS_MAX),
+            Data::Json(json) if json.known_text().is_empty() => text_or_size(json).into_owned(),
+            Data::Json(json) => match payload::parse(json.known_text(), None) {
+                Ok(data) => payload::line(&data, PREVIEW_CHARS_MAX),
+                Err(_) => visible(json.known_text()).chars().take(PREVIEW_CHARS_MAX - 1).chain(['…']).collect(),
+            },
+        }
+    }
+}
+
+pub(crate) fn any_has_word<const N: usize>(texts: [Option<&str>; N], word: &Needle) -> bool {
+    texts.iter().flatten().any(|text| word.is_in(text.as_bytes()))
+}
+
+/// Formats a payload for display. `bytes` is its original size, which exceeds `data.len()` if it was truncated.
+pub fn payload_text(data: &[u8], bytes: usize) -> Text {
+    let preview = payload::text(data, TEXT_BYTES_MAX);
+    Text { text: preview.text, bytes: bytes as u64, complete: preview.complete && data.len() == bytes }
+}
+
+/// Joins a queue and a job ID. The UI identifies a job by one string, but a remote ID is unique only within its queue.
+pub fn qualified_id(queue: &str, id: &str) -> String {
+    format!("{}/{id}", queue.replace('%', "%25").replace('/', "%2F"))
+}
+
+/// Reverses [`qualified_id`].
+pub fn split_qualified_id(name: &str) -> Option<(String, &str)> {
+    let (queue, id) = name.split_once('/')?;
+    Some((queue.replace("%2F", "/").replace("%25", "%"), id))
+}
+
+/// Converts a backend's job state to the API's. An owner that is not a valid job for the key counts as gone.
+pub fn state_view(state: BackendState) -> JobState {
+    match state {
+        BackendState::Active => JobState::Active,
+        BackendState::Prioritized => JobState::Prioritized,
+        BackendState::Waiting => JobState::Waiting,
+        BackendState::Delayed => JobState::Delayed,
+        BackendState::WaitingChildren => JobState::WaitingChildren,
+        BackendState::Failed => JobState::Failed,
+        BackendState::Completed => JobState::Completed,
+        BackendState::Gone | BackendState::OtherJob | BackendState::InNoList => JobState::Gone,
+    }
+}

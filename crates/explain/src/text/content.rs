@@ -1,0 +1,76 @@
+//! Describes values and rows that a backend did not load.
+
+use crate::text::words::{plural, visible};
+use onceover_backend::{Content, Omission, format_bytes};
+use std::borrow::Cow;
+
+const OMISSION_NOTES_MAX: usize = 5;
+
+/// Returns the text of a value, or for one that is not loaded its known start and its size, such as `(1.0 MiB, not loaded)`.
+pub fn text_or_size(value: &Content) -> Cow<'_, str> {
+    match value {
+        Content::Loaded(text) => Cow::Borrowed(text),
+        Content::NotLoaded { bytes, preview } => {
+            let size = bytes.map(|bytes| format!("{}, ", format_bytes(bytes))).unwrap_or_default();
+            Cow::Owned(match preview.as_str() {
+                "" => format!("({size}not loaded)"),
+                start => format!("{start}… ({size}truncated)"),
+            })
+        }
+    }
+}
+
+/// Explains that a search left out rows, such as jobs, whose large values it did not read. Returns `None` if there are none.
+pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
+    (rows > 0).then(|| omission_note(&Omission::Unsearched(rows), noun))
+}
+
+/// Explains in one paragraph why a list of rows, such as jobs, is incomplete. Returns `None` if it is complete.
+pub fn incomplete_note(omissions: &[Omission], noun: &str) -> Option<String> {
+    let mut notes: Vec<String> = Vec::new();
+    for note in omissions.iter().map(|omission| omission_note(omission, noun)) {
+        if !notes.contains(&note) {
+            notes.push(note);
+        }
+    }
+    if notes.len() > OMISSION_NOTES_MAX {
+        let hidden = notes.drain(OMISSION_NOTES_MAX..).count() as u64;
+        notes.push(format!("{} not shown.", plural(hidden, "more reason")));
+    }
+    (!notes.is_empty()).then(|| format!("The {noun} list is incomplete. {}", notes.join(" ")))
+}
+
+/// Words one reason why a list of rows, such as jobs, is incomplete.
+pub fn omission_note(omission: &Omission, noun: &str) -> String {
+    match omission {
+        Omission::Unsearched(rows) => format!("Skipped {} with values too large to search.", plural(*rows, noun)),
+        Omission::RowLimit(rows) => format!("Stopped after {}.", plural(*rows, noun)),
+        Omission::TimeLimit(limit) => format!("Stopped reading after {}s.", limit.as_secs()),
+        Omission::MissedAdds { queue, adds, cause } => {
+            format!("Missed {} in {}. {cause}", plural(*adds, "add"), visible(&queue.to_string()))
+        }
+        Omission::Unrecorded(text) => text.clone(),
+        Omission::UncheckedJobIds { queues, error } => {
+            format!("Skipped the job IDs of {}: {error}", plural(*queues, "queue"))
+        }
+        Omission::ForbiddenQueues { queues, example } => format!(
+            "Skipped {} that this Redis user does not have permission to read{} `{example}`. To include a queue, add a key \
+             pattern such as `{example}:*` to the user's ACL.",
+            plural(*queues, "queue"),
+            if *queues == 1 { ":" } else { ", including" },
+            example = visible(example),
+        ),
+        Omission::Outdated => "It was read from a replica whose data may be out of date.".to_owned(),
+        Omission::WrongType { name, found } => format!(
+            "Skipped the Redis key `{}`, which has the wrong type{}. A job ID or queue name may collide with that name.",
+            visible(name),
+            found.as_ref().map(|found| format!(" ({found})")).unwrap_or_default()
+        ),
+        Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
+    }
+}
+
+/// Explains that a filter could not be decided for some rows, such as keys.
+pub fn undecided_note(rows: u64, noun: &str) -> Option<String> {
+    (rows > 0).then(|| format!("Skipped {} with values that are unknown or too large to search.", plural(rows, noun)))
+}

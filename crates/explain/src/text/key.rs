@@ -1,0 +1,235 @@
+//! Describes a key's owner, its remaining TTL and the effect of releasing it.
+
+use crate::text::words::{code, duration, plural, remaining_time, visible};
+use onceover_backend::{Assumption, JobState, Key, KeyKind, Owner, StuckReason, Verdict};
+use onceover_engine::model::job_state::JobState as EngineState;
+use onceover_engine::time::Millis;
+
+/// Describes the job that holds a key, and says so if the key is stuck.
+pub fn holder(key: &Key) -> String {
+    let Some(owner) = &key.owner else {
+        return "No owner. A leftover deferred add will become a job when the next job with this key finishes."
+            .to_owned();
+    };
+    let job = format!("job {}", visible(&owner.id));
+    match key.stuck() {
+        Some(StuckReason::Blocked(blocker)) => {
+            let status = if blocker.state == JobState::Gone { "no longer exists" } else { "has failed permanently" };
+            let place = if blocker.queue == key.queue {
+                String::new()
+            } else {
+                format!(" in {}", visible(&blocker.queue.to_string()))
+            };
+            return format!("Stuck: {job} is waiting for job {}{place}, which {status}.", visible(&blocker.id));
+        }
+        Some(StuckReason::Renewed { for_ms }) => {
+            return format!(
+                "Stuck: `extend` has kept resetting the TTL for {} since {job} finished.",
+                duration(millis(for_ms))
+            );
+        }
+        _ if key.kind == KeyKind::JobId => return job_id_holder(key, owner),
+        None if key.heals_on_next_add => {
+            return format!(
+                "May be stuck: {job} no longer exists. Only BullMQ 6.3.7 or later frees the key on the next add."
+            );
+        }
+        _ => {}
+    }
+    let finished = |status: &str| match key.verdict() {
+        Verdict::Stray if matches!(owner.state, JobState::Completed | JobState::Failed) => {
+            format!("Stuck: {job} {} without releasing the key.", owner.state.as_str())
+        }
+        Verdict::Stray => format!("Stuck: {job} {status}."),
+        _ => format!("{}{} {status}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
+    };
+    match owner.state {
+        JobState::Gone => finished("no longer exists"),
+        JobState::Completed => finished("has completed"),
+        JobState::Failed => finished("has failed permanently"),
+        JobState::OtherJob => finished("does not reference this key"),
+        JobState::InNoList => finished("has no state, so it will never run"),
+        state => {
+            let until = if key.ttl_ms.is_none() { " until it finishes" } else { "" };
+            format!("Held by {job} ({}){until}.{}", state.as_str(), owner_notes(key, owner))
+        }
+    }
+}
+
+/// States what the verdict on a key without an owner job assumes, if anything.
+pub fn assumption(key: &Key) -> Option<String> {
+    let evidence = match key.assumption? {
+        Assumption::RecordedVersion((major, minor, patch)) => {
+            format!("This assumes that the producers use BullMQ {major}.{minor}.{patch}, which opened the queue last.")
+        }
+        Assumption::UnknownVersion => {
+            "The queue does not record its BullMQ version, so this assumes an old one.".to_owned()
+        }
+        Assumption::MixedLibraries => {
+            "Several libraries or versions have used the queue, so this assumes the oldest.".to_owned()
+        }
+        Assumption::BlockedAdds => {
+            "The key has blocked adds, so this assumes that it will block the next one.".to_owned()
+        }
+    };
+    Some(format!(
+        "{evidence} BullMQ 6.3.7 or later and the current Python client free a key whose job is gone on the next add. Older versions and Bull do not."
+    ))
+}
+
+fn job_id_holder(key: &Key, owner: &Owner) -> String {
+    let id = visible(&owner.id);
+    let status = match owner.state {
+        JobState::Completed => format!("Job {id} has completed. Its ID stays in use until the job is removed."),
+        JobState::Failed => format!("Stuck: job {id} has failed. Its ID stays in use until the job is removed."),
+        state if state.is_unfinished() => format!("Job {id} ({}) holds its ID.", state.as_str()),
+        _ => format!("Stuck: job {id} has no state and will never run. Its ID stays in use until the job is removed."),
+    };
+    match key.duplicates.filter(|adds| adds.count > 0) {
+        Some(adds) => format!(
+            "{status} The ID has blocked {}{}.",
+            if adds.is_minimum { "at least " } else { "" },
+            plural(adds.count, "add")
+        ),
+        None => status,
+    }
+}
+
+/// Returns additional sentences about an unfinished owner, each with a leading space.
+fn owner_notes(key: &Key, owner: &Owner) -> String {
+    let expires_first = matches!((key.expires_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
+    let notes = [
+        (owner.abandoned, " No worker is processing the job."),
+        (key.has_deferred_add, " A deferred add becomes a job when the owner finishes."),
+        (expires_first, " The key expires before the job runs."),
+    ];
+    notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note).collect()
+}
+
+/// Formats the key's remaining TTL. Returns an empty string if the key has no owner.
+pub fn time_left(key: &Key) -> String {
+    match (key.verdict(), key.ttl_ms) {
+        (Verdict::LeftOver, _) => String::new(),
+        (_, Some(0)) if key.is_ttl_minimum => "unknown".to_owned(),
+        (_, Some(ttl)) if key.is_ttl_minimum => format!("at least {}", remaining_time(millis(ttl))),
+        (_, Some(ttl)) => remaining_time(millis(ttl)),
+        (Verdict::Stray | Verdict::Retained, None) if !key.heals_on_next_add => "never expires".to_owned(),
+        (_, None) => "no TTL".to_owned(),
+    }
+}
+
+/// Describes the effect of releasing the key, with or without discarding its deferred add.
+pub fn release(key: &Key, discard_deferred: bool) -> String {
+    let text = code(&key.key);
+    let Some(owner) = &key.owner else {
+        return format!("No job holds {text}. The leftover deferred add will be discarded.");
+    };
+    let id = code(&owner.id);
+    let time = key.ttl_ms.map(millis);
+    let effect = |state| release_effect(&id, &text, state, None, time);
+    let consequence = match owner.state {
+        JobState::Waiting => effect(Some(EngineState::Waiting)),
+        JobState::Prioritized => effect(Some(EngineState::Prioritized)),
+        JobState::Delayed => effect(Some(EngineState::Delayed)),
+        JobState::Active => effect(Some(EngineState::Active)),
+        JobState::WaitingChildren => effect(Some(EngineState::WaitingChildren)),
+        JobState::Completed => effect(Some(EngineState::Completed)),
+        JobState::Failed => effect(Some(EngineState::Failed)),
+        JobState::Gone => effect(None),
+        JobState::OtherJob => {
+            format!(
+                "Job {id} does not reference this key and is not affected. The next add with key {text} creates a new job immediately."
+            )
+        }
+        JobState::InNoList => format!(
+            "Job {id} has no state and will never run. The next add with key {text} creates a new job immediately."
+        ),
+    };
+    match (key.has_deferred_add, discard_deferred) {
+        (false, _) => consequence,
+        (true, true) => format!("{consequence} The deferred add will be discarded."),
+        (true, false) if owner.state.is_unfinished() => consequence + DEFERRED_ADD_REMAINS,
+        (true, false) => {
+            format!("{consequence} A deferred add remains, and becomes a job after the next job with this key.")
+        }
+    }
+}
+
+/// Follows the description of a release whose owner has a deferred add.
+pub const DEFERRED_ADD_REMAINS: &str = " A deferred add remains, and is sent when the current job finishes.";
+
+/// Follows the description of a release that cuts a TTL short.
+pub const EARLY_RELEASE_RISK: &str = " Release the key only if it is safe to repeat the work before the TTL expires.";
+
+/// Describes what a release means for the owner and for the next add. `state` is `None` if the owner no longer exists.
+pub fn release_effect(
+    owner: &str,
+    key: &str,
+    state: Option<EngineState>,
+    worker: Option<&str>,
+    time_left: Option<Millis>,
+) -> String {
+    let second = format!("The next add with key {key} creates a second job");
+    let finished = |status: &str| {
+        let wait = time_left.map_or_else(String::new, |time| format!(" instead of after {}", remaining_time(time)));
+        let risk = if time_left.is_some() { EARLY_RELEASE_RISK } else { "" };
+        format!("Job {owner} {status}. The next add with key {key} creates a new job immediately{wait}.{risk}")
+    };
+    match state {
+        Some(EngineState::Active) => {
+            let on = worker.map_or_else(String::new, |worker| format!(" on worker {}", code(worker)));
+            format!("Releasing the key does not stop job {owner}{on}. {second}, and both may run at the same time.")
+        }
+        Some(EngineState::Delayed) => {
+            format!("Job {owner} stays delayed. {second}, which may run before job {owner}.")
+        }
+        Some(EngineState::WaitingChildren) => {
+            format!("Job {owner} keeps waiting for its children. {second}, which may run before job {owner}.")
+        }
+        Some(EngineState::Waiting | EngineState::Prioritized) => {
+            format!("Job {owner} stays in the queue. {second}, and both will run.")
+        }
+        Some(EngineState::Completed) => finished("has completed"),
+        Some(EngineState::Failed) => finished("has failed permanently"),
+        None => finished("no longer exists"),
+    }
+}
+
+/// Counts the keys and job IDs, and the stuck ones among them.
+pub fn summary(keys: &[Key]) -> String {
+    let count = |kind, stuck_only: bool| {
+        keys.iter().filter(|key| key.kind == kind && (!stuck_only || key.is_stuck())).count() as u64
+    };
+    let all = plural(count(KeyKind::Key, false), "key");
+    let all = match count(KeyKind::JobId, false) {
+        0 => all,
+        ids => format!("{all} and {}", plural(ids, "blocking job ID")),
+    };
+    let (stuck_keys, stuck_ids) = (count(KeyKind::Key, true), count(KeyKind::JobId, true));
+    let Some(subject) = stuck_rows(stuck_keys, stuck_ids) else {
+        return match keys.iter().filter(|key| key.heals_on_next_add).count() {
+            0 => format!("{all}, none stuck."),
+            doubtful => format!("{all}, of which {doubtful} may be stuck."),
+        };
+    };
+    let ending = if stuck_keys + stuck_ids == 1 { "s" } else { "" };
+    let can_expire = keys.iter().any(|key| key.ttl_ms.is_some() && key.is_stuck());
+    let expiry = if can_expire { String::new() } else { format!("never expire{ending} and ") };
+    format!("{all}. {subject} {expiry}block{ending} new jobs.")
+}
+
+/// Formats counts as `2 stuck keys and 1 stuck job ID`, or returns `None` if both are 0.
+pub fn stuck_rows(keys: u64, job_ids: u64) -> Option<String> {
+    let kinds = [(keys, "stuck key"), (job_ids, "stuck job ID")];
+    let parts: Vec<String> =
+        kinds.iter().filter(|(rows, _)| *rows > 0).map(|(rows, noun)| plural(*rows, noun)).collect();
+    (!parts.is_empty()).then(|| parts.join(" and "))
+}
+
+pub fn millis(ms: u64) -> Millis {
+    Millis(i64::try_from(ms).unwrap_or(i64::MAX))
+}
+
+#[cfg(test)]
+#[path = "key_tests.rs"]
+mod key_tests;

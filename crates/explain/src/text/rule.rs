@@ -1,0 +1,75 @@
+//! Describes a queue's deduplication rule.
+
+use crate::text::words::{code, join_list, period};
+pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
+
+/// Describes which adds the rule treats as duplicates, and what it does with them.
+#[must_use]
+pub fn sentence(rule: &DeduplicationRule) -> String {
+    describe(rule, "Duplicates")
+}
+
+/// Describes a rule that has not been applied yet, and that may start as a dry run.
+pub fn proposal(rule: &DeduplicationRule) -> String {
+    describe(rule, "When the rule is enforced, duplicates")
+}
+
+/// Starts the sentence about the effect with `subject`, unless the rule is a dry run.
+fn describe(rule: &DeduplicationRule, subject: &str) -> String {
+    let equal = match rule.same.as_deref() {
+        None => "the same job name and payload".to_owned(),
+        Some(fields) => {
+            let values = if fields.len() == 1 { "value" } else { "values" };
+            format!(
+                "the same job name and the same {values} for {}",
+                join_list(fields.iter().map(|field| code(field)), "and")
+            )
+        }
+    };
+    let other = rule.ttl.map_or_else(
+        || "an unfinished job has".to_owned(),
+        |ttl| format!("another add in the last {} had", period(ttl)),
+    );
+    let action = match (rule.replace, rule.extend) {
+        (true, _) => "replace the waiting job",
+        (false, true) if rule.mark => "be discarded, and the TTL will be reset",
+        (false, true) => "are discarded, and the TTL is reset",
+        (false, false) if rule.mark => "be discarded",
+        (false, false) => "are discarded",
+    };
+    let effect = if rule.mark {
+        format!(
+            "This is a dry run, so every add still creates a job. If you enforce the rule, duplicates will {action}"
+        )
+    } else {
+        format!("{subject} {action}")
+    };
+    format!("In the {} queue, an add is a duplicate if {other} {equal}. {effect}.", code(&rule.queue))
+}
+
+#[cfg(test)]
+mod rule_tests {
+    use super::*;
+    use onceover_engine::time::Millis;
+    use std::sync::Arc;
+
+    #[test]
+    fn every_option_of_a_rule_is_described() {
+        let all = DeduplicationRule {
+            queue: Arc::from("invoices"),
+            same: None,
+            ttl: None,
+            extend: false,
+            replace: true,
+            mark: false,
+        };
+        let text = "In the `invoices` queue, an add is a duplicate if an unfinished job has the same job name and payload. Duplicates replace the waiting job.";
+        assert_eq!(sentence(&all), text);
+        assert!(proposal(&all).ends_with("When the rule is enforced, duplicates replace the waiting job."));
+        let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
+        let fields =
+            DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
+        let text = "In the `invoices` queue, an add is a duplicate if another add in the last 10 minutes had the same job name and the same values for `a`, `b.c` and `d`. This is a dry run, so every add still creates a job. If you enforce the rule, duplicates will be discarded, and the TTL will be reset.";
+        assert_eq!(sentence(&fields), text);
+    }
+}

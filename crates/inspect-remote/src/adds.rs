@@ -1,0 +1,260 @@
+//! Lists the cached adds of a remote connection.
+
+use crate::cache::{Cache, KeyName, name_of_add, with_current_ttl};
+use crate::connection::Connection;
+use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, StuckReason};
+use onceover_engine::model::key::DecisionCode;
+use onceover_explain::api::request::{AddsChip, AddsQuery};
+use onceover_explain::api::result::add_not_found;
+use onceover_explain::api::view::{
+    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, IdKind, Named, Text,
+};
+use onceover_explain::payload::{self};
+use onceover_explain::query::filter::Row;
+use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
+use onceover_explain::rows::add::AddFacts;
+use onceover_explain::rows::add::{Field, build_filter};
+use onceover_explain::rows::values::payload_text;
+use onceover_explain::rows::values::{Data, Id, Queue};
+use onceover_explain::text::content::{text_or_size, undecided_note};
+use onceover_explain::text::decision::logged_remote_sentence;
+use onceover_explain::text::key::holder;
+use onceover_explain::text::words::{self, chip, is_deduplicated};
+use serde_json::Value;
+
+/// The options that BullMQ sends under shorter names.
+const SHORT_OPTIONS: [(&str, &str); 6] = [
+    ("de", "deduplication"),
+    ("fpof", "failParentOnFailure"),
+    ("cpof", "continueParentOnFailure"),
+    ("idof", "ignoreDependencyOnFailure"),
+    ("rdof", "removeDependencyOnFailure"),
+    ("kl", "keepLogs"),
+];
+
+/// Returns a page of adds, newest first.
+pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
+    let unreported = [("latency", Field::Latency), ("replay", Field::Replay), ("run", Field::Run)];
+    let filter = build_filter(query)?.refuse_unreported(&unreported)?;
+    let bad =
+        |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
+    let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
+    let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
+    let cache = connection.cache();
+    let (mut counts, mut rows, mut next) = (AddCounts::default(), Vec::new(), None);
+    let (mut total, mut newer, mut unsearched) = (0, 0, 0);
+    let now = cache.now();
+    for (seq, add) in cache.log.before(u64::MAX) {
+        let count = |chip| if is_in(add, chip) { add.count } else { 0 };
+        counts.all += add.count;
+        counts.collapsed += count(AddsChip::Collapsed);
+        counts.rejected += count(AddsChip::Rejected);
+        counts.data_differs += count(AddsChip::DataDiffers);
+        let matches = if is_in(add, query.chip) { filter.decide(&cache.add_facts(seq, add, now)) } else { Some(false) };
+        unsearched += u64::from(matches.is_none());
+        if matches != Some(true) {
+            continue;
+        }
+        total += 1;
+        newer += u64::from(query.since.is_some_and(|since| seq > since));
+        if after.is_some_and(|after| seq >= after) {
+            continue;
+        }
+        match rows.len() < limit {
+            true => rows.push(cache.add_row(seq, add)),
+            false => next = next.or_else(|| rows.last().map(|row: &AddRow| row.seq.to_string())),
+        }
+    }
+    Ok(AddsPage {
+        revision: cache.revision,
+        now: cache.now(),
+        rows,
+        next,
+        newest_seq: cache.log.newest_seq(),
+        newer,
+        total,
+        hidden: (cache.log.len() as u64).saturating_sub(total),
+        counts,
+        note: undecided_note(unsearched, "add"),
+        gap: connection.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),
+    })
+}
+
+fn stuck_fact(key: &Key) -> Fact {
+    let label = if key.kind == KeyKind::JobId { "stuck job ID" } else { "stuck key" };
+    let text = match key.stuck() {
+        Some(StuckReason::Stray) => "This key never expires. It blocks new jobs until you release it.".to_owned(),
+        _ => holder(key).replacen("Stuck: job", "Job", 1).trim_start_matches("Stuck: ").to_owned(),
+    };
+    Fact { label: label.to_owned(), text, warn: true }
+}
+
+/// Returns up to `max` of a key's adds, newest first.
+pub fn of_key(cache: &Cache, name: &KeyName, max: usize) -> Vec<AddRow> {
+    let has_key = |(_, add): &(u64, &Add)| match name.2 {
+        KeyKind::Key => add.queue == name.0 && add.key.as_ref() == Some(&name.1),
+        KeyKind::JobId => add.queue == name.0 && add.job.as_ref() == Some(&name.1),
+    };
+    cache.log.before(u64::MAX).filter(has_key).take(max).map(|(seq, add)| cache.add_row(seq, add)).collect()
+}
+
+/// Returns an add's details. If the server has no record of its payloads, they come from its job.
+pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
+    let add = &connection.cache().log.get(seq).cloned().ok_or_else(|| add_not_found(seq))?;
+    let job = match &add.job {
+        Some(id) => connection.backend.job(&add.queue.to_string(), id).await?.map(|detail| detail.job),
+        None => None,
+    };
+    let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
+    let is_job_gone = add.job.is_some() && state == JobState::Gone;
+    let since = current_state(connection, add, state).await?;
+    let (data, owner_data, asked) = match connection.backend.load_add(add).await? {
+        Some(add) => (add.data, add.existing_data, add.options.as_ref().map(option_list).unwrap_or_default()),
+        None => {
+            let (recorded, stored) = (add.data.clone(), job.map(|job| job.data));
+            match add.decision {
+                // The payload waits for its own job, and was not discarded.
+                Decision::Deferred | Decision::DeferredUpdated if recorded.is_some() => (recorded, None, Vec::new()),
+                _ if is_deduplicated(code(&add.decision)) => (recorded, stored, Vec::new()),
+                _ => (stored.or(recorded), None, Vec::new()),
+            }
+        }
+    };
+    let cache = connection.cache();
+    let row = cache.add_row(seq, add);
+    Ok(AddDetail {
+        revision: cache.revision,
+        now: cache.now(),
+        // A warning already describes a stuck key and its job.
+        since: since.filter(|_| !row.warn),
+        is_job_gone,
+        row,
+        asked,
+        steps: Vec::new(),
+        key_before: None,
+        key_after: None,
+        data: data.as_ref().map(text),
+        owner_data: owner_data.as_ref().map(text),
+        answered: String::new(),
+        can: connection.can(),
+    })
+}
+
+/// Describes an add's job and key as they are now. Servers do not record their earlier states.
+async fn current_state(connection: &Connection, add: &Add, state: JobState) -> Result<Option<String>, ApiError> {
+    let Some(id) = &add.job else { return Ok(None) };
+    let job = match state {
+        JobState::Gone => "The job no longer exists.".to_owned(),
+        JobState::Completed | JobState::Failed => format!("The job has {}.", state.as_str()),
+        JobState::WaitingChildren => "The job is now waiting for children.".to_owned(),
+        state if state.is_unfinished() => format!("The job is now {}.", state.as_str()),
+        _ => "The job has no state.".to_owned(),
+    };
+    let has_key =
+        add.decision != Decision::ExistingJobId && connection.backend.capabilities().reason(Capability::Keys).is_none();
+    let Some(key) = add.key.as_ref().filter(|_| has_key) else { return Ok(Some(job)) };
+    let key = match connection.backend.key(&add.queue.to_string(), key).await?.and_then(|key| key.owner) {
+        Some(owner) if owner.id == *id => "The key is still held.".to_owned(),
+        Some(owner) => format!("The key is now held by job {}.", words::code(&owner.id)),
+        None => "The key is no longer held.".to_owned(),
+    };
+    Ok(Some(format!("{job} {key}")))
+}
+
+/// Lists the options that have a value, with the names that BullMQ's documentation uses.
+fn option_list(options: &Content) -> Vec<Named> {
+    let Some(Value::Object(options)) = options.text().and_then(|json| json.parse().ok()) else {
+        return vec![Named { name: "options".to_owned(), value: text_or_size(options).into_owned() }];
+    };
+    let set = options.into_iter().filter(|(_, value)| !value.is_null());
+    let named = |(name, value): (String, Value)| {
+        let long_name = SHORT_OPTIONS.iter().find(|(short, _)| *short == name).map(|(_, long)| (*long).to_owned());
+        Named { name: long_name.unwrap_or(name), value: value.to_string() }
+    };
+    set.map(named).collect()
+}
+
+/// Formats a JSON value for the payload viewer.
+pub fn text(value: &Content) -> Text {
+    let Content::Loaded(json) = value else {
+        return Text { text: value.known_text().to_owned(), bytes: value.bytes().unwrap_or(0), complete: false };
+    };
+    match payload::parse(json, None) {
+        Ok(data) => Text { bytes: json.len() as u64, ..payload_text(&data, data.len()) },
+        Err(_) => {
+            let end = json.floor_char_boundary(TEXT_BYTES_MAX);
+            Text { text: json[..end].to_owned(), bytes: json.len() as u64, complete: end == json.len() }
+        }
+    }
+}
+
+pub fn chip_of(add: &Add) -> Chip {
+    chip(code(&add.decision))
+}
+
+/// Maps a backend's decision to the closest local one, for labels and filters.
+pub fn code(decision: &Decision) -> DecisionCode {
+    match decision {
+        Decision::Created => DecisionCode::Created,
+        Decision::ExistingJobId => DecisionCode::ExistingJobId,
+        Decision::Extended => DecisionCode::Extended,
+        Decision::Replaced => DecisionCode::Replaced,
+        Decision::Deferred => DecisionCode::NextHeld,
+        Decision::DeferredUpdated => DecisionCode::NextUpdated,
+        Decision::ExistingKey | Decision::Unknown => DecisionCode::ExistingKey,
+        Decision::Other(word) => serde_json::from_value(word.as_str().into()).unwrap_or(DecisionCode::ExistingKey),
+    }
+}
+
+fn is_in(add: &Add, selected: AddsChip) -> bool {
+    match selected {
+        AddsChip::All => true,
+        AddsChip::Collapsed => is_deduplicated(code(&add.decision)),
+        AddsChip::Rejected => chip_of(add) == Chip::Rejected,
+        AddsChip::DataDiffers => add.is_payload_discarded,
+        AddsChip::Replays | AddsChip::MayRunTwice => false,
+    }
+}
+
+impl Cache {
+    fn add_facts<'a>(&'a self, seq: u64, add: &'a Add, now: i64) -> AddFacts<'a, impl Fn() -> Option<String>> {
+        let queue = self.names.display(&add.queue);
+        let duplicate_id = add.job.as_ref().filter(|_| add.decision == Decision::ExistingJobId);
+        AddFacts {
+            seq,
+            at: add.at,
+            queue: Some(Queue { display: queue, name: &add.queue.name }),
+            name: add.name.as_deref(),
+            key: add.key.as_deref(),
+            requested_id: add.requested_id.as_ref().or(duplicate_id).map(|id| Id::Text(id)),
+            job: add.job.as_ref().map(|id| Id::Remote { queue, id }),
+            decision: code(&add.decision),
+            client: || add.client.clone(),
+            data: add.data.as_ref().map(Data::Json),
+            data_bytes: add.data_bytes.or_else(|| add.data.as_ref()?.bytes()),
+            latency_us: None,
+            replay_of: None,
+            run: None,
+            now,
+        }
+    }
+
+    fn add_row(&self, seq: u64, add: &Add) -> AddRow {
+        // The key's current state is relevant only while the add's job still owns it.
+        let held = name_of_add(add).and_then(|name| self.keys.get(&name));
+        let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
+        let held = held.map(|held| with_current_ttl(&held.key, self.now()));
+        let stuck = held.as_ref().filter(|key| key.is_stuck()).map(stuck_fact);
+        let why = logged_remote_sentence(&Add { data: None, ..add.clone() });
+        let discarded = add.is_payload_discarded.then(|| Fact {
+            label: "payload discarded".to_owned(),
+            text: "The job kept its original payload. This add had a different one.".to_owned(),
+            warn: true,
+        });
+        let facts = self.add_facts(seq, add, self.now());
+        let may_lack_key =
+            (add.data.is_none() && add.client.is_none()) || facts.decision == DecisionCode::RejectedInvalid;
+        let row = facts.row(why.clone(), why, if may_lack_key { IdKind::Unknown } else { IdKind::None });
+        AddRow { warn: stuck.is_some(), facts: stuck.into_iter().chain(discarded).collect(), ..row }
+    }
+}

@@ -1,0 +1,241 @@
+//! Derives a remote connection's alerts from its cache. Only schedules are read for this purpose.
+
+use crate::cache::Cache;
+use crate::connection::Connection;
+use crate::omissions::Source;
+use crate::poller::is_disconnected;
+use onceover_backend::{Backend, Error, Instant, JobState, Queue, QueueName, ScheduleState, StopCause};
+use onceover_broker::common::clock::wall_now;
+use onceover_explain::api::result::Outcome;
+use onceover_explain::api::view::{
+    ActionResult, Alert, AlertCause, AlertKind, AlertSummary, AlertsView, UndetectedAlert,
+};
+use onceover_explain::rows::alert_codes::stuck_code;
+use onceover_explain::text::queue::stop_cause;
+use onceover_monitoring::alerts::AlertCauseExt;
+use onceover_monitoring::alerts::AlertKindExt;
+use onceover_monitoring::alerts::monitor::{AffectedKeys, Check, QueueMetrics};
+use onceover_monitoring::alerts::remote::RemoteTrackers;
+use onceover_monitoring::alerts::tracker::SharedTracker;
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+/// A connection's share in its server's alerts.
+#[derive(Debug, Default)]
+pub struct ConnectionAlerts {
+    pub tracker: SharedTracker,
+    has_all_queues: bool,
+    /// The server's time at the connection's first check, and at its last one after a poll.
+    pub first_check_at: Option<i64>,
+    last_poll_at: Option<i64>,
+    /// When each queue's schedules were read, and the stopped ones among them.
+    schedules: HashMap<QueueName, (Instant, Vec<(String, StopCause)>)>,
+}
+
+/// The shortest time between two reads of a queue's schedules, and the time that each of them adds.
+const SCHEDULES_INTERVAL: Duration = Duration::from_secs(10);
+const TIME_PER_SCHEDULE: Duration = Duration::from_millis(500);
+/// Queues whose schedules are read per check, and the most schedules that such a queue may have.
+const SCHEDULE_QUEUES_MAX: usize = 5;
+const SCHEDULES_MAX: u64 = 2_000;
+
+/// The cache is checked between polls only if it was polled this recently, in ms.
+const POLL_MAX_AGE: i64 = 10_000;
+
+impl Connection {
+    /// Makes the connection use the tracker that all connections to its server share.
+    pub fn use_tracker(&self, trackers: &RemoteTrackers) {
+        let tracker = trackers.get(&self.address);
+        self.cache().alerts.tracker = tracker;
+    }
+
+    /// Reads the schedules of a few queues that may have changed.
+    pub async fn check_schedules(&self) -> Result<(), Error> {
+        let mut due: Vec<(Option<Instant>, QueueName)> = Vec::new();
+        {
+            let cache = &mut *self.cache();
+            let is_checked = |queue: &&Queue| (1..=SCHEDULES_MAX).contains(&queue.chained_schedules);
+            cache.alerts.schedules.retain(|name, _| cache.queues.get(name).filter(is_checked).is_some());
+            for queue in cache.queues.values().filter(is_checked) {
+                let read_at = cache.alerts.schedules.get(&queue.name).map(|(at, _)| *at);
+                let interval = SCHEDULES_INTERVAL.max(TIME_PER_SCHEDULE * queue.chained_schedules as u32);
+                if read_at
+                    .is_none_or(|at| at.elapsed() >= interval && !cache.activity.is_unchanged(Some(&queue.name), at))
+                {
+                    due.push((read_at, queue.name.clone()));
+                }
+            }
+        }
+        due.sort();
+        for (_, queue) in due.into_iter().take(SCHEDULE_QUEUES_MAX) {
+            let (read_at, result) = (Instant::now(), self.stopped_schedules(&queue).await);
+            let mut cache = self.cache();
+            let entry = cache.alerts.schedules.entry(queue).or_insert((read_at, Vec::new()));
+            match result {
+                Ok(stopped) => *entry = (read_at, stopped),
+                Err(error) if is_disconnected(&error) => return Err(error),
+                // The Schedules screen shows the error.
+                Err(_) => entry.0 = read_at,
+            }
+        }
+        Ok(())
+    }
+
+    async fn stopped_schedules(&self, queue: &QueueName) -> Result<Vec<(String, StopCause)>, Error> {
+        let (mut stopped, mut pages) = (Vec::new(), self.backend.schedules(Some(&queue.to_string())));
+        while let Some(page) = pages.next().await? {
+            stopped.extend(page.rows.into_iter().filter_map(|schedule| match schedule.state {
+                ScheduleState::Stopped(cause) => Some((schedule.id, cause)),
+                ScheduleState::Running | ScheduleState::Finished => None,
+            }));
+        }
+        Ok(stopped)
+    }
+
+    /// Checks for alerts after the poller has read the server.
+    pub fn check_alerts(&self, has_all_queues: bool) {
+        {
+            let mut cache = self.cache();
+            let now = cache.now();
+            cache.alerts.first_check_at.get_or_insert(now);
+            (cache.alerts.has_all_queues, cache.alerts.last_poll_at) = (has_all_queues, Some(now));
+        }
+        self.refresh_alerts();
+    }
+
+    /// Checks the cache again, so that an alert disappears as soon as its keys are released. A stale cache is not checked.
+    pub fn refresh_alerts(&self) {
+        let (tracker, check) = {
+            let cache = self.cache();
+            let is_fresh = cache.alerts.last_poll_at.is_some_and(|at| cache.now() - at <= POLL_MAX_AGE);
+            if !is_fresh || cache.has_failed() {
+                return;
+            }
+            (cache.alerts.tracker.clone(), check(&cache))
+        };
+        let is_visible = tracker.lock().observe(check).is_visible;
+        self.cache().revision += u64::from(is_visible);
+    }
+
+    pub fn alerts(&self) -> AlertsView {
+        self.refresh_alerts();
+        let (tracker, now) = self.tracker();
+        let (revision, undetected) = {
+            let cache = self.cache();
+            (cache.revision, undetected(&cache))
+        };
+        let note = format!("Alerts for {} are checked while this connection is open.", self.backend.title());
+        AlertsView { undetected, note: Some(note), ..tracker.lock().view(revision, now) }
+    }
+
+    pub fn mute_queue(&self, queue: String, muted: bool, for_ms: Option<u64>) -> Outcome {
+        let (tracker, now) = self.tracker();
+        let result = tracker.lock().mute_queue(queue, muted, for_ms, now);
+        self.cache().revision += 1;
+        result
+    }
+
+    pub fn mute_cause(&self, cause: AlertCause, muted: bool) -> ActionResult {
+        let (tracker, now) = self.tracker();
+        let result = tracker.lock().mute_cause(cause, muted, now);
+        self.cache().revision += 1;
+        result
+    }
+
+    /// Returns the tracker and the server's time. Before the server's clock has been read, that is this computer's time.
+    pub fn tracker(&self) -> (SharedTracker, i64) {
+        self.cache().tracker()
+    }
+}
+
+impl Cache {
+    /// Returns the number of active alerts, and the alerts by cause.
+    pub fn alert_summary(&self) -> (AlertSummary, Vec<Alert>) {
+        let (tracker, _) = self.tracker();
+        let tracker = tracker.lock();
+        let with_limit = |alert: Alert| Alert { unknown: limitation(self, alert.cause).map(str::to_owned), ..alert };
+        (tracker.summary(), tracker.by_cause().into_iter().map(with_limit).collect())
+    }
+
+    fn tracker(&self) -> (SharedTracker, i64) {
+        let (tracker, now) = (self.alerts.tracker.clone(), self.now());
+        if now == 0 {
+            return (tracker, wall_now().0);
+        }
+        tracker.lock().end_series_if_interrupted(now);
+        (tracker, now)
+    }
+}
+
+fn check(cache: &Cache) -> Check {
+    let mut keys: HashMap<&QueueName, BTreeMap<AlertKind, AffectedKeys>> = HashMap::new();
+    for key in cache.keys.values().map(|held| &held.key) {
+        if let Some(kind) = stuck_code(key).and_then(AlertKind::of_key) {
+            keys.entry(&key.queue).or_default().entry(kind).or_default().add_stuck(key);
+        }
+    }
+    for (queue, (_, stopped)) in &cache.alerts.schedules {
+        for (id, cause) in stopped {
+            let schedules = keys.entry(queue).or_default().entry(AlertKind::StoppedSchedules).or_default();
+            schedules.add(id, None);
+            schedules.cause.get_or_insert_with(|| stop_cause(cause));
+        }
+    }
+    let metrics = |queue: &Queue| {
+        let reported = |state| queue.counts.get(&state).copied();
+        let count = |state| reported(state).unwrap_or_default();
+        let waiting = count(JobState::Waiting) + count(JobState::Prioritized);
+        QueueMetrics {
+            queue: cache.names.display(&queue.name).to_owned(),
+            waiting: reported(JobState::Waiting).and(reported(JobState::Prioritized)).map(|_| waiting),
+            ready: if queue.is_paused == Some(true) { 0 } else { waiting },
+            ready_since: None,
+            // Workers that the server does not report can run short jobs without ever being seen.
+            has_worker: queue.workers != Some(0) || count(JobState::Active) > 0,
+            is_worker_silent: false,
+            pulled: count(JobState::Completed) + count(JobState::Failed),
+            completed: reported(JobState::Completed),
+            failed: reported(JobState::Failed),
+            failed_jobs: Vec::new(),
+            keys: keys.remove(&queue.name).unwrap_or_default(),
+        }
+    };
+    Check {
+        now: cache.now(),
+        queues: cache.queues.values().map(metrics).collect(),
+        lacks_queues: !cache.alerts.has_all_queues,
+        // This entry appears when the first key scan ends.
+        lacks_keys: !cache.omissions.contains_key(&Source::Keys),
+        counts_from_zero: false,
+    }
+}
+
+fn limitation(cache: &Cache, cause: AlertCause) -> Option<&'static str> {
+    match cause {
+        AlertCause::LongWait => Some("This server does not report when its jobs became ready to run."),
+        AlertCause::FailuresRise => Some("Detected only while the number of retained failed jobs is growing."),
+        AlertCause::NoWorker if cache.queues.values().any(|queue| queue.workers.is_none()) => {
+            Some("Not detected for queues whose workers this server does not report.")
+        }
+        AlertCause::PostponedJobs => Some("Detected only on the local broker."),
+        AlertCause::StuckKeys | AlertCause::NoWorker => None,
+    }
+}
+
+fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
+    let entry = |title: &str, reason: String| UndetectedAlert { title: title.to_owned(), reason };
+    let causes = AlertCause::ALL.map(|cause| Some(entry(cause.title(), limitation(cache, cause)?.to_owned())));
+    let others = [
+        cache.missing_keys_note().map(|note| entry(AlertKind::StuckKeys.label(), note)),
+        cache.queues.values().any(|queue| queue.chained_schedules > SCHEDULES_MAX).then(|| {
+            let reason = format!("Not detected in queues with more than {SCHEDULES_MAX} schedules.");
+            entry(AlertKind::StoppedSchedules.label(), reason)
+        }),
+        cache.missing_queues_note().map(|note| entry("Unlisted queues", note)),
+        Some(entry(
+            "Disconnected workers, repeated stalls and shared keys",
+            "Detected only on the local broker.".to_owned(),
+        )),
+    ];
+    causes.into_iter().chain(others).flatten().collect()
+}

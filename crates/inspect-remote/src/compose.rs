@@ -1,0 +1,165 @@
+//! Sends the composer's add to a remote server, and predicts its decision from the key and the job ID as they are now.
+
+use crate::changes::failed_change;
+use crate::connection::Connection;
+use crate::control::refresh;
+use crate::new_job::{Invalid, convert};
+use onceover_actions::adds;
+use onceover_activity::Ending;
+use onceover_backend::{AddTarget, Backend, Capability, Error, ErrorKind, JobState, Key, Loss, NewJob, System};
+use onceover_engine::model::key::DecisionCode;
+use onceover_explain::api::new_add::NewAdd;
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ActionResult, ApiError, BlockingKey, DryRun, RefusalCode};
+use onceover_explain::changes::jobs::NOT_REPLACEABLE;
+use onceover_explain::compose::check::invalid;
+use onceover_explain::rows::values::qualified_id;
+use onceover_explain::text::key::holder;
+use onceover_explain::text::rule::{self, DeduplicationRule};
+use onceover_explain::text::words::{chip, code};
+
+/// Sends an add. With `replaces`, the add is sent only if it would replace that job.
+pub async fn send(connection: &Connection, add: &NewAdd, replaces: Option<&str>) -> Outcome {
+    connection.backend.check_write(Capability::Add)?;
+    let (target, job) = match prepare(connection, add).await? {
+        Ok(prepared) => prepared,
+        Err(Invalid { message, .. }) => return Ok(refused(RefusalCode::Rejected, message)),
+    };
+    let plan = connection.backend.plan_add(target.queue.clone(), job).await?;
+    if replaces.is_some_and(|owner| !plan.losses.contains(&Loss::Owner(owner.to_owned()))) {
+        return Ok(refused(RefusalCode::Changed, NOT_REPLACEABLE.to_owned()));
+    }
+    let report = match adds::add(&connection.backend, plan).await {
+        Ok(report) => report,
+        Err(error) => return failed_change(error),
+    };
+    connection.cache().names.register(&target.queue);
+    refresh(connection, &target.queue).await;
+    let job_id = Some(qualified_id(connection.cache().names.display(&target.queue), &report.result.job));
+    let ending = Some(Ending::of_add(&report.result.job, report.is_created));
+    Ok(ActionResult { job_id, ending, ..done(report.message) })
+}
+
+pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, ApiError> {
+    let base = |why| {
+        let cache = connection.cache();
+        invalid(cache.revision, cache.now(), why)
+    };
+    let (target, job) = match prepare(connection, add).await? {
+        Ok(prepared) => prepared,
+        Err(Invalid { field, message }) => {
+            let rejected = base(message);
+            return Ok(DryRun { field: Some(field).filter(|field| !field.is_empty()).or(rejected.field), ..rejected });
+        }
+    };
+    let (decision, why) = predict(&connection.backend, &target, &job).await?;
+    let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&target.queue.to_string()));
+    let code = decision.unwrap_or(DecisionCode::Created);
+    Ok(DryRun {
+        decision: code,
+        chip: chip(code),
+        warn: false,
+        field: None,
+        data_bytes: Some(job.data.len() as u64),
+        notes: (!target.exists).then_some(new_queue).into_iter().collect(),
+        uncertain: decision.is_none().then_some(true),
+        ..base(why)
+    })
+}
+
+/// Returns the queue and the job, or why the add would be rejected. The outer error means that the server cannot be read.
+async fn prepare(connection: &Connection, add: &NewAdd) -> Result<Result<(AddTarget, NewJob), Invalid>, ApiError> {
+    let job = match convert(add) {
+        Ok(job) => job,
+        Err(invalid) => return Ok(Err(invalid)),
+    };
+    let queue = connection.cache().names.qualified(&add.queue);
+    let checked = async {
+        let target = connection.backend.add_target(&queue).await?;
+        connection.backend.check_add(&target.queue, &job).await.map(|()| target)
+    };
+    match checked.await {
+        Ok(target) => Ok(Ok((target, job))),
+        Err(Error { kind: ErrorKind::InvalidInput, message }) => {
+            Ok(Err(Invalid { field: field_of(&message), message }))
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns the option that a backend's error is about, or nothing if its first word has to decide.
+fn field_of(message: &str) -> String {
+    let phrases = [("job ID", "jobId"), ("The payload", "data"), ("`extend`", "dedup.extend"), ("The queue", "queue")];
+    phrases.into_iter().find(|(phrase, _)| message.contains(phrase)).map_or("", |(_, field)| field).to_owned()
+}
+
+/// Returns the decision, unless the server's facts leave it open, and its explanation.
+async fn predict(
+    backend: &dyn Backend,
+    target: &AddTarget,
+    job: &NewJob,
+) -> Result<(Option<DecisionCode>, String), Error> {
+    let queue = target.queue.to_string();
+    if let Some(id) = &job.id
+        && let Some(held) = if_queue_exists(backend.job_id(&queue, id).await)?.flatten().filter(Key::blocks_adds)
+    {
+        return Ok((Some(DecisionCode::ExistingJobId), format!("This add will be deduplicated. {}", holder(&held))));
+    }
+    let policy = if_queue_exists(backend.policy(&queue).await)?;
+    if let Some(key) = &job.key
+        && let Some(held) = if_queue_exists(backend.key(&queue, key).await)?.flatten().filter(Key::blocks_adds)
+    {
+        return Ok(predict_duplicate(job, &held, policy.map_or(backend.system(), |policy| policy.system)));
+    }
+    let rule = policy.and_then(|policy| serde_json::from_str::<DeduplicationRule>(&policy.rule?).ok());
+    let reason = match (&job.key, &job.id, rule.filter(|rule| !rule.mark)) {
+        (Some(_), ..) => "The key is not in use.",
+        (None, Some(_), _) => "The job ID is not in use.",
+        (None, None, None) => "The add has no key or job ID, so deduplication does not apply.",
+        (None, None, Some(rule)) => {
+            return Ok((None, format!("The decision depends on the queue's rule. {}", rule::sentence(&rule))));
+        }
+    };
+    Ok((Some(DecisionCode::Created), format!("This add will create a job. {reason}")))
+}
+
+/// Returns the key if it would deduplicate the add.
+pub fn blocking_key(connection: &Connection, job: &NewJob, held: &Key, system: System) -> Option<BlockingKey> {
+    let decide =
+        |replace| predict_duplicate(&NewJob { replace, extend: job.extend, ..NewJob::default() }, held, system).0;
+    decide(job.replace).filter(|decision| *decision != DecisionCode::Replaced)?;
+    let can_replace = system != System::Bull && decide(true) == Some(DecisionCode::Replaced);
+    Some(BlockingKey {
+        queue: connection.cache().names.display(&held.queue).to_owned(),
+        key: held.key.clone(),
+        replaceable: held.owner.as_ref().filter(|_| can_replace).map(|owner| owner.id.clone()),
+    })
+}
+
+fn predict_duplicate(job: &NewJob, held: &Key, system: System) -> (Option<DecisionCode>, String) {
+    let state = held.owner.as_ref().map(|owner| owner.state);
+    let is_queued = matches!(state, Some(JobState::Waiting | JobState::Prioritized | JobState::Delayed));
+    let is_bullmq = system == System::BullMq;
+    let (decision, outcome) = match (job.replace, job.extend) {
+        (true, _) if state == Some(JobState::Delayed) || (is_queued && !is_bullmq) => {
+            (Some(DecisionCode::Replaced), "This add will replace the job that holds the key.")
+        }
+        (true, _) if is_bullmq => (
+            Some(DecisionCode::ExistingKey),
+            "This add will be deduplicated, because BullMQ replaces only delayed jobs.",
+        ),
+        (false, true) if is_queued || is_bullmq => {
+            (Some(DecisionCode::Extended), "This add will be deduplicated, and will reset the key's TTL.")
+        }
+        (false, false) => (Some(DecisionCode::ExistingKey), "This add will be deduplicated."),
+        _ => (None, "The decision cannot be predicted, because the job that holds the key is no longer waiting."),
+    };
+    (decision, format!("{outcome} {}", holder(held)))
+}
+
+fn if_queue_exists<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+    match result {
+        Err(error) if error.kind == ErrorKind::InvalidInput => Ok(None),
+        result => result.map(Some),
+    }
+}

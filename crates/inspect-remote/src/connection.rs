@@ -1,0 +1,479 @@
+//! An open connection to a remote server. It responds to the UI's requests, and polls the server when the UI asks it to.
+
+use crate::cache::{Cache, key_name};
+use crate::edit::{self, LoadedPayloads};
+use crate::jobs::{self, Search};
+use crate::new_job::ADD_OPTIONS;
+use crate::poller::{Poller, is_disconnected};
+use crate::{adds, changes, compose, control, flow, history, job, keys, queues, release, replay, why};
+use onceover_activity::{Ending, Outcome};
+use onceover_backend::{
+    Backend, Capability, CleanJobs, ErrorKind, Guarded, Instant, Key, KeyKind, Plan, ReplayJob, Verdict, WriteAccess,
+};
+use onceover_engine::time::Millis;
+use onceover_explain::api::request::{ConnectionRequest, QueueAction, QueueQuery, Request};
+use onceover_explain::api::result::done;
+use onceover_explain::api::view::{
+    Action, ActionResult, ActionStatus, ApiError, ApiErrorCode, BrokerState, CaptureStatus, ConnectionList,
+    ConnectionProblem, ConnectionView, KeyScan, NavCounts, Overview, PollResult, Reply, StuckKeys,
+};
+use onceover_explain::compose::check::parse_command;
+use onceover_explain::query::limits::REMOTE_BATCH_SIZE;
+use onceover_explain::query::plan_store::PlanStore;
+use onceover_explain::text::key::stuck_rows;
+use onceover_explain::text::words::{count, duration, plural, recent_period};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// Poll interval, in ms, while another client is polling this connection.
+const CONTENDED_POLL_MS: u32 = 500;
+const CAPTURE_MAX_MS: u64 = 1_800_000;
+/// How long the notice about a changed server is shown.
+const NOTICE_TIME: Duration = Duration::from_secs(300);
+/// Period over which the add rate is averaged, in ms.
+const RATE_PERIOD_MS: i64 = 10_000;
+
+/// One window's connection. Windows that need no password of their own share everything but their write access and live capture.
+pub struct Connection {
+    /// Without secrets.
+    pub address: String,
+    pub backend: Guarded,
+    /// How often this window has found another server at the address.
+    pub epoch: u32,
+    /// When this connection replaced one whose server had changed.
+    replaced_at: Option<Instant>,
+    pub job_plans: PlanStore<changes::JobsPlan>,
+    pub replay_plans: PlanStore<Plan<ReplayJob>>,
+    pub clean_plans: PlanStore<Plan<CleanJobs>>,
+    /// When the live capture that this window started ends.
+    own_capture: Mutex<Option<Instant>>,
+    pub loaded_payloads: Mutex<LoadedPayloads>,
+    cache: Arc<Mutex<Cache>>,
+    /// `None` while a poll is in progress.
+    poller: Arc<Mutex<Option<Poller>>>,
+    /// Recent job searches, newest first, kept for their next pages.
+    pub searches: Arc<Mutex<Vec<Search>>>,
+    /// The finished jobs that were last read for the history charts.
+    pub sample: Arc<Mutex<Option<Arc<history::Sample>>>>,
+}
+
+impl Connection {
+    /// Creates a connection with an empty cache.
+    pub fn new(address: String, backend: Guarded) -> Connection {
+        Connection {
+            address,
+            backend,
+            epoch: 0,
+            replaced_at: None,
+            job_plans: PlanStore::default(),
+            replay_plans: PlanStore::default(),
+            clean_plans: PlanStore::default(),
+            own_capture: Mutex::default(),
+            loaded_payloads: Mutex::default(),
+            cache: Arc::default(),
+            poller: Arc::new(Mutex::new(Some(Poller::default()))),
+            searches: Arc::default(),
+            sample: Arc::default(),
+        }
+    }
+
+    /// Returns a read-only connection for another window, so that two windows do not read the server twice.
+    pub fn share(&self) -> Connection {
+        Connection {
+            cache: Arc::clone(&self.cache),
+            poller: Arc::clone(&self.poller),
+            searches: Arc::clone(&self.searches),
+            sample: Arc::clone(&self.sample),
+            ..Connection::new(self.address.clone(), self.backend.share())
+        }
+    }
+
+    /// Continues the epochs and revisions of the connection that this one replaces in a window.
+    pub fn succeeding(self, previous: &Connection) -> Connection {
+        let has_changed = previous.backend.has_server_changed();
+        self.cache().revision = previous.cache().revision + 1;
+        Connection {
+            epoch: previous.epoch + u32::from(has_changed),
+            replaced_at: has_changed.then(Instant::now),
+            ..self
+        }
+    }
+
+    /// Makes the connection read-only, and stops the live capture that it started.
+    pub fn revoke_write_access(&self) {
+        self.backend.set_write_access(WriteAccess::Denied);
+        let own_capture = locked(&self.own_capture).take();
+        let mut cache = self.cache();
+        if own_capture.is_some() && cache.capture_until == own_capture {
+            cache.capture_until = None;
+        }
+        cache.revision += 1;
+    }
+
+    /// Locks the cache. Never hold the guard across a request to the server.
+    pub fn cache(&self) -> MutexGuard<'_, Cache> {
+        locked(&self.cache)
+    }
+
+    /// Prepares the connection for reuse: makes it read-only again and schedules a key scan.
+    pub fn reopen(&self) {
+        self.revoke_write_access();
+        self.cache().activity.invalidate();
+        if let Some(poller) = locked(&self.poller).as_mut() {
+            poller.schedule_scan();
+        }
+    }
+
+    /// Handles a request that targets this connection. `plan` is the ID that its preview returned.
+    pub async fn handle(&self, request: Request, plan: Option<&str>) -> Result<Reply, ApiError> {
+        let mut result = match request {
+            Request::QueueQuery(query) => return self.query_queues(query).await,
+            // Muting is no reason to read the server again.
+            Request::QueueAction(action @ (QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. })) => {
+                self.change_queues(action, plan).await?
+            }
+            Request::QueueAction(action) => {
+                let result = self.change_queues(action, plan).await;
+                self.cache().activity.record_own_change();
+                self.refresh_alerts();
+                result?
+            }
+            Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
+            Request::Connection(ConnectionRequest::ReplayJob(job)) => replay::apply(self, plan, job).await?,
+            Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
+            Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
+            Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) | Request::Activity(_) => {
+                let message = format!("This action is not supported on {}.", self.backend.title());
+                return Err(ApiError { code: ApiErrorCode::Refused, message });
+            }
+        };
+        result.revision = self.cache().revision;
+        Ok(result.into())
+    }
+
+    async fn query_queues(&self, query: QueueQuery) -> Result<Reply, ApiError> {
+        Ok(match query {
+            QueueQuery::Overview => Reply::Overview(Box::new(self.overview())),
+            QueueQuery::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
+            QueueQuery::Key { queue, key, job_id } => {
+                Reply::Key(Box::new(keys::open(self, &queue, &key, job_id == Some(true)).await?))
+            }
+            QueueQuery::Why { queue, key } => Reply::Why(why::search(self, queue.as_deref(), &key).await?),
+            QueueQuery::ReleasePreview { queue, key } => {
+                Reply::ReleasePreview(keys::open(self, &queue, &key, false).await?.release)
+            }
+            QueueQuery::KeysPreview { keys } => Reply::KeysPreview(release::preview(self, keys).await?),
+            QueueQuery::Adds(query) => Reply::Adds(adds::page(self, &query)?),
+            QueueQuery::Add { seq } => Reply::Add(Box::new(adds::open(self, seq).await?)),
+            QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
+            QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
+            QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
+            QueueQuery::JobsPreview { action: Action::Replay, jobs } => replay::preview(self, jobs).await?.into(),
+            QueueQuery::JobsPreview { action, jobs } => Reply::JobsPreview(changes::preview(self, action, jobs).await?),
+            QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
+            QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),
+            QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
+            QueueQuery::ReadAdd { text, origin } => Reply::AddRead(parse_command(&text, origin).into()),
+            QueueQuery::DryRun(add) => Reply::DryRun(Box::new(compose::dry_run(self, &add).await?)),
+            QueueQuery::CleanPreview(request) => Reply::CleanPreview(control::clean_preview(self, request).await?),
+            QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts())),
+            QueueQuery::Queues => Reply::Queues(queues::view(self)),
+            QueueQuery::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
+        })
+    }
+
+    async fn change_queues(&self, action: QueueAction, plan: Option<&str>) -> Result<ActionResult, ApiError> {
+        Ok(match action {
+            QueueAction::ReleaseKey(key) => release::release_one(self, key).await?,
+            QueueAction::ReleaseKeys { keys, leave_out_active } => {
+                release::release_many(self, keys, leave_out_active).await?
+            }
+            QueueAction::RestoreKeys { keys } => release::restore(self, keys).await?,
+            QueueAction::RetryJob { id } => changes::apply_one(self, plan, Action::Retry, id).await?,
+            QueueAction::PromoteJob { id } => changes::apply_one(self, plan, Action::Promote, id).await?,
+            QueueAction::RemoveJob { id } => changes::apply_one(self, plan, Action::Remove, id).await?,
+            QueueAction::SendAdd(add) => compose::send(self, &add, plan).await?,
+            QueueAction::EditJobData { id, data_mark, data_text, generation: _ } => {
+                edit::edit_data(self, id, &data_mark, &data_text).await?
+            }
+            QueueAction::PauseQueue { queue } => control::set_paused(self, &queue, true).await?,
+            QueueAction::ResumeQueue { queue } => control::set_paused(self, &queue, false).await?,
+            QueueAction::CleanQueue(request) => control::clean(self, plan, request).await?,
+            QueueAction::BulkJobs { action, jobs } => changes::apply(self, plan, action, jobs).await?,
+            QueueAction::MuteAlert { cause, muted } => self.mute_cause(cause, muted),
+            QueueAction::MuteQueue { queue, muted, for_ms } => self.mute_queue(queue, muted, for_ms)?,
+        })
+    }
+
+    async fn poll(&self) -> PollResult {
+        let again_ms = match PollGuard::take(self) {
+            Some(guard) => guard.read().await,
+            None => CONTENDED_POLL_MS,
+        };
+        let cache = self.cache();
+        PollResult { revision: cache.revision, now: cache.now(), again_ms }
+    }
+
+    /// Rereads cached keys, and removes those that are no longer held.
+    pub async fn refresh_keys(&self, keys: Vec<Key>) -> Result<(), onceover_backend::Error> {
+        for batch in keys.chunks(REMOTE_BATCH_SIZE) {
+            let fresh = self.backend.refresh_keys(batch).await?;
+            let mut cache = self.cache();
+            for (before, now) in batch.iter().zip(fresh) {
+                // A job ID is listed only while its job is retained.
+                match now.filter(|key| key.kind == KeyKind::Key || key.verdict() == Verdict::Retained) {
+                    Some(key) => cache.insert_key(key),
+                    None => cache.remove_key(&key_name(before), "no longer held"),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn allow(&self, allowed: bool, for_ms: Option<u64>) -> ActionResult {
+        let (allowed, period) = match (allowed, for_ms) {
+            (false, _) => {
+                self.revoke_write_access();
+                return done("The connection is now read-only.".to_owned());
+            }
+            (true, None) => (WriteAccess::Always, String::new()),
+            (true, Some(ms)) => {
+                let until = Instant::now() + Duration::from_millis(ms);
+                let ms = i64::try_from(ms).unwrap_or(i64::MAX);
+                (WriteAccess::Until(until), format!(" for {}", duration(Millis(ms))))
+            }
+        };
+        self.backend.set_write_access(allowed);
+        self.cache().revision += 1;
+        let ending = Ending { summary: Some(format!("Allowed changes{period}")), ..Ending::new(Outcome::Done) };
+        ActionResult { ending: Some(ending), ..done(format!("Changes are allowed{period}.")) }
+    }
+
+    fn set_capture(&self, for_ms: Option<u64>) -> Result<ActionResult, ApiError> {
+        let mut until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CAPTURE_MAX_MS)));
+        if let Some(until) = &mut until {
+            self.backend.capabilities().require(Capability::LiveCapture)?;
+            match self.backend.write_access() {
+                WriteAccess::Denied => {
+                    let message = "Live capture slows the server, so it needs permission. Allow changes first.";
+                    return Err(ApiError { code: ApiErrorCode::LookingOnly, message: message.to_owned() });
+                }
+                WriteAccess::Until(end) => *until = end.min(*until),
+                WriteAccess::Always => {}
+            }
+        }
+        *locked(&self.own_capture) = until;
+        let mut cache = self.cache();
+        cache.capture_until = until;
+        cache.capture_error = None;
+        cache.revision += 1;
+        Ok(done(if for_ms.is_some() { "Live capture is on." } else { "Live capture is off." }.to_owned()))
+    }
+
+    fn overview(&self) -> Overview {
+        let cache = self.cache();
+        let now = cache.now();
+        let jobs = cache.queues.values().flat_map(|queue| queue.counts.values()).sum();
+        let recent: u64 = cache.log.since(now - RATE_PERIOD_MS).map(|add| add.count).sum();
+        let (view, (alerts, alarms)) = (self.view(&cache), cache.alert_summary());
+        Overview {
+            revision: cache.revision,
+            now,
+            // Visible rows are refreshed, and an outage is counted, once a second.
+            stale_at: Some(now + 1_000),
+            broker: BrokerState::Listening,
+            counts: NavCounts {
+                adds: cache.adds,
+                logged: cache.log.len() as u64,
+                keys: cache.keys.len() as u64,
+                jobs,
+                queues: cache.names.len() as u64,
+                attention: view.stuck.as_ref().map_or(0, |stuck| stuck.keys),
+                ..NavCounts::default()
+            },
+            adds_per_s: recent as f64 * 1_000.0 / RATE_PERIOD_MS as f64,
+            alarms,
+            alerts,
+            ever_connected: true,
+            place: Some(Box::new(view)),
+            ..onceover_explain::api::result::placeholder()
+        }
+    }
+
+    fn view(&self, cache: &Cache) -> ConnectionView {
+        let change_ms_left = match self.backend.write_access() {
+            WriteAccess::Until(end) => {
+                Some(u64::try_from(end.saturating_duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX))
+            }
+            WriteAccess::Denied | WriteAccess::Always => None,
+        };
+        ConnectionView {
+            address: self.address.clone(),
+            title: self.backend.title().to_owned(),
+            rule_set: self.backend.system().into(),
+            epoch: self.epoch,
+            may_change: self.backend.write_access() != WriteAccess::Denied,
+            change_ms_left,
+            capabilities: self.backend.capabilities().into(),
+            add_options: ADD_OPTIONS.map(str::to_owned).to_vec(),
+            can: self.can(),
+            lists: self.lists(),
+            unknown: self.unknown(),
+            closely: self.backend.capabilities().supports(Capability::LiveCapture).then(|| CaptureStatus {
+                ms_left: cache.capture_remaining().map(|left| u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
+                trouble: cache.capture_error.clone(),
+            }),
+            warnings: self.server_change_notice().into_iter().chain(self.backend.warnings()).collect(),
+            trouble: cache.outage().map(|outage| ConnectionProblem {
+                since: outage.since,
+                away: is_disconnected(&outage.error),
+                password: outage.error.kind == ErrorKind::Unauthenticated,
+                text: outage.error.message,
+            }),
+            stuck: stuck(cache),
+            pass: scan_status(cache),
+            incomplete: cache.incomplete_lists(),
+            idle: cache.is_idle().then_some(true),
+        }
+    }
+
+    fn server_change_notice(&self) -> Option<String> {
+        let is_current =
+            |at: &Instant| at.elapsed() < NOTICE_TIME && self.backend.write_access() == WriteAccess::Denied;
+        let effects = "Open confirmations were canceled, the connection is read-only, and everything was read again.";
+        self.replaced_at.filter(is_current).map(|_| format!("{} {effects}", onceover_backend::Error::server_changed()))
+    }
+
+    /// Returns the actions that remote connections offer, each with the reason if this server does not support it.
+    pub fn can(&self) -> Vec<ActionStatus> {
+        let can = |action, capability| {
+            let reason = self.backend.capabilities().reason(capability).map(str::to_owned);
+            ActionStatus { action, allowed: reason.is_none(), reason }
+        };
+        vec![
+            can(Action::Release, Capability::Release),
+            can(Action::Retry, Capability::ChangeJobs),
+            can(Action::Promote, Capability::ChangeJobs),
+            can(Action::Remove, Capability::ChangeJobs),
+            can(Action::Edit, Capability::EditData),
+            can(Action::Pause, Capability::Pause),
+            can(Action::Resume, Capability::Pause),
+            can(Action::Clean, Capability::Clean),
+        ]
+    }
+
+    fn lists(&self) -> Vec<ConnectionList> {
+        let supports = |capability| self.backend.capabilities().supports(capability);
+        let mut lists = vec![ConnectionList::Keys, ConnectionList::Jobs, ConnectionList::Queues];
+        if supports(Capability::PastAdds) || supports(Capability::LiveAdds) {
+            lists.push(ConnectionList::Adds);
+        }
+        if supports(Capability::Schedules) {
+            lists.push(ConnectionList::Schedules);
+        }
+        lists
+    }
+
+    /// Explains which details of adds this server does not report.
+    fn unknown(&self) -> Option<String> {
+        let needed = [Capability::AddClient, Capability::DuplicatePayloads, Capability::LiveAdds];
+        let reasons: Vec<String> = needed
+            .into_iter()
+            .filter_map(|capability| self.backend.capabilities().reason(capability).map(str::to_owned))
+            .collect();
+        (!reasons.is_empty()).then(|| reasons.join(" "))
+    }
+}
+
+/// Summarizes the stuck keys, if there are any.
+fn stuck(cache: &Cache) -> Option<StuckKeys> {
+    let stuck = cache.keys.iter().filter(|(_, held)| held.key.is_stuck());
+    let (mut keys, mut deduplicated, mut since) = (cache.limits.excess.stuck as u64, 0, i64::MAX);
+    let (mut job_ids, mut releasable, mut can_expire) = (0, 0, false);
+    for (name, held) in stuck {
+        let stats = cache.stats(name);
+        job_ids += u64::from(held.key.kind == KeyKind::JobId);
+        releasable += u64::from(held.key.verdict() == Verdict::Stray);
+        can_expire |= held.key.ttl_ms.is_some();
+        (keys, deduplicated) = (keys + 1, deduplicated + stats.deduplicated);
+        if stats.deduplicated > 0 {
+            since = since.min(stats.since);
+        }
+    }
+    let subject = match (keys - job_ids, job_ids) {
+        (1.., 1..) => format!("{} stuck keys and job IDs", count(keys)),
+        (keys, job_ids) => stuck_rows(keys, job_ids)?,
+    };
+    let (verb, ending) = (if keys == 1 { "is" } else { "are" }, if can_expire { "" } else { " and will never expire" });
+    let title = format!("{subject} {verb} blocking new jobs{ending}.");
+    let text = match deduplicated {
+        0 => String::new(),
+        _ => {
+            let recent = recent_period(Millis(cache.now().saturating_sub(since)));
+            let were = if deduplicated == 1 { "was" } else { "were" };
+            format!("At least {} {were} blocked in the last {recent}.", plural(deduplicated, "add"))
+        }
+    };
+    let part = (1..keys).contains(&releasable).then(|| format!("{} of them can be released now. ", count(releasable)));
+    let text = part.unwrap_or_default() + &text;
+    Some(StuckKeys { keys, releasable, title, text })
+}
+
+fn scan_status(cache: &Cache) -> KeyScan {
+    let (scan, keys) = (&cache.scan, cache.keys.len() as u64);
+    let percent = scan
+        .total
+        .filter(|total| *total > 0)
+        .map(|total| u8::try_from((scan.scanned * 100 / total).min(100)).unwrap_or(100));
+    let note = cache.missing_keys_note().filter(|_| scan.is_done).or_else(|| scan.note.clone());
+    let text = match (note, scan.is_done, scan.total) {
+        (Some(note), _, _) => note,
+        (None, true, _) => format!("All keys checked ({}).", count(keys)),
+        (None, false, Some(total)) if scan.scanned > 0 => {
+            let scanned = count(scan.scanned.min(total));
+            format!(
+                "Scanning: {scanned} of {} Redis keys checked. Keys with recent duplicates are already listed.",
+                count(total)
+            )
+        }
+        (None, false, _) => "Scanning for keys…".to_owned(),
+    };
+    KeyScan { done: scan.is_done, percent: percent.filter(|_| !scan.is_done), text }
+}
+
+/// Exclusive use of the poller. If the poll is canceled, the next one starts with a new poller.
+struct PollGuard<'a> {
+    connection: &'a Connection,
+    poller: Option<Poller>,
+}
+
+impl<'a> PollGuard<'a> {
+    fn take(connection: &'a Connection) -> Option<PollGuard<'a>> {
+        let poller = locked(&connection.poller).take()?;
+        connection.cache().polling_since = Some(Instant::now());
+        Some(PollGuard { connection, poller: Some(poller) })
+    }
+
+    async fn read(mut self) -> u32 {
+        let mut poller = self.poller.take().unwrap_or_default();
+        let again_ms = poller.poll(self.connection).await;
+        self.poller = Some(poller);
+        again_ms
+    }
+}
+
+impl Drop for PollGuard<'_> {
+    fn drop(&mut self) {
+        self.connection.cache().polling_since = None;
+        *locked(&self.connection.poller) = Some(self.poller.take().unwrap_or_default());
+    }
+}
+
+/// Locks a mutex and ignores poisoning, because every update leaves the data consistent.
+pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+#[path = "connection_tests.rs"]
+mod connection_tests;

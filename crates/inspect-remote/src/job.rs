@@ -1,0 +1,325 @@
+//! The details of one remote job.
+
+use crate::adds::{chip_of, text};
+use crate::cache::Cache;
+use crate::connection::{Connection, locked};
+use crate::edit::data_mark;
+use onceover_actions::jobs::refusals;
+use onceover_backend::{Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState};
+use onceover_explain::api::request::JobPart;
+use onceover_explain::api::result::not_found;
+use onceover_explain::api::view::{
+    Action, ActionStatus, ApiError, ApiErrorCode, BlockingJob, Family, JobDetail, JobError, JobState as ViewState,
+    LifeSpan, LogLine, Named, NotLoaded, Text, TimeEntry, TimelineEntry,
+};
+use onceover_explain::query::limits::JOB_ADDS_MAX;
+use onceover_explain::rows::lifecycle::{attempt_outcome, split_at_due, wait_span};
+use onceover_explain::rows::values::{qualified_id, split_qualified_id, state_view};
+use onceover_explain::text::blocker::{FailedJob, describe};
+use onceover_explain::text::content::text_or_size;
+use onceover_explain::text::decision::logged_remote_sentence;
+use onceover_explain::text::queue::job_note;
+use onceover_explain::text::words::{chip_label, count};
+use serde_json::{Value, json};
+
+/// The fields that a job's record includes.
+const RECORD_FIELDS: [JobField; 5] =
+    [JobField::Data, JobField::Options, JobField::Progress, JobField::Result, JobField::Errors];
+
+pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiError> {
+    let detail = read(connection, name).await?;
+    let can = action_statuses(connection, &detail.job).await;
+    let (blocker, blocker_note) = match blocker(connection, &detail.job).await {
+        Ok(blocker) => (blocker, None),
+        Err(error) => (None, Some(format!("Cannot check whether a child has failed. {}", error.message))),
+    };
+    let cache = connection.cache();
+    let (job, options) = (&detail.job, parsed(&detail.options));
+    let mut row = cache.job_row(job, &options);
+    row.stalls = detail.stalls.and_then(|stalls| stalls.try_into().ok()).unwrap_or_default();
+    let times =
+        [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("finished", job.finished_at)];
+    let times = times.into_iter().filter_map(|(label, at)| Some(TimeEntry { label: label.to_owned(), at: at? }));
+    let origin =
+        cache.log.before(u64::MAX).find(|(_, add)| add.job.as_ref() == Some(&job.id) && add.queue == job.queue);
+    Ok(JobDetail {
+        revision: cache.revision,
+        now: cache.now(),
+        priority: options["priority"].as_i64().and_then(|priority| i32::try_from(priority).ok()).unwrap_or_default(),
+        options: option_list(&options),
+        times: times.collect(),
+        life: lifecycle(&detail, &options, cache.now()),
+        in_flow: detail.parent.is_some() || !detail.children.is_empty() || detail.has_more_children,
+        family: family(&detail),
+        generation: 0,
+        data_mark: data_mark(job),
+        add_seq: origin.map(|(seq, _)| seq),
+        progress: detail.progress.as_ref().and_then(Content::text).filter(|text| *text != "0").map(str::to_owned),
+        data: text(&job.data),
+        result: detail.result.as_ref().map(text),
+        errors: errors(&detail.errors),
+        timeline: cache.timeline(job),
+        logs: logs(&detail),
+        raw: raw(&detail),
+        not_loaded: detail
+            .not_loaded()
+            .into_iter()
+            .map(|(field, bytes)| NotLoaded { part: part_of(field), bytes })
+            .collect(),
+        note: blocker_note.or_else(|| job_note(job, cache.queues.get(&job.queue), cache.now())),
+        blocker,
+        can,
+        row,
+    })
+}
+
+/// Finds the failed or missing job that keeps `job` waiting.
+async fn blocker(connection: &Connection, job: &Job) -> Result<Option<BlockingJob>, ApiError> {
+    if job.state != JobState::WaitingChildren {
+        return Ok(None);
+    }
+    let (backend, queue) = (&connection.backend, job.queue.to_string());
+    let mut held = backend.job_id(&queue, &job.id).await?;
+    // bunqueue finds only custom IDs that way.
+    if let (None, Some(key)) = (&held, &job.key) {
+        held = backend.key(&queue, key).await?;
+    }
+    let owner = held.and_then(|key| key.owner).filter(|owner| owner.id == job.id);
+    let Some(blocker) = owner.and_then(|owner| owner.blocked_by) else { return Ok(None) };
+    let child = match blocker.state {
+        JobState::Gone => None,
+        _ => backend.job(&blocker.queue.to_string(), &blocker.id).await?,
+    };
+    let failed = child.map(|BackendJob { job, errors: attempts, .. }| {
+        let mut cache = connection.cache();
+        cache.names.register(&job.queue);
+        let error = errors(&attempts).into_iter().chain(errors(job.error.as_slice())).next();
+        FailedJob { id: qualified_id(cache.names.display(&job.queue), &job.id), name: job.name, error }
+    });
+    Ok(Some(describe(&blocker, failed)))
+}
+
+/// Reads a job by its qualified ID.
+pub async fn read(connection: &Connection, name: &str) -> Result<BackendJob, ApiError> {
+    load(connection, name, &[]).await
+}
+
+/// Reads a job, with these fields even if they are large.
+pub async fn load(connection: &Connection, name: &str, fields: &[JobField]) -> Result<BackendJob, ApiError> {
+    let missing = || not_found("Job not found.".to_owned());
+    let (queue, id) = split_qualified_id(name).ok_or_else(missing)?;
+    let queue = connection.cache().names.qualified(&queue);
+    let detail = if fields.is_empty() {
+        connection.backend.job(&queue, id)
+    } else {
+        connection.backend.load_job(&queue, id, fields)
+    };
+    detail.await?.ok_or_else(missing)
+}
+
+/// Returns one of a job's values in full. Fails if the value is too large for the server to send.
+pub async fn data(connection: &Connection, name: &str, part: JobPart) -> Result<Text, ApiError> {
+    let fields: &[JobField] = match part {
+        JobPart::Data => &[JobField::Data],
+        JobPart::Result => &[JobField::Result],
+        JobPart::Options => &[JobField::Options],
+        JobPart::Progress => &[JobField::Progress],
+        JobPart::Errors => &[JobField::Errors],
+        JobPart::Logs => &[JobField::Logs],
+        JobPart::Record => &RECORD_FIELDS,
+    };
+    let detail = load(connection, name, fields).await?;
+    if detail.not_loaded().iter().any(|(field, _)| fields.contains(field)) {
+        let message = format!("This value is too large for {} to send.", connection.backend.title());
+        return Err(ApiError { code: ApiErrorCode::Refused, message });
+    }
+    if part == JobPart::Data {
+        locked(&connection.loaded_payloads).remember(&detail.job);
+    }
+    let values = match part {
+        JobPart::Data => vec![detail.job.data],
+        JobPart::Result => detail.result.into_iter().collect(),
+        JobPart::Options => vec![detail.options],
+        JobPart::Progress => detail.progress.into_iter().collect(),
+        JobPart::Errors if detail.errors.is_empty() => detail.job.error.into_iter().collect(),
+        JobPart::Errors => detail.errors,
+        JobPart::Logs => detail.logs,
+        JobPart::Record => vec![record(&detail).to_string().into()],
+    };
+    let text = values.iter().map(Content::known_text).collect::<Vec<_>>().join("\n");
+    Ok(Text { bytes: text.len() as u64, text, complete: true })
+}
+
+fn part_of(field: JobField) -> JobPart {
+    match field {
+        JobField::Data => JobPart::Data,
+        JobField::Options => JobPart::Options,
+        JobField::Progress => JobPart::Progress,
+        JobField::Result => JobPart::Result,
+        JobField::Errors => JobPart::Errors,
+        JobField::Logs => JobPart::Logs,
+    }
+}
+
+/// Returns the job's record, marked as incomplete if it has placeholders for large values.
+fn raw(detail: &BackendJob) -> Text {
+    let mut raw = text(&record(detail).to_string().into());
+    for (_, bytes) in detail.not_loaded().into_iter().filter(|(field, _)| RECORD_FIELDS.contains(field)) {
+        raw.bytes += bytes.unwrap_or(0);
+        raw.complete = false;
+    }
+    raw
+}
+
+/// Returns the actions on a job, each disabled with its reason if it would be refused or that cannot be checked.
+async fn action_statuses(connection: &Connection, job: &Job) -> Vec<ActionStatus> {
+    let [retry, promote, remove] = [JobChange::Retry, JobChange::Promote, JobChange::Remove].map(JobAction::Change);
+    let reasons =
+        match refusals(&connection.backend, job, [retry, promote, remove, JobAction::Replay, JobAction::Edit]).await {
+            Ok(refusals) => refusals.map(|refusal| Some(refusal?.to_string())),
+            Err(error) => std::array::from_fn(|_| Some(error.message.clone())),
+        };
+    let actions =
+        [Action::Retry, Action::Promote, Action::Remove, Action::Replay, Action::Edit].into_iter().zip(reasons);
+    actions.map(|(action, reason)| ActionStatus { action, allowed: reason.is_none(), reason }).collect()
+}
+
+/// Parses a JSON value. One that is not loaded becomes a string that says so.
+fn parsed(value: &Content) -> Value {
+    match value.text() {
+        Some(json) => serde_json::from_str(json).unwrap_or_default(),
+        None => text_or_size(value).into(),
+    }
+}
+
+/// Fields of a job record that are not options, or that the UI shows separately.
+const NON_OPTION_FIELDS: [&str; 14] = [
+    "priority",
+    "attempts",
+    "maxAttempts",
+    "stallCount",
+    "createdAt",
+    "runAt",
+    "startedAt",
+    "completedAt",
+    "lastHeartbeat",
+    "progress",
+    "uniqueKey",
+    "parentId",
+    "childrenIds",
+    "childrenCompleted",
+];
+
+/// Lists the options that are set, by the server's names for them.
+fn option_list(options: &Value) -> Vec<Named> {
+    let is_set = |value: &Value| !matches!(value, Value::Null | Value::Bool(false)) && *value != json!([]);
+    let entries = options.as_object().into_iter().flatten();
+    let entries = entries.filter(|(name, value)| is_set(value) && !NON_OPTION_FIELDS.contains(&name.as_str()));
+    entries.map(|(name, value)| Named { name: name.clone(), value: value.to_string() }).collect()
+}
+
+/// Builds the job's lifecycle. Servers keep the timestamps of the last attempt only.
+fn lifecycle(detail: &BackendJob, options: &Value, now: i64) -> Vec<LifeSpan> {
+    let job = &detail.job;
+    let Some(from) = job.added_at else { return Vec::new() };
+    let has_run = matches!(job.state, JobState::Active | JobState::Completed | JobState::Failed);
+    let to = job.started_at.filter(|_| has_run).or(job.finished_at);
+    let before = |state, text: &str| LifeSpan { from, to, state, text: text.to_owned(), worker: None };
+    let delay = options["delay"].as_i64().unwrap_or_default();
+    let has_all_errors = detail.errors.iter().all(Content::is_loaded);
+    let errors = if has_all_errors {
+        detail.errors.len() as u64
+    } else {
+        job.attempts.map_or(0, |attempts| attempts.saturating_sub(u64::from(job.state == JobState::Completed)))
+    };
+    let mut spans = if errors > u64::from(job.state == JobState::Failed) {
+        vec![before(
+            ViewState::Delayed,
+            "Earlier waits, attempts and backoffs (this server does not record their times)",
+        )]
+    } else if !detail.children.is_empty() {
+        vec![before(ViewState::WaitingChildren, "Waiting for children")]
+    } else if delay > 0 || job.state == JobState::Delayed {
+        split_at_due(before(ViewState::Delayed, "Delayed"), from.saturating_add(delay), now)
+    } else {
+        vec![wait_span(from, to)]
+    };
+    if let Some(from) = job.started_at.filter(|_| has_run) {
+        let (state, text) = attempt_outcome(state_view(job.state), job.error.as_ref().map(text_or_size).as_deref());
+        spans.push(LifeSpan { from, to: job.finished_at, state, text, worker: detail.worker.clone() });
+    }
+    spans
+}
+
+fn family(job: &BackendJob) -> Family {
+    let parent = job.parent.iter().map(|parent| format!("Job `{parent}` is waiting for this job."));
+    let children = (!job.children.is_empty()).then(|| format!("This job depends on `{}`.", job.children.join("`, `")));
+    let note: Vec<String> = parent.chain(children).collect();
+    Family {
+        parent: None,
+        children: Vec::new(),
+        children_total: 0,
+        waits_for: Vec::new(),
+        note: (!note.is_empty()).then(|| note.join(" ")),
+    }
+}
+
+/// Splits each loaded error into its first line and its stack trace, newest attempt first.
+fn errors(errors: &[Content]) -> Vec<JobError> {
+    let convert = |(index, error): (usize, &Content)| {
+        let error = error.known_text();
+        let (message, stack) = error.split_once('\n').unwrap_or((error, ""));
+        let attempt = u32::try_from(index + 1).unwrap_or(u32::MAX);
+        JobError { attempt, at: None, message: message.to_owned(), stack: stack.to_owned() }
+    };
+    errors.iter().enumerate().rev().filter(|(_, error)| error.is_loaded()).map(convert).collect()
+}
+
+fn logs(job: &BackendJob) -> Vec<LogLine> {
+    let omitted = job.logs_total.saturating_sub(job.logs.len() as u64);
+    let note = (omitted > 0).then(|| format!("… {} older lines", count(omitted)));
+    note.into_iter()
+        .chain(job.logs.iter().map(|line| text_or_size(line).into_owned()))
+        .map(|text| LogLine { at: None, level: String::new(), text })
+        .collect()
+}
+
+/// Builds the raw record that the UI displays.
+fn record(detail: &BackendJob) -> Value {
+    let job = &detail.job;
+    json!({
+        "id": job.id, "name": job.name, "queue": job.queue.to_string(), "state": job.state.as_str(), "key": job.key,
+        "attempts": job.attempts, "addedAt": job.added_at, "runsAt": job.runs_at, "startedAt": job.started_at,
+        "endedAt": job.finished_at, "worker": detail.worker, "progress": detail.progress.as_ref().map(parsed),
+        "options": parsed(&detail.options), "data": parsed(&job.data), "result": detail.result.as_ref().map(parsed),
+        "errors": detail.errors.iter().map(text_or_size).collect::<Vec<_>>(),
+    })
+}
+
+impl Cache {
+    /// Lists the adds that refer to a job, and its start and finish, in time order.
+    fn timeline(&self, job: &Job) -> Vec<TimelineEntry> {
+        let mut entries = self.add_entries(job);
+        let steps = [("active", job.started_at), (job.state.as_str(), job.finished_at)];
+        let steps = steps.into_iter().filter_map(|(label, at)| {
+            Some(TimelineEntry { at: at?, label: label.to_owned(), text: String::new(), add_seq: None })
+        });
+        entries.extend(steps);
+        entries.sort_by_key(|entry| entry.at);
+        entries
+    }
+
+    fn add_entries(&self, job: &Job) -> Vec<TimelineEntry> {
+        let related =
+            self.log.before(u64::MAX).filter(|(_, add)| add.queue == job.queue && add.job.as_ref() == Some(&job.id));
+        let convert = |(seq, add): (u64, &Add)| TimelineEntry {
+            at: add.at,
+            label: chip_label(chip_of(add)).to_owned(),
+            text: logged_remote_sentence(add),
+            add_seq: Some(seq),
+        };
+        let mut entries: Vec<TimelineEntry> = related.take(JOB_ADDS_MAX).map(convert).collect();
+        entries.reverse();
+        entries
+    }
+}

@@ -1,0 +1,291 @@
+//! Lists the cached keys of a remote connection, and returns the details of one.
+
+use crate::cache::{Cache, CachedKey, FreedKey, KeyName, Stats, generation, key_name, with_current_ttl};
+use crate::connection::Connection;
+use crate::{adds, key_limits, why};
+use onceover_actions::keys as actions;
+use onceover_actions::keys::DeferredAdd;
+use onceover_backend::{
+    Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Owner, Queue, Verdict,
+};
+use onceover_explain::api::request::{KeysChip, KeysQuery};
+use onceover_explain::api::view::{
+    ApiError, JobState, KeyAlert, KeyAlertCode, KeyCounts, KeyDetail, KeyKind, KeyRow, KeysPage, ReleasePreview,
+    ReleasedKey, Severity, Strategy,
+};
+use onceover_explain::changes::keys::JOB_ID_NOT_RELEASABLE;
+use onceover_explain::changes::keys::key_not_found;
+use onceover_explain::query::filter::Row;
+use onceover_explain::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
+use onceover_explain::query::paging::Rank;
+use onceover_explain::rows::alert_codes::AlertCodes;
+use onceover_explain::rows::alert_codes::stuck_alert;
+use onceover_explain::rows::key::{self, Field, KeyFacts, ParsedQuery};
+use onceover_explain::rows::values::{Id, Queue as QueueLabel};
+use onceover_explain::text::content::undecided_note;
+use onceover_explain::text::key::holder;
+use onceover_explain::text::queue::Obstacle;
+use onceover_explain::text::words::plural;
+use std::time::Duration;
+
+/// A visible row is reread when it is older than this.
+const ROW_MAX_AGE: Duration = Duration::from_millis(900);
+/// Rows that are reread per request, oldest first.
+const REFRESH_ROWS_MAX: usize = 30;
+
+/// The alerts that can be derived from what a server reports.
+const REPORTED_ALERTS: [&str; 6] = ["owner_missing", "owner_ended", "retained", "renewed", "blocked", "worker_gone"];
+
+/// Parses a query, and rejects the alerts that a connection cannot detect.
+pub fn parse_query(query: &KeysQuery) -> Result<ParsedQuery, ApiError> {
+    let parsed = key::parse_query(query)?;
+    parsed.filter.check_reported("alert", Field::Alert, &REPORTED_ALERTS)?;
+    Ok(parsed)
+}
+
+/// Returns a page of keys, rereading its outdated rows unless there is an outage.
+pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage, ApiError> {
+    let parsed = parse_query(query)?;
+    key_limits::look_up(connection, &query.filter).await?;
+    let (cached, outdated): (KeysPage, Vec<Key>) = {
+        let mut cache = connection.cache();
+        let (cached, names) = cached_page(&cache, &parsed);
+        cache.activity.visible_keys = names;
+        let is_outdated =
+            |held: &&CachedKey| held.read_at.elapsed() > ROW_MAX_AGE && !cache.activity.is_key_unchanged(held);
+        let visible = cache.activity.visible_keys.iter().filter_map(|name| cache.keys.get(name));
+        let mut outdated: Vec<&CachedKey> = visible.filter(is_outdated).collect();
+        outdated.sort_unstable_by_key(|held| held.read_at);
+        let limit = if cache.outage().is_some() { 0 } else { REFRESH_ROWS_MAX };
+        (cached, outdated.into_iter().take(limit).map(|held| held.key.clone()).collect())
+    };
+    if outdated.is_empty() {
+        return Ok(cached);
+    }
+    if let Err(error) = connection.refresh_keys(outdated).await {
+        connection.cache().record_error(error);
+    }
+    Ok(cached_page(&connection.cache(), &parsed).0)
+}
+
+/// Returns a page without contacting the server, and the names of its keys.
+fn cached_page(cache: &Cache, parsed: &ParsedQuery) -> (KeysPage, Vec<KeyName>) {
+    let (rows, undecided) = cache.filtered(parsed);
+    let total = rows.len() as u64;
+    let (rows, next) = parsed.page.select(rows);
+    let counts = cache.counts();
+    let page = KeysPage {
+        revision: cache.revision,
+        now: cache.now(),
+        rows: rows.iter().filter_map(|(_, name)| cache.row(name)).collect(),
+        next: next.map(|last| last.cursor()),
+        note: undecided_note(undecided, "key"),
+        total,
+        hidden: counts.all.saturating_sub(total),
+        ended: freed_keys(cache),
+        counts,
+    };
+    (page, rows.into_iter().map(|(_, name)| name.clone()).collect())
+}
+
+/// Rereads a key or job ID and returns its details.
+pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bool) -> Result<KeyDetail, ApiError> {
+    let (qualified, before) = {
+        let cache = connection.cache();
+        let held = cache.named(queue, key).find(|held| !is_job_id || held.key.kind == BackendKind::JobId);
+        (cache.names.qualified(queue), held.map(|held| held.key.clone()))
+    };
+    let now = match &before {
+        Some(before) => connection.backend.refresh_keys(std::slice::from_ref(before)).await?.pop().flatten(),
+        None if is_job_id => connection.backend.job_id(&qualified, key).await?,
+        None => connection.backend.key(&qualified, key).await?,
+    };
+    let Some(mut now) = now else {
+        if let Some(before) = before {
+            connection.cache().remove_key(&key_name(&before), "no longer held");
+        }
+        return Err(key_not_found(key));
+    };
+    before.iter().for_each(|before| now.inherit(before));
+    let (name, diagnosis) = (key_name(&now), why::diagnosis(connection, &now).await?);
+    let mut cache = connection.cache();
+    cache.insert_key(now.clone());
+    let mut row = cache.row(&name).ok_or_else(|| key_not_found(key))?;
+    row.attention.extend(cache.queues.get(&now.queue).and_then(|queue| obstacle_alert(&now, queue)));
+    // The list has only the IDs of retained jobs.
+    if now.kind == BackendKind::JobId && now.verdict() != Verdict::Retained {
+        cache.take_key(&name);
+    }
+    Ok(KeyDetail {
+        diagnosis,
+        revision: cache.revision,
+        now: cache.now(),
+        worker: None,
+        window_note: row.holder.clone(),
+        hashed_text: None,
+        release: preview(connection, &now, &row),
+        last_adds: adds::of_key(&cache, &name, KEY_ADDS_MAX),
+        can: connection.can(),
+        row,
+    })
+}
+
+/// Returns the alert for a key whose owner cannot start because of its queue.
+fn obstacle_alert(key: &Key, queue: &Queue) -> Option<KeyAlert> {
+    let obstacle = Obstacle::of(queue).filter(|_| key.owner.as_ref().is_some_and(Obstacle::affects))?;
+    let (code, severity, title) = match obstacle {
+        Obstacle::Paused => (KeyAlertCode::Paused, Severity::Info, "Queue paused"),
+        Obstacle::NoWorkers => (KeyAlertCode::NoWorker, Severity::Warn, "No workers"),
+    };
+    let (title, text) = (title.to_owned(), obstacle.sentence().to_owned());
+    Some(KeyAlert { code, severity, title, text, since: None, heals_at: None })
+}
+
+fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
+    let (text, reason) = match key.kind {
+        BackendKind::JobId => {
+            (format!("{} {JOB_ID_NOT_RELEASABLE}", holder(key)), Some(JOB_ID_NOT_RELEASABLE.to_owned()))
+        }
+        BackendKind::Key => (
+            actions::preview(key, DeferredAdd::DiscardIfOrphaned),
+            connection.backend.capabilities().reason(Capability::Release).map(str::to_owned),
+        ),
+    };
+    ReleasePreview {
+        queue: row.queue.clone(),
+        key: row.key.clone(),
+        owner_id: row.owner_id.clone(),
+        owner_state: row.owner_state,
+        generation: row.generation,
+        text,
+        risky: row.owner_state == JobState::Active,
+        allowed: reason.is_none(),
+        reason,
+        undoable: actions::can_restore(&connection.backend, key),
+    }
+}
+
+fn freed_keys(cache: &Cache) -> Vec<ReleasedKey> {
+    let convert = |freed: &FreedKey| ReleasedKey {
+        queue: cache.names.display(&freed.name.0).to_owned(),
+        key: freed.name.1.clone(),
+        generation: freed.generation,
+        reason: freed.reason.to_owned(),
+    };
+    cache.freed().take(PAGE_ROWS_MAX).map(convert).collect()
+}
+
+impl Cache {
+    fn key_facts<'a>(
+        &'a self,
+        name: &'a KeyName,
+        held: &'a CachedKey,
+        now: i64,
+    ) -> KeyFacts<'a, impl Fn() -> (BackendState, Option<Strategy>)> {
+        let (key, stats, queue) = (&held.key, self.stats(name), self.names.display(&name.0));
+        let owner = key.owner.as_ref();
+        let mut alerts = AlertCodes::default();
+        alerts.insert_stuck(key);
+        alerts.insert_if(KeyAlertCode::WorkerGone, !alerts.is_stuck() && owner.is_some_and(|owner| owner.abandoned));
+        KeyFacts {
+            id: held.id,
+            kind: if key.kind == BackendKind::JobId { KeyKind::JobId } else { KeyKind::Dedup },
+            queue: QueueLabel { display: queue, name: &key.queue.name },
+            key: &key.key,
+            owner_id: owner.map(|owner| Id::Remote { queue, id: &owner.id }),
+            owner: move || {
+                let strategy = owner.filter(|_| key.kind == BackendKind::Key).and_then(strategy);
+                (owner.map_or(BackendState::Gone, |owner| owner.state), strategy)
+            },
+            held_since: owner.and_then(|owner| owner.added_at),
+            ttl_ms: owner.and_then(ttl_ms),
+            expires_at: key.expires_at(),
+            last_add_at: Some(stats.last_at),
+            deduplicated: stats.duplicates_of(key).map_or(stats.deduplicated, |adds| adds.count),
+            extended: stats.extended,
+            replaced: stats.replaced,
+            alerts,
+            now,
+        }
+    }
+
+    /// Returns the matching keys, unsorted, and the number of keys for which the filter depends on an unknown value.
+    fn filtered(&self, parsed: &ParsedQuery) -> (Vec<(Rank<'_>, &KeyName)>, u64) {
+        // Connections have no Warnings tab. Their links to stuck keys use its chip.
+        let chip = if parsed.chip == KeysChip::Attention { KeysChip::Stuck } else { parsed.chip };
+        let (now, mut rows, mut undecided) = (self.now(), Vec::new(), 0);
+        for (name, held) in &self.keys {
+            let facts = self.key_facts(name, held, now);
+            match if facts.is_in(chip) { parsed.filter.decide(&facts) } else { Some(false) } {
+                Some(true) => rows.push((facts.rank(parsed), name)),
+                Some(false) => {}
+                None => undecided += 1,
+            }
+        }
+        (rows, undecided)
+    }
+
+    fn counts(&self) -> KeyCounts {
+        let (now, mut counts) = (self.now(), KeyCounts { all: self.keys.len() as u64, ..KeyCounts::default() });
+        for facts in self.keys.iter().map(|(name, held)| self.key_facts(name, held, now)) {
+            counts.stuck += u64::from(facts.is_in(KeysChip::Stuck));
+            counts.job_ids += u64::from(facts.is_in(KeysChip::JobIds));
+            counts.expiring += u64::from(facts.is_in(KeysChip::Expiring));
+            counts.no_ttl += u64::from(facts.is_in(KeysChip::NoTtl));
+        }
+        KeyCounts { attention: counts.stuck, ..counts }
+    }
+
+    /// Returns up to `max` matching keys for a bulk release, in the query's order, and whether there are more.
+    pub fn matching(&self, parsed: &ParsedQuery, max: usize) -> (Vec<Key>, bool) {
+        // Releasing a renewed or blocked key can run a job twice, so a bulk release has to ask for it with the `Stuck` chip.
+        let is_selected = |key: &&Key| parsed.chip != KeysChip::Attention || key.verdict() == Verdict::Stray;
+        let (mut rows, _) = self.filtered(parsed);
+        rows.sort_unstable();
+        let keys = rows.iter().filter_map(|(_, name)| Some(&self.keys.get(name)?.key));
+        let mut keys = keys.filter(|key| key.kind == BackendKind::Key).filter(is_selected);
+        (keys.by_ref().take(max).cloned().collect(), keys.next().is_some())
+    }
+
+    pub fn row(&self, name: &KeyName) -> Option<KeyRow> {
+        let (held, stats, now) = (self.keys.get(name)?, self.stats(name), self.now());
+        let key = Key { duplicates: stats.duplicates_of(&held.key), ..with_current_ttl(&held.key, now) };
+        let row = self.key_facts(name, held, now).row(generation(&key), alert(&key, stats).into_iter().collect());
+        Some(KeyRow { holder: Some(holder(&key)), ..row })
+    }
+}
+
+/// Returns the strategy of the owner's add, if the server records it.
+pub fn strategy(owner: &Owner) -> Option<Strategy> {
+    Some(match owner.dedup.filter(|dedup| !dedup.is_inferred)? {
+        dedup if dedup.keep_last => Strategy::KeepLast,
+        dedup if dedup.replace => Strategy::Replace,
+        dedup if dedup.extend => Strategy::Extend,
+        _ => Strategy::Plain,
+    })
+}
+
+pub fn ttl_ms(owner: &Owner) -> Option<i64> {
+    i64::try_from(owner.dedup?.ttl_ms?).ok()
+}
+
+/// Returns the key's alert, if it is stuck or its owner has lost its worker.
+fn alert(key: &Key, stats: Stats) -> Option<KeyAlert> {
+    if !key.is_stuck() {
+        return key.owner.as_ref()?.abandoned.then(|| KeyAlert {
+            code: KeyAlertCode::WorkerGone,
+            severity: Severity::Warn,
+            title: "Worker lost".to_owned(),
+            text: "The job that holds this key is active but has no worker. Any running worker will return the job to waiting within a minute."
+                .to_owned(),
+            since: None,
+            heals_at: None,
+        });
+    }
+    let blocked = match stats.deduplicated {
+        adds if adds == 0 || (key.kind == BackendKind::JobId && key.duplicates.is_some()) => String::new(),
+        adds => format!(" It has blocked {}.", plural(adds, "add")),
+    };
+    let expiry = if key.verdict() == Verdict::Stray { " The key never expires." } else { "" };
+    stuck_alert(key).map(|alert| KeyAlert { text: format!("{}{expiry}{blocked}", alert.text), ..alert })
+}

@@ -1,0 +1,42 @@
+//! Connections to remote servers, accessed through `onceover-backend`.
+//!
+//! A connection responds to the UI with the same view types as the local broker, mostly from its cache. It has no background
+//! task: the UI drives the polling, so a server that is not being viewed receives no requests.
+
+mod activity;
+mod adds;
+mod alerts;
+pub mod built_in;
+mod cache;
+mod changes;
+mod compose;
+mod connection;
+mod connections;
+mod control;
+mod edit;
+mod flow;
+mod history;
+mod job;
+mod jobs;
+mod key_limits;
+mod keys;
+mod log;
+mod names;
+mod new_job;
+mod omissions;
+mod poller;
+pub mod port_lists;
+mod queues;
+mod release;
+mod replay;
+mod saved;
+mod why;
+
+pub use connections::Connections;
+pub use saved::fields::{build_address, parse_address};
+pub use saved::{Editor, Keychain, KeychainFuture};
+
+#[cfg(test)]
+mod actions_tests;
+#[cfg(test)]
+mod testing;

@@ -1,0 +1,100 @@
+//! Converts the composer's add to a job for a backend. An option that would be ignored is an error.
+
+use onceover_actions::adds::compact_payload;
+use onceover_backend::{NewJob, RetryDelay};
+use onceover_explain::api::new_add::{BackoffKind, NewAdd};
+use serde_json::json;
+
+/// The fields of [`NewAdd`] that backends accept besides the queue, the name and the payload.
+pub const ADD_OPTIONS: [&str; 12] = [
+    "jobId",
+    "dedupId",
+    "ttlMs",
+    "extend",
+    "replace",
+    "delayMs",
+    "priority",
+    "attempts",
+    "backoff",
+    "lifo",
+    "removeOnComplete",
+    "removeOnFail",
+];
+const NEEDS_KEY: &str = "has no effect without a deduplication key.";
+
+/// Why an add cannot be sent.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Invalid {
+    /// The option's name in the protocol.
+    pub field: String,
+    pub message: String,
+}
+
+pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
+    check_options(add)?;
+    let data = match add.data_text.as_deref().map(str::trim) {
+        None if add.origin.is_some() => {
+            return Err(invalid("data", "must be given, because this server has no add log."));
+        }
+        // This is what BullMQ and Bull store for a job without a payload.
+        None | Some("") => "{}".to_owned(),
+        Some(text) => {
+            compact_payload(text).map_err(|error| Invalid { field: "data".to_owned(), message: error.message })?
+        }
+    };
+    let kind = |kind| if kind == BackoffKind::Fixed { "fixed" } else { "exponential" };
+    Ok(NewJob {
+        name: add.name.clone(),
+        data,
+        id: add.job_id.clone().filter(|id| !id.is_empty()),
+        delay_ms: add.delay_ms,
+        priority: add.priority,
+        attempts: add.attempts,
+        backoff: add.backoff.map(|backoff| RetryDelay { kind: backoff.kind.map(kind), delay_ms: backoff.delay_ms }),
+        lifo: add.lifo,
+        remove_on_complete: add.remove_on_complete,
+        remove_on_fail: add.remove_on_fail,
+        key: add.dedup_id.clone().filter(|key| !key.is_empty()),
+        ttl_ms: add.ttl_ms,
+        extend: add.extend,
+        replace: add.replace,
+    })
+}
+
+fn check_options(add: &NewAdd) -> Result<(), Invalid> {
+    if let Some(field) = unsupported_option(add) {
+        return Err(invalid(&field, "cannot be sent over a remote connection. Remove the option."));
+    }
+    let lacks_key = add.dedup_id.as_ref().is_none_or(String::is_empty);
+    let rules = [
+        (add.queue.trim().is_empty(), "queue", "is required."),
+        (lacks_key && add.ttl_ms.is_some(), "dedup.ttl", NEEDS_KEY),
+        (lacks_key && add.extend, "dedup.extend", NEEDS_KEY),
+        (lacks_key && add.replace, "dedup.replace", NEEDS_KEY),
+        (add.ttl_ms == Some(0), "dedup.ttl", "must be longer than 0. Omit it to hold the key until the job finishes."),
+        (add.extend && add.ttl_ms.is_none(), "dedup.extend", "has no effect without a TTL."),
+    ];
+    rules.into_iter().find(|(applies, ..)| *applies).map_or(Ok(()), |(_, field, problem)| Err(invalid(field, problem)))
+}
+
+/// Compares all fields with their defaults, so that an option that the composer gains later is not dropped silently.
+fn unsupported_option(add: &NewAdd) -> Option<String> {
+    if add.backoff.is_some_and(|backoff| backoff.max_delay_ms.is_some()) {
+        return Some("backoff.maxDelay".to_owned());
+    }
+    let options = NewAdd { origin: None, queue: String::new(), name: String::new(), data_text: None, ..add.clone() };
+    let (options, defaults) = (json!(options), json!(NewAdd::default()));
+    let mut set = options.as_object()?.iter().filter(|(name, value)| defaults[name] != **value && *value != "");
+    let (name, _) = set.find(|(name, _)| !ADD_OPTIONS.contains(&name.as_str()))?;
+    let protocol_name = match name.as_str() {
+        "dedupHash" => "dedup.hash",
+        "keepLastIfActive" => "dedup.keepLastIfActive",
+        "jobTtlMs" => "ttl",
+        name => name.trim_end_matches("Ms"),
+    };
+    Some(protocol_name.to_owned())
+}
+
+fn invalid(field: &str, problem: &str) -> Invalid {
+    Invalid { field: field.to_owned(), message: format!("`{field}` {problem}") }
+}

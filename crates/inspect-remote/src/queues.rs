@@ -1,0 +1,197 @@
+//! Lists the queues and schedules of a remote connection.
+
+use crate::cache::Cache;
+use crate::connection::Connection;
+use onceover_backend::{
+    Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState,
+};
+use onceover_engine::model::schedule::Timing;
+use onceover_engine::time::Millis;
+use onceover_explain::api::request::{SchedulesQuery, SchedulesSort};
+use onceover_explain::api::view::{
+    Action, ActionStatus, ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueRow, QueuesView, RateLimit,
+    ScheduleRow, SchedulesView,
+};
+use onceover_explain::payload::Needle;
+use onceover_explain::text::content::incomplete_note;
+use onceover_explain::text::queue::{STRANDED_LABEL, lacks_workers, stop_cause, throttle_label, throttle_sentence};
+use onceover_explain::text::schedule::describe;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Schedules that are read per request.
+const SCHEDULES_MAX: usize = 10_000;
+
+/// Returns all cached queues, sorted by name.
+pub fn view(connection: &Connection) -> QueuesView {
+    let cache = connection.cache();
+    let mut keys: BTreeMap<_, u64> = BTreeMap::new();
+    for (queue, ..) in cache.keys.keys() {
+        *keys.entry(queue).or_default() += 1;
+    }
+    let capabilities = connection.backend.capabilities();
+    let row = |queue: &Queue| QueueRow {
+        can: action_statuses(&capabilities, queue),
+        ..row(&cache, queue, keys.get(&queue.name).copied().unwrap_or_default())
+    };
+    let mut rows: Vec<QueueRow> = cache.queues.values().map(row).collect();
+    rows.sort_by(|a, b| a.name.cmp(&b.name));
+    QueuesView { revision: cache.revision, now: cache.now(), rows }
+}
+
+fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
+    let jobs_in = |state| queue.counts.get(&state).copied().unwrap_or_default();
+    let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
+    let note = match queue.throttle() {
+        _ if queue.is_paused == Some(true) => Some("paused"),
+        _ if queue.stranded > 0 => Some(STRANDED_LABEL),
+        _ if lacks_workers(queue) => Some("no workers"),
+        throttle => throttle.map(throttle_label),
+    };
+    let rate = queue.limits.rate.map(|rate| RateLimit { max: rate.max, duration_ms: rate.duration_ms });
+    QueueRow {
+        name: cache.names.display(&queue.name).to_owned(),
+        waiting,
+        active: jobs_in(JobState::Active),
+        delayed: jobs_in(JobState::Delayed),
+        waiting_children: jobs_in(JobState::WaitingChildren),
+        failed: jobs_in(JobState::Failed),
+        completed: jobs_in(JobState::Completed),
+        keys,
+        added: Vec::new(),
+        collapsed: Vec::new(),
+        ended: Vec::new(),
+        oldest_waiting_at: None,
+        workers: queue.workers.and_then(|workers| u32::try_from(workers).ok()),
+        paused: queue.is_paused == Some(true),
+        limits: QueueLimits { concurrency: queue.limits.concurrency, rate, ..QueueLimits::default() },
+        note: note.map(str::to_owned),
+        throttle: throttle_sentence(queue, cache.now()),
+        config: QueueConfig::default(),
+        can: Vec::new(),
+        rule: None,
+        unknown: unknown_fields(cache, queue),
+    }
+}
+
+fn action_statuses(capabilities: &Capabilities, queue: &Queue) -> Vec<ActionStatus> {
+    let is_empty = JobState::LISTED.iter().all(|state| queue.counts.get(state) == Some(&0));
+    let actions = [
+        (Action::Pause, Capability::Pause, queue.is_paused == Some(true), "The queue is already paused."),
+        (
+            Action::Resume,
+            Capability::Pause,
+            queue.is_paused == Some(false) && queue.stranded == 0,
+            "The queue is not paused.",
+        ),
+        (Action::Clean, Capability::Clean, is_empty, "The queue has no jobs."),
+    ];
+    let status = |(action, capability, is_pointless, why): (Action, Capability, bool, &str)| {
+        let reason = capabilities.reason(capability).or(is_pointless.then_some(why)).map(str::to_owned);
+        ActionStatus { action, allowed: reason.is_none(), reason }
+    };
+    actions.map(status).to_vec()
+}
+
+fn unknown_fields(cache: &Cache, queue: &Queue) -> Vec<String> {
+    let lacks = |state| !queue.counts.contains_key(&state);
+    let fields = [
+        ("waiting", lacks(JobState::Waiting) || lacks(JobState::Prioritized)),
+        ("active", lacks(JobState::Active)),
+        ("delayed", lacks(JobState::Delayed)),
+        ("waitingChildren", lacks(JobState::WaitingChildren)),
+        ("failed", lacks(JobState::Failed)),
+        ("completed", lacks(JobState::Completed)),
+        ("paused", queue.is_paused.is_none()),
+        ("keys", !cache.has_all_keys()),
+    ];
+    fields.into_iter().filter(|(_, is_unknown)| *is_unknown).map(|(name, _)| name.to_owned()).collect()
+}
+
+/// Returns a page of the matching schedules.
+pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result<SchedulesView, ApiError> {
+    let bad =
+        |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
+    let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
+    let word = Needle::new(&query.filter)?;
+    let (schedules, omissions) = read_schedules(connection).await?;
+    let mut cache = connection.cache();
+    // A server need not list a queue that has a schedule but no jobs yet.
+    schedules.iter().for_each(|schedule| cache.names.register(&schedule.queue));
+    let all = schedules.len() as u64;
+    let mut rows: Vec<ScheduleRow> = schedules.iter().map(|schedule| schedule_row(&cache, schedule)).collect();
+    rows.retain(|row| word.is_in(row.name.as_bytes()) || word.is_in(row.queue.as_bytes()));
+    match query.sort {
+        SchedulesSort::Name => rows.sort_by(|a, b| a.name.cmp(&b.name)),
+        SchedulesSort::Queue => rows.sort_by(|a, b| (&a.queue, &a.name).cmp(&(&b.queue, &b.name))),
+        SchedulesSort::Next => rows.sort_by_key(|row| row.next_run),
+        SchedulesSort::Executions => rows.sort_by_key(|row| Reverse(row.executions)),
+    }
+    if query.reverse {
+        rows.reverse();
+    }
+    let total = rows.len() as u64;
+    let end = from + query.limit as usize;
+    Ok(SchedulesView {
+        revision: cache.revision,
+        now: cache.now(),
+        all,
+        total,
+        hidden: all - total,
+        zone_rules: String::new(),
+        note: incomplete_note(&omissions, "schedule"),
+        next: (end < rows.len()).then(|| end.to_string()),
+        rows: rows.into_iter().skip(from).take(query.limit as usize).collect(),
+    })
+}
+
+/// Reads all schedules, unless no queue has changed since the last time.
+async fn read_schedules(connection: &Connection) -> Result<(Vec<Schedule>, Vec<Omission>), ApiError> {
+    {
+        let activity = &connection.cache().activity;
+        if let Some((_, schedules, omissions)) =
+            activity.schedules.as_ref().filter(|(at, ..)| activity.is_unchanged(None, *at))
+        {
+            return Ok((schedules.clone(), omissions.clone()));
+        }
+    }
+    let read_at = Instant::now();
+    let mut schedules: Vec<Schedule> = Vec::new();
+    let (mut pages, mut omissions) = (connection.backend.schedules(None), Vec::new());
+    while let Some(batch) = pages.next().await? {
+        schedules.extend(batch.rows);
+        if schedules.len() > SCHEDULES_MAX {
+            schedules.truncate(SCHEDULES_MAX);
+            omissions.push(Omission::RowLimit(SCHEDULES_MAX as u64));
+            break;
+        }
+    }
+    omissions.extend(pages.omissions());
+    connection.cache().activity.schedules = Some((read_at, schedules.clone(), omissions.clone()));
+    Ok((schedules, omissions))
+}
+
+fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
+    let every = schedule.every_ms.and_then(|every| i64::try_from(every).ok());
+    ScheduleRow {
+        name: schedule.id.clone(),
+        queue: cache.names.display(&schedule.queue).to_owned(),
+        job_name: schedule.name.clone().unwrap_or_default(),
+        pattern: schedule.pattern.clone(),
+        words: every.map_or_else(String::new, |every| describe(&Timing::Every(Millis(every)))),
+        zone: schedule.time_zone.clone().unwrap_or_default(),
+        own_zone: false,
+        next_run: schedule.next_at.unwrap_or(i64::MAX),
+        executions: 0,
+        limit: None,
+        finished: schedule.next_at.is_none() || schedule.state == ScheduleState::Finished,
+        last_at: None,
+        last: if matches!(schedule.state, ScheduleState::Stopped(_)) { "stopped".to_owned() } else { String::new() },
+        last_job: None,
+        note: match &schedule.state {
+            ScheduleState::Running => None,
+            ScheduleState::Finished => Some("The schedule has reached its limit or its end date.".to_owned()),
+            ScheduleState::Stopped(cause) => Some(format!("The schedule has stopped. {}", stop_cause(cause))),
+        },
+    }
+}

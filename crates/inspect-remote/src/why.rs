@@ -1,0 +1,86 @@
+//! Handles the UI's questions about a key or job ID on a remote connection.
+
+use crate::connection::Connection;
+use onceover_actions::keys::removal_refusal;
+use onceover_actions::why::server;
+use onceover_backend::{Backend, JobState, Key, KeyKind, QueueName, QueuePolicy, Verdict};
+use onceover_explain::api::view::{ApiError, Diagnosis, WhySearch};
+use onceover_explain::rows::values::qualified_id;
+use onceover_explain::text::diagnosis::{Context, add_doubts, diagnose, needs_fix, shorten};
+
+/// Answers for one queue, or for the queues in which the text is in use. The answers name queues as the UI displays them.
+pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) -> Result<WhySearch, ApiError> {
+    let backend = &connection.backend;
+    let mut found = match queue {
+        Some(queue) => {
+            let queue = connection.cache().names.qualified(queue);
+            WhySearch { answers: vec![server::predict(backend, &queue, text).await?], note: None }
+        }
+        None => server::search(backend, &likely_queues(connection, text).await?, text).await?,
+    };
+    let mut cache = connection.cache();
+    for why in &mut found.answers {
+        let queue = QueueName { prefix: why.prefix.take(), name: why.queue.clone() };
+        cache.names.register(&queue);
+        cache.names.display(&queue).clone_into(&mut why.queue);
+    }
+    Ok(found)
+}
+
+/// Returns the queues, starting with those in which the cache has the text.
+async fn likely_queues(connection: &Connection, text: &str) -> Result<Vec<QueueName>, ApiError> {
+    let mut queues: Vec<QueueName> = connection.cache().queues.keys().cloned().collect();
+    if queues.is_empty() {
+        queues = connection.backend.known_queues().await?;
+    }
+    let cache = connection.cache();
+    queues.sort_by_cached_key(|queue| cache.named(&queue.to_string(), text).next().is_none());
+    Ok(queues)
+}
+
+/// Returns the cause and the fixes for the details of a row, if it blocks adds until somebody acts.
+pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diagnosis>, ApiError> {
+    if !needs_fix(key) {
+        return Ok(None);
+    }
+    let QueuePolicy { system, doubts, .. } = connection.backend.policy(&key.queue.to_string()).await?;
+    let cannot_remove = removal_refusal(&connection.backend, key).await?;
+    // Lists do not read the job options that the advice depends on.
+    let mut key = key.clone();
+    if key.kind == KeyKind::JobId
+        && let Some(fresh) = connection.backend.job_id(&key.queue.to_string(), &key.key).await?
+        && let Some((owner, fresh)) = key.owner.as_mut().zip(fresh.owner)
+    {
+        (owner.retention, owner.has_ignored_fail_option) = (fresh.retention, fresh.has_ignored_fail_option);
+    }
+    let key = &key;
+    let context = Context {
+        queue: &key.queue,
+        system,
+        server: None,
+        discards_deferred: key.verdict() != Verdict::Held,
+        cannot_remove: cannot_remove.as_deref(),
+        obstacle: None,
+    };
+    let mut diagnosis = diagnose(key, context);
+    add_doubts(&mut diagnosis, &doubts);
+    let names = flow_names(connection, key).await?;
+    shorten(&mut diagnosis, key, names.as_ref().map(|names| names.each_ref().map(String::as_str)));
+    let cache = connection.cache();
+    for fix in &mut diagnosis.fixes {
+        let queue = cache.names.find(&fix.queue).map_or(fix.queue.as_str(), |queue| cache.names.display(queue));
+        fix.job = qualified_id(queue, &fix.job);
+    }
+    Ok(Some(diagnosis))
+}
+
+/// Returns the names of a key's owner and of the failed job that blocks it.
+async fn flow_names(connection: &Connection, key: &Key) -> Result<Option<[String; 2]>, ApiError> {
+    let Some(owner) = &key.owner else { return Ok(None) };
+    let Some(child) = owner.blocked_by.as_ref().filter(|child| child.state == JobState::Failed) else {
+        return Ok(None);
+    };
+    let owner = connection.backend.job(&key.queue.to_string(), &owner.id).await?;
+    let child = connection.backend.job(&child.queue.to_string(), &child.id).await?;
+    Ok(owner.zip(child).map(|(owner, child)| [owner.job.name, child.job.name]))
+}

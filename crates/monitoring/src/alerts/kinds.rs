@@ -1,0 +1,255 @@
+//! The names, severity, text and fix of each kind of alert.
+
+use crate::alerts::monitor::{Problem, RECENT_PERIOD, WAIT_MAX};
+use onceover_broker::alert_store::LoggedAlert;
+use onceover_engine::time::Millis;
+use onceover_explain::api::view::{
+    AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity,
+};
+use onceover_explain::rows::alert_codes::code_name;
+use onceover_explain::text::words::{code, count, period, plural, spelled_duration, visible};
+
+pub trait AlertKindExt: Sized {
+    const ALL: [AlertKind; 12];
+    /// Returns the name in the alert file.
+    fn as_str(self) -> &'static str;
+    fn parse(name: &str) -> Option<AlertKind>;
+    /// Returns `None` for codes that describe intended behavior, or that the queue's own alert covers.
+    fn of_key(code: KeyAlertCode) -> Option<AlertKind>;
+    fn key_codes(self) -> &'static [KeyAlertCode];
+    fn cause(self) -> Option<AlertCause>;
+    fn severity(self) -> Severity;
+    fn label(self) -> &'static str;
+    /// `affected` is the number of jobs or keys.
+    fn title(self, queue: &str, affected: u64) -> String;
+    fn peak(self, affected: u64) -> String;
+}
+
+impl AlertKindExt for AlertKind {
+    const ALL: [AlertKind; 12] = [
+        AlertKind::NoWorker,
+        AlertKind::StuckKeys,
+        AlertKind::StuckJobIds,
+        AlertKind::BlockedKeys,
+        AlertKind::StoppedSchedules,
+        AlertKind::FailuresRise,
+        AlertKind::RenewedKeys,
+        AlertKind::LongWait,
+        AlertKind::PostponedJobs,
+        AlertKind::WorkerGone,
+        AlertKind::LeaseLost,
+        AlertKind::Twin,
+    ];
+
+    fn as_str(self) -> &'static str {
+        match self {
+            AlertKind::NoWorker => "no_worker",
+            AlertKind::StuckKeys => "stuck_keys",
+            AlertKind::StuckJobIds => "stuck_job_ids",
+            AlertKind::BlockedKeys => "blocked_keys",
+            AlertKind::StoppedSchedules => "stopped_schedules",
+            AlertKind::FailuresRise => "failures_rise",
+            AlertKind::RenewedKeys => "renewed_keys",
+            AlertKind::LongWait => "long_wait",
+            AlertKind::PostponedJobs => "postponed_jobs",
+            AlertKind::WorkerGone => "worker_gone",
+            AlertKind::LeaseLost => "lease_lost",
+            AlertKind::Twin => "twin",
+        }
+    }
+
+    fn parse(name: &str) -> Option<AlertKind> {
+        AlertKind::ALL.into_iter().find(|kind| kind.as_str() == name)
+    }
+
+    fn of_key(code: KeyAlertCode) -> Option<AlertKind> {
+        AlertKind::ALL.into_iter().find(|kind| kind.key_codes().contains(&code))
+    }
+
+    fn key_codes(self) -> &'static [KeyAlertCode] {
+        match self {
+            AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait | AlertKind::StoppedSchedules => &[],
+            AlertKind::StuckKeys => &[KeyAlertCode::OwnerMissing, KeyAlertCode::OwnerEnded],
+            AlertKind::StuckJobIds => &[KeyAlertCode::Retained],
+            AlertKind::BlockedKeys => &[KeyAlertCode::Blocked],
+            AlertKind::RenewedKeys => &[KeyAlertCode::Renewed],
+            AlertKind::PostponedJobs => &[KeyAlertCode::Starving],
+            AlertKind::WorkerGone => &[KeyAlertCode::WorkerGone],
+            AlertKind::LeaseLost => &[KeyAlertCode::LeaseLost],
+            AlertKind::Twin => &[KeyAlertCode::Twin],
+        }
+    }
+
+    fn cause(self) -> Option<AlertCause> {
+        match self {
+            AlertKind::NoWorker => Some(AlertCause::NoWorker),
+            AlertKind::StuckKeys | AlertKind::StuckJobIds | AlertKind::BlockedKeys | AlertKind::RenewedKeys => {
+                Some(AlertCause::StuckKeys)
+            }
+            AlertKind::FailuresRise => Some(AlertCause::FailuresRise),
+            AlertKind::LongWait => Some(AlertCause::LongWait),
+            AlertKind::PostponedJobs => Some(AlertCause::PostponedJobs),
+            AlertKind::WorkerGone | AlertKind::LeaseLost | AlertKind::Twin | AlertKind::StoppedSchedules => None,
+        }
+    }
+
+    fn severity(self) -> Severity {
+        if self <= AlertKind::FailuresRise { Severity::Error } else { Severity::Warn }
+    }
+
+    fn label(self) -> &'static str {
+        match self {
+            AlertKind::NoWorker => "No workers",
+            AlertKind::StuckKeys => "Stuck keys",
+            AlertKind::StuckJobIds => "Stuck job IDs",
+            AlertKind::BlockedKeys => "Blocked flows",
+            AlertKind::StoppedSchedules => "Stopped schedules",
+            AlertKind::FailuresRise => "High failure rate",
+            AlertKind::RenewedKeys => "Keys kept alive by duplicates",
+            AlertKind::LongWait => "Long wait time",
+            AlertKind::PostponedJobs => "Endless debouncing",
+            AlertKind::WorkerGone => "Worker disconnected",
+            AlertKind::LeaseLost => "Repeated stalls",
+            AlertKind::Twin => "Shared keys",
+        }
+    }
+
+    fn title(self, queue: &str, affected: u64) -> String {
+        let (queue, keys) = (format!("queue \"{}\"", visible(queue)), plural(affected, "key"));
+        match self {
+            AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait | AlertKind::PostponedJobs => {
+                format!("{} on {queue}", self.label())
+            }
+            AlertKind::StuckKeys => format!("{} in {queue}", plural(affected, "stuck key")),
+            AlertKind::StuckJobIds => format!("{} in {queue}", plural(affected, "stuck job ID")),
+            AlertKind::StoppedSchedules => format!("{} in {queue}", plural(affected, "stopped schedule")),
+            AlertKind::BlockedKeys if affected == 1 => format!("A key is held by a blocked flow in {queue}"),
+            AlertKind::BlockedKeys => format!("{keys} held by blocked flows in {queue}"),
+            AlertKind::RenewedKeys if affected == 1 => format!("Duplicates are keeping a key alive in {queue}"),
+            AlertKind::RenewedKeys => format!("{keys} kept alive by duplicates in {queue}"),
+            AlertKind::WorkerGone if affected == 1 => format!("Worker disconnected while running a job in {queue}"),
+            AlertKind::WorkerGone => {
+                format!("Worker disconnected while running {} in {queue}", plural(affected, "job"))
+            }
+            AlertKind::LeaseLost if affected == 1 => format!("A job stalled repeatedly in {queue}"),
+            AlertKind::LeaseLost => format!("{} stalled repeatedly in {queue}", plural(affected, "job")),
+            AlertKind::Twin if affected == 1 => format!("Multiple jobs share a key in {queue}"),
+            AlertKind::Twin => format!("Multiple jobs share {keys} in {queue}"),
+        }
+    }
+
+    fn peak(self, affected: u64) -> String {
+        let (jobs, keys) = (plural(affected, "job"), plural(affected, "key"));
+        match self {
+            AlertKind::NoWorker | AlertKind::LongWait => format!("peak backlog: {jobs}"),
+            AlertKind::FailuresRise => format!("{jobs} failed"),
+            AlertKind::PostponedJobs => format!("{jobs} postponed"),
+            AlertKind::StuckKeys | AlertKind::BlockedKeys | AlertKind::RenewedKeys => format!("peak: {keys}"),
+            AlertKind::StuckJobIds => format!("peak: {}", plural(affected, "job ID")),
+            AlertKind::WorkerGone | AlertKind::LeaseLost => format!("{jobs} interrupted"),
+            AlertKind::Twin => format!("{keys} shared"),
+            AlertKind::StoppedSchedules => format!("peak: {}", plural(affected, "schedule")),
+        }
+    }
+}
+
+impl Problem {
+    /// States the consequence and the fix.
+    pub(super) fn text(&self) -> String {
+        let jobs = plural(self.count, "job");
+        let key = self.key.as_deref().map(code).unwrap_or_default();
+        let pick = |one: &str, many: &str| if self.count == 1 { one } else { many }.replace("{key}", &key);
+        match self.kind {
+            AlertKind::NoWorker => format!("{jobs} {} waiting. Start a worker for this queue.", pick("is", "are")),
+            AlertKind::FailuresRise => format!(
+                "{jobs} failed permanently in the last {}. Check their errors before you retry them.",
+                period(Millis(RECENT_PERIOD))
+            ),
+            AlertKind::LongWait => format!(
+                "A job has been waiting for more than {}. Add workers or raise the queue's limits.",
+                spelled_duration(Millis(WAIT_MAX))
+            ),
+            AlertKind::StoppedSchedules => {
+                let subject = pick("Schedule {key} will", "One of them, {key}, will");
+                format!("{subject} not run again. {}", self.cause.as_deref().unwrap_or_default())
+            }
+            AlertKind::StuckKeys => pick(
+                "{key} never expires and blocks new jobs. Release the key.",
+                "The keys never expire and block new jobs. Release them.",
+            ),
+            AlertKind::StuckJobIds => pick(
+                "A job that will not run still holds the ID {key}. Retry or remove the job.",
+                "Jobs that will not run still hold the IDs. Retry or remove the jobs.",
+            ),
+            AlertKind::BlockedKeys => pick(
+                "The job that holds the key {key} depends on a job that failed or no longer exists. Retry the failed job, or remove the blocked job.",
+                "The jobs that hold these keys depend on jobs that failed or no longer exist. Retry the failed jobs, or remove the blocked jobs.",
+            ),
+            AlertKind::RenewedKeys => pick(
+                "Duplicates keep renewing the TTL of {key} although its job has finished. Release the key.",
+                "Duplicates keep renewing the TTLs although the jobs have finished. Release the keys.",
+            ),
+            AlertKind::PostponedJobs => pick(
+                "New adds keep replacing the job that holds the key {key} before it runs. Run the job now, or shorten its delay.",
+                &format!("New adds keep replacing {jobs} before they run. Run them now, or shorten their delay."),
+            ),
+            AlertKind::WorkerGone => pick(
+                "The job is still active and holds the key {key}. If the worker does not reconnect, requeue the job.",
+                "The jobs are still active and hold their keys. If the workers do not reconnect, requeue the jobs.",
+            ),
+            AlertKind::LeaseLost => pick(
+                "The job that holds the key {key} keeps losing its worker. Check whether the worker is crashing or hanging.",
+                "The jobs keep losing their workers. Check whether the workers are crashing or hanging.",
+            ),
+            AlertKind::Twin => pick(
+                "Several unfinished jobs have the key {key} and may run at the same time. Remove any that should not run.",
+                "Each key is shared by unfinished jobs that may run at the same time. Remove any jobs that should not run.",
+            ),
+        }
+    }
+
+    pub(super) fn fix(&self) -> AlertFix {
+        let is_one = self.count == 1;
+        let (action, label) = match self.kind {
+            AlertKind::NoWorker => (AlertFixAction::ViewQueue, "View queue"),
+            AlertKind::FailuresRise => (AlertFixAction::ViewFailedJobs, "View failed jobs"),
+            AlertKind::LongWait => (AlertFixAction::ViewWaitingJobs, "View waiting jobs"),
+            AlertKind::StuckKeys | AlertKind::RenewedKeys if is_one => (AlertFixAction::ReleaseKeys, "Release key…"),
+            AlertKind::StuckKeys | AlertKind::RenewedKeys => {
+                (AlertFixAction::ReleaseKeys, &*format!("Release {} keys…", count(self.count)))
+            }
+            AlertKind::StoppedSchedules => (AlertFixAction::ViewSchedules, "View schedules"),
+            AlertKind::StuckJobIds => (AlertFixAction::ViewJobIds, if is_one { "View job ID" } else { "View job IDs" }),
+            AlertKind::BlockedKeys
+            | AlertKind::PostponedJobs
+            | AlertKind::WorkerGone
+            | AlertKind::LeaseLost
+            | AlertKind::Twin => (AlertFixAction::ViewKeys, if is_one { "View key" } else { "View keys" }),
+        };
+        let codes: Vec<&str> = self.kind.key_codes().iter().map(|code| code_name(*code)).collect();
+        let queue = self.queue.replace('\\', "\\\\").replace('"', "\\\"");
+        let filter = (!codes.is_empty()).then(|| format!("queue:=\"{queue}\" alert:{}", codes.join(",")));
+        AlertFix { action, label: label.to_owned(), filter, key: self.key.clone().filter(|_| is_one) }
+    }
+}
+
+/// Returns `None` for a kind that only another version of Onceover knows.
+pub(super) fn past_alert(alert: LoggedAlert, is_active: bool) -> Option<PastAlert> {
+    let kind = AlertKind::parse(&alert.kind)?;
+    Some(PastAlert {
+        kind,
+        severity: kind.severity(),
+        title: kind.title(&alert.queue, alert.peak),
+        label: kind.label().to_owned(),
+        peak: kind.peak(alert.peak),
+        started_at: alert.started_at,
+        start_known: alert.is_start_known,
+        ended_at: alert.ended_at,
+        end: match (is_active, alert.is_resolved) {
+            (true, _) => AlertEnd::Active,
+            (false, true) => AlertEnd::Resolved,
+            (false, false) => AlertEnd::LastSeen,
+        },
+        queue: alert.queue,
+    })
+}

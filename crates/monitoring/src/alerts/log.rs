@@ -1,0 +1,117 @@
+//! Turns the problems of each check into alerts with a start, an end and a peak.
+
+use crate::alerts::kinds::AlertKindExt;
+use crate::alerts::monitor::{Check, Problem};
+use onceover_broker::alert_store::{ALERTS_MAX, LoggedAlert};
+use onceover_explain::api::view::AlertKind;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Active alerts that are saved, most severe first. The limit leaves room in the file for past alerts.
+const ACTIVE_SAVED_MAX: usize = ALERTS_MAX / 2;
+
+type AlertId = (AlertKind, String);
+
+#[derive(Debug)]
+pub(super) struct OpenAlert {
+    pub problem: Problem,
+    /// Ends at the last check that saw the problem.
+    pub record: LoggedAlert,
+    /// Whether it was already active before an interruption of the checks.
+    pub is_resumed: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct AlertLog {
+    pub active: BTreeMap<AlertId, OpenAlert>,
+    /// Alerts that were active shortly before the current series of checks, and that continue if their problem is still there.
+    resumable: BTreeMap<AlertId, LoggedAlert>,
+    /// Alerts that have ended and are not in the file yet.
+    unsaved: Vec<LoggedAlert>,
+}
+
+impl AlertLog {
+    /// Starts, updates and ends alerts, and returns whether any started or ended. After a pause in the checks, nobody knows when a
+    /// problem went away, so its alert ends when it was last seen.
+    pub fn update(&mut self, check: &Check, problems: Vec<Problem>, was_paused: bool) -> bool {
+        let (mut previous, mut has_changed) = (std::mem::take(&mut self.active), false);
+        for problem in problems {
+            let id = (problem.kind, problem.queue.clone());
+            let mut record = LoggedAlert {
+                kind: problem.kind.as_str().to_owned(),
+                queue: problem.queue.clone(),
+                started_at: problem.since,
+                is_start_known: problem.is_start_known,
+                ended_at: check.now,
+                is_resolved: false,
+                peak: problem.peak,
+            };
+            let (open, resumed) = (previous.remove(&id), self.resumable.remove(&id));
+            let is_resumed = open.as_ref().map_or(resumed.is_some(), |open| open.is_resumed);
+            let is_new = open.is_none();
+            match open.map(|open| open.record).or(resumed) {
+                Some(earlier) => record.merge(&earlier),
+                None if problem.is_in_grace_period => continue,
+                None => {}
+            }
+            has_changed |= is_new;
+            self.active.insert(id, OpenAlert { problem, record, is_resumed });
+        }
+        let is_unknown = |kind: AlertKind| check.lacks_queues || (check.lacks_keys && !kind.key_codes().is_empty());
+        self.resumable.retain(|(kind, _), _| is_unknown(*kind));
+        for (id, OpenAlert { record, .. }) in previous {
+            has_changed = true;
+            if is_unknown(id.0) {
+                self.resumable.insert(id, record.clone());
+                self.end(record);
+            } else if was_paused {
+                self.end(record);
+            } else {
+                self.end(LoggedAlert { ended_at: check.now, is_resolved: true, ..record });
+            }
+        }
+        has_changed
+    }
+
+    /// Ends all alerts at the time they were last seen.
+    pub fn interrupt(&mut self) {
+        self.resumable.clear();
+        std::mem::take(&mut self.active).into_values().for_each(|open| self.end(open.record));
+    }
+
+    /// Lets the unresolved ones among these alerts continue.
+    pub fn allow_resuming(&mut self, alerts: impl Iterator<Item = LoggedAlert>) {
+        let with_id = |alert: LoggedAlert| Some(((AlertKind::parse(&alert.kind)?, alert.queue.clone()), alert));
+        self.resumable = alerts.filter(|alert| !alert.is_resolved).filter_map(with_id).collect();
+    }
+
+    pub fn to_save(&self) -> Vec<LoggedAlert> {
+        let active = self.active.values().take(ACTIVE_SAVED_MAX).map(|open| &open.record);
+        self.unsaved.iter().chain(active).cloned().collect()
+    }
+
+    pub fn mark_saved(&mut self) {
+        self.unsaved.clear();
+    }
+
+    /// Combines the alerts from the file with the unsaved ones, and leaves out those that are still active. The newest end comes first.
+    pub fn past(&self, mut alerts: Vec<LoggedAlert>) -> Vec<LoggedAlert> {
+        for unsaved in &self.unsaved {
+            match alerts.iter_mut().find(|alert| alert.overlaps(unsaved)) {
+                Some(alert) => alert.merge(unsaved),
+                None => alerts.push(unsaved.clone()),
+            }
+        }
+        let active = |alert: &LoggedAlert| self.active.get(&(AlertKind::parse(&alert.kind)?, alert.queue.clone()));
+        alerts.retain(|alert| !active(alert).is_some_and(|open| open.record.overlaps(alert)));
+        alerts.sort_by_key(|alert| Reverse(alert.ended_at));
+        alerts
+    }
+
+    fn end(&mut self, alert: LoggedAlert) {
+        if self.unsaved.len() >= ALERTS_MAX {
+            self.unsaved.drain(..ALERTS_MAX / 10);
+        }
+        self.unsaved.push(alert);
+    }
+}

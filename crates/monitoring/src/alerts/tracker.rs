@@ -1,0 +1,372 @@
+//! The alerts, mutes and queue samples of one server, and when they are saved.
+
+use crate::alerts::kinds::AlertKindExt;
+use crate::alerts::kinds::past_alert;
+use crate::alerts::log::{AlertLog, OpenAlert};
+use crate::alerts::monitor::{Check, MINUTE, Monitor};
+use crate::alerts::mutes::Mutes;
+use crate::alerts::notifications::AlertCauseExt;
+use crate::alerts::notifications::{AlertsByCause, Notifications};
+use crate::alerts::sampler::Sampler;
+use crate::history::charts::{add_samples, period};
+use onceover_broker::alert_store::{AlertFile, AlertFileError, LoggedAlert, Mute, MuteScope, Samples};
+use onceover_explain::api::request::HistoryQuery;
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{
+    ActionResult, ActiveAlert, Alert, AlertCause, AlertSummary, AlertsView, HistoryView, MutedCause, MutedQueue,
+    RefusalCode,
+};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// Checks that are further apart than this have missed what happened in between.
+const PAUSE_MIN: i64 = 30_000;
+/// An alert keeps its start if the checks resume within this time and find it still active.
+const PAUSE_MAX: i64 = 5 * MINUTE;
+/// A remote server's time is estimated, and can step back this far without its clock having been changed.
+const CLOCK_TOLERANCE: i64 = 5_000;
+/// How often samples are saved while queues change or an alert is active, and while jobs only wait. Otherwise they are saved on exit.
+const SAVE_INTERVAL: i64 = MINUTE;
+const QUIET_SAVE_INTERVAL: i64 = 15 * MINUTE;
+const RESOLVED_PERIOD: i64 = 7 * 24 * 60 * MINUTE;
+/// Alerts per list in a response.
+const LISTED_MAX: usize = 200;
+/// Queues per cause in the overview.
+const QUEUES_LISTED_MAX: usize = 10;
+
+/// A tracker's methods may wait for the disk, so never lock it on the core thread.
+#[derive(Clone, Debug)]
+pub struct SharedTracker(Arc<Mutex<Tracker>>);
+
+impl SharedTracker {
+    pub fn new(tracker: Tracker) -> SharedTracker {
+        SharedTracker(Arc::new(Mutex::new(tracker)))
+    }
+
+    /// Ignores poisoning, because the next check repairs any state left by a panic.
+    pub fn lock(&self) -> MutexGuard<'_, Tracker> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn is_shared(&self) -> bool {
+        Arc::strong_count(&self.0) > 1
+    }
+}
+
+impl Default for SharedTracker {
+    fn default() -> SharedTracker {
+        SharedTracker::new(Tracker::remote(AlertFile::in_memory()))
+    }
+}
+
+#[derive(Debug)]
+pub struct Tracker {
+    file: AlertFile,
+    /// The local broker counts its finished jobs itself, and keeps its muted causes in its database.
+    is_local: bool,
+    monitor: Monitor,
+    log: AlertLog,
+    sampler: Sampler,
+    mutes: Mutes,
+    notifications: Notifications,
+    summary: AlertSummary,
+    checked_at: Option<i64>,
+    /// When the last save was attempted.
+    saved_at: i64,
+    /// The error of the last save, or of the last read.
+    save_error: Option<String>,
+    read_error: Option<String>,
+}
+
+/// The effects of a check.
+#[derive(Debug, Default)]
+pub struct Changes {
+    /// The alerts to announce.
+    pub raised: AlertsByCause,
+    /// Whether the UI should refresh.
+    pub is_visible: bool,
+}
+
+impl Tracker {
+    pub fn local(file: AlertFile) -> Tracker {
+        Tracker::new(file, true)
+    }
+
+    pub fn remote(file: AlertFile) -> Tracker {
+        Tracker::new(file, false)
+    }
+
+    fn new(file: AlertFile, is_local: bool) -> Tracker {
+        Tracker {
+            file,
+            is_local,
+            monitor: Monitor::default(),
+            log: AlertLog::default(),
+            sampler: Sampler::default(),
+            mutes: Mutes::default(),
+            notifications: Notifications::default(),
+            summary: AlertSummary::default(),
+            checked_at: None,
+            saved_at: 0,
+            save_error: None,
+            read_error: None,
+        }
+    }
+
+    /// Processes a check, and saves if an alert started or ended or a save is due.
+    pub fn observe(&mut self, mut check: Check) -> Changes {
+        let before = self.visible_state();
+        self.end_series_if_interrupted(check.now);
+        check.now = check.now.max(self.checked_at.unwrap_or(i64::MIN));
+        let now = check.now;
+        let previous_check = self.checked_at.replace(now);
+        if previous_check.is_none() {
+            self.begin_series(now);
+        }
+        let previous_check = previous_check.filter(|at| now - at <= PAUSE_MIN);
+        let has_changed = self.log.update(&check, self.monitor.detect(&check), previous_check.is_none());
+        self.sampler.record(&check, previous_check.filter(|_| !self.is_local));
+        let is_busy = self.sampler.has_activity || !self.log.active.is_empty() || !self.is_local;
+        let interval = if is_busy { SAVE_INTERVAL } else { QUIET_SAVE_INTERVAL };
+        if has_changed || ((is_busy || self.sampler.has_waiting_jobs) && now - self.saved_at >= interval) {
+            self.save();
+            // Another process may have changed them.
+            self.load_mutes();
+        }
+        self.apply_mutes(now);
+        let raised = self.notifications.update(now, unmuted(&self.log, &self.mutes));
+        Changes { raised, is_visible: self.visible_state() != before }
+    }
+
+    /// Returns whether the last check was so recent that another one would continue its series without a pause.
+    pub fn is_current(&self, now: i64) -> bool {
+        self.checked_at.is_some_and(|at| now - at <= PAUSE_MIN)
+    }
+
+    /// Ends the active alerts if the checks have stopped or the clock was set back, because nothing is known about them anymore.
+    pub fn end_series_if_interrupted(&mut self, now: i64) {
+        if self.checked_at.is_some_and(|at| !(-CLOCK_TOLERANCE..=PAUSE_MAX).contains(&(now - at))) {
+            self.log.interrupt();
+            self.save();
+            (self.monitor, self.checked_at) = (Monitor::default(), None);
+            self.apply_mutes(now);
+        }
+    }
+
+    /// Saves the alerts of a database that has been replaced, but not its samples.
+    pub fn save_without_samples(&mut self) {
+        self.sampler = Sampler::default();
+        self.save();
+    }
+
+    /// Writes everything that is not in the file yet. After an error, it stays in memory for the next attempt.
+    pub fn save(&mut self) {
+        self.saved_at = self.checked_at.unwrap_or(self.saved_at);
+        let alerts = self.log.to_save();
+        if alerts.is_empty() && self.sampler.unsaved.is_empty() {
+            return;
+        }
+        self.save_error = self.file.save(&alerts, &self.sampler.unsaved).err().map(|error| error.to_string());
+        if self.save_error.is_none() {
+            self.log.mark_saved();
+            self.sampler.mark_saved();
+        }
+    }
+
+    /// Saves the last checks of a connection that is no longer polled.
+    pub fn save_if_behind(&mut self) {
+        if self.checked_at.is_some_and(|at| at > self.saved_at) {
+            self.save();
+        }
+    }
+
+    /// Adds and saves what was learned about finished jobs outside of a check.
+    pub fn add_samples(&mut self, samples: &Samples) {
+        if !samples.is_empty() {
+            self.sampler.unsaved.merge(samples);
+            self.save();
+        }
+    }
+
+    pub fn summary(&self) -> AlertSummary {
+        self.summary
+    }
+
+    /// Returns one entry per cause, whether active or not.
+    pub fn by_cause(&self) -> Vec<Alert> {
+        let alert = |cause: AlertCause| {
+            let queues = self.notifications.active.get(&cause).map_or(&[][..], Vec::as_slice);
+            let (listed, more) = queues.split_at(queues.len().min(QUEUES_LISTED_MAX));
+            let (title, muted) = (cause.title().to_owned(), self.mutes.causes.contains(&cause));
+            Alert { cause, title, muted, queues: listed.to_vec(), more: more.len() as u64, unknown: None }
+        };
+        AlertCause::ALL.map(alert).into()
+    }
+
+    pub fn view(&mut self, revision: u64, now: i64) -> AlertsView {
+        self.load_mutes();
+        self.apply_mutes(now);
+        let mut active: Vec<&OpenAlert> = self.log.active.values().collect();
+        active.sort_by_key(|open| {
+            (self.mutes.covers(&open.problem), Reverse((open.problem.kind.severity(), open.record.started_at)))
+        });
+        let more_active = active.len().saturating_sub(LISTED_MAX) as u64;
+        let active = active.into_iter().take(LISTED_MAX).map(|open| self.active_alert(open)).collect();
+        let resolved = self.past_alerts(now - RESOLVED_PERIOD);
+        let muted_queue = |(queue, until): (&String, &Option<i64>)| MutedQueue { queue: queue.clone(), until: *until };
+        let muted_cause = |cause: &AlertCause| MutedCause { cause: *cause, title: cause.title().to_owned() };
+        AlertsView {
+            revision,
+            now,
+            active,
+            more_active,
+            more_resolved: resolved.len().saturating_sub(LISTED_MAX) as u64,
+            resolved: resolved.into_iter().take(LISTED_MAX).filter_map(|alert| past_alert(alert, false)).collect(),
+            muted_queues: self.mutes.queues.iter().map(muted_queue).collect(),
+            muted_causes: self.mutes.causes.iter().map(muted_cause).collect(),
+            undetected: Vec::new(),
+            note: None,
+            storage_error: self.storage_error(),
+        }
+    }
+
+    /// Returns the saved and unsaved samples for a chart.
+    pub fn samples(&mut self, query: &HistoryQuery) -> Samples {
+        let stored = self.file.samples(period(query.period), query.queue.as_deref());
+        let mut samples = self.read_or_default(stored);
+        samples.merge(&self.sampler.unsaved);
+        samples
+    }
+
+    /// Adds the queue depth, the gaps and the alerts to a chart. See [`add_samples`] for `adds_since`.
+    pub fn complete_history(
+        &mut self,
+        view: &mut HistoryView,
+        query: &HistoryQuery,
+        samples: &Samples,
+        adds_since: Option<i64>,
+    ) {
+        let (read_error, from) = (self.read_error.clone(), view.total.at);
+        add_samples(view, query, samples, adds_since);
+        view.depth_now = self.sampler.depth(query.queue.as_deref()).filter(|_| self.is_current(view.now));
+        let past = self.past_alerts(from).into_iter().map(|alert| (alert, false));
+        let alerts = self.log.active.values().map(|open| (open.record.clone(), true)).chain(past);
+        let alerts = alerts.filter(|(alert, _)| {
+            alert.started_at <= view.now + CLOCK_TOLERANCE
+                && query.queue.as_ref().is_none_or(|queue| *queue == alert.queue)
+        });
+        view.alerts = alerts.take(LISTED_MAX).filter_map(|(alert, is_active)| past_alert(alert, is_active)).collect();
+        view.alerts.sort_by_key(|alert| alert.started_at);
+        view.notes.extend(read_error.map(|error| format!("Earlier queue depths and alerts are missing. {error}")));
+    }
+
+    pub fn mute_queue(&mut self, queue: String, muted: bool, for_ms: Option<u64>, now: i64) -> Outcome {
+        self.load_mutes();
+        self.mutes.expire(now);
+        let (mute, message) = self.mutes.plan(queue, muted, for_ms, now)?;
+        if let Err(error) = self.file.set_mute(&mute, now) {
+            return Ok(not_saved(&error));
+        }
+        self.mutes.queues.insert(mute.name, mute.until);
+        self.apply_mutes(now);
+        Ok(done(message))
+    }
+
+    /// For the local broker, the caller has already saved the change.
+    pub fn mute_cause(&mut self, cause: AlertCause, muted: bool, now: i64) -> ActionResult {
+        let mute = Mute { scope: MuteScope::Cause, name: cause.as_str().to_owned(), until: (!muted).then_some(now) };
+        if !self.is_local
+            && let Err(error) = self.file.set_mute(&mute, now)
+        {
+            return not_saved(&error);
+        }
+        let message = self.mutes.set_cause(cause, muted);
+        self.apply_mutes(now);
+        done(message)
+    }
+
+    /// Takes the local broker's muted causes from its database. Returns whether they have changed.
+    pub fn set_muted_causes(&mut self, names: &[String]) -> bool {
+        let causes: BTreeSet<_> = names.iter().filter_map(|name| AlertCause::parse(name)).collect();
+        std::mem::replace(&mut self.mutes.causes, causes) != self.mutes.causes
+    }
+
+    fn begin_series(&mut self, now: i64) {
+        self.saved_at = now;
+        self.load_mutes();
+        let recent = self.past_alerts(now - PAUSE_MAX).into_iter();
+        self.log.allow_resuming(recent.filter(|alert| alert.ended_at <= now + CLOCK_TOLERANCE));
+    }
+
+    fn load_mutes(&mut self) {
+        // If the file cannot be read, the known mutes remain. Reading the alerts reports the error.
+        let Ok(stored) = self.file.mutes().map(Mutes::from_stored) else { return };
+        self.mutes.queues = stored.queues;
+        if !self.is_local {
+            self.mutes.causes = stored.causes;
+        }
+    }
+
+    fn apply_mutes(&mut self, now: i64) {
+        self.mutes.expire(now);
+        // An alert that was muted may never have been announced.
+        self.log.active.values_mut().for_each(|open| open.is_resumed &= !self.mutes.covers(&open.problem));
+        let alerts = || unmuted(&self.log, &self.mutes);
+        let severity = alerts().map(|open| open.problem.kind.severity()).max();
+        self.summary = AlertSummary { count: alerts().count() as u64, severity };
+        self.notifications.list(alerts());
+    }
+
+    /// Muted alerts are left out, so that they do not wake an idle UI.
+    fn visible_state(&self) -> impl PartialEq + use<> {
+        let alerts = unmuted(&self.log, &self.mutes)
+            .map(|open| (open.problem.kind, open.problem.queue.clone(), open.problem.count));
+        (alerts.collect::<Vec<_>>(), self.mutes.clone(), self.save_error.clone())
+    }
+
+    fn active_alert(&self, OpenAlert { problem, record, .. }: &OpenAlert) -> ActiveAlert {
+        ActiveAlert {
+            kind: problem.kind,
+            queue: problem.queue.clone(),
+            cause: problem.kind.cause(),
+            severity: problem.kind.severity(),
+            title: problem.kind.title(&problem.queue, problem.count),
+            text: problem.text(),
+            started_at: record.started_at,
+            start_known: record.is_start_known,
+            muted: self.mutes.covers(problem),
+            fix: problem.fix(),
+        }
+    }
+
+    fn past_alerts(&mut self, since: i64) -> Vec<LoggedAlert> {
+        let stored = self.file.alerts(since);
+        let stored = self.read_or_default(stored);
+        let mut alerts = self.log.past(stored);
+        alerts.retain(|alert| alert.ended_at >= since);
+        alerts
+    }
+
+    fn read_or_default<T: Default>(&mut self, result: Result<T, AlertFileError>) -> T {
+        self.read_error = result.as_ref().err().map(ToString::to_string);
+        result.unwrap_or_default()
+    }
+
+    fn storage_error(&self) -> Option<String> {
+        let damaged = self.file.damaged_copy().map(|copy| {
+            format!("The alert log was damaged, so a new one was started. The old file is {}.", copy.display())
+        });
+        let unsaved =
+            self.save_error.as_ref().map(|error| format!("Alerts are kept only until Onceover stops. {error}"));
+        unsaved.or_else(|| Some(format!("Earlier alerts are missing. {}", self.read_error.as_ref()?))).or(damaged)
+    }
+}
+
+fn unmuted<'a>(log: &'a AlertLog, mutes: &'a Mutes) -> impl Iterator<Item = &'a OpenAlert> {
+    log.active.values().filter(|open| !mutes.covers(&open.problem))
+}
+
+pub fn not_saved(error: &impl std::fmt::Display) -> ActionResult {
+    refused(RefusalCode::NotPossible, format!("The alert setting was not saved. {error}"))
+}

@@ -1,0 +1,4 @@
+//! The History screen: charts and hotspots.
+
+pub mod charts;
+pub mod hotspots;

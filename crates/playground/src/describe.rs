@@ -1,0 +1,77 @@
+//! The heading and the result of a lane.
+
+use super::payloads::Payloads;
+use crate::rule_set::RuleSetExt;
+use onceover_engine::time::Millis;
+use onceover_explain::api::scenario::{LaneSpec, LaneStrategy};
+use onceover_explain::text::words::{exact_duration, plural};
+
+/// A longer list of payloads is shortened to its first and last.
+const LISTED_RUNS_MAX: usize = 4;
+
+/// Returns a title that tells a lane from the other `lanes`, such as `TTL + extend`, and the lane's remaining options.
+pub fn heading(lane: &LaneSpec, lanes: &[LaneSpec]) -> (String, String) {
+    let is_alike = |other: &LaneSpec, exact| name(other, exact) == name(lane, exact);
+    let shows_system = lanes.iter().any(|other| other.rules != lane.rules);
+    let shows_name = !shows_system || lanes.iter().any(|other| !is_alike(other, true));
+    let names_ttl = !shows_name || lanes.iter().any(|other| is_alike(other, false) && other.ttl_ms != lane.ttl_ms);
+    let peers = || lanes.iter().filter(|other| other.rules == lane.rules && is_alike(other, true));
+    let parts = [
+        (Some(lane.rules.label().to_owned()), shows_system),
+        (Some(name(lane, names_ttl)), shows_name),
+        (lane.ttl_ms.filter(|_| !names_ttl).map(|ttl| format!("TTL {}", duration(ttl))), false),
+        (
+            (lane.delay_ms > 0).then(|| format!("delay {}", duration(lane.delay_ms))),
+            peers().any(|other| other.delay_ms != lane.delay_ms),
+        ),
+        (
+            lane.remove_when_finished.then(|| "jobs removed".to_owned()),
+            peers().any(|other| !other.remove_when_finished),
+        ),
+    ];
+    let join = |in_title: bool| {
+        let selected = parts.iter().filter(|(_, differs)| *differs == in_title);
+        selected.filter_map(|(text, _)| text.as_deref()).collect::<Vec<_>>().join(", ")
+    };
+    (join(true), join(false))
+}
+
+/// Names a lane by its deduplication options. `exact` includes the length of the TTL.
+fn name(lane: &LaneSpec, exact: bool) -> String {
+    let ttl = lane.ttl_ms.map(|ttl| if exact { format!("TTL {}", duration(ttl)) } else { "TTL".to_owned() });
+    let label = lane.strategy.label();
+    match (lane.strategy, ttl) {
+        (LaneStrategy::Plain | LaneStrategy::Ttl, ttl) => ttl.unwrap_or_else(|| "Key without TTL".to_owned()),
+        (_, Some(ttl)) => format!("{ttl} + {}{}", label[..1].to_lowercase(), &label[1..]),
+        (_, None) => label.to_owned(),
+    }
+}
+
+pub fn duration(ms: u32) -> String {
+    exact_duration(Millis(i64::from(ms)))
+}
+
+/// Says how often a job ran and, if the adds differ, with which payloads. `added` and `runs` are payload versions, oldest first.
+pub fn headline(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
+    let ran = match runs.len() {
+        0 if added.is_empty() => return "No adds yet".to_owned(),
+        0 => return "No job has run".to_owned(),
+        1 => "Ran once".to_owned(),
+        2 => "Ran twice".to_owned(),
+        times => format!("Ran {times} times"),
+    };
+    if added.iter().all(|v| *v == runs[0]) {
+        return ran;
+    }
+    let mut names: Vec<String> = runs.iter().map(|v| payloads.plain_name(*v)).collect();
+    if names.len() > LISTED_RUNS_MAX {
+        names.splice(1..runs.len() - 1, ["…".to_owned()]);
+    }
+    format!("{ran}: {}", names.join(", "))
+}
+
+/// Formats the number of jobs, and the `others` that are not zero: `2 jobs, 3 deduplicated`.
+pub fn counts(jobs: u32, others: [(u32, &str); 4]) -> String {
+    let others = others.into_iter().filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}"));
+    [plural(u64::from(jobs), "job")].into_iter().chain(others).collect::<Vec<_>>().join(", ")
+}

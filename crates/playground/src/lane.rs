@@ -1,0 +1,300 @@
+//! A playground lane: an engine, a simulated worker and their timeline.
+//!
+//! A lane changes only through engine commands, and runs due work in a deterministic order. It is never persisted and
+//! does not use a broker. The session decides when time advances.
+
+use super::payloads::Payloads;
+use super::timeline::{Snapshot, Timeline};
+use super::{describe, differences, producer};
+use crate::rule_set::RuleSetExt;
+use onceover_engine::Engine;
+use onceover_engine::api::command::Command;
+use onceover_engine::api::effects::{Effects, Output};
+use onceover_engine::api::reply::{Delivered, Reply};
+use onceover_engine::api::worker_command::{Ack, Claim, Fail, Pull, Renewal};
+use onceover_engine::model::ids::{Generation, JobId, Origin};
+use onceover_engine::model::job::Job;
+use onceover_engine::time::{Millis, Timestamp};
+use onceover_explain::api::scenario::{LaneSpec, WorkerAction, WorkerSpec};
+use onceover_explain::api::view::{LaneView, PlayLine};
+use onceover_explain::text::words;
+use std::sync::Arc;
+
+/// Upper limit on the heartbeat interval, which is otherwise half the lock duration.
+const MAX_HEARTBEAT_INTERVAL_MS: i64 = 10_000;
+
+pub struct Lane {
+    spec: LaneSpec,
+    worker: WorkerSpec,
+    engine: Engine,
+    assignments: Vec<Assignment>,
+    /// Queues in the order of their first add, which is also the order in which workers pull from them.
+    queues: Vec<Arc<str>>,
+    requests: u64,
+    /// Number of automatically finished attempts, for `fail_every`.
+    attempts: u32,
+    timeline: Timeline,
+}
+
+/// A job that a worker has pulled.
+struct Assignment {
+    id: JobId,
+    key: Generation,
+    /// The delivery number. A later delivery of the same job belongs to another worker.
+    number: u64,
+    token: Option<String>,
+    /// Time of the next heartbeat, or `None` if the worker has crashed.
+    heartbeat_at: Option<Timestamp>,
+    /// When the work finishes. `None` if the worker is manual or has crashed.
+    done_at: Option<Timestamp>,
+}
+
+impl Assignment {
+    fn is_alive(&self) -> bool {
+        self.heartbeat_at.is_some()
+    }
+
+    fn claim(&self) -> Claim {
+        Claim { id: self.id.clone(), token: self.token.clone() }
+    }
+}
+
+impl Lane {
+    /// Creates an empty lane with the given zero-based index.
+    pub fn new(index: u8, spec: LaneSpec, worker: WorkerSpec, payloads: Payloads) -> Lane {
+        // A different seed per lane keeps job IDs unique in the shared log.
+        let mut engine = Engine::new(spec.rules.engine_rules().engine_config(), u64::from(index) + 1);
+        // Start the timer of the sweep that detects expired locks.
+        engine.tick(Timestamp(0), &mut Effects::default());
+        let timeline = Timeline::new(index, spec.rules, payloads);
+        Lane { spec, worker, engine, assignments: Vec::new(), queues: Vec::new(), requests: 0, attempts: 0, timeline }
+    }
+
+    /// Returns a counter that increases with every change.
+    pub fn revision(&self) -> u64 {
+        self.timeline.revision()
+    }
+
+    /// Returns the earliest heartbeat, job completion or engine deadline.
+    pub fn next_deadline(&self) -> Option<Timestamp> {
+        let assignments = self.assignments.iter().flat_map(|assignment| [assignment.heartbeat_at, assignment.done_at]);
+        assignments.flatten().chain(self.engine.next_deadline()).min()
+    }
+
+    /// Returns whether the lane will change without user input.
+    pub fn has_pending_events(&self) -> bool {
+        self.assignments.iter().any(|assignment| !assignment.is_alive() || assignment.done_at.is_some())
+            || self.timeline.has_pending_events()
+    }
+
+    pub fn has_live_job(&self) -> bool {
+        self.timeline.has_live_job()
+    }
+
+    /// Runs the engine timers, job completions and heartbeats that are due at `now`.
+    pub fn run_due(&mut self, now: Timestamp) {
+        let mut effects = Effects::default();
+        self.engine.tick(now, &mut effects);
+        self.apply_effects(now, effects);
+        while let Some(index) =
+            self.assignments.iter().position(|assignment| assignment.done_at.is_some_and(|done| done.is_due(now)))
+        {
+            self.attempts += 1;
+            let fail_every = self.worker.fail_every;
+            let fails = fail_every > 0 && self.attempts.is_multiple_of(fail_every);
+            self.finish(now, index, fails);
+        }
+        self.send_heartbeats(now);
+        self.finish_step(now);
+    }
+
+    /// Adds a job with payload version `v`, using this lane's deduplication strategy.
+    pub fn add(&mut self, now: Timestamp, v: u32, queue: &str, key: &str) {
+        let add = producer::build_add(&self.spec, queue, key, self.timeline.register_version(v));
+        if let Some(record) = producer::rejection(self.spec.rules, &self.engine, now, &add) {
+            return self.timeline.record_add(&record);
+        }
+        if !self.queues.iter().any(|existing| **existing == *queue) {
+            self.queues.push(add.spec.queue.clone());
+        }
+        self.handle(now, Command::Push { add, replay_of: None });
+        self.finish_step(now);
+    }
+
+    /// Performs a manual worker action.
+    pub fn work(&mut self, now: Timestamp, action: WorkerAction) {
+        let first = self.assignments.iter().position(Assignment::is_alive);
+        match (action, first) {
+            (WorkerAction::PickUp, _) => {
+                if !self.pull(now) {
+                    self.timeline.log(now, "No job is ready to be pulled.".to_owned());
+                }
+            }
+            (WorkerAction::Complete, Some(index)) => self.finish(now, index, false),
+            (WorkerAction::Fail, Some(index)) => self.finish(now, index, true),
+            (WorkerAction::Kill, Some(index)) => self.kill(now, index),
+            (WorkerAction::Complete | WorkerAction::Fail | WorkerAction::Kill, None) => {
+                self.timeline.log(now, "No worker is running a job.".to_owned());
+            }
+        }
+        self.finish_step(now);
+    }
+
+    /// Changes the worker settings. Running jobs restart their work time under the new settings.
+    pub fn set_worker(&mut self, now: Timestamp, worker: WorkerSpec) {
+        let done_at = worker.auto.then(|| now.plus(Millis(i64::from(worker.duration_ms))));
+        for assignment in self.assignments.iter_mut().filter(|assignment| assignment.is_alive()) {
+            assignment.done_at = done_at;
+        }
+        self.worker = worker;
+        self.finish_step(now);
+    }
+
+    pub fn view(&self, all: &[LaneSpec]) -> LaneView {
+        let (title, options) = describe::heading(&self.spec, all);
+        let counts = self.engine.counts(None);
+        LaneView {
+            spec: self.spec.clone(),
+            title,
+            options,
+            jobs: self.timeline.jobs(),
+            adds: self.timeline.adds.clone(),
+            keys: self.timeline.keys(),
+            figures: self.timeline.metrics(),
+            ready: u32::try_from(counts.waiting + counts.prioritized).unwrap_or(u32::MAX),
+            held: u32::try_from(self.assignments.iter().filter(|assignment| assignment.is_alive()).count())
+                .unwrap_or(u32::MAX),
+        }
+    }
+
+    /// Returns what has happened in this lane, for comparison with other lanes.
+    pub fn history(&self) -> differences::History<'_> {
+        differences::History {
+            spec: &self.spec,
+            adds: &self.timeline.outcomes,
+            runs: &self.timeline.runs,
+            unfinished: self.timeline.unfinished(),
+        }
+    }
+
+    /// Drains the log lines written since the last call.
+    pub fn take_lines(&mut self) -> Vec<PlayLine> {
+        self.timeline.take_lines()
+    }
+
+    /// Ends a step: lets an idle automatic worker pull a job, drops outdated assignments and updates the timeline.
+    fn finish_step(&mut self, now: Timestamp) {
+        while self.worker.auto && !self.assignments.iter().any(Assignment::is_alive) && self.pull(now) {}
+        let engine = &self.engine;
+        self.assignments.retain(|assignment| {
+            let delivery = engine.job_by_key(assignment.key).and_then(|job| job.delivery.as_ref());
+            delivery.is_some_and(|delivery| delivery.number == assignment.number)
+        });
+        let worker_crashed =
+            |job: &Job| self.assignments.iter().any(|assignment| assignment.key == job.key && !assignment.is_alive());
+        self.timeline.update(&Snapshot { engine, now, worker_crashed: &worker_crashed });
+        // Lanes have no database. Discard the changed rows so that they do not accumulate.
+        self.engine.committed();
+    }
+
+    fn pull(&mut self, now: Timestamp) -> bool {
+        for queue in self.queues.clone() {
+            let lock_ttl = Millis(i64::from(self.worker.lease_ms));
+            let (timeout, owner) = (Millis(0), Some(Arc::from("playground")));
+            let pull = Pull { queue, count: 1, bulk: false, timeout, owner, lock_ttl, detach: false, group: None };
+            if let Some(Reply::Pulled { job: Some(delivered), .. }) = self.handle(now, Command::Pull(pull)) {
+                self.assign(now, *delivered);
+                return true;
+            }
+        }
+        false
+    }
+
+    fn assign(&mut self, now: Timestamp, delivered: Delivered) {
+        let job = delivered.record.job;
+        let delivery = self.engine.job_by_key(job.key).and_then(|job| job.delivery.as_ref());
+        let number = delivery.map_or(0, |delivery| delivery.number);
+        let done_at = self.worker.auto.then(|| now.plus(Millis(i64::from(self.worker.duration_ms))));
+        let heartbeat_at = Some(self.next_heartbeat(now));
+        self.assignments.push(Assignment {
+            id: job.id,
+            key: job.key,
+            number,
+            token: delivered.token,
+            heartbeat_at,
+            done_at,
+        });
+    }
+
+    fn next_heartbeat(&self, now: Timestamp) -> Timestamp {
+        now.plus(Millis((i64::from(self.worker.lease_ms) / 2).min(MAX_HEARTBEAT_INTERVAL_MS)))
+    }
+
+    fn finish(&mut self, now: Timestamp, index: usize, fails: bool) {
+        let Claim { id, token } = self.assignments.remove(index).claim();
+        let command = match fails {
+            false => Command::Ack(Ack { id, token, result: None, remove: false }),
+            true => {
+                let error = Some("Failed in the playground".to_owned());
+                Command::Fail(Fail { id, token, error, unrecoverable: false, stack: Vec::new(), remove: false })
+            }
+        };
+        self.handle(now, command);
+    }
+
+    /// Simulates a crash by stopping the heartbeats. The engine finds out only when the lock expires.
+    fn kill(&mut self, now: Timestamp, index: usize) {
+        let assignment = &mut self.assignments[index];
+        (assignment.heartbeat_at, assignment.done_at) = (None, None);
+        let delivery = self.engine.job_by_key(assignment.key).and_then(|job| job.delivery.as_ref());
+        let lock_left = delivery.and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.expires_at.since(now));
+        let lock_note = lock_left
+            .map_or_else(String::new, |remaining| format!(" Its lock expires in {}.", words::duration(remaining)));
+        let name = self.timeline.job_label(&assignment.id);
+        self.timeline
+            .log(now, format!("The worker running {name} crashed.{lock_note} The job stays active until the broker detects the expired lock."));
+    }
+
+    fn send_heartbeats(&mut self, now: Timestamp) {
+        let next = self.next_heartbeat(now);
+        let mut claims = Vec::new();
+        for assignment in
+            self.assignments.iter_mut().filter(|assignment| assignment.heartbeat_at.is_some_and(|at| at.is_due(now)))
+        {
+            assignment.heartbeat_at = Some(next);
+            claims.push(assignment.claim());
+        }
+        for claim in claims {
+            self.handle(now, Command::JobHeartbeat(Renewal { claim, duration: None }));
+        }
+    }
+
+    /// Executes a command as a client would, and returns the reply.
+    fn handle(&mut self, now: Timestamp, command: Command) -> Option<Reply> {
+        self.requests += 1;
+        let mut effects = Effects::default();
+        let origin = Origin::Client { conn: producer::CONN, request: self.requests };
+        self.engine.handle(now, origin, command, &mut effects);
+        self.apply_effects(now, effects)
+    }
+
+    fn apply_effects(&mut self, now: Timestamp, effects: Effects) -> Option<Reply> {
+        let (client_adds, internal_adds): (Vec<_>, Vec<_>) =
+            effects.adds.into_iter().partition(|add| add.origin != Origin::Internal);
+        for add in client_adds {
+            self.timeline.record_add(&add);
+        }
+        let mut response = None;
+        for output in effects.outputs {
+            match output {
+                Output::Reply { reply, .. } => response = Some(reply),
+                Output::Event(event) => self.timeline.record_event(now, &event, &self.engine),
+                Output::RuleChanged(_) => {}
+            }
+        }
+        for add in internal_adds {
+            self.timeline.record_add(&add);
+        }
+        response
+    }
+}

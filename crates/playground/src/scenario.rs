@@ -1,0 +1,168 @@
+//! Parsing and validation of scenarios. Built-in, shared and imported scenarios use the same JSON format.
+//!
+//! Validation stops at the first invalid field, and the error starts with that field's path.
+
+use super::limits::{
+    ADDS_MAX, DELAY_OR_TTL_MS, KEY_CHARS_MAX, LANES_MAX, LEASE_MS, LENGTH_MS_MAX, PAYLOAD_CHARS_MAX, TEXT_CHARS_MAX,
+    TEXT_LINES_MAX, TITLE_CHARS_MAX, WORK_MS,
+};
+use crate::rule_set::RuleSetExt;
+use onceover_explain::api::scenario::{LaneSpec, Scenario, ScriptAction, ScriptStep, WorkerSpec};
+use onceover_explain::compose::send::check_queue;
+use std::ops::RangeInclusive;
+
+pub trait Validate {
+    fn validate(&self) -> Result<(), String>;
+}
+
+impl Validate for Scenario {
+    fn validate(&self) -> Result<(), String> {
+        validate_length("title", &self.title, TITLE_CHARS_MAX)?;
+        validate_lines("text", &self.text)?;
+        validate_lines("explanation", &self.explanation)?;
+        validate_payloads(self)?;
+        check_queue(&self.queue).map_err(|error| format!("queue: {error}"))?;
+        validate_length("key", &self.key, KEY_CHARS_MAX)?;
+        if !(1..=LANES_MAX).contains(&self.lanes.len()) {
+            return Err(format!("lanes: must have 1 to {LANES_MAX} entries"));
+        }
+        for (index, lane) in self.lanes.iter().enumerate() {
+            lane.validate().map_err(|error| format!("lanes[{index}].{error}"))?;
+        }
+        self.worker.validate().map_err(|error| format!("worker.{error}"))?;
+        validate_range("lengthMs", self.length_ms, 0..=LENGTH_MS_MAX)?;
+        validate_script(self)
+    }
+}
+
+impl Validate for LaneSpec {
+    fn validate(&self) -> Result<(), String> {
+        if let Some(option) = self.rules.missing_option(self.strategy) {
+            let system = self.rules.label();
+            return Err(format!("strategy: {system} has no {option} option. Choose another strategy or rule set"));
+        }
+        validate_range("delayMs", self.delay_ms, DELAY_OR_TTL_MS)?;
+        match self.ttl_ms {
+            Some(_) if !self.strategy.has_key() => Err("ttlMs: not allowed for a strategy without a key".to_owned()),
+            None if self.strategy.needs_ttl() => Err("ttlMs: required for this strategy".to_owned()),
+            Some(ttl) => validate_range("ttlMs", ttl, DELAY_OR_TTL_MS),
+            None => Ok(()),
+        }
+    }
+}
+
+impl Validate for WorkerSpec {
+    fn validate(&self) -> Result<(), String> {
+        validate_range("durationMs", self.duration_ms, WORK_MS)?;
+        validate_range("failEvery", self.fail_every, 0..=100)?;
+        validate_range("leaseMs", self.lease_ms, LEASE_MS)
+    }
+}
+
+fn validate_payloads(scenario: &Scenario) -> Result<(), String> {
+    if scenario.payloads.len() > ADDS_MAX {
+        return Err(format!("payloads: must have at most {ADDS_MAX} entries"));
+    }
+    for (index, label) in scenario.payloads.iter().enumerate() {
+        validate_length(&format!("payloads[{index}]"), label, PAYLOAD_CHARS_MAX)?;
+        if let Some(first) = scenario.payloads[..index].iter().position(|earlier| earlier == label) {
+            return Err(format!("payloads[{index}]: must differ from payloads[{first}]"));
+        }
+    }
+    Ok(())
+}
+
+fn validate_script(scenario: &Scenario) -> Result<(), String> {
+    if scenario.script.len() > ADDS_MAX {
+        return Err(format!("script: must have at most {ADDS_MAX} steps"));
+    }
+    let mut previous_ms = 0;
+    for (index, step) in scenario.script.iter().enumerate() {
+        if step.at_ms < previous_ms {
+            return Err(format!("script[{index}].atMs: must not be earlier than the previous step"));
+        }
+        if step.at_ms > scenario.length_ms {
+            return Err(format!("script[{index}].atMs: must not exceed lengthMs ({})", scenario.length_ms));
+        }
+        previous_ms = step.at_ms;
+        validate_step(step, scenario.lanes.len()).map_err(|error| format!("script[{index}].{error}"))?;
+    }
+    Ok(())
+}
+
+fn validate_step(step: &ScriptStep, lanes: usize) -> Result<(), String> {
+    if step.note.as_ref().is_some_and(|note| note.chars().count() > TEXT_CHARS_MAX) {
+        return Err(format!("note: must be at most {TEXT_CHARS_MAX} characters"));
+    }
+    match &step.act {
+        ScriptAction::Add { v, key, queue } => {
+            validate_add(*v, key.as_deref(), queue.as_deref()).map_err(|error| format!("act.{error}"))
+        }
+        ScriptAction::Work { lane: Some(lane), .. } if usize::from(*lane) >= lanes => {
+            Err(format!("act.lane: must be between 0 and {}", lanes - 1))
+        }
+        ScriptAction::Work { .. } => Ok(()),
+    }
+}
+
+pub fn validate_add(v: u32, key: Option<&str>, queue: Option<&str>) -> Result<(), String> {
+    validate_range("v", v, 1..=u32::MAX)?;
+    if let Some(key) = key {
+        validate_length("key", key, KEY_CHARS_MAX)?;
+    }
+    queue.map_or(Ok(()), check_queue).map_err(|error| format!("queue: {error}"))
+}
+
+fn validate_lines(name: &str, lines: &[String]) -> Result<(), String> {
+    if lines.len() > TEXT_LINES_MAX || lines.iter().any(|line| line.chars().count() > TEXT_CHARS_MAX) {
+        return Err(format!(
+            "{name}: must have at most {TEXT_LINES_MAX} lines of up to {TEXT_CHARS_MAX} characters each"
+        ));
+    }
+    Ok(())
+}
+
+fn validate_length(name: &str, text: &str, max: usize) -> Result<(), String> {
+    match text.chars().count() {
+        0 => Err(format!("{name}: must not be empty")),
+        count if count > max => Err(format!("{name}: must be at most {max} characters")),
+        _ => Ok(()),
+    }
+}
+
+fn validate_range(name: &str, value: u32, range: RangeInclusive<u32>) -> Result<(), String> {
+    if range.contains(&value) {
+        return Ok(());
+    }
+    Err(format!("{name}: must be between {} and {}", range.start(), range.end()))
+}
+
+/// Parses and validates a scenario, ignoring a byte order mark or a Markdown code fence.
+pub fn parse(text: &str) -> Result<Scenario, String> {
+    let mut json = serde_json::Deserializer::from_str(strip_wrapping(text));
+    let parsed = serde_path_to_error::deserialize(&mut json).map_err(|error| match &*error.path().to_string() {
+        // The error is not specific to a field.
+        "." | "?" => error.inner().to_string(),
+        field => format!("{field}: {}", error.inner()),
+    });
+    let complete = parsed.and_then(|parsed: Scenario| json.end().map(|()| parsed).map_err(|error| error.to_string()));
+    let scenario = complete.map_err(|error| format!("Invalid scenario: {error}."))?;
+    scenario.validate().map_err(|error| explain_invalid_field(&error))?;
+    Ok(scenario)
+}
+
+/// Turns a validation error of the form `path: problem` into a message for the scenario's author.
+fn explain_invalid_field(error: &str) -> String {
+    match error.split_once(": ") {
+        Some((path, problem)) if problem.starts_with("must ") => format!("Invalid scenario: `{path}` {problem}."),
+        Some((path, problem)) => format!("Invalid scenario. Check `{path}`: {problem}."),
+        None => format!("Invalid scenario: {error}."),
+    }
+}
+
+/// Strips the byte order mark that editors add and the code fence that chat programs add.
+fn strip_wrapping(text: &str) -> &str {
+    let text = text.trim_start_matches('\u{feff}').trim();
+    let fenced = text.strip_prefix("```").and_then(|text| text.strip_suffix("```"));
+    fenced.map_or(text, |inside| inside.trim_start_matches("json"))
+}
