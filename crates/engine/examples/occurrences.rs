@@ -13,7 +13,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         let line = line?;
         let fields: Vec<&str> = line.split('\t').collect();
         let [text, zone, from, to] = fields[..] else { return Err(format!("not four fields: {line}").into()) };
-        let pattern = Pattern::parse(text, Some(zone)).map_err(|why| format!("{text}: {why}"))?;
+        let pattern = Pattern::parse(text, Some(zone)).map_err(|reason| format!("{text}: {reason}"))?;
         let (from, to): (i64, i64) = (from.parse()?, to.parse()?);
         let mut found = String::new();
         let mut at = Timestamp(from * 1_000);

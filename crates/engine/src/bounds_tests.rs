@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 const NOW: Timestamp = Timestamp(1_000_000);
 
-fn ask(engine: &mut Engine, command: Command) -> Reply {
+fn request(engine: &mut Engine, command: Command) -> Reply {
     let mut effects = Effects::default();
     engine.tick(NOW, &mut effects);
     engine.handle(NOW, Origin::Internal, command, &mut effects);
@@ -27,21 +27,21 @@ fn ask(engine: &mut Engine, command: Command) -> Reply {
     replies.next().expect("an answer")
 }
 
-fn refusal(engine: &mut Engine, command: Command) -> String {
-    match ask(engine, command) {
-        Reply::Rejected(why) => why.to_string(),
+fn rejection(engine: &mut Engine, command: Command) -> String {
+    match request(engine, command) {
+        Reply::Rejected(reason) => reason.to_string(),
         other => panic!("{other:?}"),
     }
 }
 
 /// Adds and pulls a job that allows one attempt.
-fn taken(engine: &mut Engine) -> JobId {
+fn pulled_job(engine: &mut Engine) -> JobId {
     let add = Add::new(JobSpec { max_attempts: 1, ..new_job("q") });
-    ask(engine, Command::Push { add, replay_of: None });
+    request(engine, Command::Push { add, replay_of: None });
     let (timeout, lock_ttl) = (Millis(0), Millis(30_000));
     let queue = Arc::from("q");
     let pull = Pull { queue, count: 1, bulk: false, timeout, owner: None, lock_ttl, detach: false, group: None };
-    match ask(engine, Command::Pull(pull)) {
+    match request(engine, Command::Pull(pull)) {
         Reply::Pulled { job: Some(job), .. } => job.record.job.id,
         other => panic!("{other:?}"),
     }
@@ -52,14 +52,17 @@ fn fail(id: JobId, error: String, stack: Vec<String>) -> Command {
 }
 
 #[test]
-fn texts_about_a_job_are_cut() {
+fn job_texts_are_truncated() {
     let mut engine = Engine::new(EngineConfig::default(), 7);
-    let id = taken(&mut engine);
+    let id = pulled_job(&mut engine);
     let long = "ä".repeat(TEXT_BYTES_MAX);
-    ask(&mut engine, Command::Job(JobCommand::AddLog { id: id.clone(), message: long.clone(), level: long.clone() }));
+    request(
+        &mut engine,
+        Command::Job(JobCommand::AddLog { id: id.clone(), message: long.clone(), level: long.clone() }),
+    );
     let message = Some(Some(long.clone()));
-    ask(&mut engine, Command::Job(JobCommand::Progress { id: id.clone(), progress: 5.0, message }));
-    assert!(matches!(ask(&mut engine, fail(id.clone(), long.clone(), vec![long; 10])), Reply::Ok));
+    request(&mut engine, Command::Job(JobCommand::Progress { id: id.clone(), progress: 5.0, message }));
+    assert!(matches!(request(&mut engine, fail(id.clone(), long.clone(), vec![long; 10])), Reply::Ok));
     let job = engine.job_by_id(&id).expect("a dead letter");
     let rare = job.rare().expect("it has texts");
     let error = job.failure().and_then(|failure| failure.error.clone()).expect("an error");
@@ -85,25 +88,25 @@ fn workers_are_bounded_in_number_and_size() {
             started_at: None,
         })
     };
-    assert!(matches!(ask(&mut engine, worker(0, WORKER_BYTES_MAX)), Reply::Worker(_)));
+    assert!(matches!(request(&mut engine, worker(0, WORKER_BYTES_MAX)), Reply::Worker(_)));
     let text = "The combined size of workerId, name, hostname and queues is too large (max 16384 bytes)";
-    assert_eq!(refusal(&mut engine, worker(1, WORKER_BYTES_MAX + 1)), text);
-    (1..WORKERS_MAX).for_each(|id| assert!(matches!(ask(&mut engine, worker(id, 10)), Reply::Worker(_))));
-    assert_eq!(refusal(&mut engine, worker(WORKERS_MAX, 10)), "Too many workers (max 10000)");
-    assert!(matches!(ask(&mut engine, worker(7, 10)), Reply::Worker(_)), "a known one is refreshed");
+    assert_eq!(rejection(&mut engine, worker(1, WORKER_BYTES_MAX + 1)), text);
+    (1..WORKERS_MAX).for_each(|id| assert!(matches!(request(&mut engine, worker(id, 10)), Reply::Worker(_))));
+    assert_eq!(rejection(&mut engine, worker(WORKERS_MAX, 10)), "Too many workers (max 10000)");
+    assert!(matches!(request(&mut engine, worker(7, 10)), Reply::Worker(_)), "a known one is refreshed");
 }
 
 #[test]
-fn a_list_of_dead_letters_is_refused_when_it_is_too_long() {
+fn an_oversized_dead_letter_list_is_rejected() {
     let config = EngineConfig { failed_max: ANSWER_RECORDS_MAX + 1, ..EngineConfig::default() };
     let mut engine = Engine::new(config, 7);
     for _ in 0..=ANSWER_RECORDS_MAX {
-        let id = taken(&mut engine);
-        ask(&mut engine, fail(id, "no".to_owned(), Vec::new()));
+        let id = pulled_job(&mut engine);
+        request(&mut engine, fail(id, "no".to_owned(), Vec::new()));
     }
     let list =
         |count| Command::Dead(DeadLetterCommand::List { queue: Arc::from("q"), count, filter: DlqFilter::default() });
-    assert!(refusal(&mut engine, list(None)).starts_with("The response is too large"));
-    let Reply::Dlq(records) = ask(&mut engine, list(Some(ANSWER_RECORDS_MAX))) else { panic!("they fit") };
+    assert!(rejection(&mut engine, list(None)).starts_with("The response is too large"));
+    let Reply::Dlq(records) = request(&mut engine, list(Some(ANSWER_RECORDS_MAX))) else { panic!("they fit") };
     assert_eq!(records.len(), ANSWER_RECORDS_MAX);
 }

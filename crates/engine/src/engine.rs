@@ -10,17 +10,17 @@ use crate::model::ids::{ConnId, JobId, Origin, QueueId};
 use crate::model::key::FreedBy;
 use crate::model::limits::{RESERVE_STEP, SWEEP_EVERY};
 use crate::model::rows::{RestoreError, Snapshot};
-use crate::rules::notify::notify_of;
-use crate::rules::restore::Restoring;
+use crate::rules::notify::notify_command;
+use crate::rules::restore::EngineLoader;
 use crate::state::changed_rows::Dirty;
 use crate::state::chunked::ChunkedRuns;
 use crate::state::completed_ids::CompletedIds;
 use crate::state::delivered_lists::DeliveredLists;
+use crate::state::dry_run_keys::DryRunKeys;
 use crate::state::id_source::Ids;
 use crate::state::jobs::Jobs;
-use crate::state::key_stats::StatsToWrite;
+use crate::state::key_stats::PendingKeyStats;
 use crate::state::keys::Keys;
-use crate::state::marks::Marks;
 use crate::state::parked::Parked;
 use crate::state::queue::Queues;
 use crate::state::schedules::Schedules;
@@ -42,36 +42,36 @@ impl Engine {
             jobs: Jobs::new(&keyed),
             queues: Queues::new(&keyed),
             keys: Keys::new(&keyed),
-            marks: Marks::new(&keyed),
+            dry_run_keys: DryRunKeys::new(&keyed),
             timers: Timers::default(),
             dirty: Dirty::default(),
-            stats_to_write: StatsToWrite::default(),
+            pending_stats: PendingKeyStats::default(),
             parked: Parked::default(),
             workers: Workers::default(),
             schedules: Schedules::default(),
             webhooks: Webhooks::default(),
-            consumers: HashMap::with_hasher(keyed.clone()),
-            families: FxHashMap::default(),
-            held: FxHashMap::default(),
+            dependents: HashMap::with_hasher(keyed.clone()),
+            dependencies: FxHashMap::default(),
+            retained_results: FxHashMap::default(),
             failed_children: VecDeque::new(),
             delivered: FxHashMap::default(),
             delivered_lists: DeliveredLists::default(),
             completed: RankedSet::default(),
-            named: RankedSet::default(),
+            jobs_with_custom_id: RankedSet::default(),
             completed_ids: CompletedIds::new(&keyed),
             totals: Totals::default(),
             chunked: ChunkedRuns::default(),
             faults: BTreeMap::new(),
-            woken: Vec::new(),
+            queues_to_serve: Vec::new(),
             deliveries: 0,
-            made_room: 0,
-            sweeps: false,
+            evicted_completed: 0,
+            sweeps_started: false,
             next: 1,
             reserved: 1,
         }
     }
 
-    /// Restores an engine from all of its rows at once. To restore incrementally, use `Restoring`.
+    /// Restores an engine from all of its rows at once. To restore incrementally, use `EngineLoader`.
     ///
     /// # Errors
     /// Returns an error that identifies the invalid row.
@@ -82,47 +82,47 @@ impl Engine {
         now: Timestamp,
         effects: &mut Effects,
     ) -> Result<Engine, RestoreError> {
-        let mut restoring = Restoring::new(config, seed, now);
-        restoring.take(rows);
-        restoring.finish(effects)
+        let mut loader = EngineLoader::new(config, seed, now);
+        loader.take(rows);
+        loader.finish(effects)
     }
 
     /// Runs everything that is due, and one chunk of any pending bulk work. Returns whether a chunk ran.
     pub fn tick(&mut self, now: Timestamp, effects: &mut Effects) -> bool {
-        if !self.sweeps {
-            self.sweeps = true;
+        if !self.sweeps_started {
+            self.sweeps_started = true;
             self.timers.set(now.plus(SWEEP_EVERY), Timer::Sweep);
         }
         self.run_due(now, effects);
-        let went_on = self.go_on(now, effects);
-        if went_on {
+        let ran_chunk = self.run_next_chunk(now, effects);
+        if ran_chunk {
             self.run_due(now, effects);
         }
-        went_on
+        ran_chunk
     }
 
     /// Executes one command. Call `tick` with the same `now` first, so that the command does not see expired state.
     pub fn handle(&mut self, now: Timestamp, origin: Origin, command: Command, effects: &mut Effects) {
-        self.answer(now, origin, command, effects);
+        self.handle_without_timers(now, origin, command, effects);
         self.run_due(now, effects);
     }
 
-    /// Works like `handle`, but does not run due work. Used for commands that [change no rows](Command::leaves_rows) while another
+    /// Works like `handle`, but does not run due work. Used for commands that [change no rows](Command::is_read_only) while another
     /// program holds the database's write lock.
-    pub fn answer(&mut self, now: Timestamp, origin: Origin, command: Command, effects: &mut Effects) {
-        let told = Engine::to_notify_of(&command, effects);
+    pub fn handle_without_timers(&mut self, now: Timestamp, origin: Origin, command: Command, effects: &mut Effects) {
+        let to_report = Engine::command_to_report(&command, effects);
         let reply = self.dispatch(now, origin, command, effects);
-        self.notify_of_new_queues(now, effects);
+        self.notify_new_queues(now, effects);
         match reply {
             Ok(Some(reply)) => {
-                if let Some(command) = told {
-                    notify_of(now, &command, &reply, effects);
+                if let Some(command) = to_report {
+                    notify_command(now, &command, &reply, effects);
                 }
                 effects.outputs.push(Output::Reply { to: origin, reply });
             }
             // The reply comes later: the request is a parked pull or wait, or a chunked command that responds after its last chunk.
-            Ok(None) => self.chunked.notify_later(origin, told),
-            Err(why) => effects.outputs.push(Output::Reply { to: origin, reply: Reply::Rejected(why) }),
+            Ok(None) => self.chunked.notify_later(origin, to_report),
+            Err(reason) => effects.outputs.push(Output::Reply { to: origin, reply: Reply::Rejected(reason) }),
         }
     }
 
@@ -141,7 +141,7 @@ impl Engine {
 
     /// Returns the earliest time at which `tick` has work to do. Always `Some` after the first `tick`.
     pub fn next_deadline(&self) -> Option<Timestamp> {
-        let key = self.keys.next_end().map(|(end, _)| end);
+        let key = self.keys.next_expiration().map(|(end, _)| end);
         self.timers.next().into_iter().chain(key).chain(self.chunked.next()).min()
     }
 
@@ -168,7 +168,7 @@ impl Engine {
         self.report_to_parents(now, effects);
         loop {
             // Keys win ties with timers, so that an expired key is released before anything else can see it.
-            if let Some((end, entry)) = self.keys.next_end().filter(|(end, _)| end.is_due(now))
+            if let Some((end, entry)) = self.keys.next_expiration().filter(|(end, _)| end.is_due(now))
                 && self.timers.next().is_none_or(|next| end <= next)
             {
                 self.free_key(entry, FreedBy::WindowEnded, now);
@@ -178,14 +178,14 @@ impl Engine {
             match timer {
                 Timer::JobExpiry(job) => self.job_expired(job, now, effects),
                 Timer::JobTimeout(job) => self.job_timed_out(job, now, effects),
-                Timer::RateEnd(queue) => self.rate_ended(queue),
-                Timer::GroupEnd(queue) => self.group_ended(queue, now),
+                Timer::RateExpiry(queue) => self.expire_rate(queue),
+                Timer::GroupExpiry(queue) => self.expire_group_limits(queue, now),
                 Timer::Refill(queue) => self.refilled(queue),
                 Timer::Promote(job) => self.delay_elapsed(job, now),
                 Timer::Schedule(schedule) => self.schedule_due(schedule, now, effects),
-                Timer::DeadRetry(job) => self.dead_retry_due(job, now, effects),
-                Timer::DeadEnd(job) => self.dead_letter_ended(job, now, effects),
-                Timer::ParkEnd(park) => self.park_ended(park, effects),
+                Timer::DeadLetterRetry(job) => self.dead_retry_due(job, now, effects),
+                Timer::DeadLetterExpiry(job) => self.expire_dead_letter(job, now, effects),
+                Timer::ParkTimeout(park) => self.park_timed_out(park, effects),
                 Timer::KeyStats => self.stats_due(now),
                 Timer::Sweep => {
                     self.sweep(now, effects);
@@ -195,10 +195,10 @@ impl Engine {
             }
             self.report_to_parents(now, effects);
         }
-        while let Some(queue) = self.woken.pop() {
+        while let Some(queue) = self.queues_to_serve.pop() {
             self.serve_parked(queue, now, effects);
         }
-        self.notify_of_queues(now, effects);
+        self.notify_queues(now, effects);
     }
 
     pub(crate) fn emit(

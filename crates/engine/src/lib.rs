@@ -12,7 +12,7 @@ mod state;
 pub mod time;
 
 pub use crate::rules::clock_step::{ClockStep, TooManyRuns};
-pub use crate::rules::restore::Restoring;
+pub use crate::rules::restore::EngineLoader;
 pub use crate::state::{Engine, EngineConfig};
 
 #[cfg(test)]

@@ -12,22 +12,22 @@ use crate::model::ids::{JobId, *};
 use crate::model::job_spec::{Add, Payload};
 use crate::model::job_state::JobState;
 use crate::state::{Engine, EngineConfig};
-use crate::testing::{new_job, project};
+use crate::testing::{new_job, snapshot};
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-struct Stage {
+struct Harness {
     engine: Engine,
     now: Timestamp,
     ids: Vec<JobId>,
     tokens: Vec<(JobId, String)>,
-    said: Vec<String>,
+    transcript: Vec<String>,
 }
 
-impl Stage {
-    fn new() -> Stage {
+impl Harness {
+    fn new() -> Harness {
         let engine = Engine::new(EngineConfig::default(), 7);
-        Stage { engine, now: Timestamp(1_000_000), ids: Vec::new(), tokens: Vec::new(), said: Vec::new() }
+        Harness { engine, now: Timestamp(1_000_000), ids: Vec::new(), tokens: Vec::new(), transcript: Vec::new() }
     }
 
     fn number(&mut self, id: &JobId) -> usize {
@@ -63,12 +63,12 @@ impl Stage {
             })
             .collect();
         for reply in replies {
-            let text = self.words(reply, &codes);
-            self.said.push(text);
+            let text = self.describe(reply, &codes);
+            self.transcript.push(text);
         }
     }
 
-    fn words(&mut self, reply: Reply, codes: &[String]) -> String {
+    fn describe(&mut self, reply: Reply, codes: &[String]) -> String {
         match reply {
             Reply::Added(added) => format!("{} {}", codes[0], self.number(&added.id)),
             Reply::Pulled { job: None, .. } => "nothing".to_owned(),
@@ -85,8 +85,8 @@ impl Stage {
             Reply::Count(count) | Reply::KeysRemoved(count) => format!("{count}"),
             Reply::Ok => "ok".to_owned(),
             Reply::AlreadyFinalized => "ignored".to_owned(),
-            Reply::Rejected(why) if codes.is_empty() => {
-                let text = format!("no: {why}");
+            Reply::Rejected(reason) if codes.is_empty() => {
+                let text = format!("no: {reason}");
                 let ids = self.ids.iter().enumerate();
                 ids.fold(text, |text, (at, id)| text.replace(&id.to_string(), &format!("${}", at + 1)))
             }
@@ -176,7 +176,7 @@ impl Stage {
     }
 
     fn restart(&mut self) {
-        let rows = project(&self.engine);
+        let rows = snapshot(&self.engine);
         let mut effects = Effects::default();
         let engine = Engine::restore(EngineConfig::default(), 8, rows, self.now, &mut effects);
         self.engine = engine.expect("what an engine wrote can be read");
@@ -195,22 +195,22 @@ fn code(code: crate::model::key::DecisionCode) -> String {
     })
 }
 
-fn check(steps: &str, wanted: &str) {
-    let mut stage = Stage::new();
+fn check(steps: &str, expected: &str) {
+    let mut harness = Harness::new();
     for step in steps.split(';') {
-        stage.step(step.trim());
+        harness.step(step.trim());
     }
-    assert_eq!(stage.said.join("; "), wanted, "{steps}");
+    assert_eq!(harness.transcript.join("; "), expected, "{steps}");
 }
 
 #[test]
-fn a_job_id_is_one_job_in_the_whole_broker() {
+fn job_ids_are_unique_across_queues() {
     check("push q id=x; push q id=x; push r id=x", "created 1; existing.job.id 1; existing.elsewhere 1");
     check("push q id=x; pull q; ack 1; push q id=x; state 1", "created 1; job 1; ok; created.again 1; waiting");
 }
 
 #[test]
-fn a_key_without_ttl_ends_with_its_job() {
+fn a_key_without_ttl_is_released_with_its_job() {
     check("push q key=k; push q key=k; pull q; push q key=k", "created 1; existing.key 1; job 1; existing.key 1");
     check("push q key=k; pull q; ack 1; owner q k; push q key=k", "created 1; job 1; ok; free; created.freed 2");
     check("push q key=k attempts=2; pull q; fail 1; push q key=k", "created 1; job 1; ok; existing.key 1");
@@ -220,7 +220,7 @@ fn a_key_without_ttl_ends_with_its_job() {
 }
 
 #[test]
-fn a_window_outlives_its_owner_and_ends_when_it_ends() {
+fn a_ttl_key_outlives_its_owner_and_expires_on_time() {
     let done = "push q key=k ttl=100; pull q; ack 1";
     check(
         &format!("{done}; at 99; push q key=k; at 100; push q key=k"),
@@ -233,7 +233,7 @@ fn a_window_outlives_its_owner_and_ends_when_it_ends() {
 }
 
 #[test]
-fn extend_restarts_the_window_and_refuses_what_it_cannot_keep() {
+fn extend_resets_the_ttl_and_rejects_when_the_owner_is_not_pending() {
     check("push q key=k ttl=50; at 40; push q key=k ttl=50 extend; at 80; owner q k", "created 1; extended 1; owner 1");
     check(
         "push q key=k ttl=50; pull q; push q key=k ttl=90 extend; at 80; owner q k",
@@ -262,7 +262,7 @@ fn replace_lets_the_newest_win() {
 }
 
 #[test]
-fn keep_last_makes_one_follower() {
+fn keep_last_creates_one_deferred_job() {
     check(
         "push q key=k keep; pull q; push q key=k keep; push q key=k keep; ack 1; pull q; owner q k; pull q",
         "created 1; job 1; next.held 1; next.updated 1; ok; job 2; owner 2; nothing",
@@ -274,7 +274,7 @@ fn keep_last_makes_one_follower() {
 }
 
 #[test]
-fn a_live_owner_keeps_its_key_whatever_happens_to_its_worker() {
+fn an_unfinished_owner_keeps_its_key_when_its_worker_is_lost() {
     check("push q key=k; pull q; drop; owner q k; pull q", "created 1; job 1; owner 1; job 1");
     check(
         "push q key=k; pull q locked; at 6000; wait; at 11000; wait; state 1; owner q k",
@@ -288,7 +288,7 @@ fn a_live_owner_keeps_its_key_whatever_happens_to_its_worker() {
 }
 
 #[test]
-fn a_dead_letter_takes_its_key_again_unless_another_live_job_has_it() {
+fn a_retried_dead_letter_reclaims_its_key_unless_another_job_holds_it() {
     check("push q key=k attempts=1; pull q; fail 1; retry 1; owner q k", "created 1; job 1; ok; ok; owner 1");
     check(
         "push q key=k attempts=1; pull q; fail 1; push q key=k; retry 1",
@@ -297,13 +297,13 @@ fn a_dead_letter_takes_its_key_again_unless_another_live_job_has_it() {
 }
 
 #[test]
-fn a_late_result_of_a_lost_lease_counts_and_a_timed_out_one_is_ignored() {
+fn a_late_result_counts_after_a_lost_lock_but_not_after_a_timeout() {
     check("push q; pull q locked; at 6000; wait; at 12000; wait; ack 1; state 1", "created 1; job 1; ok; completed");
     check("push q timeout=100; pull q locked; at 100; wait; ack 1; state 1", "created 1; job 1; ignored; delayed");
 }
 
 #[test]
-fn a_job_that_is_not_taken_in_time_is_dropped_with_its_key() {
+fn an_expired_job_is_dropped_with_its_key() {
     check(
         "push q key=k jobttl=100; at 100; owner q k; at 101; owner q k; state 1",
         "created 1; owner 1; free; unknown",

@@ -5,27 +5,27 @@ use crate::api::effects::{Effects, Output};
 use crate::api::reply::Reply;
 use crate::model::ids::{ConnId, Origin};
 use crate::model::job_spec::JobSpec;
-use crate::model::rows::{Change, EndRow, GroupRow, JobRow, KeyRow, Snapshot};
+use crate::model::rows::{Change, DependencyRow, GroupRow, JobRow, KeyRow, Snapshot};
 use crate::state::{Engine, EngineConfig};
 use crate::time::Timestamp;
 use std::sync::Arc;
 
-/// The initial time of a `Stage`.
+/// The initial time of a `Harness`.
 pub(crate) const START: Timestamp = Timestamp(1_700_000_000_000);
 
 /// An engine with a manually controlled clock.
-pub(crate) struct Stage {
+pub(crate) struct Harness {
     pub(crate) engine: Engine,
     pub(crate) now: Timestamp,
     /// The number of the last request. Every 500 requests use a new connection.
-    pub(crate) asked: u64,
+    pub(crate) last_request: u64,
     /// Whether the invariants are checked after each step.
     pub(crate) checked: bool,
 }
 
-impl Stage {
-    pub(crate) fn new() -> Stage {
-        Stage { engine: Engine::new(EngineConfig::default(), 1), now: START, asked: 0, checked: true }
+impl Harness {
+    pub(crate) fn new() -> Harness {
+        Harness { engine: Engine::new(EngineConfig::default(), 1), now: START, last_request: 0, checked: true }
     }
 
     /// Runs due work, then `command`. Returns all resulting replies with their request numbers, including replies to requests that were
@@ -34,8 +34,8 @@ impl Stage {
         let mut effects = Effects::default();
         self.engine.tick(self.now, &mut effects);
         if let Some(command) = command {
-            self.asked += 1;
-            let origin = Origin::Client { conn: ConnId(self.asked / 500), request: self.asked };
+            self.last_request += 1;
+            let origin = Origin::Client { conn: ConnId(self.last_request / 500), request: self.last_request };
             self.engine.handle(self.now, origin, command, &mut effects);
         }
         if self.checked {
@@ -48,12 +48,12 @@ impl Stage {
         replies.collect()
     }
 
-    pub(crate) fn ask(&mut self, command: Command) -> Reply {
+    pub(crate) fn request(&mut self, command: Command) -> Reply {
         self.step(Some(command)).pop().expect("an answer").1
     }
 
     /// Advances the clock from deadline to deadline until a parked request is answered. Returns the time and the reply.
-    pub(crate) fn answer_to(&mut self, request: u64) -> (Timestamp, Reply) {
+    pub(crate) fn await_reply(&mut self, request: u64) -> (Timestamp, Reply) {
         loop {
             self.now = self.engine.next_deadline().expect("a deadline");
             let mut replies = self.step(None);
@@ -69,7 +69,7 @@ pub(crate) fn new_job(queue: &str) -> JobSpec {
 }
 
 /// Returns the entire state of an engine that has never been committed, as the rows that a store would read back.
-pub(crate) fn project(engine: &Engine) -> Snapshot {
+pub(crate) fn snapshot(engine: &Engine) -> Snapshot {
     let mut rows = Snapshot::default();
     let none: Result<(), ()> = engine.for_each_change(&mut |change| {
         match change {
@@ -86,12 +86,16 @@ pub(crate) fn project(engine: &Engine) -> Snapshot {
             Change::PutWebhook(webhook) => rows.webhooks.push(webhook.clone()),
             Change::DeleteWebhook(_) => {}
             Change::Reserve(number) => rows.reserved = number,
-            Change::PutEnd { job, dependency, end } => {
-                rows.ends.push(EndRow { job, dependency: Arc::from(dependency), end: end.clone() });
+            Change::PutDependency { job, dependency, record } => {
+                rows.dependencies.push(DependencyRow {
+                    job,
+                    dependency: Arc::from(dependency),
+                    record: record.clone(),
+                });
             }
             Change::PutCompletedId { n, id } => rows.completed_ids.push((n, Arc::from(id))),
             Change::PutSchedule { schedule, .. } => rows.schedules.push(schedule.clone()),
-            Change::DateJob { .. }
+            Change::SetCreatedAt { .. }
             | Change::DeleteJob { .. }
             | Change::DeleteKey(_)
             | Change::DropDeliveredKey(_)
@@ -104,7 +108,7 @@ pub(crate) fn project(engine: &Engine) -> Snapshot {
             | Change::ImportLog(_)
             | Change::PutResult { .. }
             | Change::DeleteResult(_)
-            | Change::DeleteEnd(_) => {}
+            | Change::DeleteDependency(_) => {}
         }
         Ok(())
     });

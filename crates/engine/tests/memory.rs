@@ -65,7 +65,7 @@ fn bytes_per_job(with_key: bool) -> (usize, usize) {
 
 /// This must be the only test in the binary, because the allocator counts the whole process.
 #[test]
-fn a_job_and_a_key_take_so_many_bytes() {
+fn memory_per_job_and_key_is_bounded() {
     let (job, rest) = bytes_per_job(false);
     let (keyed, _) = bytes_per_job(true);
     println!("a job: {job} bytes, {rest} when it is gone; a key: {} bytes", keyed - job);

@@ -11,7 +11,7 @@ use onceover_engine::model::job::{Blob, Delivery, Job, StoredState, TimelineEntr
 use onceover_engine::model::job_spec::{Add, Payload};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::TtlWindow;
-use onceover_engine::model::rows::{Change, End, Ending, Snapshot};
+use onceover_engine::model::rows::{Change, DependencyRecord, Ending, Snapshot};
 use onceover_engine::model::schedule::ScheduleId;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_engine::{Engine, EngineConfig};
@@ -73,9 +73,9 @@ fn every_kind_of_row_comes_back() {
             Change::PutQueue { name: "mail", settings: &queue },
             Change::PutCompletedId { n: Generation(2), id: "gone 2" },
             Change::PutCompletedId { n: Generation(1), id: "gone 1" },
-            Change::PutSchedule { schedule: &schedule, whole: true },
-            Change::PutEnd { job: Generation(3), dependency: "a", end: &ends[1] },
-            Change::PutEnd { job: Generation(3), dependency: "b", end: &ends[0] },
+            Change::PutSchedule { schedule: &schedule, with_definition: true },
+            Change::PutDependency { job: Generation(3), dependency: "a", record: &ends[1] },
+            Change::PutDependency { job: Generation(3), dependency: "b", record: &ends[0] },
         ];
         commit(store, rows).unwrap();
 
@@ -90,7 +90,8 @@ fn every_kind_of_row_comes_back() {
         let keys: Vec<_> = found.keys.iter().map(|row| (&row.entry, &*row.queue)).collect();
         assert_eq!(keys, [(&plain_entry, "mail"), (&full_entry, "mail")]);
         assert_eq!(found.queues, [("mail".into(), queue)]);
-        let found_ends: Vec<_> = found.ends.iter().map(|row| (row.job, &*row.dependency, &row.end)).collect();
+        let found_ends: Vec<_> =
+            found.dependencies.iter().map(|row| (row.job, &*row.dependency, &row.record)).collect();
         assert_eq!(found_ends, [(Generation(3), "b", &ends[0]), (Generation(3), "a", &ends[1])]);
         assert_eq!(found.completed_ids, [(Generation(1), "gone 1".into()), (Generation(2), "gone 2".into())]);
         assert_eq!(found.schedules, [schedule]);
@@ -101,29 +102,32 @@ fn every_kind_of_row_comes_back() {
     });
 }
 
-/// Returns one `End` of each kind, in ascending order.
-fn ends() -> Vec<End> {
+/// Returns one `DependencyRecord` of each kind, in ascending order.
+fn ends() -> Vec<DependencyRecord> {
     let kinds = [
-        Ending::Met,
+        Ending::Completed,
         Ending::Value(Generation(9)),
         Ending::Continued("a\0b".into()),
         Ending::Ignored(String::new()),
         Ending::Dropped,
     ];
     let number = 100..;
-    number.zip(kinds).map(|(number, ending)| End { number, queue: "mail".into(), ending }).collect()
+    number.zip(kinds).map(|(number, outcome)| DependencyRecord { number, queue: "mail".into(), outcome }).collect()
 }
 
 #[test]
 fn every_ending_comes_back_until_it_is_deleted() {
     on_each_store(|store| {
         let ends = ends();
-        let put = |end| Change::PutEnd { job: Generation(3), dependency: "order 7\0", end };
+        let put = |record| Change::PutDependency { job: Generation(3), dependency: "order 7\0", record };
         commit(store, ends.iter().map(put).collect()).unwrap();
-        assert_eq!(loaded(store).ends.into_iter().map(|row| row.end).collect::<Vec<_>>(), ends);
-        commit(store, ends.iter().skip(1).map(|end| Change::DeleteEnd(end.number)).collect()).unwrap();
-        let found = loaded(store).ends;
-        assert_eq!(found.iter().map(|row| (&*row.dependency, &row.end)).collect::<Vec<_>>(), [("order 7\0", &ends[0])]);
+        assert_eq!(loaded(store).dependencies.into_iter().map(|row| row.record).collect::<Vec<_>>(), ends);
+        commit(store, ends.iter().skip(1).map(|end| Change::DeleteDependency(end.number)).collect()).unwrap();
+        let found = loaded(store).dependencies;
+        assert_eq!(
+            found.iter().map(|row| (&*row.dependency, &row.record)).collect::<Vec<_>>(),
+            [("order 7\0", &ends[0])]
+        );
     });
 }
 
@@ -133,14 +137,14 @@ fn a_result_stays_without_its_job_until_it_is_deleted_itself() {
         let mut job = plain_job(1);
         job.result = Blob::InMemory(bytes("kept"));
         commit(store, vec![fresh(&job)]).unwrap();
-        commit(store, vec![Change::DeleteJob { key: Generation(1), keep_result: true }]).unwrap();
+        commit(store, vec![Change::DeleteJob { generation: Generation(1), keep_result: true }]).unwrap();
         assert_eq!(loaded(store).jobs.len(), 0);
         assert_eq!(store.result(Generation(1)).unwrap(), Some(bytes("kept")));
         assert_eq!(store.payload(Generation(1)).unwrap(), None);
         let late = bytes("never had a row");
         commit(
             store,
-            vec![Change::DeleteResult(Generation(1)), Change::PutResult { key: Generation(2), result: &late }],
+            vec![Change::DeleteResult(Generation(1)), Change::PutResult { generation: Generation(2), result: &late }],
         )
         .unwrap();
         assert_eq!(store.result(Generation(1)).unwrap(), None);
@@ -184,7 +188,7 @@ fn a_job_can_be_dated_anew() {
         let job = plain_job(3);
         commit(store, vec![fresh(&job)]).unwrap();
         let created_at = Timestamp(job.created_at.0 - 7);
-        commit(store, vec![Change::DateJob { key: job.key, created_at }]).unwrap();
+        commit(store, vec![Change::SetCreatedAt { generation: job.key, created_at }]).unwrap();
         assert_eq!(loaded(store).jobs[0].job.created_at, created_at);
         assert_eq!(store.payload(job.key).unwrap(), Some(bytes("payload")));
     });
@@ -275,11 +279,11 @@ fn deleted_rows_are_gone() {
             put_key(&entry),
             Change::PutQueue { name: "mail", settings: &queue },
             Change::PutCompletedId { n: Generation(7), id: "gone" },
-            Change::PutSchedule { schedule: &schedule, whole: true },
+            Change::PutSchedule { schedule: &schedule, with_definition: true },
         ];
         commit(store, rows).unwrap();
         let rows = vec![
-            Change::DeleteJob { key: Generation(1), keep_result: false },
+            Change::DeleteJob { generation: Generation(1), keep_result: false },
             Change::DeleteKey(EntryId(2)),
             Change::DeleteQueue("mail"),
             Change::DeleteCompletedId(Generation(7)),
@@ -290,7 +294,7 @@ fn deleted_rows_are_gone() {
         assert_eq!((store.payload(Generation(1)).unwrap(), store.result(Generation(1)).unwrap()), (None, None));
 
         let unknown = vec![
-            Change::DeleteJob { key: Generation(1), keep_result: false },
+            Change::DeleteJob { generation: Generation(1), keep_result: false },
             Change::DeleteKey(EntryId(2)),
             Change::DeleteQueue("mail"),
         ];
@@ -302,15 +306,15 @@ fn deleted_rows_are_gone() {
 fn a_firing_leaves_the_rule_of_its_schedule_alone() {
     on_each_store(|store| {
         let mut schedule = full_schedule(1);
-        commit(store, vec![Change::PutSchedule { schedule: &schedule, whole: true }]).unwrap();
+        commit(store, vec![Change::PutSchedule { schedule: &schedule, with_definition: true }]).unwrap();
         (schedule.next_run, schedule.executions, schedule.last) = (Timestamp(9), 3, None);
-        commit(store, vec![Change::PutSchedule { schedule: &schedule, whole: false }]).unwrap();
+        commit(store, vec![Change::PutSchedule { schedule: &schedule, with_definition: false }]).unwrap();
         assert_eq!(loaded(store).schedules, [schedule.clone()]);
         schedule.data = None;
-        commit(store, vec![Change::PutSchedule { schedule: &schedule, whole: true }]).unwrap();
+        commit(store, vec![Change::PutSchedule { schedule: &schedule, with_definition: true }]).unwrap();
         assert_eq!(loaded(store).schedules, [schedule]);
-        let missing =
-            commit(store, vec![Change::PutSchedule { schedule: &full_schedule(2), whole: false }]).unwrap_err();
+        let missing = commit(store, vec![Change::PutSchedule { schedule: &full_schedule(2), with_definition: false }])
+            .unwrap_err();
         assert!(missing.to_string().contains("table schedules, row 2"), "{missing}");
     });
 }
@@ -363,9 +367,9 @@ fn a_failed_commit_stores_nothing_of_its_turn() {
         commit(store, vec![fresh(&kept)]).unwrap();
         let before = text(&loaded(store));
         let changes = vec![
-            Change::DeleteJob { key: Generation(1), keep_result: false },
+            Change::DeleteJob { generation: Generation(1), keep_result: false },
             fresh(&new),
-            Change::PutSchedule { schedule: &missing, whole: false },
+            Change::PutSchedule { schedule: &missing, with_definition: false },
         ];
         let refused = commit(store, changes).unwrap_err();
         assert!(refused.to_string().contains("table schedules, row 3"), "{refused}");

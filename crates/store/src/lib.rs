@@ -107,7 +107,7 @@ pub trait Storage: Send {
     /// `Corrupt` if too many rows are unreadable. The error names the first one.
     fn load(&mut self) -> Result<Snapshot, StoreError>;
 
-    /// Loads the rows in batches, in the order that `Restoring` needs, so that a million jobs are not in memory twice.
+    /// Loads the rows in batches, in the order that `EngineLoader` needs, so that a million jobs are not in memory twice.
     ///
     /// # Errors
     /// Same as `load`.

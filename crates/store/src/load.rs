@@ -17,7 +17,7 @@ use onceover_engine::model::ids::{EntryId, Generation, KeyText, QueueId};
 use onceover_engine::model::job::{Blob, Extra, Job, StoredState};
 use onceover_engine::model::job_spec::{JobSpec, Payload};
 use onceover_engine::model::key::{KeyCounters, KeyEntry, KeyStats, TtlWindow};
-use onceover_engine::model::rows::{End, EndRow, Ending, GroupRow, JobRow, KeyRow, Snapshot};
+use onceover_engine::model::rows::{DependencyRecord, DependencyRow, Ending, GroupRow, JobRow, KeyRow, Snapshot};
 use onceover_engine::model::schedule::{LastRun, Rule, Schedule, ScheduleId};
 use onceover_engine::model::settings::{DlqConfig, GroupSettings, Limits, QueueSettings, StallConfig};
 use onceover_engine::model::webhook::{Secret, Webhook, WebhookEvent};
@@ -101,7 +101,7 @@ pub(crate) fn load(
         groups: rows(&moment, file, "group_settings", GROUPS, &mut faults, |cells| group(cells, &mut names))?,
         webhooks: rows(&moment, file, "webhooks", WEBHOOKS, &mut faults, webhook)?,
         reserved: reserved(&moment, file)?,
-        ends: rows(&moment, file, "dependency_ends", ENDS, &mut faults, |cells| end(cells, &mut names))?,
+        dependencies: rows(&moment, file, "dependency_ends", ENDS, &mut faults, |cells| end(cells, &mut names))?,
         completed_ids: rows(&moment, file, "completed_ids", COMPLETED_IDS, &mut faults, |cells| {
             Ok((Generation(cells.number("generation")?), cells.take::<Arc<str>>("id")?))
         })?,
@@ -304,10 +304,10 @@ fn queue(cells: &mut Cells<'_, '_>, names: &mut Names) -> Result<(Arc<str>, Queu
     let temporary = cells.rate("temporary_rate_max", "temporary_rate_duration_ms")?;
     let end = cells.take::<Option<i64>>("temporary_rate_ends_at_ms")?.map(Timestamp);
     let limits = Limits { rate, temporary: temporary.zip(end), concurrency: cells.maybe("concurrency_max", 0)? };
-    let place = cells.number("place")?;
+    let position = cells.number("place")?;
     let dlq = cells.json::<Option<DlqConfig>>("dead_letters")?.unwrap_or_default();
     let rule = cells.json::<Option<DeduplicationRule>>("deduplication_rule")?.map(Arc::new);
-    Ok((name, QueueSettings { paused, stall, limits, dlq, rule, place }))
+    Ok((name, QueueSettings { paused, stall, limits, dlq, rule, position }))
 }
 
 fn group(cells: &mut Cells<'_, '_>, names: &mut Names) -> Result<GroupRow, String> {
@@ -350,7 +350,7 @@ fn webhook(cells: &mut Cells<'_, '_>) -> Result<Webhook, String> {
     })
 }
 
-fn end(cells: &mut Cells<'_, '_>, names: &mut Names) -> Result<EndRow, String> {
+fn end(cells: &mut Cells<'_, '_>, names: &mut Names) -> Result<DependencyRow, String> {
     let number = cells.number("number")?;
     let job = Generation(cells.number("generation")?);
     let dependency = cells.take("dependency")?;
@@ -358,8 +358,8 @@ fn end(cells: &mut Cells<'_, '_>, names: &mut Names) -> Result<EndRow, String> {
     let ending: Arc<str> = cells.take("ending")?;
     let result: Option<i64> = cells.take("result_generation")?;
     let error: Option<String> = cells.take("error")?;
-    let ending = match (&*ending, result.map(u64::try_from), error) {
-        (MET, None, None) => Ending::Met,
+    let outcome = match (&*ending, result.map(u64::try_from), error) {
+        (MET, None, None) => Ending::Completed,
         (DROPPED, None, None) => Ending::Dropped,
         (VALUE, Some(Ok(child)), None) => Ending::Value(Generation(child)),
         (CONTINUED, None, Some(error)) => Ending::Continued(error),
@@ -368,7 +368,7 @@ fn end(cells: &mut Cells<'_, '_>, names: &mut Names) -> Result<EndRow, String> {
             return Err(format!("columns ending, result_generation and error: inconsistent values for '{ending}'"));
         }
     };
-    Ok(EndRow { job, dependency, end: End { number, queue, ending } })
+    Ok(DependencyRow { job, dependency, record: DependencyRecord { number, queue, outcome } })
 }
 
 /// Returns 0 if the engine has not reserved any numbers yet.

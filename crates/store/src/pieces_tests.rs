@@ -117,7 +117,7 @@ fn of_two_jobs_with_one_payload_each_keeps_its_own() {
     stage.stage(&data);
     stage.commit(vec![fresh(&job(1, &data)), fresh(&job(2, &data))]).unwrap();
     assert_eq!(stage.in_pieces(), 1);
-    stage.commit(vec![Change::DeleteJob { key: Generation(1), keep_result: true }]).unwrap();
+    stage.commit(vec![Change::DeleteJob { generation: Generation(1), keep_result: true }]).unwrap();
     stage.sweep();
     assert_eq!((stage.pieces(), stage.store.payload(Generation(2)).unwrap()), (0, Some(data)));
 }
@@ -128,7 +128,7 @@ fn pieces_of_a_job_that_is_gone_are_deleted_one_by_one() {
     stage.add(1, &long(4));
     stage.add(2, &long(5));
     stage.sweep();
-    stage.commit(vec![Change::DeleteJob { key: Generation(1), keep_result: false }]).unwrap();
+    stage.commit(vec![Change::DeleteJob { generation: Generation(1), keep_result: false }]).unwrap();
     assert_eq!(stage.pieces(), 5, "the first of them with the job itself");
     stage.sweep();
     assert_eq!(stage.pieces(), 3);
@@ -169,7 +169,7 @@ fn a_failed_commit_takes_its_references_back() {
     let (kept, data) = (long(9), long(10));
     stage.add(1, &kept);
     stage.stage(&data);
-    let gone = Change::DeleteJob { key: Generation(1), keep_result: false };
+    let gone = Change::DeleteJob { generation: Generation(1), keep_result: false };
     // Inserting the same generation twice fails.
     let failed = stage.commit(vec![gone, fresh(&job(2, &data)), fresh(&job(2, &data))]);
     assert!(failed.is_err());
@@ -177,7 +177,7 @@ fn a_failed_commit_takes_its_references_back() {
     stage.sweep();
     assert_eq!(stage.pieces(), 3, "those of the job that stayed");
     stage.add(2, &data);
-    stage.commit(vec![Change::DeleteJob { key: Generation(1), keep_result: false }]).unwrap();
+    stage.commit(vec![Change::DeleteJob { generation: Generation(1), keep_result: false }]).unwrap();
     stage.sweep();
     assert_eq!((stage.pieces(), stage.store.payload(Generation(2)).unwrap()), (3, Some(data)));
 }

@@ -4,7 +4,7 @@
 //! only the intervals written during that time.
 
 use onceover_engine::model::histogram::Histogram;
-use onceover_engine::model::history::{ALL_QUEUES, Counted, Curve, HISTORY_QUEUES_MAX, Period, Tally};
+use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, Period, QueueSample, Tally};
 use onceover_engine::time::{Millis, Timestamp};
 use rusqlite::{Connection, OptionalExtension, Result, Row, Transaction, TransactionBehavior, params};
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ const TAKE_LATER: &str = "DELETE FROM history WHERE step_ms = ?1 AND at_ms > ?2 
 #[derive(Clone, Copy, Debug)]
 pub enum Record<'a> {
     /// Counts to add to the history.
-    Counted(&'a [Counted]),
+    Counted(&'a [QueueSample]),
     /// The clock was set back to `now`. Later history entries are shifted back with it.
     SetBack { now: Timestamp, by: Millis },
     /// Mutes or unmutes the alerts with this cause.
@@ -76,7 +76,7 @@ pub(crate) fn muted_alarms(conn: &Connection) -> Result<Vec<String>> {
 
 /// Returns the length, ring slot and start of the interval that contains `at`.
 fn place(period: Period, at: Timestamp) -> [i64; 3] {
-    [period.step.0, at.0.div_euclid(period.step.0).rem_euclid(period.kept()), period.step_of(at).0]
+    [period.step.0, at.0.div_euclid(period.step.0).rem_euclid(period.retention()), period.step_of(at).0]
 }
 
 fn stored(conn: &Connection, period: Period, at: Timestamp, queue: &str) -> Result<Option<Tally>> {
@@ -84,7 +84,7 @@ fn stored(conn: &Connection, period: Period, at: Timestamp, queue: &str) -> Resu
     conn.prepare_cached(READ)?.query_row((step, slot, at, queue), |row| Ok(tally(row))).optional()
 }
 
-fn add(conn: &Connection, period: Period, more: &Counted) -> Result<()> {
+fn add(conn: &Connection, period: Period, more: &QueueSample) -> Result<()> {
     let ([step, slot, at], queue) = (place(period, more.at), &*more.queue);
     let before = stored(conn, period, more.at, queue)?;
     if before.is_none() {
@@ -107,9 +107,9 @@ fn add(conn: &Connection, period: Period, more: &Counted) -> Result<()> {
 fn set_back(conn: &Connection, period: Period, now: Timestamp, by: Millis) -> Result<()> {
     let earlier = |row: &Row<'_>| {
         let at = Timestamp(row.get::<_, i64>("at_ms")? - by.0).min(now);
-        Ok(Counted { at, queue: row.get("queue")?, tally: tally(row) })
+        Ok(QueueSample { at, queue: row.get("queue")?, tally: tally(row) })
     };
-    let mut later: Vec<Counted> =
+    let mut later: Vec<QueueSample> =
         conn.prepare(TAKE_LATER)?.query_map([period.step.0, now.0], earlier)?.collect::<Result<_>>()?;
     later.sort_by_key(|one| one.at);
     later.iter().try_for_each(|one| add(conn, period, one))
@@ -143,7 +143,7 @@ mod records_tests {
     fn count(store: &mut SqliteStore, minute: i64, queue: &str) {
         let tally = Tally { created: 1, ..Tally::default() };
         store
-            .record(Record::Counted(&[Counted { at: Timestamp(minute * MINUTE), queue: queue.into(), tally }]))
+            .record(Record::Counted(&[QueueSample { at: Timestamp(minute * MINUTE), queue: queue.into(), tally }]))
             .unwrap();
     }
 

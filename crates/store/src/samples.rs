@@ -177,7 +177,7 @@ fn full_extra(follower: Arc<JobSpec>) -> Extra {
         worker: None,
     };
     let rare = RareState {
-        admitted_as: Some(JobState::Delayed),
+        initial_state: Some(JobState::Delayed),
         progress_message: Some("half".into()),
         stacktrace: vec!["at a".into(), "at b".into()],
         failure: Some(Failure {
@@ -281,18 +281,18 @@ pub(crate) fn settings() -> QueueSettings {
         replace: false,
         mark: true,
     };
-    QueueSettings { paused: true, stall, limits, dlq, rule: Some(Arc::new(rule)), place: 3 }
+    QueueSettings { paused: true, stall, limits, dlq, rule: Some(Arc::new(rule)), position: 3 }
 }
 
 /// Returns the change that inserts a job.
 pub(crate) fn fresh(job: &Job) -> Change<'_> {
     let result = !matches!(job.result, Blob::Absent);
-    Change::PutJob { job, queue: "mail", fresh: true, data: true, result, took_key: false, covered_by_list: false }
+    Change::PutJob { job, queue: "mail", is_new: true, data: true, result, took_key: false, covered_by_list: false }
 }
 
 /// Returns the change that updates a job.
 pub(crate) fn again(job: &Job, data: bool, result: bool) -> Change<'_> {
-    Change::PutJob { job, queue: "mail", fresh: false, data, result, took_key: false, covered_by_list: false }
+    Change::PutJob { job, queue: "mail", is_new: false, data, result, took_key: false, covered_by_list: false }
 }
 
 pub(crate) fn put_key(entry: &KeyEntry) -> Change<'_> {

@@ -10,7 +10,7 @@ use onceover_engine::model::ids::{EntryId, Generation, QueueId};
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
-use onceover_engine::model::rows::{Change, EndRow, GroupRow, JobRow, KeyRow, Snapshot};
+use onceover_engine::model::rows::{Change, DependencyRow, GroupRow, JobRow, KeyRow, Snapshot};
 use onceover_engine::model::schedule::{Schedule, ScheduleId};
 use onceover_engine::model::settings::{GroupSettings, QueueSettings};
 use onceover_engine::model::webhook::Webhook;
@@ -64,7 +64,7 @@ struct Rows {
     queues: BTreeMap<Arc<str>, QueueSettings>,
     groups: BTreeMap<(Arc<str>, Arc<str>), GroupSettings>,
     webhooks: BTreeMap<Arc<str>, Webhook>,
-    ends: BTreeMap<u64, Arc<EndRow>>,
+    ends: BTreeMap<u64, Arc<DependencyRow>>,
     completed_ids: BTreeMap<Generation, Arc<str>>,
     schedules: BTreeMap<ScheduleId, Arc<Schedule>>,
     import_log: BTreeSet<ImportLogEntry>,
@@ -239,8 +239,8 @@ impl Storage for SimStore {
 impl Rows {
     fn apply(&mut self, change: &Change<'_>) -> Result<(), StoreError> {
         match *change {
-            Change::PutJob { job, queue, fresh, data, result, took_key: _, covered_by_list: _ } => {
-                self.put_job(job, queue, fresh)?;
+            Change::PutJob { job, queue, is_new, data, result, took_key: _, covered_by_list: _ } => {
+                self.put_job(job, queue, is_new)?;
                 if data {
                     put_blob(&mut self.payloads, job.key, &job.data);
                 }
@@ -248,25 +248,25 @@ impl Rows {
                     put_blob(&mut self.results, job.key, &job.result);
                 }
             }
-            Change::DateJob { key, created_at } => {
-                if let Some(row) = self.jobs.get_mut(&key) {
+            Change::SetCreatedAt { generation, created_at } => {
+                if let Some(row) = self.jobs.get_mut(&generation) {
                     Arc::make_mut(row).job.created_at = created_at;
                 }
             }
-            Change::DeleteJob { key, keep_result } => {
-                self.jobs.remove(&key);
-                self.payloads.remove(&key);
+            Change::DeleteJob { generation, keep_result } => {
+                self.jobs.remove(&generation);
+                self.payloads.remove(&generation);
                 if !keep_result {
-                    self.results.remove(&key);
+                    self.results.remove(&generation);
                 }
             }
-            Change::PutResult { key, result } => drop(self.results.insert(key, result.clone())),
+            Change::PutResult { generation, result } => drop(self.results.insert(generation, result.clone())),
             Change::DeleteResult(key) => drop(self.results.remove(&key)),
-            Change::PutEnd { job, dependency, end } => {
-                let row = EndRow { job, dependency: Arc::from(dependency), end: end.clone() };
-                self.ends.insert(end.number, Arc::new(row));
+            Change::PutDependency { job, dependency, record } => {
+                let row = DependencyRow { job, dependency: Arc::from(dependency), record: record.clone() };
+                self.ends.insert(record.number, Arc::new(row));
             }
-            Change::DeleteEnd(number) => drop(self.ends.remove(&number)),
+            Change::DeleteDependency(number) => drop(self.ends.remove(&number)),
             Change::PutKey { entry, queue, covered_by_job: _ } => {
                 let mut row = KeyRow { entry: entry.clone(), queue: Arc::from(queue) };
                 row.entry.queue = QueueId(0);
@@ -285,7 +285,7 @@ impl Rows {
             Change::DeleteWebhook(id) => drop(self.webhooks.remove(id)),
             Change::Reserve(below) => self.reserved = below,
             Change::PutCompletedId { n, id } => drop(self.completed_ids.insert(n, Arc::from(id))),
-            Change::PutSchedule { schedule, whole } => self.put_schedule(schedule, whole)?,
+            Change::PutSchedule { schedule, with_definition } => self.put_schedule(schedule, with_definition)?,
             Change::DeleteSchedule(id) => drop(self.schedules.remove(&id)),
             Change::DeleteCompletedId(n) => drop(self.completed_ids.remove(&n)),
             Change::ImportLog(ImportLogChange::Add(entry)) => drop(self.import_log.insert(entry.clone())),
@@ -351,11 +351,11 @@ impl Rows {
             groups: self.groups.iter().map(group_row).collect(),
             webhooks: self.webhooks.values().cloned().collect(),
             reserved: self.reserved,
-            ends: self.ends.values().map(|row| EndRow::clone(row)).collect(),
+            dependencies: self.ends.values().map(|row| DependencyRow::clone(row)).collect(),
             completed_ids: self.completed_ids.iter().map(|(n, id)| (*n, id.clone())).collect(),
             schedules: self.schedules.values().map(|row| Schedule::clone(row)).collect(),
             delivered_lists: Vec::new(),
-            ran_on: false,
+            is_reload: false,
         }
     }
 }

@@ -10,7 +10,7 @@ use job_rows::{DATE_JOB, DELETE_TAKEN, DROP_TAKEN_KEY, Dirt, Fresh, SpecTexts};
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
 use onceover_engine::model::key::KeyEntry;
-use onceover_engine::model::rows::{Change, End, Ending};
+use onceover_engine::model::rows::{Change, DependencyRecord, Ending};
 use onceover_engine::model::schedule::Schedule;
 use onceover_engine::model::settings::{DlqConfig, GroupSettings, Limits, QueueSettings, Rate, StallConfig};
 use onceover_engine::model::webhook::Webhook;
@@ -112,19 +112,23 @@ impl<'s> Writer<'s> {
 
     pub(crate) fn write(&mut self, change: &Change<'_>) -> Result<(), StoreError> {
         match *change {
-            Change::PutJob { job, queue: _, fresh, data, result, took_key, covered_by_list } => {
-                let fresh = fresh.then_some(Fresh { took_key });
+            Change::PutJob { job, queue: _, is_new, data, result, took_key, covered_by_list } => {
+                let fresh = is_new.then_some(Fresh { took_key });
                 self.put_job(job, fresh, Dirt { state: !covered_by_list, data, result })
             }
-            Change::DateJob { key, created_at } => self.run(DATE_JOB, params![row_id(key.0), created_at.0]).map(drop),
+            Change::SetCreatedAt { generation, created_at } => {
+                self.run(DATE_JOB, params![row_id(generation.0), created_at.0]).map(drop)
+            }
             Change::PutDelivered { at, jobs } => self.put_delivered(at, jobs),
             Change::DeleteDelivered(list) => self.run(DELETE_TAKEN, params![row_id(list.0)]).map(drop),
             Change::DropDeliveredKey(job) => self.run(DROP_TAKEN_KEY, params![row_id(job.0)]).map(drop),
-            Change::DeleteJob { key, keep_result } => self.delete_job(key, keep_result),
-            Change::PutResult { key, result } => self.run(PUT_RESULT, params![row_id(key.0), &**result]).map(drop),
+            Change::DeleteJob { generation, keep_result } => self.delete_job(generation, keep_result),
+            Change::PutResult { generation, result } => {
+                self.run(PUT_RESULT, params![row_id(generation.0), &**result]).map(drop)
+            }
             Change::DeleteResult(key) => self.run(DELETE_RESULT, params![row_id(key.0)]).map(drop),
-            Change::PutEnd { job, dependency, end } => self.put_end(job, dependency, end),
-            Change::DeleteEnd(number) => self.run(DELETE_END, params![row_id(number)]).map(drop),
+            Change::PutDependency { job, dependency, record } => self.put_end(job, dependency, record),
+            Change::DeleteDependency(number) => self.run(DELETE_END, params![row_id(number)]).map(drop),
             Change::PutKey { covered_by_job: true, .. } => Ok(()),
             Change::PutKey { entry, queue, covered_by_job: false } => self.put_key(entry, queue),
             Change::DeleteKey(entry) => self.run(DELETE_KEY, params![row_id(entry.0)]).map(drop),
@@ -136,7 +140,7 @@ impl<'s> Writer<'s> {
             Change::DeleteWebhook(id) => self.run(DELETE_WEBHOOK, params![id]).map(drop),
             Change::Reserve(below) => self.run(PUT_META, params![RESERVED, row_id(below)]).map(drop),
             Change::PutCompletedId { n, id } => self.run(PUT_COMPLETED_ID, params![row_id(n.0), id]).map(drop),
-            Change::PutSchedule { schedule, whole } => self.put_schedule(schedule, whole),
+            Change::PutSchedule { schedule, with_definition } => self.put_schedule(schedule, with_definition),
             Change::DeleteSchedule(id) => self.run(DELETE_SCHEDULE, params![row_id(id.0)]).map(drop),
             Change::DeleteCompletedId(n) => self.run(DELETE_COMPLETED_ID, params![row_id(n.0)]).map(drop),
             Change::ImportLog(change) => self.change_import_log(change).map(drop),
@@ -200,7 +204,7 @@ impl<'s> Writer<'s> {
         self.statements.run(PUT_KEY, values).map(drop)
     }
 
-    /// Writes only the fields that a run changes, unless `whole` is set, because the payload may be large.
+    /// Writes only the fields that a run changes, unless `with_definition` is set, because the payload may be large.
     fn put_schedule(&mut self, schedule: &Schedule, whole: bool) -> Result<(), StoreError> {
         let Schedule { id, rule, data, next_run, executions, last } = schedule;
         let last = last.as_ref().map(|last| json(&mut self.scratch.second, last));
@@ -218,19 +222,19 @@ impl<'s> Writer<'s> {
         Err(StoreError::Corrupt { operation: WRITE, file: self.statements.file.to_owned(), what })
     }
 
-    fn put_end(&mut self, job: Generation, dependency: &str, end: &End) -> Result<(), StoreError> {
-        let End { number, queue, ending } = end;
-        let (result, error) = match ending {
-            Ending::Met | Ending::Dropped => (None, None),
+    fn put_end(&mut self, job: Generation, dependency: &str, end: &DependencyRecord) -> Result<(), StoreError> {
+        let DependencyRecord { number, queue, outcome } = end;
+        let (result, error) = match outcome {
+            Ending::Completed | Ending::Dropped => (None, None),
             Ending::Value(child) => (Some(row_id(child.0)), None),
             Ending::Continued(error) | Ending::Ignored(error) => (None, Some(error)),
         };
         let (number, job) = (row_id(*number), row_id(job.0));
-        self.run(PUT_END, params![number, job, dependency, &**queue, ending_text(ending), result, error]).map(drop)
+        self.run(PUT_END, params![number, job, dependency, &**queue, ending_text(outcome), result, error]).map(drop)
     }
 
     fn put_queue(&mut self, name: &str, settings: &QueueSettings) -> Result<(), StoreError> {
-        let QueueSettings { paused, stall, limits, dlq, rule, place } = settings;
+        let QueueSettings { paused, stall, limits, dlq, rule, position } = settings;
         let StallConfig { enabled, stall_interval, max_stalls, grace_period } = stall;
         let Limits { rate, temporary, concurrency } = limits;
         let (rate_max, rate_duration) = rate_cells(*rate);
@@ -250,7 +254,7 @@ impl<'s> Writer<'s> {
             temporary_duration,
             temporary.map(|(_, end)| end.0),
             concurrency.map(row_id),
-            row_id(*place),
+            row_id(*position),
             dlq,
             rule,
         ];
@@ -293,7 +297,7 @@ impl Statements<'_> {
 
 fn ending_text(ending: &Ending) -> &'static str {
     match ending {
-        Ending::Met => MET,
+        Ending::Completed => MET,
         Ending::Value(_) => VALUE,
         Ending::Continued(_) => CONTINUED,
         Ending::Ignored(_) => IGNORED,

@@ -4,7 +4,7 @@ use crate::canonical::{Canonical, sha256};
 use crate::field_path::field_at;
 use crate::msgpack::Raw;
 use onceover_engine::model::add_notes::SkipCause;
-use onceover_engine::model::deduplication_rule::{DeduplicationRule, key_of_rule};
+use onceover_engine::model::deduplication_rule::{DeduplicationRule, format_rule_key};
 use std::sync::Arc;
 
 /// Text that is longer than its hash is replaced by the hash.
@@ -34,7 +34,7 @@ pub fn rule_key(rule: &DeduplicationRule, name: &str, data: Option<&[u8]>) -> Re
         }
     }
     let text = if text.len() > TEXT_BYTES_MAX { sha256(&text) } else { text };
-    Ok(key_of_rule(&text))
+    Ok(format_rule_key(&text))
 }
 
 fn append(text: &mut String, value: &[u8], path: Option<&Arc<str>>) -> Result<(), SkipCause> {

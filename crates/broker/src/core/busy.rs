@@ -142,7 +142,7 @@ impl<S: Storage> Core<S> {
         if !(is_due || self.busy.since.is_some()) || self.may_write(now, turn) {
             turn.end.went_on = self.engine.tick(now, &mut turn.effects);
         } else {
-            self.engine.end_parked(now, &mut turn.effects);
+            self.engine.expire_parked(now, &mut turn.effects);
         }
         self.take_effects(turn, outbox, None);
     }
@@ -180,7 +180,7 @@ impl<S: Storage> Core<S> {
             return None;
         }
         let writes = match &message {
-            Message::Act { command, .. } | Message::Http { command, .. } => !command.leaves_rows(),
+            Message::Act { command, .. } | Message::Http { command, .. } => !command.is_read_only(),
             Message::Disconnected(conn) => self.engine.has_delivered(*conn),
             Message::Stop => true,
             // Frames are checked individually.

@@ -340,7 +340,7 @@ fn lists_that_are_too_long_for_one_answer_are_refused_wherever_their_payloads_li
             ascending: true,
         })
     };
-    assert!(bench.ask(vec![list(8)])[0].contains("AnswerTooLong"));
+    assert!(bench.ask(vec![list(8)])[0].contains("ResponseTooLarge"));
     assert!(bench.ask(vec![list(7)])[0].ends_with("7 jobs"));
     for number in 0..8 {
         let id = JobId::parse(&number.to_string());

@@ -108,7 +108,7 @@ impl<S: Storage> Core<S> {
             CoreRequest::Monitor(question) => {
                 let body = monitor::answer(&self.view(now), &question);
                 outbox.push(conn, Out::Figures { request, body: Arc::new(body) });
-                self.publisher.monitored(now, &question, turn.effects.watched);
+                self.publisher.monitored(now, &question, turn.effects.notices_enabled);
             }
             CoreRequest::Refuse(refusal) => {
                 tally.errors += 1;
@@ -129,7 +129,7 @@ impl<S: Storage> Core<S> {
         turn: &mut Turn,
     ) -> Arc<str> {
         if let Some(problem) = problem {
-            self.publisher.problem(now, client.conn, &problem, turn.effects.watched);
+            self.publisher.problem(now, client.conn, &problem, turn.effects.notices_enabled);
             self.conns.problem(now, Arc::clone(client), problem);
             turn.end.changed = true;
         }
@@ -145,7 +145,7 @@ impl<S: Storage> Core<S> {
     pub(super) fn carry_out(&mut self, now: Timestamp, origin: Origin, command: Command, turn: &mut Turn) {
         match turn.may_write {
             Some(true) => self.engine.handle(now, origin, command, &mut turn.effects),
-            Some(false) | None => self.engine.answer(now, origin, command, &mut turn.effects),
+            Some(false) | None => self.engine.handle_without_timers(now, origin, command, &mut turn.effects),
         }
     }
 

@@ -153,7 +153,7 @@ impl CoreRequest {
     /// Returns whether the request may write to the database.
     pub fn writes(&self) -> bool {
         match self {
-            CoreRequest::Engine(command) => !command.leaves_rows(),
+            CoreRequest::Engine(command) => !command.is_read_only(),
             CoreRequest::Chunk(_) => true,
             CoreRequest::Hello
             | CoreRequest::Ping

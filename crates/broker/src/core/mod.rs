@@ -117,7 +117,7 @@ impl<S: Storage> Core<S> {
             Err(error) => tracing::warn!(%error, "cannot load the add log; starting with an empty one"),
         }
         core.tell_rules();
-        core.history.count_ends(&effects.ended);
+        core.history.count_ends(&effects.finished);
         for record in effects.adds {
             core.history.of(&record.add.spec.queue).count_adds(record.decision.code, 1);
             core.activity.record(now, LoggedAdd::Decided(Box::new(record)), AddSource::Broker, 0);
@@ -246,7 +246,7 @@ impl<S: Storage> Core<S> {
         match message {
             Message::Connected { client, line } => {
                 outbox.connect(client.conn, line);
-                self.publisher.client(now, &client, "client:connected", turn.effects.watched);
+                self.publisher.client(now, &client, "client:connected", turn.effects.notices_enabled);
                 self.conns.connect(client);
                 turn.end.changed = true;
             }
@@ -317,7 +317,7 @@ impl<S: Storage> Core<S> {
         }
         self.take_effects(turn, outbox, None);
         if let Some(client) = self.conns.client(conn) {
-            self.publisher.client(now, &client, "client:disconnected", turn.effects.watched);
+            self.publisher.client(now, &client, "client:disconnected", turn.effects.notices_enabled);
         }
         turn.end.changed = true;
     }
@@ -340,7 +340,7 @@ impl<S: Storage> Core<S> {
                 Output::Reply { to: Origin::Internal, .. } => {}
                 Output::RuleChanged(queue) => self.publisher.rule_book.update(&queue, self.engine.rule_of(&queue)),
                 Output::Event(event) => {
-                    self.publisher.event(&self.engine, &event, turn.effects.watched);
+                    self.publisher.event(&self.engine, &event, turn.effects.notices_enabled);
                     let subscribers = self.subscribers.of(&event.queue);
                     if subscribers.is_empty() {
                         continue;
@@ -385,7 +385,7 @@ impl<S: Storage> Core<S> {
         self.last_minute.leave(now, &turn.effects);
         self.record_adds(now, turn);
         self.answer_calls(turn);
-        self.history.count_ends(&turn.effects.ended);
+        self.history.count_ends(&turn.effects.finished);
         self.history.save_some(now, &mut self.storage);
     }
 

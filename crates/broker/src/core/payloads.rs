@@ -107,7 +107,7 @@ pub enum Unfilled {
     #[error(transparent)]
     Storage(#[from] StoreError),
     /// The payloads and results exceed the maximum response size.
-    #[error("{}", Rejection::AnswerTooLong)]
+    #[error("{}", Rejection::ResponseTooLarge)]
     TooLong,
 }
 

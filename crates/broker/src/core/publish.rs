@@ -32,7 +32,7 @@ pub(crate) struct Publisher {
 impl Publisher {
     /// Returns empty effects for a new turn.
     pub(crate) fn effects(&self) -> Effects {
-        Effects { watched: self.event_feed.is_watched(), ..Effects::default() }
+        Effects { notices_enabled: self.event_feed.is_watched(), ..Effects::default() }
     }
 
     /// Queues an event for the feed and for webhooks.

@@ -4,10 +4,10 @@ use crate::common::error::CoreFailure;
 use onceover_engine::api::effects::Effects;
 use onceover_engine::model::rows::{RestoreError, Snapshot};
 use onceover_engine::time::Timestamp;
-use onceover_engine::{Engine, EngineConfig, Restoring};
+use onceover_engine::{Engine, EngineConfig, EngineLoader};
 use onceover_store::{Loaded, Storage};
 
-/// Loads the engine. `ran_on` means that the broker has kept running, so work that became due in the meantime was not missed.
+/// Loads the engine. `is_reload` means that the broker has kept running, so work that became due in the meantime was not missed.
 ///
 /// # Errors
 /// The database cannot be read, or its rows are inconsistent.
@@ -16,11 +16,11 @@ pub(crate) fn restored<S: Storage>(
     config: EngineConfig,
     seed: u64,
     now: Timestamp,
-    ran_on: bool,
+    is_reload: bool,
 ) -> Result<(Engine, Effects), CoreFailure> {
-    let mut read = || -> Result<(Restoring, Loaded), CoreFailure> {
-        let mut restoring = Restoring::new(config.clone(), seed, now);
-        restoring.take(Snapshot { ran_on, ..Snapshot::default() });
+    let mut read = || -> Result<(EngineLoader, Loaded), CoreFailure> {
+        let mut restoring = EngineLoader::new(config.clone(), seed, now);
+        restoring.take(Snapshot { is_reload, ..Snapshot::default() });
         let loaded = storage.load_parts(&mut |part| restoring.take(part)).map_err(CoreFailure::Store)?;
         Ok((restoring, loaded))
     };

@@ -91,7 +91,7 @@ impl RuleBook {
         let all = std::slice::from_mut(&mut add);
         if let Some(rule) = self.rule_for(all).filter(|rule| !rule.mark) {
             give_keys_of(&rule, all);
-            rule.ask(&mut add);
+            rule.apply_options(&mut add);
         }
         add
     }

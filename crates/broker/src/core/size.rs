@@ -76,7 +76,7 @@ pub(crate) fn commands_of(frame: &Frame) -> usize {
         CoreRequest::Chunk(part) => part.adds.len(),
         CoreRequest::Engine(command) => match command.batch() {
             Batch::Adds(adds) => adds.len(),
-            Batch::Planned(jobs) => jobs.len(),
+            Batch::Flow(jobs) => jobs.len(),
             Batch::Acks(acks) => acks.len(),
             Batch::Pull(count) => count as usize,
             Batch::Renewals(_) | Batch::None => 1,

@@ -69,7 +69,7 @@ impl AnyCore {
             self.take_effects(&mut turn, outbox, None);
             // Counted now, so that the charts show them at the right time.
             self.record_adds(at, &mut turn);
-            self.history.count_ends(&std::mem::take(&mut turn.effects.ended));
+            self.history.count_ends(&std::mem::take(&mut turn.effects.finished));
             deadlines += 1;
             if deadlines % DEADLINES_PER_COMMIT == 0 {
                 let full = std::mem::replace(&mut turn, self.new_turn());
@@ -112,5 +112,5 @@ fn chart_resolution(age: Millis) -> Millis {
     if age.0 <= SECOND.0 * SECONDS as i64 {
         return SECOND;
     }
-    Period::ALL.into_iter().find(|period| age.0 <= period.step.0 * period.kept()).unwrap_or(Period::MONTH).step
+    Period::ALL.into_iter().find(|period| age.0 <= period.step.0 * period.retention()).unwrap_or(Period::MONTH).step
 }

@@ -24,9 +24,9 @@ impl<S: Storage> Core<S> {
     /// Adjusts to a clock jump to `now`, so that no wait gets longer. Call this before the first turn with the new time.
     pub fn clock_jumped(&mut self, now: Timestamp, jump: Jump) {
         match jump {
-            Jump::Ahead(by) => self.engine.skip(by),
+            Jump::Ahead(by) => self.engine.apply_clock_jump(by),
             Jump::Back { by, since } => {
-                self.engine.set_right(now, since.plus(self.clock_offset.get()), by);
+                self.engine.correct_clock(now, since.plus(self.clock_offset.get()), by);
                 self.last_minute.begin_anew(now);
                 self.history.set_back(now, by, &mut self.storage);
             }

@@ -74,7 +74,7 @@ impl Turn {
 
     /// Returns whether the turn handled more jobs than an interactive client can request, usually in the first chunk of a bulk command.
     pub(crate) fn did_much(&self) -> bool {
-        self.effects.handled > INTERACTIVE_COMMANDS_MAX
+        self.effects.bulk_jobs_changed > INTERACTIVE_COMMANDS_MAX
     }
 
     /// Returns whether the remaining commands must wait for the next turn.
@@ -83,6 +83,6 @@ impl Turn {
             || self.is_staging
             || self.failed.is_some()
             || outbox.is_full()
-            || self.effects.handled >= TURN_JOBS_MAX
+            || self.effects.bulk_jobs_changed >= TURN_JOBS_MAX
     }
 }

@@ -2,7 +2,7 @@
 //! minute of counts.
 
 use onceover_engine::Engine;
-use onceover_engine::model::history::{ALL_QUEUES, Counted, Curve, HISTORY_QUEUES_MAX, JobEnd, Period, Tally};
+use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, JobOutcome, Period, QueueSample, Tally};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_store::{Record, Storage, StoreError};
 use std::collections::{BTreeSet, HashMap, VecDeque};
@@ -27,7 +27,7 @@ pub(crate) struct History {
     places: HashMap<Arc<str>, usize>,
     /// The most recently used index.
     last: usize,
-    unsaved: VecDeque<Counted>,
+    unsaved: VecDeque<QueueSample>,
     rests_until: Timestamp,
 }
 
@@ -58,8 +58,8 @@ impl History {
         &mut self.open[0].1
     }
 
-    pub(crate) fn count_ends(&mut self, ended: &[(Arc<str>, JobEnd)]) {
-        ended.iter().for_each(|(queue, end)| self.of(queue).count_end(*end));
+    pub(crate) fn count_ends(&mut self, ended: &[(Arc<str>, JobOutcome)]) {
+        ended.iter().for_each(|(queue, end)| self.of(queue).count_outcome(*end));
     }
 
     /// Samples wait times and rolls over the minute. Call this at the start of each second, before counting anything in it.
@@ -139,10 +139,10 @@ impl History {
         let (at, mut all) = (self.minute, std::mem::take(self.of_no_queue()));
         for (queue, tally) in self.open.drain(1..) {
             all.add(&tally);
-            self.unsaved.push_back(Counted { at, queue, tally });
+            self.unsaved.push_back(QueueSample { at, queue, tally });
         }
         if all != Tally::default() {
-            self.unsaved.push_back(Counted { at, queue: ALL_QUEUES.into(), tally: all });
+            self.unsaved.push_back(QueueSample { at, queue: ALL_QUEUES.into(), tally: all });
         }
         self.unsaved.drain(..self.unsaved.len().saturating_sub(UNSAVED_MAX));
         self.places.clear();

@@ -64,7 +64,7 @@ impl LastMinute {
             let grown = |now: u64, before: u64| u32::try_from(now.saturating_sub(before)).unwrap_or(u32::MAX);
             let happened = Second {
                 added: grown(totals.pushed, before.pushed),
-                collapsed: grown(totals.collapsed, before.collapsed),
+                collapsed: grown(totals.deduplicated, before.deduplicated),
                 ended: grown(totals.completed + totals.failed, before.completed + before.failed),
             };
             if happened != Second::default() {
@@ -108,7 +108,7 @@ impl LastMinute {
     /// Handles the queues that a turn has removed. Jobs that finished during the current second still count for a forgotten queue. An
     /// obliterated queue loses its per-minute counts.
     pub(crate) fn leave(&mut self, now: Timestamp, effects: &Effects) {
-        for (queue, totals) in &effects.forgotten {
+        for (queue, totals) in &effects.dropped_queues {
             let before = self.seen.remove(queue).unwrap_or_default();
             self.minutes.grown(queue, now, *totals, before);
         }

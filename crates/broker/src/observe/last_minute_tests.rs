@@ -55,8 +55,8 @@ fn a_queue_that_began_anew_counts_from_zero_and_only_so_many_have_a_curve() {
 fn what_collapsed_is_counted_apart() {
     let mut last_minute = LastMinute::default();
     let name: Arc<str> = Arc::from("q");
-    for (second, collapsed) in [(100, 4), (101, 9)] {
-        let totals = Totals { collapsed, ..Totals::default() };
+    for (second, deduplicated) in [(100, 4), (101, 9)] {
+        let totals = Totals { deduplicated, ..Totals::default() };
         last_minute.roll(Timestamp(second * 1_000), std::iter::once((&name, totals)));
     }
     let seconds = last_minute.of("q", Timestamp(101_500));
@@ -83,7 +83,7 @@ fn minutes_hold_what_the_seconds_brought_and_what_the_running_one_has() {
     // A queue that is removed because it is empty keeps its per-minute counts. An obliterated queue does not.
     last_minute.roll(Timestamp(726_001), std::iter::empty());
     assert_eq!(last_minute.minutes("q", false, totals(1, 0), now).total, 6);
-    let left = Effects { forgotten: vec![(Arc::clone(&name), totals(3, 0))], ..Effects::default() };
+    let left = Effects { dropped_queues: vec![(Arc::clone(&name), totals(3, 0))], ..Effects::default() };
     last_minute.leave(now, &left);
     assert_eq!(last_minute.minutes("q", false, totals(0, 0), now).total, 8, "what came in its last second counts");
     last_minute.leave(now, &Effects { obliterated: vec![Arc::clone(&name)], ..Effects::default() });

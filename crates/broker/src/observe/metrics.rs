@@ -128,8 +128,8 @@ impl Metrics {
     /// Returns the mean time from delivery to completion, or `None` before the first job has completed.
     #[must_use]
     pub fn mean_work_ms(&self) -> Option<f64> {
-        let Totals { worked, worked_ms, .. } = self.totals;
-        (worked > 0).then(|| worked_ms as f64 / worked as f64)
+        let Totals { timed_completions, run_time_ms, .. } = self.totals;
+        (timed_completions > 0).then(|| run_time_ms as f64 / timed_completions as f64)
     }
 
     /// Sets all counters to zero. The uptime continues.
@@ -165,12 +165,12 @@ impl Metrics {
         let (pushed, pulled) = (grown(|totals| totals.pushed), grown(|totals| totals.pulled));
         let (completed, failed) = (grown(|totals| totals.completed), grown(|totals| totals.failed));
         self.totals.pushed += pushed;
-        self.totals.collapsed += grown(|totals| totals.collapsed);
+        self.totals.deduplicated += grown(|totals| totals.deduplicated);
         self.totals.pulled += pulled;
         self.totals.completed += completed;
         self.totals.failed += failed;
-        self.totals.worked += grown(|totals| totals.worked);
-        self.totals.worked_ms += grown(|totals| totals.worked_ms);
+        self.totals.timed_completions += grown(|totals| totals.timed_completions);
+        self.totals.run_time_ms += grown(|totals| totals.run_time_ms);
         self.pushed.add(now, pushed);
         self.pulled.add(now, pulled);
         self.completed.add(now, completed);

@@ -24,7 +24,7 @@ pub fn of_request(request: &Request) -> usize {
     match command.batch() {
         Batch::Adds([add]) => of_rare(add),
         Batch::Adds(adds) => adds.iter().map(of_add).sum(),
-        Batch::Planned(jobs) => jobs.iter().map(|job| of_add(&job.add)).sum(),
+        Batch::Flow(jobs) => jobs.iter().map(|job| of_add(&job.add)).sum(),
         Batch::Acks(acks) => acks.len() * (size_of::<Ack>() + LISTED),
         Batch::Renewals(renewals) => renewals.len() * (size_of::<Renewal>() + LISTED),
         Batch::Pull(_) | Batch::None => 0,

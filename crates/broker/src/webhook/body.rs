@@ -59,7 +59,7 @@ impl Signed {
     /// Builds the body for an alert. Chat services display its `text` field.
     pub(crate) fn alarm(at: Timestamp, alarm: RaisedAlarm, secret: Option<&Secret>) -> Signed {
         let (queues, sentences): (Vec<_>, Vec<_>) = alarm.queues.into_iter().unzip();
-        let (kind, text) = (WebhookEvent::Alarm, sentences.join("\n"));
+        let (kind, text) = (WebhookEvent::Alert, sentences.join("\n"));
         let body = serde_json::json!({ "event": kind.as_str(), "timestamp": at, "cause": alarm.cause, "queues": queues, "text": text });
         Signed::of(kind, at, body.to_string().into(), secret)
     }

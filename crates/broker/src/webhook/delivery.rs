@@ -117,14 +117,14 @@ impl Courier {
     /// Returns whether any webhook subscribes to the event.
     pub(crate) fn wants(&self, event: &Event) -> bool {
         let Some(kind) = WebhookEvent::of(&event.kind).filter(|_| !self.hooks.is_empty()) else { return false };
-        self.hooks.iter().any(|(hook, _)| hook.wants(&event.queue, kind))
+        self.hooks.iter().any(|(hook, _)| hook.subscribes_to(&event.queue, kind))
     }
 
     /// Starts a call to every webhook that subscribes to the event. Does not block.
     pub(crate) fn call(&self, event: &Arc<Event>) {
         let Some(kind) = WebhookEvent::of(&event.kind) else { return };
         let bytes = body::weight(event);
-        for (hook, backlog) in self.hooks.iter().filter(|(hook, _)| hook.wants(&event.queue, kind)) {
+        for (hook, backlog) in self.hooks.iter().filter(|(hook, _)| hook.subscribes_to(&event.queue, kind)) {
             let event = Arc::clone(event);
             self.send((hook, backlog), kind, bytes, move |secret| Signed::new(kind, &event, secret));
         }
@@ -134,9 +134,9 @@ impl Courier {
     pub(crate) fn raise(&self, now: Timestamp, alarm: &RaisedAlarm) {
         for (hook, backlog) in &self.hooks {
             let mut alarm = alarm.clone();
-            alarm.queues.retain(|(queue, _)| hook.wants(queue, WebhookEvent::Alarm));
+            alarm.queues.retain(|(queue, _)| hook.subscribes_to(queue, WebhookEvent::Alert));
             if !alarm.queues.is_empty() {
-                self.send((hook, backlog), WebhookEvent::Alarm, body::SMALL, move |secret| {
+                self.send((hook, backlog), WebhookEvent::Alert, body::SMALL, move |secret| {
                     Signed::alarm(now, alarm, secret)
                 });
             }

@@ -3,7 +3,7 @@
 use crate::api::event::Event;
 use crate::api::notice::DashboardEvent;
 use crate::api::reply::{Reply, Totals};
-use crate::model::history::JobEnd;
+use crate::model::history::JobOutcome;
 use crate::model::ids::{Generation, JobId, Origin};
 use crate::model::job_spec::Add;
 use crate::model::job_state::JobState;
@@ -30,7 +30,7 @@ pub struct Effects {
     /// Every add that received a decision, in order.
     pub adds: Vec<AddRecord>,
     /// Every job that completed or failed permanently, with its queue.
-    pub ended: Vec<(Arc<str>, JobEnd)>,
+    pub finished: Vec<(Arc<str>, JobOutcome)>,
     /// Whether a command in this turn requested that its changes survive a power loss.
     pub durable: bool,
     /// Dashboard notifications other than job events, in order.
@@ -38,11 +38,11 @@ pub struct Effects {
     /// Queues that were obliterated. Data kept about them outside the engine must be deleted too.
     pub obliterated: Vec<Arc<str>>,
     /// Queues that were dropped from the list because they are empty, each with its totals since it was listed.
-    pub forgotten: Vec<(Arc<str>, Totals)>,
+    pub dropped_queues: Vec<(Arc<str>, Totals)>,
     /// Whether a dashboard is subscribed. If not, no notices are created.
-    pub watched: bool,
+    pub notices_enabled: bool,
     /// Number of jobs changed by bulk commands. The caller ends its turn when this number gets large.
-    pub handled: usize,
+    pub bulk_jobs_changed: usize,
 }
 
 /// An add and its decision, with everything that the UI needs to explain it.

@@ -1,6 +1,6 @@
 //! Dashboard notifications other than job events. Names and fields match bunqueue's (docs/http.md, "Event streams").
 //!
-//! Only dashboards read these notices, so they are created only while one is subscribed ([`Effects::watched`]). Notices that follow
+//! Only dashboards read these notices, so they are created only while one is subscribed ([`Effects::notices_enabled`]). Notices that follow
 //! from a command alone are created in `rules/notify.rs`. Other rules call `Effects::notify`.
 
 use crate::api::effects::Effects;
@@ -71,7 +71,7 @@ impl Effects {
         name: &'static str,
         fields: [(&'static str, Field); N],
     ) {
-        if self.watched {
+        if self.notices_enabled {
             self.notices.push(DashboardEvent { at, name, fields: fields.into() });
         }
     }

@@ -11,9 +11,9 @@ use crate::testing::new_job;
 const NOW: Timestamp = Timestamp(1_000_000);
 const FROM: Origin = Origin::Client { conn: ConnId(1), request: 1 };
 
-fn told(watched: bool, commands: &[Command]) -> Vec<(&'static str, Vec<(&'static str, Field)>)> {
+fn notices_of(notices_enabled: bool, commands: &[Command]) -> Vec<(&'static str, Vec<(&'static str, Field)>)> {
     let mut engine = Engine::new(EngineConfig::default(), 1);
-    let mut effects = Effects { watched, ..Effects::default() };
+    let mut effects = Effects { notices_enabled, ..Effects::default() };
     engine.tick(NOW, &mut effects);
     for command in commands {
         engine.handle(NOW, FROM, command.clone(), &mut effects);
@@ -34,9 +34,9 @@ fn commands() -> Vec<Command> {
 }
 
 #[test]
-fn what_was_done_is_told_and_what_was_refused_or_only_asked_is_not() {
+fn only_applied_changes_produce_notices() {
     let queue = || Field::from("q");
-    let wanted = vec![
+    let expected = vec![
         ("queue:created", vec![("queue", queue())]),
         (
             "batch:pushed",
@@ -50,11 +50,11 @@ fn what_was_done_is_told_and_what_was_refused_or_only_asked_is_not() {
         ("queue:paused", vec![("queue", queue())]),
         ("queue:drained", vec![("queue", queue()), ("count", Field::Number(2.0))]),
     ];
-    assert_eq!(told(true, &commands()), wanted);
+    assert_eq!(notices_of(true, &commands()), expected);
 }
 
 #[test]
-fn a_tree_is_told_of_from_its_making_to_its_end() {
+fn a_flow_produces_notices_from_creation_to_completion() {
     use crate::api::command::{FlowCommand, Planned};
     use crate::api::worker_command::{Ack, Pull};
     use crate::model::job_spec::RareOptions;
@@ -80,36 +80,36 @@ fn a_tree_is_told_of_from_its_making_to_its_end() {
     let ack = Ack { id: id("c"), token: None, result: None, remove: false };
     let flow = Command::Flow(FlowCommand::Push(vec![node("c", "a", child), node("p", "b", parent)]));
     let names: Vec<&str> =
-        told(true, &[flow, Command::Pull(pull), Command::Ack(ack)]).into_iter().map(|(name, _)| name).collect();
+        notices_of(true, &[flow, Command::Pull(pull), Command::Ack(ack)]).into_iter().map(|(name, _)| name).collect();
     let names: Vec<&str> = names.into_iter().filter(|name| !name.starts_with("queue:")).collect();
     assert_eq!(names, ["flow:pushed", "job:waiting-children", "job:dependencies-resolved", "flow:completed"]);
 }
 
 #[test]
-fn nothing_is_told_when_nobody_watches() {
-    assert_eq!(told(false, &commands()), vec![]);
+fn no_notices_without_subscribers() {
+    assert_eq!(notices_of(false, &commands()), vec![]);
 }
 
 /// Advances the clock without commands for `until` seconds. Returns each notice with its time in seconds since the start.
-fn told_by_time(engine: &mut Engine, until: i64) -> Vec<(i64, &'static str)> {
-    let mut told = Vec::new();
+fn notices_at(engine: &mut Engine, until: i64) -> Vec<(i64, &'static str)> {
+    let mut notices = Vec::new();
     for at in (0..=until).step_by(5) {
-        let mut effects = Effects { watched: true, ..Effects::default() };
+        let mut effects = Effects { notices_enabled: true, ..Effects::default() };
         engine.tick(NOW.plus(crate::time::Millis(at * 1_000)), &mut effects);
-        told.extend(effects.notices.into_iter().map(|notice| (at, notice.name)));
+        notices.extend(effects.notices.into_iter().map(|notice| (at, notice.name)));
     }
-    told
+    notices
 }
 
 /// Builds a heartbeat for worker `w` with `active` running jobs.
-fn beat(active: u64) -> Command {
+fn heartbeat(active: u64) -> Command {
     Command::WorkerHeartbeat { id: "w".to_owned(), active_jobs: Some(active), processed: None, failed: None }
 }
 
 /// Creates an engine with a dashboard subscriber and a registered worker.
-fn with_a_worker_of_two_slots() -> (Engine, Effects) {
+fn with_two_slot_worker() -> (Engine, Effects) {
     let mut engine = Engine::new(EngineConfig::default(), 1);
-    let mut effects = Effects { watched: true, ..Effects::default() };
+    let mut effects = Effects { notices_enabled: true, ..Effects::default() };
     engine.tick(NOW, &mut effects);
     let info = WorkerInfo {
         worker_id: Some("w".to_owned()),
@@ -125,33 +125,33 @@ fn with_a_worker_of_two_slots() -> (Engine, Effects) {
 }
 
 #[test]
-fn workers_without_a_free_slot_are_told_of_once_a_period_and_silent_ones_when_they_are_dropped() {
-    let (mut engine, mut effects) = with_a_worker_of_two_slots();
-    engine.handle(NOW, FROM, beat(2), &mut effects);
-    let told = told_by_time(&mut engine, 120);
+fn full_workers_are_reported_once_per_period_and_silent_ones_when_dropped() {
+    let (mut engine, mut effects) = with_two_slot_worker();
+    engine.handle(NOW, FROM, heartbeat(2), &mut effects);
+    let notices = notices_at(&mut engine, 120);
     assert_eq!(
-        told,
+        notices,
         [(30, "worker:overloaded"), (60, "worker:overloaded"), (90, "worker:overloaded"), (95, "worker:removed-stale")]
     );
 }
 
 #[test]
 fn a_worker_that_has_a_slot_again_is_not_overloaded() {
-    let (mut engine, mut effects) = with_a_worker_of_two_slots();
-    engine.handle(NOW, FROM, beat(2), &mut effects);
-    engine.handle(NOW, FROM, beat(1), &mut effects);
-    assert_eq!(told_by_time(&mut engine, 90), []);
+    let (mut engine, mut effects) = with_two_slot_worker();
+    engine.handle(NOW, FROM, heartbeat(2), &mut effects);
+    engine.handle(NOW, FROM, heartbeat(1), &mut effects);
+    assert_eq!(notices_at(&mut engine, 90), []);
     effects.notices.clear();
     engine.disconnect(NOW.plus(crate::time::Millis(91_000)), ConnId(1), &mut effects);
     assert_eq!(effects.notices.iter().map(|notice| notice.name).collect::<Vec<_>>(), ["worker:disconnected"]);
 }
 
 #[test]
-fn completed_jobs_that_make_room_are_counted_until_the_next_sweep() {
+fn evicted_completed_jobs_are_counted_until_the_next_sweep() {
     use crate::api::worker_command::{Ack, Pull};
     use crate::time::Millis;
     let mut engine = Engine::new(EngineConfig { completed_max: 1, ..EngineConfig::default() }, 1);
-    let mut effects = Effects { watched: true, ..Effects::default() };
+    let mut effects = Effects { notices_enabled: true, ..Effects::default() };
     engine.tick(NOW, &mut effects);
     for id in ["a", "b", "c"] {
         let add = Add { custom_id: Some(JobId::parse(id)), ..Add::new(new_job("q")) };
@@ -173,6 +173,6 @@ fn completed_jobs_that_make_room_are_counted_until_the_next_sweep() {
     effects.notices.clear();
     engine.tick(NOW.plus(Millis(5_000)), &mut effects);
     engine.tick(NOW.plus(Millis(10_000)), &mut effects);
-    let told: Vec<_> = effects.notices.iter().map(|notice| (notice.name, notice.fields.clone())).collect();
-    assert_eq!(told, [("cleanup:completed-removed", vec![("count", Field::Number(2.0))])]);
+    let notices: Vec<_> = effects.notices.iter().map(|notice| (notice.name, notice.fields.clone())).collect();
+    assert_eq!(notices, [("cleanup:completed-removed", vec![("count", Field::Number(2.0))])]);
 }

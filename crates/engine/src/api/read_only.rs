@@ -7,7 +7,7 @@ use crate::api::command::{
 
 impl Command {
     /// Returns whether the command leaves stored data unchanged, as queries, waits and heartbeats do.
-    pub fn leaves_rows(&self) -> bool {
+    pub fn is_read_only(&self) -> bool {
         match self {
             Command::Query(_)
             | Command::WaitJob { .. }
@@ -72,13 +72,13 @@ impl Command {
                 | FlowCommand::RemoveUnprocessedChildren(_) => false,
             },
             Command::Group(GroupCommand::JobsOfAll { .. }) => true,
-            Command::Group(GroupCommand::Of { about, .. }) => about.leaves_rows(),
+            Command::Group(GroupCommand::Of { about, .. }) => about.is_read_only(),
         }
     }
 }
 
 impl GroupAction {
-    fn leaves_rows(self) -> bool {
+    fn is_read_only(self) -> bool {
         match self {
             GroupAction::JobsCount
             | GroupAction::ActiveCount

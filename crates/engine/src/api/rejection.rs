@@ -7,7 +7,7 @@ use crate::model::limits::ANSWER_RECORDS_MAX;
 use crate::model::limits::GROUP_PRIORITY_MAX;
 use crate::model::limits::PRIORITY_MAX;
 use crate::model::webhook::Reach;
-use crate::time::calendar::BadPattern;
+use crate::time::calendar::InvalidPattern;
 use std::fmt;
 use std::sync::Arc;
 
@@ -21,13 +21,13 @@ pub enum Rejection {
     DependencyNotFound(JobId),
     /// A job in a batch depends on itself.
     DependsOnItself(JobId),
-    Flow(Box<FlowRefusal>),
+    Flow(Box<FlowRejection>),
     /// A removed job with this ID still has dependents that are waiting for other jobs.
     UnresolvedConsumers(JobId),
     /// The group has reached the maximum number of queued jobs that the add specifies.
     GroupFull(std::sync::Arc<str>, u64),
     /// The cron pattern of a repeating job is invalid.
-    RepeatPattern(BadPattern),
+    RepeatPattern(InvalidPattern),
     /// A repeating job would have no run before its end date.
     RepeatEnded,
     /// Validation of a batch failed at this index.
@@ -40,11 +40,11 @@ pub enum Rejection {
     /// The job is locked, and the request has the wrong token.
     TokenInvalid(JobId),
     /// `JobHeartbeat` found no lock to renew.
-    HeartbeatRefused,
+    HeartbeatRejected,
     /// `ExtendLock` found no lock to renew.
     LockNotFound,
     /// The job is in the given state instead of active.
-    NotActiveBut(&'static str),
+    WrongState(&'static str),
     /// `MoveToWaitingChildren` on a job that is not active.
     NotActive,
     /// `Update` found no job that it can change.
@@ -73,10 +73,10 @@ pub enum Rejection {
     /// The combined size of a worker's names exceeds this number of bytes.
     WorkerTooLarge(usize),
     /// The list of jobs is too large for one response.
-    AnswerTooLong,
+    ResponseTooLarge,
     WebhookNotFound,
     /// The webhook URL points to an address that is not allowed.
-    WebhookReach(Reach),
+    WebhookAddress(Reach),
     /// The limit on webhooks has been reached.
     TooManyWebhooks(usize),
     /// A connection exceeded its limit of parked requests.
@@ -84,8 +84,8 @@ pub enum Rejection {
     /// The workers of one queue use too many distinct group options.
     TooManyGroupLimits(usize),
     /// The cron pattern of a schedule is invalid.
-    SchedulePattern(BadPattern),
-    Schedule(ScheduleRefusal),
+    SchedulePattern(InvalidPattern),
+    Schedule(ScheduleRejection),
     /// The target of a UI action changed after the user saw it. The message describes its current state.
     Changed(String),
     /// The request uses this field, which the broker does not support.
@@ -101,21 +101,21 @@ impl fmt::Display for Rejection {
             }
             Rejection::DependencyNotFound(id) => write!(out, "Dependency job not found: {id}"),
             Rejection::DependsOnItself(id) => write!(out, "Job cannot depend on itself: {id}"),
-            Rejection::Flow(why) => why.fmt(out),
+            Rejection::Flow(reason) => reason.fmt(out),
             Rejection::UnresolvedConsumers(id) => {
                 write!(out, "Custom ID {id} still has unresolved dependency consumers")
             }
-            Rejection::GroupFull(group, most) => write!(out, "Group {group} has reached its maximum size of {most}"),
-            Rejection::RepeatPattern(why) => write!(out, "Invalid repeat pattern: {why}"),
+            Rejection::GroupFull(group, max) => write!(out, "Group {group} has reached its maximum size of {max}"),
+            Rejection::RepeatPattern(reason) => write!(out, "Invalid repeat pattern: {reason}"),
             Rejection::RepeatEnded => out.write_str("repeat.endDate is before the first run"),
-            Rejection::InBatch(at, why) => write!(out, "jobs[{at}]: {why}"),
+            Rejection::InBatch(at, reason) => write!(out, "jobs[{at}]: {reason}"),
             Rejection::JobNotFound => out.write_str("Job not found"),
             Rejection::NotInProcessing(id) => write!(out, "Job not found or not in processing state: {id}"),
             Rejection::TokenRequired(id) => write!(out, "Lock token required for job {id}"),
             Rejection::TokenInvalid(id) => write!(out, "Invalid or expired lock token for job {id}"),
-            Rejection::HeartbeatRefused => out.write_str("Job not found or not active (or invalid token)"),
+            Rejection::HeartbeatRejected => out.write_str("Job not found or not active (or invalid token)"),
             Rejection::LockNotFound => out.write_str("Lock not found or invalid token"),
-            Rejection::NotActiveBut(state) => write!(out, "Job is not active (current state: {state})"),
+            Rejection::WrongState(state) => write!(out, "Job is not active (current state: {state})"),
             Rejection::NotActive => out.write_str("Job is not active"),
             Rejection::CannotUpdate => out.write_str("Job not found or cannot be updated"),
             Rejection::NotInQueue => out.write_str("Job not found or not in queue"),
@@ -131,26 +131,26 @@ impl fmt::Display for Rejection {
             Rejection::NotInDlq => out.write_str("Failed job not in DLQ"),
             Rejection::NotDelayed => out.write_str("Job not found or not delayed"),
             Rejection::CannotCancel => out.write_str("Job not found or cannot be cancelled"),
-            Rejection::AnswerTooLong => write!(
+            Rejection::ResponseTooLarge => write!(
                 out,
                 "The response is too large (max {ANSWER_RECORDS_MAX} jobs and {} MB); request fewer jobs with \
                      limit and offset",
                 ANSWER_BYTES_MAX >> 20
             ),
             Rejection::WebhookNotFound => out.write_str("Webhook not found"),
-            Rejection::WebhookReach(reach) => write!(out, "Webhook URL cannot point to {reach}"),
-            Rejection::TooManyWebhooks(most) => write!(out, "Too many webhooks (max {most})"),
+            Rejection::WebhookAddress(reach) => write!(out, "Webhook URL cannot point to {reach}"),
+            Rejection::TooManyWebhooks(max) => write!(out, "Too many webhooks (max {max})"),
             Rejection::WorkerNotFound => out.write_str("Worker not found"),
-            Rejection::TooManyWorkers(most) => write!(out, "Too many workers (max {most})"),
-            Rejection::WorkerTooLarge(most) => {
-                write!(out, "The combined size of workerId, name, hostname and queues is too large (max {most} bytes)")
+            Rejection::TooManyWorkers(max) => write!(out, "Too many workers (max {max})"),
+            Rejection::WorkerTooLarge(max) => {
+                write!(out, "The combined size of workerId, name, hostname and queues is too large (max {max} bytes)")
             }
-            Rejection::TooManyParked(most) => write!(out, "Too many parked requests (max {most} per connection)"),
-            Rejection::TooManyGroupLimits(most) => {
-                write!(out, "Too many different group options in use on this queue (max {most})")
+            Rejection::TooManyParked(max) => write!(out, "Too many parked requests (max {max} per connection)"),
+            Rejection::TooManyGroupLimits(max) => {
+                write!(out, "Too many different group options in use on this queue (max {max})")
             }
-            Rejection::SchedulePattern(why) => write!(out, "Invalid cron expression: {why}"),
-            Rejection::Schedule(why) => why.fmt(out),
+            Rejection::SchedulePattern(reason) => write!(out, "Invalid cron expression: {reason}"),
+            Rejection::Schedule(reason) => reason.fmt(out),
             Rejection::Changed(text) => out.write_str(text),
             Rejection::NotSupported(field) => write!(out, "{field} is not supported by this version"),
         }
@@ -161,7 +161,7 @@ impl std::error::Error for Rejection {}
 
 /// Why a flow operation was rejected. `Display` produces the messages that clients expect.
 #[derive(Clone, Debug, PartialEq)]
-pub enum FlowRefusal {
+pub enum FlowRejection {
     /// `PUSHF` contains an ID that is already in use.
     Exists(JobId),
     /// `PUSHF` contains the same ID twice.
@@ -199,7 +199,7 @@ pub enum FlowRefusal {
     /// The parent to link to already has the maximum number of children.
     TooManyChildren(JobId, usize),
     /// The parent to link to is not in the queue that the payload specifies.
-    ParentElsewhere {
+    ParentInOtherQueue {
         parent: JobId,
         /// The parent's actual queue.
         queue: Arc<str>,
@@ -223,68 +223,68 @@ pub enum FlowRefusal {
     NoParent(JobId),
 }
 
-impl fmt::Display for FlowRefusal {
+impl fmt::Display for FlowRejection {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            FlowRefusal::Exists(id) => write!(out, "Flow job {id} already exists"),
-            FlowRefusal::DuplicateId(id) => write!(out, "duplicate flow job id: {id}"),
-            FlowRefusal::DependencyNotFound(id) => write!(out, "flow dependency not found: {id}"),
-            FlowRefusal::DependsOnItself(id) => write!(out, "flow job cannot depend on itself: {id}"),
-            FlowRefusal::DuplicateDependency(id) => write!(out, "duplicate dependency in flow job: {id}"),
-            FlowRefusal::DuplicateChild(id) => write!(out, "duplicate child in flow job: {id}"),
-            FlowRefusal::ChildNotDependency(id) => write!(out, "flow child is missing from dependencies: {id}"),
-            FlowRefusal::ChildNotFound(id) => write!(out, "flow child not found: {id}"),
-            FlowRefusal::ChildDoesNotPointBack { child, parent } => {
+            FlowRejection::Exists(id) => write!(out, "Flow job {id} already exists"),
+            FlowRejection::DuplicateId(id) => write!(out, "duplicate flow job id: {id}"),
+            FlowRejection::DependencyNotFound(id) => write!(out, "flow dependency not found: {id}"),
+            FlowRejection::DependsOnItself(id) => write!(out, "flow job cannot depend on itself: {id}"),
+            FlowRejection::DuplicateDependency(id) => write!(out, "duplicate dependency in flow job: {id}"),
+            FlowRejection::DuplicateChild(id) => write!(out, "duplicate child in flow job: {id}"),
+            FlowRejection::ChildNotDependency(id) => write!(out, "flow child is missing from dependencies: {id}"),
+            FlowRejection::ChildNotFound(id) => write!(out, "flow child not found: {id}"),
+            FlowRejection::ChildDoesNotPointBack { child, parent } => {
                 write!(out, "flow child {child} does not point back to parent {parent}")
             }
-            FlowRefusal::FlowParentNotFound(id) => write!(out, "flow parent not found: {id}"),
-            FlowRefusal::ParentDoesNotOwn { parent, child } => {
+            FlowRejection::FlowParentNotFound(id) => write!(out, "flow parent not found: {id}"),
+            FlowRejection::ParentDoesNotOwn { parent, child } => {
                 write!(out, "flow parent {parent} does not own child {child}")
             }
-            FlowRefusal::Cycle => out.write_str("flow contains a dependency cycle"),
-            FlowRefusal::ParentNotFound(id) => write!(out, "Parent job not found: {id}"),
-            FlowRefusal::NotLinkable(id) => write!(out, "Parent job {id} is not linkable"),
-            FlowRefusal::TooManyChildren(id, most) => {
-                write!(out, "Parent job {id} already has the maximum of {most} children")
+            FlowRejection::Cycle => out.write_str("flow contains a dependency cycle"),
+            FlowRejection::ParentNotFound(id) => write!(out, "Parent job not found: {id}"),
+            FlowRejection::NotLinkable(id) => write!(out, "Parent job {id} is not linkable"),
+            FlowRejection::TooManyChildren(id, max) => {
+                write!(out, "Parent job {id} already has the maximum of {max} children")
             }
-            FlowRefusal::ParentElsewhere { parent, queue, named } => {
+            FlowRejection::ParentInOtherQueue { parent, queue, named } => {
                 write!(out, "Parent job {parent} belongs to queue {queue}, not {named}")
             }
-            FlowRefusal::OwnParent => out.write_str("A job cannot be its own parent"),
-            FlowRefusal::OwnFlowParent => out.write_str("A flow job cannot be its own parent"),
-            FlowRefusal::UnknownChild(id) => write!(out, "Child job not found: {id}"),
-            FlowRefusal::HasParent { child, parent } => {
+            FlowRejection::OwnParent => out.write_str("A job cannot be its own parent"),
+            FlowRejection::OwnFlowParent => out.write_str("A flow job cannot be its own parent"),
+            FlowRejection::UnknownChild(id) => write!(out, "Child job not found: {id}"),
+            FlowRejection::HasParent { child, parent } => {
                 write!(out, "Child job {child} already belongs to parent {parent}")
             }
-            FlowRefusal::UnknownJob(id) => write!(out, "Job not found: {id}"),
-            FlowRefusal::NoParent(id) => write!(out, "Job {id} has no parent"),
+            FlowRejection::UnknownJob(id) => write!(out, "Job not found: {id}"),
+            FlowRejection::NoParent(id) => write!(out, "Job {id} has no parent"),
         }
     }
 }
 
-impl From<FlowRefusal> for Rejection {
-    fn from(refusal: FlowRefusal) -> Rejection {
-        Rejection::Flow(Box::new(refusal))
+impl From<FlowRejection> for Rejection {
+    fn from(rejection: FlowRejection) -> Rejection {
+        Rejection::Flow(Box::new(rejection))
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ScheduleRefusal {
+pub enum ScheduleRejection {
     NotFound,
     /// The cron pattern has no future occurrences.
-    Never,
+    NoOccurrences,
     /// The limit on schedules has been reached.
     TooMany(usize),
 }
 
-impl fmt::Display for ScheduleRefusal {
+impl fmt::Display for ScheduleRejection {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            ScheduleRefusal::NotFound => out.write_str("Cron job not found"),
-            ScheduleRefusal::Never => {
+            ScheduleRejection::NotFound => out.write_str("Cron job not found"),
+            ScheduleRejection::NoOccurrences => {
                 out.write_str("Invalid cron expression: Cron expression has no future occurrences")
             }
-            ScheduleRefusal::TooMany(most) => write!(out, "Too many cron jobs (max {most})"),
+            ScheduleRejection::TooMany(max) => write!(out, "Too many cron jobs (max {max})"),
         }
     }
 }

@@ -155,16 +155,16 @@ pub struct Totals {
     /// Jobs created. Duplicates are not counted.
     pub pushed: u64,
     /// Adds that were deduplicated.
-    pub collapsed: u64,
+    pub deduplicated: u64,
     /// Deliveries to workers.
     pub pulled: u64,
     pub completed: u64,
     /// Permanent failures.
     pub failed: u64,
-    /// Completions included in `worked_ms`, which is all except late ones. Counted only broker-wide, not per queue.
-    pub worked: u64,
+    /// Completions included in `run_time_ms`, which is all except late ones. Counted only broker-wide, not per queue.
+    pub timed_completions: u64,
     /// Total time from delivery to completion.
-    pub worked_ms: u64,
+    pub run_time_ms: u64,
 }
 
 /// Statistics for a queue's dead letters (`GetDlqStats`).

@@ -105,7 +105,7 @@ pub enum Look {
 }
 
 impl Look {
-    pub fn take_if(meant: bool) -> Look {
-        if meant { Look::Take } else { Look::Pass }
+    pub fn take_if(matches: bool) -> Look {
+        if matches { Look::Take } else { Look::Pass }
     }
 }

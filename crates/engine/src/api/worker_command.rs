@@ -83,11 +83,11 @@ pub struct WorkerInfo {
 }
 
 /// Truncates `text` at a character boundary and appends an ellipsis if it exceeds `bytes_max`. The result fits in `bytes_max`.
-pub(crate) fn cut(mut text: String, bytes_max: usize) -> String {
+pub(crate) fn truncate(mut text: String, bytes_max: usize) -> String {
     if text.len() > bytes_max {
-        let mark = "…";
-        text.truncate(text.floor_char_boundary(bytes_max - mark.len()));
-        text.push_str(mark);
+        let ellipsis = "…";
+        text.truncate(text.floor_char_boundary(bytes_max - ellipsis.len()));
+        text.push_str(ellipsis);
         text.shrink_to_fit();
     }
     text
@@ -95,12 +95,12 @@ pub(crate) fn cut(mut text: String, bytes_max: usize) -> String {
 
 #[cfg(test)]
 mod work_tests {
-    use super::cut;
+    use super::truncate;
 
     #[test]
-    fn a_text_is_cut_between_two_characters() {
-        assert_eq!(cut("12345".to_owned(), 5), "12345");
-        assert_eq!(cut("123456".to_owned(), 5), "12…");
-        assert_eq!(cut("1ä3456".to_owned(), 5), "1…");
+    fn text_is_truncated_at_a_character_boundary() {
+        assert_eq!(truncate("12345".to_owned(), 5), "12345");
+        assert_eq!(truncate("123456".to_owned(), 5), "12…");
+        assert_eq!(truncate("1ä3456".to_owned(), 5), "1…");
     }
 }

@@ -6,20 +6,20 @@
 use hashbrown::HashTable;
 
 /// The number of shards, a power of two. With a million values, one shard grows in 0.5ms.
-const PARTS: usize = 512;
+const SHARDS: usize = 512;
 /// The initial capacity of a shard, about 100 bytes. It avoids the frequent doubling of small tables.
-const ROOM: usize = 14;
+const INITIAL_CAPACITY: usize = 14;
 
 /// Maps hashes to slot numbers.
 #[derive(Debug)]
 pub(crate) struct Index {
-    parts: Vec<HashTable<u32>>,
+    shards: Vec<HashTable<u32>>,
     len: usize,
 }
 
 impl Default for Index {
     fn default() -> Index {
-        Index { parts: (0..PARTS).map(|_| HashTable::with_capacity(ROOM)).collect(), len: 0 }
+        Index { shards: (0..SHARDS).map(|_| HashTable::with_capacity(INITIAL_CAPACITY)).collect(), len: 0 }
     }
 }
 
@@ -28,33 +28,33 @@ impl Index {
         self.len
     }
 
-    /// Returns the slot with this hash that satisfies `is_it`.
-    pub(crate) fn find(&self, hash: u64, mut is_it: impl FnMut(u32) -> bool) -> Option<u32> {
-        self.parts[part_of(hash)].find(hash, |slot| is_it(*slot)).copied()
+    /// Returns the slot with this hash that satisfies `matches`.
+    pub(crate) fn find(&self, hash: u64, mut matches: impl FnMut(u32) -> bool) -> Option<u32> {
+        self.shards[shard_of(hash)].find(hash, |slot| matches(*slot)).copied()
     }
 
     /// Inserts a slot, which must not be in the index yet. `hash_of` returns the hash of any slot that is.
     pub(crate) fn insert(&mut self, hash: u64, slot: u32, hash_of: impl Fn(u32) -> u64) {
-        self.parts[part_of(hash)].insert_unique(hash, slot, |slot| hash_of(*slot));
+        self.shards[shard_of(hash)].insert_unique(hash, slot, |slot| hash_of(*slot));
         self.len += 1;
     }
 
-    /// Removes and returns the slot with this hash that satisfies `is_it`.
-    pub(crate) fn remove(&mut self, hash: u64, mut is_it: impl FnMut(u32) -> bool) -> Option<u32> {
-        let found = self.parts[part_of(hash)].find_entry(hash, |slot| is_it(*slot)).ok()?;
+    /// Removes and returns the slot with this hash that satisfies `matches`.
+    pub(crate) fn remove(&mut self, hash: u64, mut matches: impl FnMut(u32) -> bool) -> Option<u32> {
+        let found = self.shards[shard_of(hash)].find_entry(hash, |slot| matches(*slot)).ok()?;
         self.len -= 1;
         Some(found.remove().0)
     }
 
     /// Reserves capacity for `more` additional slots, assuming that their hashes are evenly distributed.
     pub(crate) fn reserve(&mut self, more: usize, hash_of: impl Fn(u32) -> u64) {
-        self.parts.iter_mut().for_each(|part| part.reserve(more / PARTS, |slot| hash_of(*slot)));
+        self.shards.iter_mut().for_each(|shard| shard.reserve(more / SHARDS, |slot| hash_of(*slot)));
     }
 }
 
 /// Selects the shard by the middle bits, because each table uses the lowest and highest bits itself.
-fn part_of(hash: u64) -> usize {
-    (hash >> 32) as usize % PARTS
+fn shard_of(hash: u64) -> usize {
+    (hash >> 32) as usize % SHARDS
 }
 
 #[cfg(test)]
@@ -68,7 +68,7 @@ mod index_tests {
     }
 
     #[test]
-    fn what_is_put_in_is_found_until_it_is_taken_out() {
+    fn entries_are_found_until_removed() {
         let mut index = Index::default();
         (0..50_000).for_each(|slot| index.insert(hash_of(slot), slot, hash_of));
         assert_eq!(index.len(), 50_000);
@@ -82,10 +82,10 @@ mod index_tests {
     }
 
     #[test]
-    fn no_part_is_much_fuller_than_the_others() {
+    fn shards_are_balanced() {
         let mut index = Index::default();
         (0..100_000).for_each(|slot| index.insert(hash_of(slot), slot, hash_of));
-        let fullest = index.parts.iter().map(HashTable::len).max();
+        let fullest = index.shards.iter().map(HashTable::len).max();
         assert!(fullest < Some(400), "{fullest:?} of 195 on average: all of them would be hashed at a time");
     }
 }

@@ -48,24 +48,24 @@ impl<T: Copy + Ord> RankedSet<T> {
             self.push_chunk(value);
             return true;
         };
-        let Err(place) = search(chunk, &value) else { return false };
+        let Err(position) = search(chunk, &value) else { return false };
         self.len += 1;
         if chunk.len() < CHUNK {
-            match place == chunk.len() {
+            match position == chunk.len() {
                 true => chunk.push_back(value),
-                false => chunk.insert(place, value),
+                false => chunk.insert(position, value),
             }
             return true;
         }
-        if place == CHUNK && is_last {
+        if position == CHUNK && is_last {
             // The common case of appending: start a new chunk, so that the full one stays full.
             self.chunks.push(VecDeque::from([value]));
             return true;
         }
         let mut upper = chunk.split_off(CHUNK / 2);
-        match place.checked_sub(CHUNK / 2) {
-            Some(place) => upper.insert(place, value),
-            None => chunk.insert(place, value),
+        match position.checked_sub(CHUNK / 2) {
+            Some(position) => upper.insert(position, value),
+            None => chunk.insert(position, value),
         }
         self.chunks.insert(at + 1, upper);
         true
@@ -75,13 +75,13 @@ impl<T: Copy + Ord> RankedSet<T> {
     pub(crate) fn remove(&mut self, value: &T) -> bool {
         let at = self.chunk_for(value);
         let Some(chunk) = self.chunks.get_mut(at) else { return false };
-        let Ok(place) = search(chunk, value) else { return false };
-        chunk.remove(place);
+        let Ok(position) = search(chunk, value) else { return false };
+        chunk.remove(position);
         self.len -= 1;
         if chunk.is_empty() {
             self.chunks.remove(at);
         } else if chunk.len() < CHUNK / 4 {
-            self.join(at);
+            self.merge_with_neighbor(at);
         }
         true
     }
@@ -95,7 +95,7 @@ impl<T: Copy + Ord> RankedSet<T> {
     pub(crate) fn rank(&self, value: &T) -> usize {
         let at = self.chunk_for(value);
         let Some(chunk) = self.chunks.get(at) else { return 0 };
-        let inside = chunk.binary_search(value).unwrap_or_else(|place| place);
+        let inside = chunk.binary_search(value).unwrap_or_else(|position| position);
         self.chunks[..at].iter().map(VecDeque::len).sum::<usize>() + inside
     }
 
@@ -104,19 +104,19 @@ impl<T: Copy + Ord> RankedSet<T> {
     }
 
     /// Returns the elements in this index range, clamped to the length of the set.
-    pub(crate) fn slice(&self, places: Range<usize>) -> Slice<'_, T> {
-        let end = places.end.min(self.len);
-        let start = places.start.min(end);
-        Slice { chunks: &self.chunks, front: self.place(start), back: self.place(end), left: end - start }
+    pub(crate) fn slice(&self, ranks: Range<usize>) -> Slice<'_, T> {
+        let end = ranks.end.min(self.len);
+        let start = ranks.start.min(end);
+        Slice { chunks: &self.chunks, front: self.locate(start), back: self.locate(end), left: end - start }
     }
 
     /// Converts an index in the set to a chunk index and an offset in that chunk.
-    fn place(&self, mut place: usize) -> (usize, usize) {
+    fn locate(&self, mut position: usize) -> (usize, usize) {
         for (at, chunk) in self.chunks.iter().enumerate() {
-            if place < chunk.len() {
-                return (at, place);
+            if position < chunk.len() {
+                return (at, position);
             }
-            place -= chunk.len();
+            position -= chunk.len();
         }
         (self.chunks.len(), 0)
     }
@@ -128,7 +128,7 @@ impl<T: Copy + Ord> RankedSet<T> {
         if self.chunks.first().and_then(VecDeque::back).is_some_and(|greatest| greatest >= value) {
             return 0;
         }
-        if self.chunks.get(last).and_then(VecDeque::front).is_some_and(|least| least <= value) {
+        if self.chunks.get(last).and_then(VecDeque::front).is_some_and(|min| min <= value) {
             return last;
         }
         let at = self.chunks.partition_point(|chunk| chunk.back().is_some_and(|greatest| greatest < value));
@@ -141,7 +141,7 @@ impl<T: Copy + Ord> RankedSet<T> {
     }
 
     /// Merges a small chunk with a small neighbor, so that the set stays dense after random removals.
-    fn join(&mut self, at: usize) {
+    fn merge_with_neighbor(&mut self, at: usize) {
         let lengths = |one: usize, other: usize| {
             self.chunks.get(one).zip(self.chunks.get(other)).map_or(usize::MAX, |(one, other)| one.len() + other.len())
         };
@@ -154,9 +154,9 @@ impl<T: Copy + Ord> RankedSet<T> {
     }
 
     /// Returns the element at this index, which must be in bounds.
-    fn at(&self, place: usize) -> T {
-        let (at, place) = self.place(place);
-        self.chunks[at][place]
+    fn at(&self, position: usize) -> T {
+        let (at, position) = self.locate(position);
+        self.chunks[at][position]
     }
 }
 
@@ -185,10 +185,10 @@ impl<'a, T> Iterator for Slice<'a, T> {
 
     fn next(&mut self) -> Option<&'a T> {
         self.left = self.left.checked_sub(1)?;
-        let (at, place) = self.front;
+        let (at, position) = self.front;
         let chunk = &self.chunks[at];
-        self.front = if place + 1 < chunk.len() { (at, place + 1) } else { (at + 1, 0) };
-        chunk.get(place)
+        self.front = if position + 1 < chunk.len() { (at, position + 1) } else { (at + 1, 0) };
+        chunk.get(position)
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
@@ -199,8 +199,8 @@ impl<'a, T> Iterator for Slice<'a, T> {
 impl<'a, T> DoubleEndedIterator for Slice<'a, T> {
     fn next_back(&mut self) -> Option<&'a T> {
         self.left = self.left.checked_sub(1)?;
-        let (at, place) = self.back;
-        self.back = if place > 0 { (at, place - 1) } else { (at - 1, self.chunks[at - 1].len() - 1) };
+        let (at, position) = self.back;
+        self.back = if position > 0 { (at, position - 1) } else { (at - 1, self.chunks[at - 1].len() - 1) };
         self.chunks[self.back.0].get(self.back.1)
     }
 }
@@ -216,11 +216,11 @@ impl<'a, T: Copy + Ord> IntoIterator for &'a RankedSet<T> {
     }
 }
 
-/// Returns the elements at the indexes `places` in the sorted union of `lists`. The lists must be disjoint.
-pub(crate) fn merged<T: Copy + Ord>(lists: &[&RankedSet<T>], places: Range<usize>) -> Vec<T> {
+/// Returns the elements at the indexes `ranks` in the sorted union of `lists`. The lists must be disjoint.
+pub(crate) fn merged<T: Copy + Ord>(lists: &[&RankedSet<T>], ranks: Range<usize>) -> Vec<T> {
     let total: usize = lists.iter().map(|list| list.len()).sum();
-    let end = places.end.min(total);
-    let start = places.start.min(end);
+    let end = ranks.end.min(total);
+    let start = ranks.start.min(end);
     let mut parts: Vec<_> = Vec::with_capacity(lists.len());
     for (list, from) in lists.iter().zip(split(lists, start)) {
         parts.push(list.slice(from..from + (end - start)).peekable());
@@ -232,8 +232,8 @@ pub(crate) fn merged<T: Copy + Ord>(lists: &[&RankedSet<T>], places: Range<usize
             found.extend(only.take(end - start - found.len()));
             break;
         }
-        let least = parts.iter_mut().filter_map(|part| Some((**part.peek()?, part))).min_by_key(|(value, _)| *value);
-        let Some((value, part)) = least else { break };
+        let min = parts.iter_mut().filter_map(|part| Some((**part.peek()?, part))).min_by_key(|(value, _)| *value);
+        let Some((value, part)) = min else { break };
         part.next();
         found.push(value);
     }

@@ -26,7 +26,7 @@ fn check(ranked: &RankedSet<u64>, model: &BTreeSet<u64>) {
 }
 
 #[test]
-fn it_is_the_set_of_the_standard_library() {
+fn behaves_like_btree_set() {
     for (seed, span) in [(1, 40), (2, 3_000), (3, 100_000)] {
         let mut numbers = Numbers(seed);
         let (mut ranked, mut model) = (RankedSet::default(), BTreeSet::new());
@@ -47,7 +47,7 @@ fn it_is_the_set_of_the_standard_library() {
 }
 
 #[test]
-fn places_and_ranks() {
+fn positions_and_ranks() {
     let mut numbers = Numbers(7);
     let mut ranked = RankedSet::default();
     let mut model = BTreeSet::new();
@@ -62,14 +62,14 @@ fn places_and_ranks() {
     }
     for start in (0..sorted.len() + 2).step_by(61) {
         let end = (start + 130).min(sorted.len());
-        let wanted = &sorted[start.min(end)..end];
-        assert!(ranked.slice(start..start + 130).eq(wanted.iter()), "slice from {start}");
-        assert!(ranked.slice(start..start + 130).rev().eq(wanted.iter().rev()), "slice from {start}, from behind");
+        let expected = &sorted[start.min(end)..end];
+        assert!(ranked.slice(start..start + 130).eq(expected.iter()), "slice from {start}");
+        assert!(ranked.slice(start..start + 130).rev().eq(expected.iter().rev()), "slice from {start}, from behind");
     }
 }
 
 #[test]
-fn what_grows_at_its_end_is_full_and_what_random_removals_leave_stays_dense() {
+fn chunks_stay_dense_after_appends_and_random_removals() {
     let mut ranked = RankedSet::default();
     for value in 0..100 * CHUNK as u64 {
         ranked.insert(value);

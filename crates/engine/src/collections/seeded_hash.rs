@@ -36,7 +36,7 @@ mod hashing_tests {
     use super::*;
 
     #[test]
-    fn the_seed_decides_where_a_text_lies() {
+    fn the_hash_depends_on_the_seed() {
         let of = |seed, text: &str| SeededHasher::new(seed).hash_one(text);
         assert_eq!(of(7, "text"), of(7, "text"));
         assert_ne!(of(7, "text"), of(8, "text"));

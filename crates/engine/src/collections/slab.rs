@@ -10,7 +10,7 @@ const CHUNK: usize = 1024;
 pub(crate) struct Slab<T> {
     chunks: Vec<Chunk<T>>,
     /// The indexes of chunks that have a free slot.
-    roomy: Vec<u32>,
+    non_full: Vec<u32>,
 }
 
 #[derive(Debug)]
@@ -23,13 +23,13 @@ struct Chunk<T> {
 
 impl<T> Default for Slab<T> {
     fn default() -> Slab<T> {
-        Slab { chunks: Vec::new(), roomy: Vec::new() }
+        Slab { chunks: Vec::new(), non_full: Vec::new() }
     }
 }
 
 impl<T> Slab<T> {
     pub(crate) fn insert(&mut self, value: T) -> u32 {
-        let at = match self.roomy.last() {
+        let at = match self.non_full.last() {
             Some(at) => *at,
             None => self.add_chunk(),
         };
@@ -46,13 +46,13 @@ impl<T> Slab<T> {
             }
         };
         if chunk.is_full() {
-            self.roomy.pop();
+            self.non_full.pop();
         }
         at * CHUNK as u32 + slot
     }
 
     pub(crate) fn remove(&mut self, slot: u32) -> Option<T> {
-        let (at, slot) = place(slot);
+        let (at, slot) = locate(slot);
         let chunk = self.chunks.get_mut(at)?;
         let was_full = chunk.is_full();
         let value = chunk.slots.get_mut(slot)?.take()?;
@@ -61,18 +61,18 @@ impl<T> Slab<T> {
             *chunk = Chunk { slots: Vec::new(), free: Vec::new() };
         }
         if was_full {
-            self.roomy.push(at as u32);
+            self.non_full.push(at as u32);
         }
         Some(value)
     }
 
     pub(crate) fn get(&self, slot: u32) -> Option<&T> {
-        let (at, slot) = place(slot);
+        let (at, slot) = locate(slot);
         self.chunks.get(at)?.slots.get(slot)?.as_ref()
     }
 
     pub(crate) fn get_mut(&mut self, slot: u32) -> Option<&mut T> {
-        let (at, slot) = place(slot);
+        let (at, slot) = locate(slot);
         self.chunks.get_mut(at)?.slots.get_mut(slot)?.as_mut()
     }
 
@@ -84,7 +84,7 @@ impl<T> Slab<T> {
     fn add_chunk(&mut self) -> u32 {
         let at = u32::try_from(self.chunks.len()).expect("fewer than 2^32 values fit in memory");
         self.chunks.push(Chunk { slots: Vec::new(), free: Vec::new() });
-        self.roomy.push(at);
+        self.non_full.push(at);
         at
     }
 }
@@ -96,7 +96,7 @@ impl<T> Chunk<T> {
 }
 
 /// Returns a slot's chunk index and its offset in that chunk.
-fn place(slot: u32) -> (usize, usize) {
+fn locate(slot: u32) -> (usize, usize) {
     (slot as usize / CHUNK, slot as usize % CHUNK)
 }
 

@@ -7,7 +7,7 @@ fn bytes(slab: &Slab<u64>) -> usize {
 }
 
 #[test]
-fn a_slot_is_used_again_and_finds_what_was_put_there() {
+fn slots_are_reused_and_return_their_values() {
     let mut slab = Slab::default();
     let slots: Vec<u32> = (0..5_000).map(|value| slab.insert(value)).collect();
     assert!(slots.iter().zip(0..).all(|(slot, value)| slab.get(*slot) == Some(&value)));
@@ -26,7 +26,7 @@ fn a_slot_is_used_again_and_finds_what_was_put_there() {
 }
 
 #[test]
-fn a_drained_list_gives_its_memory_back() {
+fn a_drained_slab_frees_its_memory() {
     let mut slab = Slab::default();
     let slots: Vec<u32> = (0..10_000).map(|value| slab.insert(value)).collect();
     assert_eq!(bytes(&slab), 10 * CHUNK);

@@ -1,6 +1,6 @@
 //! Tests for rule validation.
 
-use super::{DeduplicationRule, RULE_PART_CHARS_MAX, RULE_PARTS_MAX};
+use super::{DeduplicationRule, RULE_FIELD_CHARS_MAX, RULE_PARTS_MAX};
 use crate::time::Millis;
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ fn rule(parts: &[&str]) -> DeduplicationRule {
 }
 
 #[test]
-fn parts_stand_in_order_and_once() {
+fn fields_are_sorted_and_unique() {
     let checked = rule(&["invoice", "customer.id", "invoice"]).checked().unwrap();
     assert_eq!(checked, rule(&["customer.id", "invoice"]));
     let all = DeduplicationRule { same: None, ttl: None, replace: true, ..rule(&[]) };
@@ -24,7 +24,7 @@ fn parts_stand_in_order_and_once() {
 }
 
 #[test]
-fn what_cannot_be_meant_is_refused_by_the_name_of_its_field() {
+fn invalid_rules_are_rejected_with_the_field_name() {
     let good = || rule(&["invoice"]);
     let many: Vec<String> = (0..=RULE_PARTS_MAX).map(|at| format!("part{at}")).collect();
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
@@ -42,7 +42,7 @@ fn what_cannot_be_meant_is_refused_by_the_name_of_its_field() {
             rule(&["a[*].b"]),
             "same[0] cannot contain a wildcard: `a[*].b`. Name the whole list, or one element as in `items.0.id`",
         ),
-        (rule(&[&"x".repeat(RULE_PART_CHARS_MAX + 1)]), "same[0] must have at most 256 characters"),
+        (rule(&[&"x".repeat(RULE_FIELD_CHARS_MAX + 1)]), "same[0] must have at most 256 characters"),
         (DeduplicationRule { ttl: Some(Millis(0)), ..good() }, "ttl must be at least 1"),
         (DeduplicationRule { ttl: Some(Millis(31_536_000_001)), ..good() }, "ttl must be at most 31536000000"),
         (DeduplicationRule { ttl: None, extend: true, ..good() }, "extend requires a ttl"),

@@ -6,7 +6,7 @@ use crate::time::Millis;
 const PRECISION: u32 = 3;
 /// About 49 days. Longer durations are clamped to this value.
 const LONGEST_MS: i64 = u32::MAX as i64;
-const CLASSES: usize = class_of(LONGEST_MS as u64) + 1;
+const BUCKETS: usize = bucket_of(LONGEST_MS as u64) + 1;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Histogram {
@@ -17,11 +17,11 @@ pub struct Histogram {
 impl Histogram {
     #[inline]
     pub fn record(&mut self, duration: Millis) {
-        let class = class_of(duration.0.clamp(0, LONGEST_MS).unsigned_abs());
-        if self.counts.len() <= class {
-            self.counts.resize(class + 1, 0);
+        let bucket = bucket_of(duration.0.clamp(0, LONGEST_MS).unsigned_abs());
+        if self.counts.len() <= bucket {
+            self.counts.resize(bucket + 1, 0);
         }
-        self.counts[class] += 1;
+        self.counts[bucket] += 1;
     }
 
     pub fn add(&mut self, other: &Histogram) {
@@ -37,18 +37,18 @@ impl Histogram {
     /// Returns the duration that `percent` percent of the values do not exceed, or `None` if the histogram is empty.
     pub fn percentile(&self, percent: u64) -> Option<Millis> {
         let (rank, mut below) = ((self.count() * percent).div_ceil(100).max(1), 0);
-        let class = self.counts.iter().position(|count| {
+        let bucket = self.counts.iter().position(|count| {
             below += count;
             below >= rank
         });
-        class.map(middle_of)
+        bucket.map(bucket_midpoint)
     }
 
     /// Encodes the histogram for the database. Each non-empty bucket is written as its index in one byte and its count in LEB128.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
-        for (class, mut count) in self.counts.iter().copied().enumerate().filter(|(_, count)| *count > 0) {
-            bytes.push(class as u8);
+        for (bucket, mut count) in self.counts.iter().copied().enumerate().filter(|(_, count)| *count > 0) {
+            bytes.push(bucket as u8);
             while count >= 0x80 {
                 bytes.push(count as u8 | 0x80);
                 count >>= 7;
@@ -61,11 +61,11 @@ impl Histogram {
     /// Decodes the output of [`Histogram::to_bytes`]. Returns `None` for invalid input.
     pub fn from_bytes(mut bytes: &[u8]) -> Option<Histogram> {
         let mut counts = Vec::new();
-        while let Some((class, rest)) = bytes.split_first() {
-            let class = Some(usize::from(*class)).filter(|class| (counts.len()..CLASSES).contains(class))?;
+        while let Some((bucket, rest)) = bytes.split_first() {
+            let bucket = Some(usize::from(*bucket)).filter(|bucket| (counts.len()..BUCKETS).contains(bucket))?;
             let count;
             (count, bytes) = rest.split_at(rest.iter().take(6).position(|byte| *byte < 0x80)? + 1);
-            counts.resize(class, 0);
+            counts.resize(bucket, 0);
             counts.push(count.iter().rev().fold(0, |count, byte| count << 7 | u64::from(byte & 0x7f)));
         }
         Some(Histogram { counts })
@@ -73,14 +73,14 @@ impl Histogram {
 }
 
 #[inline]
-const fn class_of(ms: u64) -> usize {
+const fn bucket_of(ms: u64) -> usize {
     let shift = (ms | 1 << PRECISION).ilog2() - PRECISION;
     ((shift << PRECISION) as u64 + (ms >> shift)) as usize
 }
 
-fn middle_of(class: usize) -> Millis {
-    let shift = (class >> PRECISION).saturating_sub(1);
-    let first = ((class - (shift << PRECISION)) as i64) << shift;
+fn bucket_midpoint(bucket: usize) -> Millis {
+    let shift = (bucket >> PRECISION).saturating_sub(1);
+    let first = ((bucket - (shift << PRECISION)) as i64) << shift;
     Millis(first + (1 << shift) / 2)
 }
 
@@ -95,10 +95,10 @@ mod histogram_tests {
     }
 
     #[test]
-    fn a_duration_comes_back_within_a_sixteenth() {
+    fn durations_are_accurate_to_a_sixteenth() {
         for ms in (0..5_000).chain((12..32).flat_map(|bits| [(1 << bits) - 1, 1 << bits])).chain([LONGEST_MS]) {
-            let told = of([ms]).percentile(50).unwrap().0;
-            assert!((told - ms).abs() <= ms / 16, "{ms} became {told}");
+            let reported = of([ms]).percentile(50).unwrap().0;
+            assert!((reported - ms).abs() <= ms / 16, "{ms} became {reported}");
         }
         assert_eq!(of([-5, i64::MAX]), of([0, LONGEST_MS]));
     }
@@ -112,7 +112,7 @@ mod histogram_tests {
     }
 
     #[test]
-    fn bytes_are_read_back_and_others_are_refused() {
+    fn bytes_round_trip_and_invalid_ones_are_rejected() {
         let histogram = of((0..70_000).chain([LONGEST_MS]));
         assert_eq!(Histogram::from_bytes(&histogram.to_bytes()), Some(histogram));
         assert_eq!(of([2; 300]).to_bytes(), [2, 0xac, 0x02]);

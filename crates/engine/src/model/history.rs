@@ -26,7 +26,7 @@ impl Period {
     pub const ALL: [Period; 4] = [Period::HOUR, Period::DAY, Period::WEEK, Period::MONTH];
 
     /// Returns the number of steps to retain, which covers this period and the previous one.
-    pub fn kept(self) -> i64 {
+    pub fn retention(self) -> i64 {
         2 * self.steps
     }
 
@@ -56,10 +56,10 @@ pub struct Tally {
 
 /// How a job finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct JobEnd {
+pub struct JobOutcome {
     pub failed: bool,
     /// The time from being due until the last attempt started, and that attempt's run time. `None` if the job never ran.
-    pub waited_and_ran: Option<(Millis, Millis)>,
+    pub durations: Option<(Millis, Millis)>,
 }
 
 impl Tally {
@@ -73,9 +73,9 @@ impl Tally {
         } += adds;
     }
 
-    pub fn count_end(&mut self, end: JobEnd) {
+    pub fn count_outcome(&mut self, end: JobOutcome) {
         *(if end.failed { &mut self.failed } else { &mut self.completed }) += 1;
-        if let Some((waited, ran)) = end.waited_and_ran {
+        if let Some((waited, ran)) = end.durations {
             self.waited.record(waited);
             self.ran.record(ran);
         }
@@ -96,7 +96,7 @@ impl Tally {
 
 /// A queue's tally at one point in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Counted {
+pub struct QueueSample {
     pub at: Timestamp,
     pub queue: Arc<str>,
     pub tally: Tally,
@@ -114,8 +114,8 @@ pub struct Curve {
 impl Curve {
     /// Creates an empty series that ends with the step that contains `now`.
     pub fn new(period: Period, now: Timestamp) -> Curve {
-        let from = Timestamp(period.step_of(now).0 - (period.kept() - 1) * period.step.0);
-        Curve { period, from, tallies: vec![Tally::default(); period.kept() as usize] }
+        let from = Timestamp(period.step_of(now).0 - (period.retention() - 1) * period.step.0);
+        Curve { period, from, tallies: vec![Tally::default(); period.retention() as usize] }
     }
 
     /// Returns the start of the step with this index.

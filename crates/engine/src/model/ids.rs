@@ -192,7 +192,7 @@ impl fmt::Display for LockToken {
 }
 
 /// The offset of each byte's two digits in a formatted UUID.
-const DIGIT_PLACES: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
+const DIGIT_OFFSETS: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
 
 fn write_uuid(bits: u128, out: &mut fmt::Formatter<'_>) -> fmt::Result {
     out.write_str(std::str::from_utf8(&uuid_text(bits)).expect("hexadecimal digits and dashes are ASCII"))
@@ -212,8 +212,8 @@ const DIGITS: [[u8; 2]; 256] = {
 
 fn uuid_text(bits: u128) -> [u8; 36] {
     let mut text = [b'-'; 36];
-    for (byte, place) in bits.to_be_bytes().into_iter().zip(DIGIT_PLACES) {
-        text[place..place + 2].copy_from_slice(&DIGITS[usize::from(byte)]);
+    for (byte, offset) in bits.to_be_bytes().into_iter().zip(DIGIT_OFFSETS) {
+        text[offset..offset + 2].copy_from_slice(&DIGITS[usize::from(byte)]);
     }
     text
 }
@@ -237,10 +237,10 @@ fn parse_uuid(text: &str) -> Option<u128> {
     if [8, 13, 18, 23].into_iter().any(|dash: usize| text[dash] != b'-') {
         return None;
     }
-    let digit = |place: usize| DIGIT_VALUES[usize::from(text[place])];
+    let digit = |offset: usize| DIGIT_VALUES[usize::from(text[offset])];
     let (mut bytes, mut all) = ([0; 16], 0);
-    for (byte, place) in bytes.iter_mut().zip(DIGIT_PLACES) {
-        let (high, low) = (digit(place), digit(place + 1));
+    for (byte, offset) in bytes.iter_mut().zip(DIGIT_OFFSETS) {
+        let (high, low) = (digit(offset), digit(offset + 1));
         all |= high | low;
         *byte = high << 4 | low;
     }

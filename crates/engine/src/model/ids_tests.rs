@@ -21,10 +21,10 @@ fn only_canonical_lower_case_uuids_are_numbers() {
 
 #[test]
 fn each_digit_counts() {
-    for place in 0..UUID.len() {
+    for position in 0..UUID.len() {
         for letter in 0..=127 {
-            let text = format!("{}{}{}", &UUID[..place], char::from(letter), &UUID[place + 1..]);
-            let fits = match UUID.as_bytes()[place] {
+            let text = format!("{}{}{}", &UUID[..position], char::from(letter), &UUID[position + 1..]);
+            let fits = match UUID.as_bytes()[position] {
                 b'-' => letter == b'-',
                 _ => matches!(letter, b'0'..=b'9' | b'a'..=b'f'),
             };

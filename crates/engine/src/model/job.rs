@@ -106,7 +106,8 @@ pub struct RareState {
     /// The initial state, if it differs from what the options imply. This happens if the dependencies had already completed, or if an
     /// old `timestamp` meant that the delay had already elapsed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub admitted_as: Option<JobState>,
+    #[serde(rename = "admitted_as")]
+    pub initial_state: Option<JobState>,
     /// The message of the last `Progress` command.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub progress_message: Option<String>,
@@ -186,7 +187,7 @@ impl PartialEq for TimelineEntry {
 
 impl Extra {
     /// Appends an entry, unless the timeline is full.
-    pub(crate) fn note(&mut self, step: TimelineEntry) {
+    pub(crate) fn record(&mut self, step: TimelineEntry) {
         // The job's creation counts as the first entry but is not stored.
         if self.timeline.len() + 1 < TIMELINE_MAX {
             // Most jobs need only two entries: pulled and completed.
@@ -389,7 +390,7 @@ impl Job {
     }
 
     /// Returns the initial state that the job's options imply.
-    pub(crate) fn state_asked_for(&self) -> JobState {
+    pub(crate) fn requested_state(&self) -> JobState {
         if self.spec.rare.as_ref().is_some_and(|rare| !rare.depends_on.is_empty()) {
             JobState::WaitingChildren
         } else if self.spec.delay.0 > 0 {
@@ -402,14 +403,14 @@ impl Job {
     }
 
     /// Returns the first timeline entry, which is derived from the job's options where possible instead of being stored.
-    pub fn admission(&self) -> TimelineEntry {
-        let state = self.rare().and_then(|rare| rare.admitted_as).unwrap_or_else(|| self.state_asked_for());
+    pub fn creation_entry(&self) -> TimelineEntry {
+        let state = self.rare().and_then(|rare| rare.initial_state).unwrap_or_else(|| self.requested_state());
         TimelineEntry::new(state, self.created_at)
     }
 
     /// Returns the full timeline, starting with the job's creation.
     pub fn timeline(&self) -> Vec<TimelineEntry> {
-        std::iter::once(self.admission()).chain(self.extra.timeline.iter().cloned()).collect()
+        std::iter::once(self.creation_entry()).chain(self.extra.timeline.iter().cloned()).collect()
     }
 
     /// Returns the last non-empty error message in the timeline.

@@ -79,7 +79,7 @@ impl JobSpec {
     /// Returns whether this spec has options that `other` lacks, which deduplicating against that job would discard. Ignores
     /// identifiers, client timestamps and flow links.
     #[must_use]
-    pub fn asks_beyond(&self, other: &JobSpec) -> bool {
+    pub fn has_options_missing_from(&self, other: &JobSpec) -> bool {
         let rare = |job: &JobSpec| {
             let rare = job.rare.as_deref();
             rare.map_or_else(Default::default, |rare| (rare.timeout, rare.ttl, rare.stall_timeout, rare.tags.clone()))
@@ -88,7 +88,7 @@ impl JobSpec {
             return false;
         }
         let none = (None, None, None, Vec::new());
-        let asked = rare(self);
+        let requested = rare(self);
         (self.priority != other.priority && self.priority != 0)
             || (self.delay != other.delay && self.delay != Millis(0))
             || self.max_attempts != other.max_attempts
@@ -96,7 +96,7 @@ impl JobSpec {
             || (self.lifo && !other.lifo)
             || (self.remove_on_complete && !other.remove_on_complete)
             || (self.remove_on_fail && !other.remove_on_fail)
-            || (asked != none && asked != rare(other))
+            || (requested != none && requested != rare(other))
     }
 }
 
@@ -333,7 +333,7 @@ impl Repeat {
         if !at_once {
             return self.next(now, zones);
         }
-        self.in_time(self.start.unwrap_or(now).max(now))
+        self.within_end_date(self.start.unwrap_or(now).max(now))
     }
 
     /// Returns when the next run is due, or `None` if this run was the last.
@@ -351,10 +351,10 @@ impl Repeat {
                 pattern.next(now.max(soonest.plus(Millis(-1))).plus(back), zones)?.plus(self.offset)
             }
         };
-        self.in_time(due)
+        self.within_end_date(due)
     }
 
-    fn in_time(&self, due: Timestamp) -> Option<Timestamp> {
+    fn within_end_date(&self, due: Timestamp) -> Option<Timestamp> {
         Some(due).filter(|due| self.end.is_none_or(|end| *due <= end))
     }
 }

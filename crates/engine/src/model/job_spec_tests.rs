@@ -24,7 +24,7 @@ fn the_first_successor_of_an_interval_is_shifted_and_the_others_follow_it() {
 }
 
 #[test]
-fn moments_of_a_pattern_are_shifted_each_time_and_none_is_missed() {
+fn every_pattern_occurrence_is_shifted_and_none_is_missed() {
     // Unix time 1,700,000,000 is 22:13:20 UTC.
     let hourly = |offset, count| Repeat {
         offset: Millis(offset),

@@ -54,17 +54,17 @@ impl KeyEntry {
     /// Returns the counters since the current owner acquired the key.
     #[must_use]
     pub fn stats(&self) -> KeyStats {
-        match &self.stats.met {
+        match &self.stats.full {
             Some(stats) => **stats,
-            None if self.stats.made_by == NOBODY => KeyStats::default(),
-            None => KeyStats { last: Some(self.made(self.stats.made_by)), ..KeyStats::default() },
+            None if self.stats.created_by == NO_CREATOR => KeyStats::default(),
+            None => KeyStats { last: Some(self.creating_add(self.stats.created_by)), ..KeyStats::default() },
         }
     }
 
     /// Returns the counters to persist, or `None` if they record only the add that created the key.
     #[must_use]
     pub fn stats_to_store(&self) -> Option<KeyStats> {
-        let is_known = self.stats.met.is_none() && self.stats.made_by != NOBODY;
+        let is_known = self.stats.full.is_none() && self.stats.created_by != NO_CREATOR;
         (!is_known).then(|| self.stats())
     }
 
@@ -79,7 +79,7 @@ impl KeyEntry {
             from_hash: job.spec.dedup.from_hash,
             owner: job.key,
             owner_id: job.id.clone(),
-            window: TtlWindow::asked(&job.spec.dedup, since),
+            window: TtlWindow::from_request(&job.spec.dedup, since),
             registered_at: since,
             stats: KeyCounters::made_earlier(),
         })
@@ -88,60 +88,61 @@ impl KeyEntry {
     /// Returns whether the entry can be rebuilt from its owner's row: the owner acquired the key when it was added, and nothing has
     /// changed since.
     #[must_use]
-    pub fn is_as_taken(&self, owner: &Job) -> bool {
+    pub fn is_derivable_from(&self, owner: &Job) -> bool {
         let KeyEntry { entry, queue, key, from_hash, owner: by, owner_id: _, window, registered_at, stats: _ } = self;
-        let asked = &owner.spec.dedup;
+        let requested = &owner.spec.dedup;
         *by == owner.key
             && *entry == owner.key.first_entry()
             && *registered_at == owner.created_at
-            && *window == TtlWindow::asked(asked, owner.created_at)
-            && *from_hash == asked.from_hash
+            && *window == TtlWindow::from_request(requested, owner.created_at)
+            && *from_hash == requested.from_hash
             && *queue == owner.queue
             && owner.dedup_key.as_ref() == Some(key)
             && self.stats_to_store().is_none()
     }
 
     pub(crate) fn set_stats(&mut self, stats: KeyStats) {
-        if let Some(met) = &mut self.stats.met {
-            **met = stats;
+        if let Some(full) = &mut self.stats.full {
+            **full = stats;
             return;
         }
-        let made_by = stats.last.map(|last| last.conn);
-        let only_made = made_by.map(|conn| KeyStats { last: Some(self.made(conn)), ..KeyStats::default() });
-        self.stats = match made_by {
-            Some(made_by) if only_made == Some(stats) => KeyCounters { met: None, made_by },
+        let created_by = stats.last.map(|last| last.conn);
+        let only_created =
+            created_by.map(|conn| KeyStats { last: Some(self.creating_add(conn)), ..KeyStats::default() });
+        self.stats = match created_by {
+            Some(created_by) if only_created == Some(stats) => KeyCounters { full: None, created_by },
             _ => KeyCounters::new(stats),
         };
     }
 
     /// Builds the record of the add that created the key, assuming a plain `Created` decision.
-    fn made(&self, conn: u64) -> LastAdd {
+    fn creating_add(&self, conn: u64) -> LastAdd {
         LastAdd { decision: DecisionCode::Created, at: self.registered_at, conn }
     }
 }
 
-/// The value of `made_by` when no creating add is recorded.
-const NOBODY: u64 = u64::MAX;
+/// The value of `created_by` when no creating add is recorded.
+const NO_CREATOR: u64 = u64::MAX;
 
 /// A key's counters in compact form. Most keys see only the add that created them, and those need no allocation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyCounters {
-    met: Option<Box<KeyStats>>,
-    /// The connection that created the key, as in `LastAdd`. Used only while `met` is `None`.
-    made_by: u64,
+    full: Option<Box<KeyStats>>,
+    /// The connection that created the key, as in `LastAdd`. Used only while `full` is `None`.
+    created_by: u64,
 }
 
 impl KeyCounters {
     #[must_use]
     pub fn new(stats: KeyStats) -> KeyCounters {
-        let met = (stats != KeyStats::default()).then(|| Box::new(stats));
-        KeyCounters { met, made_by: NOBODY }
+        let full = (stats != KeyStats::default()).then(|| Box::new(stats));
+        KeyCounters { full, created_by: NO_CREATOR }
     }
 
     /// Returns the counters of a key that a plain add created in an earlier process, and that has seen no add since.
     #[must_use]
     pub fn made_earlier() -> KeyCounters {
-        KeyCounters { met: None, made_by: NOBODY - 1 }
+        KeyCounters { full: None, created_by: NO_CREATOR - 1 }
     }
 }
 
@@ -162,7 +163,7 @@ impl TtlWindow {
     }
 
     /// Returns the window that `request` specifies for a key acquired at `since`.
-    fn asked(request: &DedupRequest, since: Timestamp) -> TtlWindow {
+    fn from_request(request: &DedupRequest, since: Timestamp) -> TtlWindow {
         let ttl = request.ttl.filter(|_| !request.keep_last);
         TtlWindow::new(ttl, ttl.map(|ttl| since.plus(ttl)))
     }
@@ -426,7 +427,7 @@ pub struct FreedKey {
     pub by: FreedBy,
     pub at: Timestamp,
     /// When the TTL would have expired.
-    pub would_end_at: Option<Timestamp>,
+    pub would_expire_at: Option<Timestamp>,
     /// The entry before the release, for Undo.
     pub entry: KeyEntry,
 }
@@ -471,7 +472,7 @@ pub struct FreedSeen {
 
 impl From<&FreedKey> for FreedSeen {
     fn from(freed: &FreedKey) -> FreedSeen {
-        let FreedKey { owner_id, by, at, would_end_at, .. } = freed;
-        FreedSeen { owner_id: owner_id.clone(), by: *by, at: *at, would_end_at: *would_end_at }
+        let FreedKey { owner_id, by, at, would_expire_at, .. } = freed;
+        FreedSeen { owner_id: owner_id.clone(), by: *by, at: *at, would_end_at: *would_expire_at }
     }
 }

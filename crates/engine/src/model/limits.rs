@@ -24,7 +24,7 @@ pub const GROUP_LIMITS_MAX: usize = 16;
 /// Group limits that no pull has used for this long are dropped.
 pub const GROUP_LIMITS_IDLE: Millis = Millis(60_000);
 /// Distinct group options among a queue's parked pulls. All of them are checked when a job arrives.
-pub const PARKED_WISHES_MAX: usize = 1_000;
+pub const PARKED_GROUP_OPTIONS_MAX: usize = 1_000;
 /// Released keys that are remembered to explain the next add.
 pub const FREED_KEYS_MAX: usize = 1_000;
 /// Manually released keys that Undo can restore. This is as many as one bulk action releases.

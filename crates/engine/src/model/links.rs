@@ -28,7 +28,7 @@ pub struct Links {
 
 /// How a child's permanent failure affects its parent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Policy {
+pub enum FailurePolicy {
     /// The parent waits until the child is retried and completes.
     KeepWaiting,
     /// The parent fails too.
@@ -38,12 +38,12 @@ pub enum Policy {
     /// The parent waits only for its other children, and can read the failure.
     Ignore,
     /// The parent waits only for its other children.
-    Forget,
+    Remove,
 }
 
 impl Job {
     /// Returns the links that the add requested. Later changes are recorded in `RareState::links`.
-    fn links_asked_for(&self) -> Links {
+    fn requested_links(&self) -> Links {
         let Some(rare) = self.spec.rare.as_deref() else { return Links::default() };
         Links {
             parent: rare.parent_id.clone(),
@@ -59,8 +59,8 @@ impl Job {
     }
 
     pub(crate) fn links_mut(&mut self) -> &mut Links {
-        let asked_for = self.links_asked_for();
-        self.rare_mut().links.get_or_insert_with(|| Box::new(asked_for))
+        let requested = self.requested_links();
+        self.rare_mut().links.get_or_insert_with(|| Box::new(requested))
     }
 
     pub fn depends_on(&self) -> &[JobId] {
@@ -91,13 +91,13 @@ impl Job {
     }
 
     /// Returns how this job's permanent failure affects its parent.
-    pub fn policy(&self) -> Policy {
+    pub fn policy(&self) -> FailurePolicy {
         match self.spec.rare.as_deref() {
-            Some(rare) if rare.fail_parent_on_failure => Policy::Fail,
-            Some(rare) if rare.continue_parent_on_failure => Policy::Continue,
-            Some(rare) if rare.ignore_dependency_on_failure => Policy::Ignore,
-            Some(rare) if rare.remove_dependency_on_failure => Policy::Forget,
-            Some(_) | None => Policy::KeepWaiting,
+            Some(rare) if rare.fail_parent_on_failure => FailurePolicy::Fail,
+            Some(rare) if rare.continue_parent_on_failure => FailurePolicy::Continue,
+            Some(rare) if rare.ignore_dependency_on_failure => FailurePolicy::Ignore,
+            Some(rare) if rare.remove_dependency_on_failure => FailurePolicy::Remove,
+            Some(_) | None => FailurePolicy::KeepWaiting,
         }
     }
 }

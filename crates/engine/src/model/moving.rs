@@ -74,7 +74,7 @@ impl Obstacle {
             // Checked by `Engine::is_in_flow`.
             unresolved: _, parked_by_worker: _, links: _, remove_when_linked: _,
             // The history of earlier attempts.
-            admitted_as: _, progress_message: _, stacktrace: _, failure: _, failed_attempts: _, auto_retries: _,
+            initial_state: _, progress_message: _, stacktrace: _, failure: _, failed_attempts: _, auto_retries: _,
             next_run: _, late_token: _, timed_out: _,
         } = state;
         match stored_next {

@@ -20,19 +20,19 @@ pub enum Change<'a> {
         job: &'a Job,
         queue: &'a str,
         /// The row does not exist yet, so `spec` must be written too.
-        fresh: bool,
+        is_new: bool,
         /// Write `job.data` to the payload table, or delete it there if it is `Absent`. Never set for `OnDisk`.
         data: bool,
         /// Write `job.result` to the result table, or delete it there if it is `Absent`. Never set for `OnDisk`.
         result: bool,
-        /// The job acquired its key when it was added, so its row can represent the key (`KeyEntry::is_as_taken`). Requires `fresh`.
+        /// The job acquired its key when it was added, so its row can represent the key (`KeyEntry::is_derivable_from`). Requires `is_new`.
         took_key: bool,
         /// The job was delivered and nothing else changed, so a delivered list records its state.
         covered_by_list: bool,
     },
     /// Update the creation time in the job's row.
-    DateJob {
-        key: Generation,
+    SetCreatedAt {
+        generation: Generation,
         created_at: Timestamp,
     },
     /// Write a delivered list with the time at which these jobs were delivered. None of them is in a list yet.
@@ -47,27 +47,27 @@ pub enum Change<'a> {
     DropDeliveredKey(Generation),
     /// Delete the job's row and payload.
     DeleteJob {
-        key: Generation,
+        generation: Generation,
         /// Skip deleting the result, because the job has none or a parent may still read it.
         keep_result: bool,
     },
     /// Write the result of a job that has been removed.
     PutResult {
         /// The job that produced the result.
-        key: Generation,
+        generation: Generation,
         result: &'a Payload,
     },
     /// Delete the result of a job that has been removed.
     DeleteResult(Generation),
     /// Write the outcome of one of a job's dependencies.
-    PutEnd {
+    PutDependency {
         /// The dependent job.
         job: Generation,
         dependency: &'a str,
-        end: &'a End,
+        record: &'a DependencyRecord,
     },
     /// Delete the dependency outcome with this number.
-    DeleteEnd(u64),
+    DeleteDependency(u64),
     PutKey {
         entry: &'a KeyEntry,
         queue: &'a str,
@@ -103,7 +103,7 @@ pub enum Change<'a> {
     PutSchedule {
         schedule: &'a Schedule,
         /// The schedule is new or a client changed it, so its rule and payload must be written too.
-        whole: bool,
+        with_definition: bool,
     },
     DeleteSchedule(ScheduleId),
     /// Delete a completed ID that has been reused or is too old to keep.
@@ -139,11 +139,11 @@ pub struct KeyRow {
 
 /// A dependency outcome, as read from the database.
 #[derive(Clone, Debug)]
-pub struct EndRow {
+pub struct DependencyRow {
     /// The dependent job.
     pub job: Generation,
     pub dependency: Arc<str>,
-    pub end: End,
+    pub record: DependencyRecord,
 }
 
 /// Everything that the store reads at startup.
@@ -162,7 +162,7 @@ pub struct Snapshot {
     /// The last `Change::Reserve`.
     pub reserved: u64,
     /// In ascending order of number.
-    pub ends: Vec<EndRow>,
+    pub dependencies: Vec<DependencyRow>,
     /// The IDs of completed and removed jobs, in ascending order of generation.
     pub completed_ids: Vec<(Generation, Arc<str>)>,
     /// In any order.
@@ -170,7 +170,7 @@ pub struct Snapshot {
     /// The first job of each delivered list. The contents of the lists have already been applied to the job rows.
     pub delivered_lists: Vec<Generation>,
     /// Whether the broker kept running, as in a reload. If so, schedule runs that became due in the meantime were not missed.
-    pub ran_on: bool,
+    pub is_reload: bool,
 }
 
 impl Snapshot {
@@ -183,11 +183,11 @@ impl Snapshot {
             groups,
             webhooks,
             reserved,
-            ends,
+            dependencies,
             completed_ids,
             schedules,
             delivered_lists,
-            ran_on,
+            is_reload,
         } = later;
         self.delivered_lists.extend(delivered_lists);
         self.jobs.extend(jobs);
@@ -195,11 +195,11 @@ impl Snapshot {
         self.queues.extend(queues);
         self.groups.extend(groups);
         self.webhooks.extend(webhooks);
-        self.ends.extend(ends);
+        self.dependencies.extend(dependencies);
         self.completed_ids.extend(completed_ids);
         self.schedules.extend(schedules);
         self.reserved = self.reserved.max(reserved);
-        self.ran_on |= ran_on;
+        self.is_reload |= is_reload;
     }
 }
 
@@ -222,7 +222,7 @@ impl std::error::Error for RestoreError {}
 #[derive(Clone, Debug, PartialEq)]
 pub enum Ending {
     /// The dependency completed and has no result to read.
-    Met,
+    Completed,
     /// The child with this generation completed, and its result is kept.
     Value(Generation),
     /// The child failed with this error, and the parent continued immediately.
@@ -235,10 +235,10 @@ pub enum Ending {
 
 /// The stored outcome of one dependency of one job.
 #[derive(Clone, Debug, PartialEq)]
-pub struct End {
+pub struct DependencyRecord {
     /// The row ID, assigned in ascending order.
     pub number: u64,
     /// The dependency's queue.
     pub queue: Arc<str>,
-    pub ending: Ending,
+    pub outcome: Ending,
 }

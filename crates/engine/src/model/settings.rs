@@ -30,7 +30,8 @@ pub struct QueueSettings {
     pub rule: Option<Arc<DeduplicationRule>>,
     /// The queue's position in registration order, starting at 1. It is 0 if the queue is not registered, or was stored by a version
     /// that did not record the order.
-    pub place: u64,
+    #[serde(rename = "place")]
+    pub position: u64,
 }
 
 /// A queue's dead-letter settings, stored with the queue.
@@ -141,7 +142,7 @@ pub fn default_settings() -> QueueSettings {
     let stall =
         StallConfig { enabled: true, stall_interval: Millis(30_000), max_stalls: 3, grace_period: Millis(5_000) };
     let (limits, dlq) = (Limits::default(), DlqConfig::default());
-    QueueSettings { paused: false, stall, limits, dlq, rule: None, place: 0 }
+    QueueSettings { paused: false, stall, limits, dlq, rule: None, position: 0 }
 }
 
 /// A rate limit of `max` jobs per `duration`.

@@ -20,7 +20,7 @@ pub enum WebhookEvent {
     /// `job.progress`
     Progress,
     /// `alarm.raised`, which bunqueue does not have.
-    Alarm,
+    Alert,
 }
 
 impl WebhookEvent {
@@ -31,7 +31,7 @@ impl WebhookEvent {
         WebhookEvent::Completed,
         WebhookEvent::Failed,
         WebhookEvent::Progress,
-        WebhookEvent::Alarm,
+        WebhookEvent::Alert,
     ];
 
     /// Returns the name used in the protocol.
@@ -42,7 +42,7 @@ impl WebhookEvent {
             WebhookEvent::Completed => "job.completed",
             WebhookEvent::Failed => "job.failed",
             WebhookEvent::Progress => "job.progress",
-            WebhookEvent::Alarm => "alarm.raised",
+            WebhookEvent::Alert => "alarm.raised",
         }
     }
 
@@ -131,7 +131,7 @@ pub struct Webhook {
 
 impl Webhook {
     /// Returns whether the webhook should be called for this event in this queue.
-    pub fn wants(&self, queue: &str, event: WebhookEvent) -> bool {
+    pub fn subscribes_to(&self, queue: &str, event: WebhookEvent) -> bool {
         self.enabled && self.events.contains(&event) && self.queue.as_deref().is_none_or(|own| own == queue)
     }
 }

@@ -9,8 +9,8 @@ use crate::model::job::{Blob, Extra, Job, StoredState};
 use crate::model::job_spec::Add;
 use crate::model::key::{DecisionCode, KeySeen, LastAdd, Outcome};
 use crate::rules::custom_id::IdDecision;
-use crate::rules::notify::notify_of_waiting;
-use crate::rules::plan::{Action, Plan, blank, refused};
+use crate::rules::notify::notify_waiting;
+use crate::rules::plan::{Action, Plan, blank, rejected};
 use crate::state::Engine;
 use crate::time::Timestamp;
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ pub(crate) struct Source {
 }
 
 /// The jobs to remove before a new job is created.
-struct Before {
+struct JobsToRemove {
     replaced: Option<Generation>,
     retired: Option<Generation>,
 }
@@ -41,7 +41,7 @@ impl Engine {
     ) -> Result<Reply, Rejection> {
         let source = Source { origin, bulk: None, replay_of };
         self.check_add(now, &add, None)
-            .inspect_err(|why| self.log_refused(now, source, &add, why, effects))
+            .inspect_err(|reason| self.log_rejected(now, source, &add, reason, effects))
             .and_then(|()| self.admit(now, source, add, effects))
             .map(Reply::Added)
     }
@@ -59,24 +59,24 @@ impl Engine {
         let source = |at: usize| Source { origin, bulk: Some((at as u32 + 1, of)), replay_of: None };
         let named: BTreeSet<&JobId> = adds.iter().filter_map(|add| add.custom_id.as_ref()).collect();
         for (at, add) in adds.iter().enumerate() {
-            self.check_add(now, add, Some(&named)).map_err(|why| {
-                let why = Rejection::InBatch(at, Box::new(why));
-                self.log_refused(now, source(at), add, &why, effects);
-                why
+            self.check_add(now, add, Some(&named)).map_err(|reason| {
+                let reason = Rejection::InBatch(at, Box::new(reason));
+                self.log_rejected(now, source(at), add, &reason, effects);
+                reason
             })?;
         }
-        if let Some((at, why)) = self.circle_of(&adds) {
-            let why = Rejection::InBatch(at, Box::new(why));
-            self.log_refused(now, source(at), &adds[at], &why, effects);
-            return Err(why);
+        if let Some((at, reason)) = self.find_cycle(&adds) {
+            let reason = Rejection::InBatch(at, Box::new(reason));
+            self.log_rejected(now, source(at), &adds[at], &reason, effects);
+            return Err(reason);
         }
-        effects.handled += adds.len();
+        effects.bulk_jobs_changed += adds.len();
         let mut added = Vec::with_capacity(adds.len());
         for (at, add) in adds.into_iter().enumerate() {
             // An earlier add in the batch may have removed the parent or made this add part of a dependency cycle.
             self.check_parent(&add)
                 .map_err(Rejection::from)
-                .inspect_err(|why| self.log_refused(now, source(at), &add, why, effects))?;
+                .inspect_err(|reason| self.log_rejected(now, source(at), &add, reason, effects))?;
             added.push(self.admit(now, source(at), add, effects)?);
         }
         Ok(Reply::AddedBulk(added))
@@ -84,14 +84,14 @@ impl Engine {
 
     fn admit(&mut self, now: Timestamp, source: Source, add: Add, effects: &mut Effects) -> Result<Added, Rejection> {
         effects.durable |= add.spec.durable;
-        let plan = self.plan(now, &add).inspect_err(|why| self.log_refused(now, source, &add, why, effects))?;
+        let plan = self.plan(now, &add).inspect_err(|reason| self.log_rejected(now, source, &add, reason, effects))?;
         let Plan { action, mut decision, key_before, queue } = plan;
         let queue = queue.unwrap_or_else(|| self.queues.ensure(&add.spec.queue));
-        let outcome = self.carry_out(now, queue, &add, action, &mut decision, effects);
+        let outcome = self.apply_plan_action(now, queue, &add, action, &mut decision, effects);
         if decision.code.outcome() == Outcome::Deduplicated {
             self.register(queue);
-            self.totals.collapsed += 1;
-            self.queues.get_mut(queue).totals.collapsed += 1;
+            self.totals.deduplicated += 1;
+            self.queues.get_mut(queue).totals.deduplicated += 1;
         }
         let taken = |job: Generation| self.keys.get(job.first_entry()).filter(|entry| entry.owner == job);
         let known = match action {
@@ -105,12 +105,12 @@ impl Engine {
         }
         let key_after = entry.and_then(|entry| self.keys.get(entry)).map(KeySeen::from);
         let Source { origin, bulk, replay_of } = source;
-        let add = self.as_kept(Some(queue), add);
+        let add = self.with_shared_spec(Some(queue), add);
         effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
         outcome
     }
 
-    fn carry_out(
+    fn apply_plan_action(
         &mut self,
         now: Timestamp,
         queue: QueueId,
@@ -133,24 +133,24 @@ impl Engine {
                 Ok(self.deduplicated(now, add, owner, "default", effects))
             }
             Action::Extend { entry, ttl, until } => {
-                self.set_key_window(entry, Some(ttl), Some(until));
+                self.set_key_ttl(entry, Some(ttl), Some(until));
                 let owner = owner(self, entry);
                 Ok(self.deduplicated(now, add, owner, "extend", effects))
             }
-            Action::RefuseButExtend { entry, ttl, until } => {
-                self.set_key_window(entry, Some(ttl), Some(until));
+            Action::RejectAndExtend { entry, ttl, until } => {
+                self.set_key_ttl(entry, Some(ttl), Some(until));
                 Err(Rejection::DuplicateExtended)
             }
-            Action::RefuseTied(entry) => Err(Rejection::CannotReplace(owner(self, entry).1)),
-            Action::Keep { owner, entry } => {
-                self.set_key_window(entry, None, None);
+            Action::RejectDependents(entry) => Err(Rejection::CannotReplace(owner(self, entry).1)),
+            Action::Defer { owner, entry } => {
+                self.set_key_ttl(entry, None, None);
                 self.job_mut(owner).rare_mut().stored_next = Some(Box::new(add.clone()));
                 self.dirty.job(owner);
                 let id = self.job(owner).id.clone();
                 Ok(self.deduplicated(now, add, (owner, id), "keepLast", effects))
             }
             Action::Create { replaced, retired } => {
-                let before = Before { replaced, retired };
+                let before = JobsToRemove { replaced, retired };
                 Ok(self.create(now, queue, add, before, decision, effects))
             }
         }
@@ -162,7 +162,7 @@ impl Engine {
         now: Timestamp,
         queue: QueueId,
         add: &Add,
-        Before { replaced, retired }: Before,
+        JobsToRemove { replaced, retired }: JobsToRemove,
         decision: &mut Decision,
         effects: &mut Effects,
     ) -> Added {
@@ -175,33 +175,33 @@ impl Engine {
             self.remove_job(before, None, now);
         }
         if let Some(before) = add.custom_id.as_ref().and_then(|id| self.completed_ids.remove(id)) {
-            self.dirty.completed_id_gone(before);
+            self.dirty.completed_id_deleted(before);
         }
-        let key = self.insert_job(now, queue, add, None);
-        self.register_key(key, now);
+        let generation = self.insert_job(now, queue, add, None);
+        self.register_key(generation, now);
         if let Some(window) = inherited
-            && let Some(entry) = self.owned_key(self.job(key))
+            && let Some(entry) = self.owned_key(self.job(generation))
         {
-            self.set_key_window(entry.entry, window.ttl(), window.end());
+            self.set_key_ttl(entry.entry, window.ttl(), window.end());
         }
-        let id = self.announce(now, key, decision, effects);
-        notify_of_waiting(now, self.job(key), effects);
-        self.take_place(key, now);
+        let id = self.record_new_job(now, generation, decision, effects);
+        notify_waiting(now, self.job(generation), effects);
+        self.link_new_job(generation, now);
         Added { id, duplicate: None, replaced: replaced_id }
     }
 
     /// Counts a new job, records it in the decision and emits its event.
-    pub(crate) fn announce(
+    pub(crate) fn record_new_job(
         &mut self,
         now: Timestamp,
-        key: Generation,
+        generation: Generation,
         decision: &mut Decision,
         effects: &mut Effects,
     ) -> JobId {
-        let job = self.job(key);
+        let job = self.job(generation);
         let (id, queue) = (job.id.clone(), job.queue);
         decision.job = Some(id.clone());
-        decision.job_key = Some(key);
+        decision.job_key = Some(generation);
         self.totals.pushed += 1;
         self.queues.get_mut(queue).totals.pushed += 1;
         self.emit(effects, queue, Some(&id), now, EventKind::Pushed);
@@ -226,9 +226,9 @@ impl Engine {
         planned: Option<JobId>,
     ) -> Generation {
         self.register(queue);
-        let spec = self.queues.get_mut(queue).shared(&add.spec);
+        let spec = self.queues.get_mut(queue).intern_spec(&add.spec);
         let key = Generation(self.next_number());
-        let id = planned.or_else(|| add.custom_id.clone()).unwrap_or_else(|| self.fresh_id(now));
+        let id = planned.or_else(|| add.custom_id.clone()).unwrap_or_else(|| self.new_id(now));
         let rare = add.spec.rare.as_deref();
         let created_at = rare.and_then(|rare| rare.timestamp).unwrap_or(now);
         let depends_on = rare.map_or(&[][..], |rare| &rare.depends_on);
@@ -264,13 +264,13 @@ impl Engine {
             job.rare_mut().unresolved = waits_for;
         }
         let admitted = job.state_name(now);
-        if admitted != job.state_asked_for() {
-            job.rare_mut().admitted_as = Some(admitted);
+        if admitted != job.requested_state() {
+            job.rare_mut().initial_state = Some(admitted);
         }
-        self.dirty.job_fresh(key);
+        self.dirty.job_created(key);
         self.jobs.insert(job);
         self.enter(key, now);
-        self.note_past_of_children(key);
+        self.retain_child_results(key);
         key
     }
 
@@ -283,7 +283,7 @@ impl Engine {
     }
 
     /// Generates an ID that is not in use, even as a custom ID.
-    fn fresh_id(&mut self, now: Timestamp) -> JobId {
+    fn new_id(&mut self, now: Timestamp) -> JobId {
         loop {
             let id = self.ids.job_id(now);
             if !self.is_known_id(&id) {
@@ -294,7 +294,7 @@ impl Engine {
 
     /// Applies a finished owner's deferred add as an ordinary add. If its job ID is in use, drops the ID so that the payload is not
     /// discarded.
-    pub(crate) fn admit_stored(&mut self, now: Timestamp, mut add: Add, effects: &mut Effects) {
+    pub(crate) fn admit_deferred(&mut self, now: Timestamp, mut add: Add, effects: &mut Effects) {
         let taken = !matches!(self.decide_id(add.custom_id.as_ref()), Ok(IdDecision::Free | IdDecision::Retire(_)));
         if taken {
             add.custom_id = None;
@@ -320,14 +320,14 @@ impl Engine {
         let mut decision = blank(DecisionCode::Created);
         let key_before = self.entry_of(add).map(KeySeen::from);
         let queue = self.queues.ensure(&add.spec.queue);
-        let key = self.insert_job(now, queue, add, None);
-        self.reclaim_key(key, now);
-        self.announce(now, key, &mut decision, effects);
+        let generation = self.insert_job(now, queue, add, None);
+        self.reclaim_key(generation, now);
+        self.record_new_job(now, generation, &mut decision, effects);
         let key_after = self.entry_of(add).map(KeySeen::from);
-        let add = self.as_kept(Some(queue), add.clone());
+        let add = self.with_shared_spec(Some(queue), add.clone());
         let (origin, bulk, replay_of) = (Origin::Internal, None, None);
         effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
-        key
+        generation
     }
 
     /// Builds the response to a deduplicated add and emits its event in the returned job's queue. That job may have been removed, and its
@@ -347,7 +347,7 @@ impl Engine {
             _ => add.dedup_key.clone(),
         };
         let queue = home.unwrap_or_else(|| add.spec.queue.clone());
-        if effects.watched && strategy != "jobId" {
+        if effects.notices_enabled && strategy != "jobId" {
             let fields = [("queue", (&queue).into()), ("jobId", (&id).into()), ("strategy", strategy.into())];
             effects.notify(now, "job:deduplicated", fields);
         }
@@ -368,7 +368,7 @@ impl Engine {
         let Decision { code, facts, .. } = decision;
         // Reuse of a job ID is irrelevant to the key.
         let code = if *code == DecisionCode::CreatedAgain { &DecisionCode::Created } else { code };
-        let absorbed = code.outcome() == Outcome::Deduplicated;
+        let deduplicated = code.outcome() == Outcome::Deduplicated;
         let extended = matches!(code, DecisionCode::Extended | DecisionCode::RejectedExtend);
         if extended
             && let Some(owner) = decision.owner.as_ref().filter(|job| job.state.is_none() || job.ended_at.is_some())
@@ -376,31 +376,31 @@ impl Engine {
             self.record_renewal_after_finish(entry, owner, now);
         }
         self.count_for_key(entry, now, |stats| {
-            stats.collapsed += u64::from(absorbed);
+            stats.collapsed += u64::from(deduplicated);
             stats.data_differs += u64::from(facts.data_differs);
             stats.extended += u64::from(extended);
             stats.last = Some(LastAdd { decision: *code, at: now, conn });
         });
     }
 
-    pub(crate) fn log_refused(
+    pub(crate) fn log_rejected(
         &self,
         now: Timestamp,
         source: Source,
         add: &Add,
-        why: &Rejection,
+        reason: &Rejection,
         effects: &mut Effects,
     ) {
         let Source { origin, bulk, replay_of } = source;
-        let decision = refused(why);
+        let decision = rejected(reason);
         let key = self.entry_of(add).map(KeySeen::from);
         let (key_before, key_after) = (key.clone(), key);
-        let add = self.as_kept(self.queues.find(&add.spec.queue).map(|queue| queue.id), add.clone());
+        let add = self.with_shared_spec(self.queues.find(&add.spec.queue).map(|queue| queue.id), add.clone());
         effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
     }
 
     /// Prepares an add for the add log by sharing its spec with existing jobs, if possible.
-    fn as_kept(&self, queue: Option<QueueId>, mut add: Add) -> Add {
+    fn with_shared_spec(&self, queue: Option<QueueId>, mut add: Add) -> Add {
         let known = queue.and_then(|queue| self.queues.get(queue).known_spec(&add.spec));
         if let Some(known) = known.filter(|known| !Arc::ptr_eq(known, &add.spec)) {
             add.spec = Arc::clone(known);

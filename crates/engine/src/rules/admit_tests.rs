@@ -76,7 +76,7 @@ fn facts(first: &str, second: &str) -> Facts {
 }
 
 #[test]
-fn facts_name_what_was_dropped_without_an_error() {
+fn facts_report_silently_discarded_parts() {
     let none = Facts::default();
     assert_eq!(facts("key=k data=1", "key=k data=1"), none);
     assert_eq!(facts("key=k data=1", "key=k data=2"), Facts { data_differs: true, ..none });
@@ -94,7 +94,7 @@ fn facts_name_what_was_dropped_without_an_error() {
 }
 
 #[test]
-fn data_is_compared_with_what_the_job_carries_now() {
+fn data_is_compared_with_the_jobs_current_payload() {
     let mut engine = engine();
     let id = push(&mut engine, "key=k data=1").decision.job.expect("a new job");
     run(&mut engine, Command::Job(JobCommand::Update { id, data: Some(Payload::from(&b"2"[..])) }));
@@ -103,7 +103,7 @@ fn data_is_compared_with_what_the_job_carries_now() {
 }
 
 #[test]
-fn what_is_the_same_data_is_told_by_who_can_read_them() {
+fn the_fingerprint_function_decides_whether_data_is_equal() {
     let upper_case = |payload: &[u8]| u64::from(payload.first().copied().unwrap_or(0).to_ascii_uppercase());
     let mut engine = Engine::new(EngineConfig { fingerprint: upper_case, ..EngineConfig::default() }, 1);
     engine.tick(NOW, &mut Effects::default());
@@ -114,14 +114,14 @@ fn what_is_the_same_data_is_told_by_who_can_read_them() {
 }
 
 #[test]
-fn a_refused_extend_drops_nothing_silently() {
+fn a_rejected_extend_discards_nothing_silently() {
     let mut engine = engine();
     push(&mut engine, "key=k ttl=50 data=1");
     pull(&mut engine);
-    let refused = push(&mut engine, "key=k ttl=50 extend data=2 id=x").decision;
-    assert_eq!((refused.code, refused.facts), (DecisionCode::RejectedExtend, Facts::default()));
-    assert_eq!(refused.refusal.as_deref(), Some("Duplicate unique_key (extended TTL)"));
-    assert_eq!((refused.job, refused.owner.is_some()), (None, true));
+    let rejected = push(&mut engine, "key=k ttl=50 extend data=2 id=x").decision;
+    assert_eq!((rejected.code, rejected.facts), (DecisionCode::RejectedExtend, Facts::default()));
+    assert_eq!(rejected.refusal.as_deref(), Some("Duplicate unique_key (extended TTL)"));
+    assert_eq!((rejected.job, rejected.owner.is_some()), (None, true));
 }
 
 #[test]
@@ -139,7 +139,7 @@ fn a_record_shows_the_key_before_and_after() {
 }
 
 #[test]
-fn a_key_counts_what_it_absorbed_since_its_owner_took_it() {
+fn a_key_counts_duplicates_since_its_owner_acquired_it() {
     let mut engine = engine();
     for words in ["key=k ttl=50", "key=k data=2", "key=k ttl=50 extend", "key=k keep"] {
         push(&mut engine, words);
@@ -177,33 +177,37 @@ fn events_come_in_order_and_before_the_reply() {
         };
         effects.outputs.into_iter().map(word).collect()
     };
-    let mut said = |text: &str| words(run(&mut engine, Command::Push { add: add(text), replay_of: None }));
-    assert_eq!(said("key=k"), ["pushed q", "reply None false"]);
-    assert_eq!(said("key=k"), ["duplicated q Some(\"k\") default", "reply Some(\"default\") false"]);
-    assert_eq!(said("key=k ttl=5 extend"), ["duplicated q Some(\"k\") extend", "reply Some(\"extend\") false"]);
-    assert_eq!(said("key=k replace"), ["removed waiting", "pushed q", "reply None true"]);
-    assert_eq!(said("id=x queue=r"), ["pushed r", "reply None false"]);
-    assert_eq!(said("id=x key=z"), ["duplicated r None jobId", "reply Some(\"jobId\") false"], "where the job lives");
+    let mut describe = |text: &str| words(run(&mut engine, Command::Push { add: add(text), replay_of: None }));
+    assert_eq!(describe("key=k"), ["pushed q", "reply None false"]);
+    assert_eq!(describe("key=k"), ["duplicated q Some(\"k\") default", "reply Some(\"default\") false"]);
+    assert_eq!(describe("key=k ttl=5 extend"), ["duplicated q Some(\"k\") extend", "reply Some(\"extend\") false"]);
+    assert_eq!(describe("key=k replace"), ["removed waiting", "pushed q", "reply None true"]);
+    assert_eq!(describe("id=x queue=r"), ["pushed r", "reply None false"]);
+    assert_eq!(
+        describe("id=x key=z"),
+        ["duplicated r None jobId", "reply Some(\"jobId\") false"],
+        "where the job lives"
+    );
 }
 
 #[test]
-fn totals_count_admitted_jobs_and_apart_from_them_what_collapsed() {
+fn totals_count_admitted_and_deduplicated_adds_separately() {
     let mut engine = engine();
     for words in ["key=k", "key=k", "key=k replace", "id=x", "id=x"] {
         push(&mut engine, words);
     }
     assert_eq!(engine.totals().pushed, 3);
     let totals = engine.queue_totals().next().expect("one queue is listed").1;
-    assert_eq!((totals.pushed, totals.collapsed, engine.totals().collapsed), (3, 2, 2));
+    assert_eq!((totals.pushed, totals.deduplicated, engine.totals().deduplicated), (3, 2, 2));
 }
 
 #[test]
-fn jobs_that_ask_for_the_same_hold_one_request() {
+fn jobs_with_equal_options_share_one_spec() {
     let mut engine = engine();
     let pairs = [("data=1", "data=2", true), ("id=x", "key=k data=3", true), ("key=l ttl=5", "key=m", false)];
     for (one, other, shared) in pairs {
         let (one, other) = (push(&mut engine, one).decision.job_key, push(&mut engine, other).decision.job_key);
-        let [one, other] = [one, other].map(|key| &engine.job_by_key(key.unwrap()).unwrap().spec);
+        let [one, other] = [one, other].map(|generation| &engine.job_by_key(generation.unwrap()).unwrap().spec);
         assert_eq!(Arc::ptr_eq(one, other), shared, "{one:?}");
     }
     let first = engine.jobs.iter().next().unwrap().spec.clone();
@@ -229,17 +233,17 @@ fn a_turn_is_durable_when_an_add_in_it_asks_for_it() {
 }
 
 #[test]
-fn a_batch_keeps_what_came_before_the_refusal_and_says_where_each_add_stood() {
+fn a_batch_keeps_adds_before_a_rejection_and_records_their_positions() {
     let mut engine = engine();
     let adds = ["id=a", "group=g", "group=g", "key=never"].map(add).to_vec();
     let effects = run(&mut engine, Command::PushBulk { adds });
-    let places: Vec<_> = effects.adds.iter().map(|record| (record.bulk, record.decision.code)).collect();
-    let wanted = [
+    let positions: Vec<_> = effects.adds.iter().map(|record| (record.bulk, record.decision.code)).collect();
+    let expected = [
         (Some((1, 4)), DecisionCode::Created),
         (Some((2, 4)), DecisionCode::Created),
         (Some((3, 4)), DecisionCode::RejectedLimit),
     ];
-    assert_eq!(places, wanted);
+    assert_eq!(positions, expected);
     assert_eq!(engine.counts(Some("q")).waiting, 2);
     assert!(engine.key("q", "never", NOW).is_none());
     let missing = |id: &str| {
@@ -255,14 +259,14 @@ fn a_batch_keeps_what_came_before_the_refusal_and_says_where_each_add_stood() {
 }
 
 #[test]
-fn a_full_group_lets_a_newcomer_take_the_place_of_its_own_member_only() {
+fn a_full_group_allows_replacing_only_its_own_jobs() {
     let mut engine = engine();
     push(&mut engine, "group=g key=k");
     assert_eq!(push(&mut engine, "group=g key=k replace").decision.code, DecisionCode::Replaced);
     push(&mut engine, "key=l");
-    let refused = push(&mut engine, "group=g key=l replace").decision;
-    assert_eq!(refused.code, DecisionCode::RejectedLimit);
-    assert_eq!(refused.refusal.as_deref(), Some("Group g has reached its maximum size of 1"));
+    let rejected = push(&mut engine, "group=g key=l replace").decision;
+    assert_eq!(rejected.code, DecisionCode::RejectedLimit);
+    assert_eq!(rejected.refusal.as_deref(), Some("Group g has reached its maximum size of 1"));
     assert_eq!(engine.counts(Some("q")).waiting, 2, "what was to be replaced stays");
     pull(&mut engine);
     pull(&mut engine);
@@ -272,7 +276,7 @@ fn a_full_group_lets_a_newcomer_take_the_place_of_its_own_member_only() {
 }
 
 #[test]
-fn a_returned_job_is_named_with_its_generation_and_state() {
+fn a_duplicate_reports_the_owners_generation_and_state() {
     let mut engine = engine();
     let first = push(&mut engine, "id=x key=k").decision;
     pull(&mut engine);
@@ -283,13 +287,13 @@ fn a_returned_job_is_named_with_its_generation_and_state() {
         assert_eq!((Some(&owner.id), Some(owner.key)), (first.job.as_ref(), first.job_key), "{again}");
         assert_eq!((owner.state, owner.attempts), (Some(JobState::Active), 0), "{again}");
     }
-    let elsewhere = push(&mut engine, "id=x queue=r").decision.elsewhere;
-    assert_eq!(elsewhere.as_deref(), Some("q"));
+    let other_queue = push(&mut engine, "id=x queue=r").decision.elsewhere;
+    assert_eq!(other_queue.as_deref(), Some("q"));
     assert_eq!(push(&mut engine, "id=x").decision.elsewhere, None);
 }
 
 #[test]
-fn a_key_that_was_freed_under_a_live_job_makes_a_twin_and_says_of_whom() {
+fn reusing_the_freed_key_of_an_unfinished_job_creates_a_twin() {
     let mut engine = engine();
     let first = push(&mut engine, "key=k").decision;
     run(&mut engine, Command::Key(KeyCommand::RemoveDeduplicationKey { queue: Arc::from("q"), key: Arc::from("k") }));
@@ -303,7 +307,7 @@ fn a_key_that_was_freed_under_a_live_job_makes_a_twin_and_says_of_whom() {
 }
 
 #[test]
-fn an_id_whose_job_has_ended_says_how_and_when_also_of_one_that_was_removed() {
+fn reusing_an_id_reports_how_and_when_its_job_finished() {
     for remove in [false, true] {
         let mut engine = engine();
         let first = push(&mut engine, "id=x key=k").decision;
@@ -320,43 +324,43 @@ fn an_id_whose_job_has_ended_says_how_and_when_also_of_one_that_was_removed() {
 }
 
 #[test]
-fn a_refused_replace_and_a_repeated_hash_say_so() {
+fn rejected_replaces_and_duplicate_hashes_have_their_own_codes() {
     let mut engine = engine();
     let owner = push(&mut engine, "key=k").decision.job.expect("a new job");
     let mut waits = add("");
     Arc::make_mut(&mut waits.spec).rare.get_or_insert_default().depends_on.push(owner.clone());
     run(&mut engine, Command::Push { add: waits, replay_of: None });
-    let refused = push(&mut engine, "key=k replace").decision;
+    let rejected = push(&mut engine, "key=k replace").decision;
     let text = format!("Cannot replace deduplicated job {owner} because live jobs depend on it");
-    assert_eq!((refused.code, refused.refusal), (DecisionCode::RejectedDependents, Some(text)));
+    assert_eq!((rejected.code, rejected.refusal), (DecisionCode::RejectedDependents, Some(text)));
     push(&mut engine, "key=h hash");
     assert_eq!(push(&mut engine, "key=h hash").decision.code, DecisionCode::ExistingHash);
     assert_eq!(push(&mut engine, "key=k").decision.code, DecisionCode::ExistingKey);
 }
 
 #[test]
-fn a_dry_run_says_what_the_add_then_does() {
+fn a_dry_run_predicts_the_add() {
     let steps = ["key=k ttl=90", "key=k", "key=k ttl=90 extend", "key=k replace", "id=x", "id=x key=k", "key=k keep"];
     let mut engine = engine();
     for words in steps {
-        let foreseen = engine.dry_run(NOW, &add(words)).decision;
+        let predicted = engine.dry_run(NOW, &add(words)).decision;
         let done = push(&mut engine, words).decision;
-        assert_eq!((foreseen.code, foreseen.facts, foreseen.owner), (done.code, done.facts, done.owner), "{words}");
+        assert_eq!((predicted.code, predicted.facts, predicted.owner), (done.code, done.facts, done.owner), "{words}");
     }
 }
 
 #[test]
-fn options_of_a_repeat_that_its_job_does_not_have_are_told() {
+fn discarded_options_of_a_duplicate_are_reported() {
     let plain = new_job("q");
-    assert!(!plain.asks_beyond(&plain));
+    assert!(!plain.has_options_missing_from(&plain));
     let urgent = JobSpec { priority: 5, ..new_job("q") };
-    assert!(urgent.asks_beyond(&plain));
-    assert!(!plain.asks_beyond(&urgent), "a repeat without options loses none");
+    assert!(urgent.has_options_missing_from(&plain));
+    assert!(!plain.has_options_missing_from(&urgent), "a repeat without options loses none");
     let limited = |timeout| {
         let rare = RareOptions { timeout: Some(Millis(timeout)), ..RareOptions::default() };
         JobSpec { rare: Some(Box::new(rare)), ..new_job("q") }
     };
-    assert!(limited(5).asks_beyond(&plain) && limited(5).asks_beyond(&limited(6)));
-    assert!(!limited(5).asks_beyond(&limited(5)));
-    assert!(JobSpec { lifo: true, ..new_job("q") }.asks_beyond(&plain));
+    assert!(limited(5).has_options_missing_from(&plain) && limited(5).has_options_missing_from(&limited(6)));
+    assert!(!limited(5).has_options_missing_from(&limited(5)));
+    assert!(JobSpec { lifo: true, ..new_job("q") }.has_options_missing_from(&plain));
 }

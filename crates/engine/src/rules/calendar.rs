@@ -1,6 +1,6 @@
 //! Recalculates cron run times after a change to the clock, the system time zone or the time zone rules.
 
-use crate::model::clock_error::Ahead;
+use crate::model::clock_error::ClockSkew;
 use crate::model::ids::Generation;
 use crate::model::job::Job;
 use crate::model::schedule::{RunOutcome, Schedule, ScheduleId, Timing};
@@ -15,7 +15,7 @@ const DRIFT_MAX: Millis = Millis(900_000);
 
 impl Schedule {
     /// Returns the next run time according to the current clock and time zones.
-    fn planned_anew(&self, now: Timestamp, zones: &Zones) -> Timestamp {
+    fn recalculate_next_run(&self, now: Timestamp, zones: &Zones) -> Timestamp {
         let Timing::Calendar(pattern) = &self.rule.timing else { return self.next_run };
         if self.next_run.is_due(now) {
             return self.next_run;
@@ -41,34 +41,35 @@ impl Engine {
     }
 
     pub(crate) fn plan_calendar(&mut self, now: Timestamp) {
-        let planned = self.schedules.iter().map(|it| (it.id, it.planned_anew(now, &self.config.zones)));
+        let planned = self.schedules.iter().map(|it| (it.id, it.recalculate_next_run(now, &self.config.zones)));
         let planned: Vec<(ScheduleId, Timestamp)> = planned.collect();
         planned.into_iter().for_each(|(id, due)| self.set_next_run(id, due));
-        let delayed = self.queues.iter().flat_map(|queue| queue.delayed.iter().map(|(_, key)| *key));
-        let repeating: Vec<Generation> = delayed.filter(|key| waits_for_calendar(self.job(*key))).collect();
-        for key in repeating {
-            let job = self.job(key);
+        let delayed = self.queues.iter().flat_map(|queue| queue.delayed.iter().map(|(_, generation)| *generation));
+        let repeating: Vec<Generation> =
+            delayed.filter(|generation| waits_for_calendar(self.job(*generation))).collect();
+        for generation in repeating {
+            let job = self.job(generation);
             let repeat = job.spec.rare.as_ref().and_then(|rare| rare.repeat.as_ref());
             let Some(due) = repeat.and_then(|repeat| repeat.next(now, &self.config.zones)) else { continue };
             if due != job.run_at {
-                self.leave(key);
-                self.job_mut(key).run_at = due;
-                self.enter(key, now);
+                self.leave(generation);
+                self.job_mut(generation).run_at = due;
+                self.enter(generation, now);
             }
         }
     }
 
     /// Corrects the schedules so that intervals continue as if the clock had been right.
-    pub(crate) fn set_schedules_right(&mut self, ahead: Ahead) {
+    pub(crate) fn correct_schedules(&mut self, ahead: ClockSkew) {
         let all: Vec<ScheduleId> = self.schedules.iter().map(|schedule| schedule.id).collect();
         for id in all {
             let schedule = self.schedules.get_mut(id).expect("it was just listed");
             let mut is_changed = false;
-            if let Some(last) = schedule.last.as_mut().filter(|last| ahead.by(last.at) >= DRIFT_MAX) {
-                (last.at, is_changed) = (last.at.minus(ahead.by(last.at)), true);
+            if let Some(last) = schedule.last.as_mut().filter(|last| ahead.offset_at(last.at) >= DRIFT_MAX) {
+                (last.at, is_changed) = (last.at.minus(ahead.offset_at(last.at)), true);
             }
             let due = match schedule.rule.timing {
-                Timing::Every(every) => schedule.next_run.minus(ahead.by(schedule.next_run.minus(every))),
+                Timing::Every(every) => schedule.next_run.minus(ahead.offset_at(schedule.next_run.minus(every))),
                 Timing::Calendar(_) => schedule.next_run,
             };
             if is_changed {

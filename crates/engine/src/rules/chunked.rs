@@ -15,16 +15,16 @@ use crate::model::job::{Job, StoredState};
 use crate::model::job_state::{CleanState, JobState};
 use crate::model::key::FreedBy;
 use crate::model::limits::{CHECKED_PER_JOB, CHUNK_BYTES_PER_JOB, CLEANED_MAX};
-use crate::rules::notify::notify_of;
+use crate::rules::notify::notify_command;
 use crate::state::Engine;
-use crate::state::chunked::{ChunkedRun, ChunkedWork, Each};
+use crate::state::chunked::{BulkAction, ChunkedRun, ChunkedWork};
 use crate::state::queue::Queue;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
 impl Engine {
     pub(crate) fn chunked_work(&self, now: Timestamp, command: ChunkedCommand) -> ChunkedWork {
-        let each = |jobs, what| ChunkedWork::Each { jobs, what, count: 0 };
+        let each = |jobs, action| ChunkedWork::Bulk { jobs, action, count: 0 };
         match command {
             ChunkedCommand::Obliterate { queue } => ChunkedWork::Empty { queue, all: true, count: 0, seen: None },
             ChunkedCommand::Drain { queue } => ChunkedWork::Empty { queue, all: false, count: 0, seen: None },
@@ -32,14 +32,14 @@ impl Engine {
                 let until = Timestamp(now.0.saturating_sub(grace.0));
                 ChunkedWork::Clean { queue, state, until, left: limit.min(CLEANED_MAX), after: None, ids: Vec::new() }
             }
-            ChunkedCommand::PromoteJobs { queue, count } => each(self.delayed_in(&queue, count), Each::Promote),
+            ChunkedCommand::PromoteJobs { queue, count } => each(self.delayed_in(&queue, count), BulkAction::Promote),
             ChunkedCommand::RetryCompleted { queue, id, count, until } => {
-                each(self.completed_in(&queue, id, count, until), Each::Revive(StoredState::Completed))
+                each(self.completed_in(&queue, id, count, until), BulkAction::Retry(StoredState::Completed))
             }
             ChunkedCommand::RetryDlq { queue, id, count, filter } => {
-                each(self.to_retry(&queue, id, count, filter), Each::Revive(StoredState::Failed))
+                each(self.to_retry(&queue, id, count, filter), BulkAction::Retry(StoredState::Failed))
             }
-            ChunkedCommand::PurgeDlq { queue } => each(self.dead(&queue, &Default::default()), Each::Purge),
+            ChunkedCommand::PurgeDlq { queue } => each(self.dead(&queue, &Default::default()), BulkAction::Purge),
         }
     }
 
@@ -51,21 +51,29 @@ impl Engine {
         work: ChunkedWork,
         effects: &mut Effects,
     ) -> Option<Result<Reply, Rejection>> {
-        self.begin_run(now, ChunkedRun { work, asked: Some(origin), told: None }, effects)
+        self.begin_run(now, ChunkedRun { work, requester: Some(origin), notification: None }, effects)
     }
 
     /// Starts returning a closed connection's jobs to their queues.
     pub(crate) fn begin_release(&mut self, now: Timestamp, conn: ConnId, effects: &mut Effects) {
-        self.begin_run(now, ChunkedRun { work: ChunkedWork::Release(conn), asked: None, told: None }, effects);
+        self.begin_run(
+            now,
+            ChunkedRun { work: ChunkedWork::Release(conn), requester: None, notification: None },
+            effects,
+        );
     }
 
     /// Starts checking all active jobs, unless a sweep is still running.
     pub(crate) fn begin_sweep(&mut self, now: Timestamp, effects: &mut Effects) {
-        if self.chunked.line.iter().any(|run| matches!(run.work, ChunkedWork::Sweep(_))) {
+        if self.chunked.pending.iter().any(|run| matches!(run.work, ChunkedWork::Sweep(_))) {
             return;
         }
         let active = self.queues.iter().flat_map(|queue| queue.active.iter().copied()).collect();
-        self.begin_run(now, ChunkedRun { work: ChunkedWork::Sweep(active), asked: None, told: None }, effects);
+        self.begin_run(
+            now,
+            ChunkedRun { work: ChunkedWork::Sweep(active), requester: None, notification: None },
+            effects,
+        );
     }
 
     fn begin_run(
@@ -74,48 +82,48 @@ impl Engine {
         mut run: ChunkedRun,
         effects: &mut Effects,
     ) -> Option<Result<Reply, Rejection>> {
-        self.hold(&run.work, true);
-        let done = self.part(now, &mut run.work, effects);
+        self.set_emptying(&run.work, true);
+        let done = self.run_chunk(now, &mut run.work, effects);
         match done {
-            true => self.hold(&run.work, false),
+            true => self.set_emptying(&run.work, false),
             false => {
                 self.chunked.at = now;
-                self.chunked.line.push_back(run);
+                self.chunked.pending.push_back(run);
                 return None;
             }
         }
-        Some(run.work.answer())
+        Some(run.work.response())
     }
 
     /// Returns whether any chunked work is unfinished.
     pub fn has_chunked(&self) -> bool {
-        !self.chunked.line.is_empty()
+        !self.chunked.pending.is_empty()
     }
 
     /// Sets the maximum number of jobs per chunk, at least 1. `None` stops `tick` from running chunks.
-    pub fn pace_chunked(&mut self, most: Option<usize>) {
-        self.chunked.held = most.is_none();
-        self.chunked.most = most.unwrap_or(self.chunked.most).max(1);
+    pub fn pace_chunked(&mut self, max: Option<usize>) {
+        self.chunked.paused = max.is_none();
+        self.chunked.max_jobs = max.unwrap_or(self.chunked.max_jobs).max(1);
     }
 
     /// Runs one pending chunk. Returns false if there is none or the work is paused.
-    pub(crate) fn go_on(&mut self, now: Timestamp, effects: &mut Effects) -> bool {
-        if self.chunked.held {
+    pub(crate) fn run_next_chunk(&mut self, now: Timestamp, effects: &mut Effects) -> bool {
+        if self.chunked.paused {
             return false;
         }
-        let Some(mut run) = self.chunked.line.pop_front() else { return false };
+        let Some(mut run) = self.chunked.pending.pop_front() else { return false };
         self.chunked.at = now;
-        if !self.part(now, &mut run.work, effects) {
-            self.chunked.line.push_back(run);
+        if !self.run_chunk(now, &mut run.work, effects) {
+            self.chunked.pending.push_back(run);
             return true;
         }
-        self.hold(&run.work, false);
-        if let Some(to) = run.asked {
-            let answer = run.work.answer();
-            if let (Some(command), Ok(reply)) = (run.told, &answer) {
-                notify_of(now, &command, reply, effects);
+        self.set_emptying(&run.work, false);
+        if let Some(to) = run.requester {
+            let response = run.work.response();
+            if let (Some(command), Ok(reply)) = (run.notification, &response) {
+                notify_command(now, &command, reply, effects);
             }
-            let reply = answer.unwrap_or_else(Reply::Rejected);
+            let reply = response.unwrap_or_else(Reply::Rejected);
             effects.outputs.push(Output::Reply { to, reply });
         }
         true
@@ -123,37 +131,37 @@ impl Engine {
 
     /// Returns all jobs of closed connections to their queues, however long it takes. Call it before shutdown.
     pub fn finish_releases(&mut self, now: Timestamp, effects: &mut Effects) {
-        let runs = std::mem::take(&mut self.chunked.line);
+        let runs = std::mem::take(&mut self.chunked.pending);
         for run in runs {
             match run.work {
                 ChunkedWork::Release(conn) => while !self.release_some(conn, now, effects) {},
-                _ => self.chunked.line.push_back(run),
+                _ => self.chunked.pending.push_back(run),
             }
         }
     }
 
     /// Suspends or resumes delivery from a queue that is being emptied.
-    fn hold(&mut self, work: &ChunkedWork, begins: bool) {
+    fn set_emptying(&mut self, work: &ChunkedWork, begins: bool) {
         let ChunkedWork::Empty { queue, .. } = work else { return };
         let Some(id) = self.queues.find(queue).map(|queue| queue.id) else { return };
         let queue = self.queues.get_mut(id);
         match begins {
-            true => queue.emptied_by += 1,
-            false => queue.emptied_by -= 1,
+            true => queue.emptying_commands += 1,
+            false => queue.emptying_commands -= 1,
         }
         // The refill timer for parked pulls must be canceled or set again.
-        self.woken.push(id);
+        self.queues_to_serve.push(id);
     }
 
     /// Deletes a queue that has no jobs, with its keys and settings.
     pub(crate) fn obliterate_now(&mut self, now: Timestamp, queue: &Arc<str>, effects: &mut Effects) {
         let mut work = ChunkedWork::Empty { queue: Arc::clone(queue), all: true, count: 0, seen: None };
-        while !self.part(now, &mut work, effects) {}
+        while !self.run_chunk(now, &mut work, effects) {}
     }
 
     /// Runs one chunk. Returns true after the last one.
-    fn part(&mut self, now: Timestamp, work: &mut ChunkedWork, effects: &mut Effects) -> bool {
-        let most = self.chunked.most;
+    fn run_chunk(&mut self, now: Timestamp, work: &mut ChunkedWork, effects: &mut Effects) -> bool {
+        let max = self.chunked.max_jobs;
         match work {
             ChunkedWork::Empty { queue, all, count, seen } => {
                 let Some(found) = self.queues.find(queue) else {
@@ -163,10 +171,10 @@ impl Engine {
                 // Remove at least twice as many jobs as were added since the last chunk, so that the command terminates.
                 let added = found.totals.pushed.saturating_sub(seen.unwrap_or(found.totals.pushed));
                 *seen = Some(found.totals.pushed);
-                let least = usize::try_from(added).map_or(usize::MAX, |added| 2 * added);
+                let min = usize::try_from(added).map_or(usize::MAX, |added| 2 * added);
                 let (removed, is_last) =
-                    if *all { self.obliterate_some(now, queue, least) } else { self.drain_some(now, queue, least) };
-                effects.handled += removed;
+                    if *all { self.obliterate_some(now, queue, min) } else { self.drain_some(now, queue, min) };
+                effects.bulk_jobs_changed += removed;
                 *count += removed as u64;
                 if is_last && *all {
                     effects.outputs.push(Output::RuleChanged(Arc::clone(queue)));
@@ -175,110 +183,110 @@ impl Engine {
                 is_last
             }
             ChunkedWork::Clean { queue, state, until, left, after, ids } => {
-                let wanted = most.min(*left);
-                let (found, is_all) = self.to_clean(queue, *state, *until, wanted, after);
-                effects.handled += found.len();
+                let requested = max.min(*left);
+                let (found, is_all) = self.to_clean(queue, *state, *until, requested, after);
+                effects.bulk_jobs_changed += found.len();
                 *left -= found.len();
                 let is_last = is_all || *left == 0;
-                for key in found {
-                    ids.push(self.job(key).id.clone());
-                    self.remove_job(key, Some(FreedBy::Cleaned), now);
+                for generation in found {
+                    ids.push(self.job(generation).id.clone());
+                    self.remove_job(generation, Some(FreedBy::Cleaned), now);
                 }
                 is_last
             }
-            ChunkedWork::Each { jobs, what, count } => {
-                let (part, is_all) = self.first_of(jobs.iter().copied(), most, 0);
-                effects.handled += part.len();
-                jobs.drain(..part.len());
-                for key in part {
-                    *count += u64::from(self.one_of_each(now, key, *what));
+            ChunkedWork::Bulk { jobs, action, count } => {
+                let (chunk, is_all) = self.take_chunk(jobs.iter().copied(), max, 0);
+                effects.bulk_jobs_changed += chunk.len();
+                jobs.drain(..chunk.len());
+                for generation in chunk {
+                    *count += u64::from(self.apply_bulk_action(now, generation, *action));
                 }
                 is_all
             }
-            ChunkedWork::Acks(acks) => self.ack_some(now, acks, most, effects),
+            ChunkedWork::Acks(acks) => self.ack_some(now, acks, max, effects),
             ChunkedWork::Release(conn) => self.release_some(*conn, now, effects),
             ChunkedWork::FreeKeysOfRule { queue, next, end, .. } => {
-                self.free_some_keys_of_rule(now, queue, next, *end, effects)
+                self.free_some_rule_keys(now, queue, next, *end, effects)
             }
             ChunkedWork::Sweep(active) => {
                 let mut lost = 0;
-                for _ in 0..most.saturating_mul(CHECKED_PER_JOB) {
-                    if lost == most {
+                for _ in 0..max.saturating_mul(CHECKED_PER_JOB) {
+                    if lost == max {
                         break;
                     }
-                    let Some(key) = active.pop_front() else { return true };
-                    lost += usize::from(self.check_lock(key, now, effects));
+                    let Some(generation) = active.pop_front() else { return true };
+                    lost += usize::from(self.check_lock(generation, now, effects));
                 }
                 active.is_empty()
             }
         }
     }
 
-    /// Selects the jobs for one chunk: up to `most`, or `least` if that is greater. Also returns whether that was all of them. Jobs that no
+    /// Selects the jobs for one chunk: up to `max`, or `min` if that is greater. Also returns whether that was all of them. Jobs that no
     /// longer exist count too.
-    fn first_of(&self, keys: impl Iterator<Item = Generation>, most: usize, least: usize) -> (Vec<Generation>, bool) {
-        let (mut part, mut bytes) = (Vec::new(), 0);
-        for key in keys {
-            let is_full = part.len() >= most || part.len() + bytes / CHUNK_BYTES_PER_JOB >= self.chunked.most;
-            if is_full && part.len() >= least {
-                return (part, false);
+    fn take_chunk(&self, keys: impl Iterator<Item = Generation>, max: usize, min: usize) -> (Vec<Generation>, bool) {
+        let (mut chunk, mut bytes) = (Vec::new(), 0);
+        for generation in keys {
+            let is_full = chunk.len() >= max || chunk.len() + bytes / CHUNK_BYTES_PER_JOB >= self.chunked.max_jobs;
+            if is_full && chunk.len() >= min {
+                return (chunk, false);
             }
-            bytes += self.jobs.get(key).map_or(0, Job::payload_bytes);
-            part.push(key);
+            bytes += self.jobs.get(generation).map_or(0, Job::payload_bytes);
+            chunk.push(generation);
         }
-        (part, true)
+        (chunk, true)
     }
 
-    fn one_of_each(&mut self, now: Timestamp, key: Generation, what: Each) -> bool {
-        let Some(job) = self.jobs.get(key) else { return false };
+    fn apply_bulk_action(&mut self, now: Timestamp, generation: Generation, what: BulkAction) -> bool {
+        let Some(job) = self.jobs.get(generation) else { return false };
         match what {
-            Each::Revive(state) => job.state == state && self.requeue(key, now),
-            Each::Purge if job.state == StoredState::Failed => {
-                self.remove_job(key, Some(FreedBy::Cleaned), now);
+            BulkAction::Retry(state) => job.state == state && self.requeue(generation, now),
+            BulkAction::Purge if job.state == StoredState::Failed => {
+                self.remove_job(generation, Some(FreedBy::Cleaned), now);
                 true
             }
-            Each::Promote if job.state == StoredState::Queued && !job.ready => {
-                self.make_due(key, now);
+            BulkAction::Promote if job.state == StoredState::Queued && !job.ready => {
+                self.make_due(generation, now);
                 true
             }
-            Each::Purge | Each::Promote => false,
+            BulkAction::Purge | BulkAction::Promote => false,
         }
     }
 
     /// Removes one chunk of ready and delayed jobs with their keys. Returns the number removed and whether they were the last.
-    fn drain_some(&mut self, now: Timestamp, name: &str, least: usize) -> (usize, bool) {
+    fn drain_some(&mut self, now: Timestamp, name: &str, min: usize) -> (usize, bool) {
         let Some(queue) = self.queues.find(name) else { return (0, true) };
-        let pending = queue.ready.iter().chain(queue.delayed.iter().map(|(_, key)| *key));
-        let (pending, is_all) = self.first_of(pending, self.chunked.most, least);
-        for key in &pending {
-            self.remove_job(*key, Some(FreedBy::Drained), now);
+        let pending = queue.ready.iter().chain(queue.delayed.iter().map(|(_, generation)| *generation));
+        let (pending, is_all) = self.take_chunk(pending, self.chunked.max_jobs, min);
+        for generation in &pending {
+            self.remove_job(*generation, Some(FreedBy::Drained), now);
         }
         (pending.len(), is_all)
     }
 
     /// Removes one chunk of jobs and keys, including active jobs. The last chunk also removes the queue's settings. Schedules are kept, as
     /// in bunqueue 2.9.5: they belong to the broker, and their next run recreates the queue.
-    fn obliterate_some(&mut self, now: Timestamp, name: &Arc<str>, least: usize) -> (usize, bool) {
+    fn obliterate_some(&mut self, now: Timestamp, name: &Arc<str>, min: usize) -> (usize, bool) {
         let Some(queue) = self.queues.find(name) else { return (0, true) };
         let id = queue.id;
-        let (jobs, mut is_all) = self.first_of(queue.all_jobs(), self.chunked.most, least);
-        for key in &jobs {
-            self.remove_job(*key, Some(FreedBy::Obliterated), now);
+        let (jobs, mut is_all) = self.take_chunk(queue.all_jobs(), self.chunked.max_jobs, min);
+        for generation in &jobs {
+            self.remove_job(*generation, Some(FreedBy::Obliterated), now);
         }
         let mut removed = jobs.len();
         if is_all {
             // Keys with a TTL whose owners were removed earlier.
-            let most = self.chunked.most.max(least).saturating_sub(removed);
-            let rest: Vec<EntryId> = self.queues.get(id).keys.iter().copied().take(most).collect();
+            let max = self.chunked.max_jobs.max(min).saturating_sub(removed);
+            let rest: Vec<EntryId> = self.queues.get(id).keys.iter().copied().take(max).collect();
             for entry in &rest {
                 self.free_key(*entry, FreedBy::Obliterated, now);
             }
             removed += rest.len();
-            is_all = rest.len() < most;
+            is_all = rest.len() < max;
         }
         if is_all {
-            self.forget_rate(id);
-            self.forget_groups(id);
+            self.remove_rate(id);
+            self.remove_groups(id);
             self.queues.reset(id);
             self.dirty.queue(name);
         }
@@ -292,15 +300,15 @@ impl Engine {
         name: &str,
         state: CleanState,
         until: Timestamp,
-        most: usize,
+        max: usize,
         after: &mut Option<(Timestamp, Generation)>,
     ) -> (Vec<Generation>, bool) {
         let Some(queue) = self.queues.find(name) else { return (Vec::new(), true) };
         let oldest = |states: &[JobState]| {
-            let of = |state: &JobState| queue.by_age(*state).iter().take(most + 1).take_while(|(at, _)| *at <= until);
+            let of = |state: &JobState| queue.by_age(*state).iter().take(max + 1).take_while(|(at, _)| *at <= until);
             let mut found: Vec<(Timestamp, Generation)> = states.iter().flat_map(of).copied().collect();
             found.sort_unstable();
-            self.first_of(found.into_iter().map(|(_, key)| key), most, 0)
+            self.take_chunk(found.into_iter().map(|(_, generation)| generation), max, 0)
         };
         match state {
             CleanState::AnyPending => oldest(&[JobState::Waiting, JobState::Prioritized, JobState::Delayed]),
@@ -308,13 +316,13 @@ impl Engine {
             CleanState::Prioritized => oldest(&[JobState::Prioritized]),
             CleanState::Delayed => oldest(&[JobState::Delayed]),
             CleanState::Completed => {
-                let found = self.completed_to_clean(queue, until, most, after);
-                let is_all = found.len() < most && after.is_none();
+                let found = self.completed_to_clean(queue, until, max, after);
+                let is_all = found.len() < max && after.is_none();
                 (found, is_all)
             }
             CleanState::Failed => {
                 let old = queue.failed.iter().take_while(|(at, _)| *at <= until);
-                self.first_of(old.map(|(_, key)| *key), most, 0)
+                self.take_chunk(old.map(|(_, generation)| *generation), max, 0)
             }
             CleanState::Nothing => (Vec::new(), true),
         }
@@ -325,16 +333,16 @@ impl Engine {
         &self,
         queue: &Queue,
         until: Timestamp,
-        most: usize,
+        max: usize,
         after: &mut Option<(Timestamp, Generation)>,
     ) -> Vec<Generation> {
         let start = after.map_or(0, |after| queue.completed.rank(&after));
         let mut found = Vec::new();
-        for (looked_at, entry) in queue.completed.slice(start..usize::MAX).enumerate() {
+        for (scanned, entry) in queue.completed.slice(start..usize::MAX).enumerate() {
             if entry.0 > until {
                 break;
             }
-            if found.len() == most || looked_at == self.chunked.most {
+            if found.len() == max || scanned == self.chunked.max_jobs {
                 *after = Some(*entry);
                 return found;
             }

@@ -10,18 +10,18 @@ use crate::time::Millis;
 
 impl Engine {
     /// Compensates for a clock jump of `by`, which is negative for a backward jump. Call it before the first `tick` with the new time.
-    pub fn skip(&mut self, by: Millis) {
+    pub fn apply_clock_jump(&mut self, by: Millis) {
         let active: Vec<Generation> = self.queues.iter().flat_map(|queue| queue.active.iter().copied()).collect();
-        for key in active {
-            self.skip_attempt(key, by);
+        for generation in active {
+            self.shift_attempt(generation, by);
         }
-        self.skip_parked(by);
-        self.workers.skip(by);
+        self.shift_parked(by);
+        self.workers.shift_clock(by);
     }
 
     /// Postpones an active job's lock expiry, stall detection and timeout.
-    pub(crate) fn skip_attempt(&mut self, key: Generation, by: Millis) {
-        let job = self.job_mut(key);
+    pub(crate) fn shift_attempt(&mut self, generation: Generation, by: Millis) {
+        let job = self.job_mut(generation);
         let end = job.attempt_ends_at();
         job.last_heartbeat = job.last_heartbeat.plus(by);
         let delivery = job.delivery.as_deref_mut().expect("an active job has exactly one delivery");
@@ -30,8 +30,8 @@ impl Engine {
             lock.expires_at = lock.expires_at.plus(by);
         }
         if let Some(end) = end {
-            self.timers.cancel(end, Timer::JobTimeout(key));
-            self.timers.set(end.plus(by), Timer::JobTimeout(key));
+            self.timers.cancel(end, Timer::JobTimeout(generation));
+            self.timers.set(end.plus(by), Timer::JobTimeout(generation));
         }
     }
 }

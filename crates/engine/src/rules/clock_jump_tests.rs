@@ -13,16 +13,16 @@ use std::sync::Arc;
 
 const DAY: Millis = Millis(86_400_000);
 
-struct Bench {
+struct Harness {
     engine: Engine,
     now: Timestamp,
 }
 
-impl Bench {
-    fn new() -> Bench {
-        let mut bench = Bench { engine: Engine::new(EngineConfig::default(), 7), now: Timestamp(1_000_000) };
-        bench.at(0);
-        bench
+impl Harness {
+    fn new() -> Harness {
+        let mut harness = Harness { engine: Engine::new(EngineConfig::default(), 7), now: Timestamp(1_000_000) };
+        harness.at(0);
+        harness
     }
 
     fn at(&mut self, later: i64) -> Vec<Reply> {
@@ -33,7 +33,7 @@ impl Bench {
         replies(effects)
     }
 
-    fn ask(&mut self, command: Command) -> Vec<Reply> {
+    fn request(&mut self, command: Command) -> Vec<Reply> {
         let mut effects = Effects::default();
         let origin = Origin::Client { conn: ConnId(1), request: 1 };
         self.engine.handle(self.now, origin, command, &mut effects);
@@ -43,7 +43,7 @@ impl Bench {
 
     /// Moves the clock forward by a day and tells the engine about the jump.
     fn day_ahead(&mut self) -> Vec<Reply> {
-        self.engine.skip(DAY);
+        self.engine.apply_clock_jump(DAY);
         self.at(DAY.0)
     }
 
@@ -83,56 +83,56 @@ fn pull(timeout: i64) -> Command {
 }
 
 #[test]
-fn a_lease_lasts_as_long_as_before() {
-    let mut bench = Bench::new();
-    bench.ask(push(None, None));
-    bench.ask(pull(0));
-    bench.at(20_000);
-    bench.day_ahead();
-    bench.at(9_000);
-    assert_eq!(bench.active(), 1, "29 s have passed of 30");
-    bench.at(6_001);
-    assert_eq!(bench.active(), 0, "35 s have passed");
+fn a_lock_keeps_its_remaining_time() {
+    let mut harness = Harness::new();
+    harness.request(push(None, None));
+    harness.request(pull(0));
+    harness.at(20_000);
+    harness.day_ahead();
+    harness.at(9_000);
+    assert_eq!(harness.active(), 1, "29 s have passed of 30");
+    harness.at(6_001);
+    assert_eq!(harness.active(), 0, "35 s have passed");
 }
 
 #[test]
-fn a_lease_can_be_renewed_after_it() {
-    let mut bench = Bench::new();
-    bench.ask(push(None, None));
-    let pulled = bench.ask(pull(0));
+fn a_lock_can_be_renewed_after_a_jump() {
+    let mut harness = Harness::new();
+    harness.request(push(None, None));
+    let pulled = harness.request(pull(0));
     let Some(Reply::Pulled { job: Some(job), .. }) = pulled.into_iter().next() else { panic!("a job was ready") };
-    bench.day_ahead();
+    harness.day_ahead();
     let claim = Claim { id: job.record.job.id.clone(), token: job.token.clone() };
-    let renewed = bench.ask(Command::JobHeartbeat(Renewal { claim, duration: None }));
+    let renewed = harness.request(Command::JobHeartbeat(Renewal { claim, duration: None }));
     assert!(matches!(renewed[..], [Reply::DataOk]), "{renewed:?}");
 }
 
 #[test]
-fn an_attempt_may_last_as_long_as_before() {
-    let mut bench = Bench::new();
-    bench.ask(push(Some(RareOptions { timeout: Some(Millis(10_000)), ..RareOptions::default() }), None));
-    bench.ask(pull(0));
-    bench.at(5_000);
-    bench.day_ahead();
-    bench.day_ahead();
-    bench.at(4_999);
-    assert_eq!(bench.active(), 1);
-    bench.at(1);
-    assert_eq!(bench.active(), 0);
+fn an_attempt_keeps_its_remaining_time() {
+    let mut harness = Harness::new();
+    harness.request(push(Some(RareOptions { timeout: Some(Millis(10_000)), ..RareOptions::default() }), None));
+    harness.request(pull(0));
+    harness.at(5_000);
+    harness.day_ahead();
+    harness.day_ahead();
+    harness.at(4_999);
+    assert_eq!(harness.active(), 1);
+    harness.at(1);
+    assert_eq!(harness.active(), 0);
 }
 
 #[test]
-fn a_request_waits_as_long_as_before() {
-    let mut bench = Bench::new();
-    assert!(bench.ask(pull(1_000)).is_empty());
-    assert!(bench.day_ahead().is_empty());
-    assert!(bench.at(999).is_empty());
-    assert_eq!(bench.at(1).len(), 1);
+fn a_parked_request_keeps_its_remaining_time() {
+    let mut harness = Harness::new();
+    assert!(harness.request(pull(1_000)).is_empty());
+    assert!(harness.day_ahead().is_empty());
+    assert!(harness.at(999).is_empty());
+    assert_eq!(harness.at(1).len(), 1);
 }
 
 #[test]
 fn a_worker_stays_registered() {
-    let mut bench = Bench::new();
+    let mut harness = Harness::new();
     let info = WorkerInfo {
         worker_id: None,
         name: "w".to_owned(),
@@ -142,24 +142,24 @@ fn a_worker_stays_registered() {
         pid: 1,
         started_at: None,
     };
-    bench.ask(Command::RegisterWorker(info));
-    bench.day_ahead();
-    bench.at(5_000);
-    let listed = bench.ask(Command::ListWorkers);
+    harness.request(Command::RegisterWorker(info));
+    harness.day_ahead();
+    harness.at(5_000);
+    let listed = harness.request(Command::ListWorkers);
     assert!(matches!(&listed[..], [Reply::Workers { workers, .. }] if workers.len() == 1), "{listed:?}");
 }
 
 #[test]
-fn windows_and_delays_follow_the_clock() {
-    let mut bench = Bench::new();
+fn ttls_and_delays_follow_the_wall_clock() {
+    let mut harness = Harness::new();
     let ttl = Some(Millis(3_600_000));
     let dedup = DedupRequest { from_hash: false, ttl, extend: false, replace: false, keep_last: false };
-    bench.ask(push(None, Some(dedup)));
+    harness.request(push(None, Some(dedup)));
     let spec = crate::model::job_spec::JobSpec { delay: Millis(3_600_000), ..new_job("later") };
-    bench.ask(Command::Push { add: Add::new(spec), replay_of: None });
-    let counts = bench.engine.counts(None);
-    assert_eq!((bench.engine.keys_len(), counts.waiting, counts.delayed), (1, 1, 1));
-    bench.day_ahead();
-    let counts = bench.engine.counts(None);
-    assert_eq!((bench.engine.keys_len(), counts.waiting, counts.delayed), (0, 2, 0));
+    harness.request(Command::Push { add: Add::new(spec), replay_of: None });
+    let counts = harness.engine.counts(None);
+    assert_eq!((harness.engine.keys_len(), counts.waiting, counts.delayed), (1, 1, 1));
+    harness.day_ahead();
+    let counts = harness.engine.counts(None);
+    assert_eq!((harness.engine.keys_len(), counts.waiting, counts.delayed), (0, 2, 0));
 }

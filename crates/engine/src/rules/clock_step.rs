@@ -44,15 +44,15 @@ impl ClockStep {
         for schedule in engine.schedules.iter() {
             allowed = allowed.checked_sub(engine.count_runs(schedule, target, allowed)).ok_or(TooManyRuns)?;
         }
-        engine.chunked.held = false;
+        engine.chunked.paused = false;
         while engine.tick(now, effects) {}
         let sweep = engine.timers.iter().find(|(_, timer)| *timer == Timer::Sweep);
         let (next_sweep, _) = *sweep.expect("the first tick starts the sweeps");
         engine.timers.cancel(next_sweep, Timer::Sweep);
-        engine.skip_parked(target.since(now));
-        engine.workers.skip(target.since(now));
+        engine.shift_parked(target.since(now));
+        engine.workers.shift_clock(target.since(now));
         let mut step = ClockStep { target, next_sweep, unattended: Vec::new(), check_at: now, deliveries: 0 };
-        step.note_deliveries(engine, now);
+        step.record_deliveries(engine, now);
         Ok(step)
     }
 
@@ -66,7 +66,7 @@ impl ClockStep {
     /// Runs everything that is due at `now`, which must be the result of [`ClockStep::next_deadline`].
     pub fn run(&mut self, engine: &mut Engine, now: Timestamp, effects: &mut Effects) {
         engine.run_due(now, effects);
-        self.note_deliveries(engine, now);
+        self.record_deliveries(engine, now);
         if self.next_sweep.is_due(now) {
             self.sweep(engine, now, effects);
         }
@@ -78,18 +78,19 @@ impl ClockStep {
     }
 
     /// Exempts new deliveries to connected workers from the rest of the step.
-    fn note_deliveries(&mut self, engine: &mut Engine, now: Timestamp) {
+    fn record_deliveries(&mut self, engine: &mut Engine, now: Timestamp) {
         if self.deliveries == engine.deliveries {
             return;
         }
         let active = engine.queues.iter().flat_map(|queue| queue.active.iter().copied());
-        let deliveries = active.filter_map(|key| Some((key, engine.job(key).delivery.as_deref()?)));
+        let deliveries =
+            active.filter_map(|generation| Some((generation, engine.job(generation).delivery.as_deref()?)));
         let new = deliveries.filter(|(_, delivery)| delivery.number > self.deliveries);
-        for (key, conn) in new.map(|(key, delivery)| (key, delivery.conn)).collect::<Vec<_>>() {
+        for (generation, conn) in new.map(|(generation, delivery)| (generation, delivery.conn)).collect::<Vec<_>>() {
             if conn.is_some() {
-                engine.skip_attempt(key, self.target.since(now));
+                engine.shift_attempt(generation, self.target.since(now));
             } else {
-                self.unattended.push(key);
+                self.unattended.push(generation);
                 self.check_at = now;
             }
         }
@@ -100,18 +101,18 @@ impl ClockStep {
     fn sweep(&mut self, engine: &mut Engine, now: Timestamp, effects: &mut Effects) {
         let mut has_lost_jobs = false;
         if self.check_at.is_due(now) {
-            self.unattended.retain(|key| {
-                let is_unattended = engine.first_check_at(*key).is_some();
-                let is_lost = is_unattended && engine.check_lock(*key, now, effects);
+            self.unattended.retain(|generation| {
+                let is_unattended = engine.first_check_at(*generation).is_some();
+                let is_lost = is_unattended && engine.check_lock(*generation, now, effects);
                 has_lost_jobs |= is_lost;
                 is_unattended && !is_lost
             });
-            let checks = self.unattended.iter().filter_map(|key| engine.first_check_at(*key));
+            let checks = self.unattended.iter().filter_map(|generation| engine.first_check_at(*generation));
             self.check_at = checks.min().unwrap_or(NEVER);
         }
-        engine.forget_idle_queues(effects);
+        engine.drop_idle_queues(effects);
         engine.run_due(now, effects);
-        self.note_deliveries(engine, now);
+        self.record_deliveries(engine, now);
         let next_change = engine.next_deadline().unwrap_or(NEVER).min(self.check_at).min(self.target.plus(Millis(1)));
         let wait = if has_lost_jobs { 0 } else { next_change.since(now).0 };
         let sweeps = wait.max(1).unsigned_abs().div_ceil(SWEEP_EVERY.0.unsigned_abs());
@@ -126,7 +127,7 @@ impl Engine {
     #[must_use]
     pub fn next_job_due(&self) -> Option<Timestamp> {
         let readies_job = |timer: &Timer| {
-            matches!(timer, Timer::Promote(_) | Timer::Schedule(_) | Timer::DeadRetry(_) | Timer::GroupEnd(_))
+            matches!(timer, Timer::Promote(_) | Timer::Schedule(_) | Timer::DeadLetterRetry(_) | Timer::GroupExpiry(_))
         };
         self.timers.iter().find(|(_, timer)| readies_job(timer)).map(|(at, _)| *at)
     }
@@ -134,16 +135,16 @@ impl Engine {
     /// Returns how long a queue's rate limit prevents deliveries, or `None` if it allows one now.
     #[must_use]
     pub fn rate_limit_wait(&self, now: Timestamp, queue: &str) -> Option<Millis> {
-        let is_used_up = self.queues.find(queue)?.meter.bucket()?.tokens(now) == 0;
+        let is_used_up = self.queues.find(queue)?.limiter.bucket()?.tokens(now) == 0;
         self.limits(now, queue, None).wait.filter(|_| is_used_up)
     }
 
     /// Returns the earliest time at which a sweep can affect a job, or `None` unless it is active without a connected worker.
-    fn first_check_at(&self, key: Generation) -> Option<Timestamp> {
-        let job = self.jobs.get(key)?;
+    fn first_check_at(&self, generation: Generation) -> Option<Timestamp> {
+        let job = self.jobs.get(generation)?;
         let delivery = job.delivery.as_deref().filter(|delivery| delivery.conn.is_none())?;
         let lock_expiry = delivery.lock.as_ref().map(|lock| lock.expires_at);
-        Some(lock_expiry.into_iter().chain(self.silent_after(job)).min().unwrap_or(NEVER))
+        Some(lock_expiry.into_iter().chain(self.stall_deadline(job)).min().unwrap_or(NEVER))
     }
 
     /// Returns an upper bound of a schedule's runs until `target`. Stops counting once the result exceeds `enough`.

@@ -242,7 +242,7 @@ fn time_in_which_nothing_is_due_costs_nothing() {
 }
 
 #[test]
-fn a_step_with_too_many_schedule_runs_is_refused_before_any_run() {
+fn a_step_with_too_many_schedule_runs_is_rejected_before_any_run() {
     for (timing, days) in [(Timing::Every(Millis(1)), 1), (calendar("* * * * * *"), 12), (calendar("* * * * *"), 700)] {
         let mut world = World::empty(1);
         world.send(Origin::Internal, save_schedule(rule("q", timing)));

@@ -26,7 +26,7 @@ impl Engine {
             Some(job) if job.is_live() => Ok(IdDecision::Live(job.key)),
             Some(job) if self.config.rule_set.rules().retains_job_ids => Ok(IdDecision::Live(job.key)),
             Some(job) => Ok(IdDecision::Retire(job.key)),
-            None if self.completed_ids.contains(id) && self.consumers.contains_key(id) => {
+            None if self.completed_ids.contains(id) && self.dependents.contains_key(id) => {
                 Err(Rejection::UnresolvedConsumers(id.clone()))
             }
             None => Ok(IdDecision::Free),

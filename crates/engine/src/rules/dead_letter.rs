@@ -24,9 +24,9 @@ impl Engine {
                 let mut keys = self.dead(&queue, &filter);
                 keys.truncate(count.unwrap_or(usize::MAX));
                 if keys.len() > ANSWER_RECORDS_MAX {
-                    return Err(Rejection::AnswerTooLong);
+                    return Err(Rejection::ResponseTooLarge);
                 }
-                Reply::Dlq(keys.into_iter().map(|key| self.record(self.job(key), now)).collect())
+                Reply::Dlq(keys.into_iter().map(|generation| self.record(self.job(generation), now)).collect())
             }
             DeadLetterCommand::Stats { queue } => self.dlq_stats(queue),
             DeadLetterCommand::Remove { queue, id } => self.remove_dlq_job(now, &queue, &id),
@@ -41,14 +41,14 @@ impl Engine {
     /// Returns the dead letters that match a filter, oldest first.
     pub(crate) fn dead(&self, name: &str, filter: &DlqFilter) -> VecDeque<Generation> {
         let Some(queue) = self.queues.find(name) else { return VecDeque::new() };
-        let meant = |(at, key): &&(Timestamp, Generation)| {
-            let reason = self.job(*key).failure().map(|failure| failure.reason.as_str());
-            filter.reason.as_deref().is_none_or(|wanted| reason == Some(wanted))
+        let matches = |(at, generation): &&(Timestamp, Generation)| {
+            let reason = self.job(*generation).failure().map(|failure| failure.reason.as_str());
+            filter.reason.as_deref().is_none_or(|requested| reason == Some(requested))
                 && filter.older_than.is_none_or(|until| *at <= until)
                 && filter.newer_than.is_none_or(|from| *at >= from)
         };
-        let found = queue.failed.iter().filter(meant).skip(filter.offset).take(filter.limit.unwrap_or(usize::MAX));
-        found.map(|(_, key)| *key).collect()
+        let found = queue.failed.iter().filter(matches).skip(filter.offset).take(filter.limit.unwrap_or(usize::MAX));
+        found.map(|(_, generation)| *generation).collect()
     }
 
     /// Returns the jobs that RetryDlq selects, oldest first.
@@ -71,10 +71,10 @@ impl Engine {
 
     fn remove_dlq_job(&mut self, now: Timestamp, name: &str, id: &JobId) -> Reply {
         let queue = self.queues.find(name).map(|queue| queue.id);
-        let Some(key) = queue.and_then(|queue| self.finished_in(queue, id, StoredState::Failed)) else {
+        let Some(generation) = queue.and_then(|queue| self.finished_in(queue, id, StoredState::Failed)) else {
             return Reply::Removed(false);
         };
-        self.remove_job(key, Some(FreedBy::Cancelled), now);
+        self.remove_job(generation, Some(FreedBy::Cancelled), now);
         Reply::Removed(true)
     }
 
@@ -85,8 +85,8 @@ impl Engine {
             stats.total = queue.failed.len() as u64;
             stats.oldest = queue.failed.first().map(|(at, _)| *at);
             stats.newest = queue.failed.last().map(|(at, _)| *at);
-            for (_, key) in &queue.failed {
-                let job = self.job(*key);
+            for (_, generation) in &queue.failed {
+                let job = self.job(*generation);
                 let reason = job.failure().map_or(FailureReason::Unknown, |failure| failure.reason);
                 *counts.entry(reason.as_str()).or_default() += 1;
                 stats.pending_retry += u64::from(queue.settings.dlq.retry_due_at(job).is_some());
@@ -109,13 +109,13 @@ impl Engine {
         let mut new = patch.apply(old);
         // A limit equal to the broker's default is not stored.
         let of_broker = self.dlq_config(DlqConfig { max_entries: None, ..new }).max_entries;
-        new.max_entries = new.max_entries.filter(|most| Some(*most) != of_broker);
+        new.max_entries = new.max_entries.filter(|max| Some(*max) != of_broker);
         if new == old {
             return Reply::Ok;
         }
         let id = self.ensure_registered(name);
-        for (_, key) in &self.queues.get(id).failed {
-            let job = self.jobs.get(*key).expect("a generation in a set names a job");
+        for (_, generation) in &self.queues.get(id).failed {
+            let job = self.jobs.get(*generation).expect("a generation in a set names a job");
             old.timers(job).for_each(|(at, timer)| self.timers.cancel(at, timer));
             new.timers(job).for_each(|(at, timer)| self.timers.set(at, timer));
         }
@@ -127,8 +127,8 @@ impl Engine {
 
     /// Removes the oldest dead letters above the queue's limit. Keys with a TTL stay held.
     pub(crate) fn evict_dead(&mut self, queue: QueueId, now: Timestamp) {
-        let most = self.queues.get(queue).settings.dlq.max_entries.map_or(self.config.failed_max, |most| most as usize);
-        while self.queues.get(queue).failed.len() > most {
+        let max = self.queues.get(queue).settings.dlq.max_entries.map_or(self.config.failed_max, |max| max as usize);
+        while self.queues.get(queue).failed.len() > max {
             let oldest = self.queues.get(queue).failed.first().expect("more than the bound are there").1;
             self.remove_job(oldest, None, now);
         }
@@ -136,12 +136,12 @@ impl Engine {
 
     /// Retries a dead letter automatically. If another unfinished job owns its key, the retry still counts and the next delay doubles.
     /// Otherwise an interval of 0 would loop forever.
-    pub(crate) fn dead_retry_due(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        let job = self.job(key);
+    pub(crate) fn dead_retry_due(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        let job = self.job(generation);
         let queue = job.queue;
         let before = job.rare().and_then(|rare| rare.auto_retries).map_or(0, |retries| retries.count);
         let retries = Some(AutoRetries { count: before + 1, last_at: now });
-        if self.wait_again(key, now, retries) {
+        if self.retry_finished(generation, now, retries) {
             effects.notify(
                 now,
                 "dlq:auto-retried",
@@ -150,19 +150,19 @@ impl Engine {
             return;
         }
         let next = self.queues.get(queue).settings.dlq.next_retry_at(retries, now);
-        self.leave(key);
-        let rare = self.job_mut(key).rare_mut();
+        self.leave(generation);
+        let rare = self.job_mut(generation).rare_mut();
         rare.auto_retries = retries;
         if let Some(failure) = rare.failure.as_mut() {
             failure.next_retry_at = next;
         }
-        self.enter(key, now);
+        self.enter(generation, now);
     }
 
     /// Removes an expired dead letter. A key with a TTL stays held.
-    pub(crate) fn dead_letter_ended(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        let queue = self.job(key).queue;
+    pub(crate) fn expire_dead_letter(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        let queue = self.job(generation).queue;
         effects.notify(now, "dlq:expired", [("queue", (&self.queues.get(queue).name).into()), ("count", 1_u64.into())]);
-        self.remove_job(key, None, now);
+        self.remove_job(generation, None, now);
     }
 }

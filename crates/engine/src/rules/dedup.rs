@@ -5,12 +5,12 @@ use crate::time::Timestamp;
 
 /// The state of a held key's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OwnerStanding {
+pub enum OwnerState {
     /// Waiting, prioritized, delayed (including backoff) or waiting for children.
     Pending,
     Active,
     /// Completed, failed or removed, while the key's TTL has not expired.
-    Ended,
+    Finished,
 }
 
 /// The decision for an add with a key.
@@ -26,47 +26,47 @@ pub enum DedupDecision {
         until: Timestamp,
     },
     /// Reject the add, but still extend the key's TTL.
-    RefuseButExtend {
+    RejectAndExtend {
         /// The new expiration time.
         until: Timestamp,
     },
     /// Remove the pending owner and give the key to the new job.
     ReplaceOwner,
     /// Transfer the key to the new job. The active owner keeps running.
-    SucceedActive,
+    TransferFromActive,
     /// Transfer the key from the finished owner to the new job.
-    SucceedEnded,
+    TransferFromFinished,
     /// Defer the add until the active owner finishes, and remove the key's TTL.
-    KeepForLater,
+    Defer,
     /// Reject the add, because the new job or an unfinished job depends on the owner.
-    RefuseDependants,
+    RejectDependents,
 }
 
 /// Applies the table in docs/dedup.md, "Strategies". `owner` is `None` if the key is free. `tied` is true if the new job or an unfinished
 /// job depends on the owner.
-pub fn decide(owner: Option<OwnerStanding>, policy: DedupPolicy, tied: bool, now: Timestamp) -> DedupDecision {
+pub fn decide(owner: Option<OwnerState>, policy: DedupPolicy, tied: bool, now: Timestamp) -> DedupDecision {
     let Some(owner) = owner else { return DedupDecision::Admit };
     match (policy, owner) {
         (DedupPolicy::Default, _) => DedupDecision::ReturnOwner,
-        (DedupPolicy::Extend { ttl }, OwnerStanding::Pending) => DedupDecision::ExtendOwner { until: now.plus(ttl) },
-        (DedupPolicy::Extend { ttl }, OwnerStanding::Active | OwnerStanding::Ended) => {
-            DedupDecision::RefuseButExtend { until: now.plus(ttl) }
+        (DedupPolicy::Extend { ttl }, OwnerState::Pending) => DedupDecision::ExtendOwner { until: now.plus(ttl) },
+        (DedupPolicy::Extend { ttl }, OwnerState::Active | OwnerState::Finished) => {
+            DedupDecision::RejectAndExtend { until: now.plus(ttl) }
         }
         (DedupPolicy::Replace, owner) => replace(owner, tied),
-        (DedupPolicy::KeepLast { .. }, OwnerStanding::Active) => DedupDecision::KeepForLater,
+        (DedupPolicy::KeepLast { .. }, OwnerState::Active) => DedupDecision::Defer,
         (DedupPolicy::KeepLast { replace: true }, owner) => replace(owner, tied),
-        (DedupPolicy::KeepLast { replace: false }, OwnerStanding::Pending | OwnerStanding::Ended) => {
+        (DedupPolicy::KeepLast { replace: false }, OwnerState::Pending | OwnerState::Finished) => {
             DedupDecision::ReturnOwner
         }
     }
 }
 
-fn replace(owner: OwnerStanding, tied: bool) -> DedupDecision {
+fn replace(owner: OwnerState, tied: bool) -> DedupDecision {
     match owner {
-        OwnerStanding::Ended => DedupDecision::SucceedEnded,
-        OwnerStanding::Pending | OwnerStanding::Active if tied => DedupDecision::RefuseDependants,
-        OwnerStanding::Pending => DedupDecision::ReplaceOwner,
-        OwnerStanding::Active => DedupDecision::SucceedActive,
+        OwnerState::Finished => DedupDecision::TransferFromFinished,
+        OwnerState::Pending | OwnerState::Active if tied => DedupDecision::RejectDependents,
+        OwnerState::Pending => DedupDecision::ReplaceOwner,
+        OwnerState::Active => DedupDecision::TransferFromActive,
     }
 }
 

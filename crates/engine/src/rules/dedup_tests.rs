@@ -4,7 +4,7 @@ use crate::model::job_spec::DedupRequest;
 use crate::model::job_state::JobState;
 use crate::model::key::DedupPolicy;
 use crate::model::rule_set::RuleSet;
-use crate::rules::dedup::{DedupDecision, OwnerStanding, decide};
+use crate::rules::dedup::{DedupDecision, OwnerState, decide};
 use crate::time::{Millis, Timestamp};
 
 const NOW: Timestamp = Timestamp(1_000_000);
@@ -37,19 +37,19 @@ fn column(ttl: Option<i64>, extend: bool, replace: bool, keep_last: bool) -> usi
     }
 }
 
-fn words(decision: DedupDecision, ttl: Option<i64>) -> &'static str {
+fn describe(decision: DedupDecision, ttl: Option<i64>) -> &'static str {
     let until = NOW.plus(Millis(ttl.unwrap_or(0)));
     match decision {
         DedupDecision::Admit => "add",
         DedupDecision::ReturnOwner => "owner",
         DedupDecision::ExtendOwner { until: end } if end == until => "owner, window",
-        DedupDecision::RefuseButExtend { until: end } if end == until => "reject, window",
-        DedupDecision::ExtendOwner { .. } | DedupDecision::RefuseButExtend { .. } => "a wrong window",
+        DedupDecision::RejectAndExtend { until: end } if end == until => "reject, window",
+        DedupDecision::ExtendOwner { .. } | DedupDecision::RejectAndExtend { .. } => "a wrong window",
         DedupDecision::ReplaceOwner => "replace",
-        DedupDecision::SucceedActive => "take over",
-        DedupDecision::SucceedEnded => "take from ended",
-        DedupDecision::KeepForLater => "keep",
-        DedupDecision::RefuseDependants => "reject",
+        DedupDecision::TransferFromActive => "take over",
+        DedupDecision::TransferFromFinished => "take from ended",
+        DedupDecision::Defer => "keep",
+        DedupDecision::RejectDependents => "reject",
     }
 }
 
@@ -57,9 +57,9 @@ fn words(decision: DedupDecision, ttl: Option<i64>) -> &'static str {
 fn decides_every_combination_as_the_table_says() {
     let owners = [
         ("free", None),
-        ("pending", Some(OwnerStanding::Pending)),
-        ("active", Some(OwnerStanding::Active)),
-        ("ended", Some(OwnerStanding::Ended)),
+        ("pending", Some(OwnerState::Pending)),
+        ("active", Some(OwnerState::Active)),
+        ("ended", Some(OwnerState::Finished)),
     ];
     let flags = [false, true];
     let mut seen = 0;
@@ -71,10 +71,10 @@ fn decides_every_combination_as_the_table_says() {
                 for extend in flags {
                     for replace in flags {
                         for keep_last in flags {
-                            let asked = request(ttl, extend, replace, keep_last);
-                            let decided = decide(owner, DedupPolicy::of(&asked), tied, NOW);
-                            let wanted = row.1[column(ttl, extend, replace, keep_last)];
-                            assert_eq!(words(decided, ttl), wanted, "{row_name} with {asked:?}");
+                            let requested = request(ttl, extend, replace, keep_last);
+                            let decided = decide(owner, DedupPolicy::of(&requested), tied, NOW);
+                            let expected = row.1[column(ttl, extend, replace, keep_last)];
+                            assert_eq!(describe(decided, ttl), expected, "{row_name} with {requested:?}");
                             seen += 1;
                         }
                     }
@@ -88,15 +88,15 @@ fn decides_every_combination_as_the_table_says() {
 #[test]
 fn onceover_rule_set_agrees_with_the_broker() {
     let states = [
-        (Some(JobState::Delayed), OwnerStanding::Pending),
-        (Some(JobState::Waiting), OwnerStanding::Pending),
-        (Some(JobState::Active), OwnerStanding::Active),
-        (Some(JobState::Completed), OwnerStanding::Ended),
-        (None, OwnerStanding::Ended),
+        (Some(JobState::Delayed), OwnerState::Pending),
+        (Some(JobState::Waiting), OwnerState::Pending),
+        (Some(JobState::Active), OwnerState::Active),
+        (Some(JobState::Completed), OwnerState::Finished),
+        (None, OwnerState::Finished),
     ];
-    for (state, standing) in states {
+    for (state, owner_state) in states {
         for policy in [DedupPolicy::Extend { ttl: Millis(500) }, DedupPolicy::Replace] {
-            let expected = decide(Some(standing), policy, false, NOW);
+            let expected = decide(Some(owner_state), policy, false, NOW);
             assert_eq!(RuleSet::Onceover.rules().decide(state, policy, NOW), Some(expected), "{state:?}, {policy:?}");
         }
     }

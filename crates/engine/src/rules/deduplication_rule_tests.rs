@@ -3,17 +3,17 @@
 use super::*;
 use crate::api::reply::Added;
 use crate::api::worker_command::{Ack, Pull};
-use crate::model::deduplication_rule::key_of_rule;
+use crate::model::deduplication_rule::format_rule_key;
 use crate::model::ids::{ConnId, Generation, JobId};
 use crate::model::job_spec::{JobSpec, RareOptions};
 use crate::state::EngineConfig;
-use crate::testing::{START, Stage, new_job};
+use crate::testing::{Harness, START, new_job};
 use crate::time::Millis;
 
 const MINUTE: i64 = 60_000;
 
-fn rule(part: &str) -> DeduplicationRule {
-    let same = Some(vec![Arc::from(part)]);
+fn rule(field: &str) -> DeduplicationRule {
+    let same = Some(vec![Arc::from(field)]);
     DeduplicationRule {
         queue: Arc::from("q"),
         same,
@@ -25,10 +25,10 @@ fn rule(part: &str) -> DeduplicationRule {
 }
 
 fn add(key: &str) -> Add {
-    Add { dedup_key: Some(key_of_rule(key).into()), data: Some([1].into()), ..Add::new(new_job("q")) }
+    Add { dedup_key: Some(format_rule_key(key).into()), data: Some([1].into()), ..Add::new(new_job("q")) }
 }
 
-fn under(rule: &DeduplicationRule, add: Add) -> Command {
+fn with_rule(rule: &DeduplicationRule, add: Add) -> Command {
     Command::UnderRule { rule: Arc::new(rule.clone()), adds: Box::new(Command::Push { add, replay_of: None }) }
 }
 
@@ -37,14 +37,14 @@ fn pull() -> Command {
     Command::Pull(Pull { queue, count: 1, bulk: false, timeout, owner: None, lock_ttl, detach: false, group: None })
 }
 
-impl Stage {
+impl Harness {
     fn follow(&mut self, rule: &DeduplicationRule) {
-        let reply = self.ask(Command::Rule(RuleCommand::Set(Arc::new(rule.clone()))));
+        let reply = self.request(Command::Rule(RuleCommand::Set(Arc::new(rule.clone()))));
         assert!(matches!(reply, Reply::Rule(RuleReply::One(Some(set))) if *set == *rule));
     }
 
-    fn add_under(&mut self, rule: &DeduplicationRule, key: &str) -> Added {
-        match self.ask(under(rule, add(key))) {
+    fn add_with_rule(&mut self, rule: &DeduplicationRule, key: &str) -> Added {
+        match self.request(with_rule(rule, add(key))) {
             Reply::Added(added) => added,
             other => panic!("an add under a rule is never refused because of it: {other:?}"),
         }
@@ -52,76 +52,76 @@ impl Stage {
 }
 
 #[test]
-fn a_repeat_gets_the_first_job_whatever_has_become_of_it() {
-    let (mut stage, rule) = (Stage::new(), DeduplicationRule { extend: true, ..rule("part") });
-    stage.follow(&rule);
-    let first = stage.add_under(&rule, "1");
-    assert_ne!(stage.add_under(&rule, "2").id, first.id);
+fn a_duplicate_gets_the_first_job_in_any_state() {
+    let (mut harness, rule) = (Harness::new(), DeduplicationRule { extend: true, ..rule("part") });
+    harness.follow(&rule);
+    let first = harness.add_with_rule(&rule, "1");
+    assert_ne!(harness.add_with_rule(&rule, "2").id, first.id);
     for command in
         [None, Some(pull()), Some(Command::Ack(Ack { id: first.id.clone(), token: None, result: None, remove: false }))]
     {
         if let Some(command) = command {
-            stage.ask(command);
+            harness.request(command);
         }
-        stage.now = stage.now.plus(Millis(MINUTE - 1));
-        let again = stage.add_under(&rule, "1");
+        harness.now = harness.now.plus(Millis(MINUTE - 1));
+        let again = harness.add_with_rule(&rule, "1");
         assert_eq!((again.id, again.duplicate), (first.id.clone(), Some("extend")));
     }
-    stage.now = stage.now.plus(Millis(MINUTE));
-    assert_ne!(stage.add_under(&rule, "1").id, first.id, "its time has ended");
+    harness.now = harness.now.plus(Millis(MINUTE));
+    assert_ne!(harness.add_with_rule(&rule, "1").id, first.id, "its time has ended");
 }
 
 #[test]
-fn the_newest_data_runs_beside_a_job_that_others_wait_for() {
-    let (mut stage, rule) = (Stage::new(), DeduplicationRule { replace: true, ..rule("part") });
-    stage.follow(&rule);
-    let first = stage.add_under(&rule, "1").id;
-    let second = stage.add_under(&rule, "1");
+fn replace_adds_a_second_job_if_the_owner_has_dependents() {
+    let (mut harness, rule) = (Harness::new(), DeduplicationRule { replace: true, ..rule("part") });
+    harness.follow(&rule);
+    let first = harness.add_with_rule(&rule, "1").id;
+    let second = harness.add_with_rule(&rule, "1");
     assert_eq!(second.replaced, Some(first));
     let rare = Some(Box::new(RareOptions { depends_on: vec![second.id.clone()], ..RareOptions::default() }));
-    stage.ask(Command::Push { add: Add::new(JobSpec { rare, ..new_job("q") }), replay_of: None });
-    let third = stage.add_under(&rule, "1");
+    harness.request(Command::Push { add: Add::new(JobSpec { rare, ..new_job("q") }), replay_of: None });
+    let third = harness.add_with_rule(&rule, "1");
     assert_eq!((third.replaced, third.duplicate), (None, None));
-    assert!(stage.engine.job_by_id(&second.id).is_some_and(Job::is_live));
+    assert!(harness.engine.job_by_id(&second.id).is_some_and(Job::is_live));
 }
 
 #[test]
-fn a_rule_that_is_stopped_frees_its_keys_and_no_other() {
+fn removing_a_rule_frees_only_its_keys() {
     const ADDS: usize = 2_500;
-    let (mut stage, rule) = (Stage::new(), rule("part"));
-    stage.follow(&rule);
-    stage.checked = false;
+    let (mut harness, rule) = (Harness::new(), rule("part"));
+    harness.follow(&rule);
+    harness.checked = false;
     let own = Add { dedup_key: Some(Arc::from("rule:own")), ..Add::new(new_job("q")) };
-    stage.ask(Command::Push { add: own, replay_of: None });
-    (0..ADDS).for_each(|key| drop(stage.add_under(&rule, &key.to_string())));
-    assert_eq!(stage.engine.keys.len(), ADDS + 1);
-    let mut replies = stage.step(Some(Command::Rule(RuleCommand::Remove { queue: Arc::from("q") })));
+    harness.request(Command::Push { add: own, replay_of: None });
+    (0..ADDS).for_each(|key| drop(harness.add_with_rule(&rule, &key.to_string())));
+    assert_eq!(harness.engine.keys.len(), ADDS + 1);
+    let mut replies = harness.step(Some(Command::Rule(RuleCommand::Remove { queue: Arc::from("q") })));
     assert!(replies.is_empty(), "so many are done in chunks");
     while replies.is_empty() {
-        replies = stage.step(None);
+        replies = harness.step(None);
     }
     assert!(matches!(replies[0].1, Reply::Removed(true)));
-    stage.engine.check(stage.now);
-    assert_eq!((stage.engine.keys.len(), stage.engine.jobs.iter().count()), (1, ADDS + 1));
+    harness.engine.check(harness.now);
+    assert_eq!((harness.engine.keys.len(), harness.engine.jobs.iter().count()), (1, ADDS + 1));
     assert!(matches!(
-        stage.ask(Command::Rule(RuleCommand::Get { queue: Arc::from("q") })),
+        harness.request(Command::Rule(RuleCommand::Get { queue: Arc::from("q") })),
         Reply::Rule(RuleReply::One(None))
     ));
-    let late = stage.add_under(&rule, "1");
-    assert_eq!((late.duplicate, stage.engine.keys.len()), (None, 1), "it was on its way when the rule was stopped");
+    let late = harness.add_with_rule(&rule, "1");
+    assert_eq!((late.duplicate, harness.engine.keys.len()), (None, 1), "it was on its way when the rule was stopped");
 }
 
 #[test]
-fn keys_hold_on_while_a_rule_finds_the_same_repeats() {
-    let (mut stage, old) = (Stage::new(), rule("part"));
-    stage.follow(&old);
-    let first = stage.add_under(&old, "1").id;
+fn keys_survive_a_rule_change_that_finds_the_same_duplicates() {
+    let (mut harness, old) = (Harness::new(), rule("part"));
+    harness.follow(&old);
+    let first = harness.add_with_rule(&old, "1").id;
     let longer = DeduplicationRule { ttl: Some(Millis(2 * MINUTE)), ..old.clone() };
-    stage.follow(&longer);
-    assert_eq!(stage.add_under(&old, "1").id, first);
-    stage.follow(&rule("other part"));
-    assert_eq!(stage.engine.keys.len(), 0);
-    assert_ne!(stage.add_under(&old, "1").id, first);
+    harness.follow(&longer);
+    assert_eq!(harness.add_with_rule(&old, "1").id, first);
+    harness.follow(&rule("other part"));
+    assert_eq!(harness.engine.keys.len(), 0);
+    assert_ne!(harness.add_with_rule(&old, "1").id, first);
 }
 
 /// Runs seeded random traffic on a queue. Returns the responses and events, and the decisions in the add log.
@@ -137,7 +137,7 @@ fn traffic(seed: u64, set: Option<&DeduplicationRule>) -> (Vec<String>, Vec<Deci
         let command = Command::Rule(RuleCommand::Set(Arc::new(rule.clone())));
         engine.handle(now, origin, command, &mut Effects::default());
     }
-    let (mut said, mut codes, mut taken) = (Vec::new(), Vec::new(), Vec::<JobId>::new());
+    let (mut transcript, mut codes, mut taken) = (Vec::new(), Vec::new(), Vec::<JobId>::new());
     for _ in 0..60 {
         now = now.plus(Millis(below(MINUTE as u64 / 2) as i64));
         let command = match below(4) {
@@ -147,7 +147,7 @@ fn traffic(seed: u64, set: Option<&DeduplicationRule>) -> (Vec<String>, Vec<Deci
                 Command::Ack(Ack { id, token: None, result: None, remove: false })
             }
             _ => match (set, add(&below(3).to_string())) {
-                (Some(rule), add) => under(rule, add),
+                (Some(rule), add) => with_rule(rule, add),
                 (None, add) => Command::Push { add: Add { dedup_key: None, ..add }, replay_of: None },
             },
         };
@@ -160,19 +160,19 @@ fn traffic(seed: u64, set: Option<&DeduplicationRule>) -> (Vec<String>, Vec<Deci
                 taken.push(job.record.job.id.clone());
             }
         }
-        said.push(format!("{:?}", effects.outputs));
+        transcript.push(format!("{:?}", effects.outputs));
         codes.extend(effects.adds.iter().map(|record| record.decision.code));
     }
-    said.push(format!("{:?}", engine.jobs.iter().map(|job| job.key).max().map(|Generation(last)| last)));
-    (said, codes)
+    transcript.push(format!("{:?}", engine.jobs.iter().map(|job| job.key).max().map(|Generation(last)| last)));
+    (transcript, codes)
 }
 
 #[test]
-fn marks_change_no_answer_and_say_what_the_rule_would_have_done() {
-    let mut marks = 0;
+fn dry_run_rules_change_no_response_and_log_their_decision() {
+    let mut dry_runs = 0;
     for seed in 0..200 {
         let until_done = seed % 2 == 0;
-        let marking = DeduplicationRule {
+        let dry_rule = DeduplicationRule {
             ttl: Some(Millis(MINUTE)).filter(|_| !until_done),
             extend: seed % 4 == 1,
             replace: seed % 3 == 1 && seed % 4 != 1,
@@ -180,9 +180,9 @@ fn marks_change_no_answer_and_say_what_the_rule_would_have_done() {
             ..rule("part")
         };
         let (plain, _) = traffic(seed, None);
-        let (marked, codes) = traffic(seed, Some(&marking));
-        assert_eq!(plain, marked, "seed {seed}");
-        marks += codes.iter().filter(|code| **code == DecisionCode::CreatedMarked).count();
+        let (dry_transcript, codes) = traffic(seed, Some(&dry_rule));
+        assert_eq!(plain, dry_transcript, "seed {seed}");
+        dry_runs += codes.iter().filter(|code| **code == DecisionCode::CreatedMarked).count();
     }
-    assert!(marks > 500, "{marks}");
+    assert!(dry_runs > 500, "{dry_runs}");
 }

@@ -30,13 +30,13 @@ impl Engine {
             None if may_wait => self.queues.ensure(&pull.queue),
             None => return Ok(Some(Engine::empty_pull(&pull))),
         };
-        self.queues.get_mut(queue).learn_wants(pull.group.as_deref(), now)?;
+        self.queues.get_mut(queue).prepare_group_view(pull.group.as_deref(), now)?;
         if matches!(self.imitated_rules(), Some(rules) if rules.promotes_on_pull) {
             self.promote_on_pull(queue, now);
         }
-        let has_work = self.queues.get(queue).offer(pull.group.as_deref(), now).is_some();
+        let has_work = self.queues.get(queue).next_job(pull.group.as_deref(), now).is_some();
         if !has_work {
-            self.queues.get(queue).notify_of_refusal(now, effects);
+            self.queues.get(queue).notify_limit_reached(now, effects);
             if !may_wait {
                 self.queues.get_mut(queue).polled_at = Some(now);
             }
@@ -61,11 +61,11 @@ impl Engine {
         let (mut jobs, mut bytes) = (Vec::new(), 0);
         while jobs.len() < pull.count as usize && bytes < DELIVERY_BYTES_MAX {
             let queue = self.queues.find(&pull.queue);
-            let Some(key) = queue.and_then(|queue| queue.offer(pull.group.as_deref(), now)) else { break };
-            bytes += self.job(key).payload_bytes();
-            jobs.push(self.deliver_one(now, origin, pull, key, effects));
+            let Some(generation) = queue.and_then(|queue| queue.next_job(pull.group.as_deref(), now)) else { break };
+            bytes += self.job(generation).payload_bytes();
+            jobs.push(self.deliver_one(now, origin, pull, generation, effects));
         }
-        effects.handled += jobs.len();
+        effects.bulk_jobs_changed += jobs.len();
         let locked = pull.owner.is_some();
         match pull.bulk {
             true => Reply::PulledBulk { jobs, locked },
@@ -78,7 +78,7 @@ impl Engine {
         now: Timestamp,
         origin: Origin,
         pull: &Pull,
-        key: Generation,
+        generation: Generation,
         effects: &mut Effects,
     ) -> Delivered {
         let conn = match origin {
@@ -96,9 +96,9 @@ impl Engine {
         self.deliveries += 1;
         let number = self.deliveries;
         let detached = pull.detach && lock.is_none() && !pull.bulk;
-        self.leave(key);
-        let job = self.job_mut(key);
-        job.extra.note(TimelineEntry { worker: pull.owner.clone(), ..TimelineEntry::new(JobState::Active, now) });
+        self.leave(generation);
+        let job = self.job_mut(generation);
+        job.extra.record(TimelineEntry { worker: pull.owner.clone(), ..TimelineEntry::new(JobState::Active, now) });
         job.state = StoredState::Active;
         job.started_at = Some(now);
         job.last_heartbeat = now;
@@ -119,34 +119,34 @@ impl Engine {
             rare.late_token = None;
         }
         let attempt_ends_at = job.attempt_ends_at();
-        self.enter(key, now);
-        self.dirty.job_delivered(key);
+        self.enter(generation, now);
+        self.dirty.job_delivered(generation);
         if let Some(end) = attempt_ends_at {
-            self.timers.set(end, Timer::JobTimeout(key));
+            self.timers.set(end, Timer::JobTimeout(generation));
         }
         if let Some(conn) = conn {
-            self.delivered.entry(conn).or_default().insert(key);
+            self.delivered.entry(conn).or_default().insert(generation);
         }
-        let job = self.job(key);
+        let job = self.job(generation);
         let (id, queue, group) = (job.id.clone(), job.queue, job.group().cloned());
         self.totals.pulled += 1;
         let home = self.queues.get_mut(queue);
         home.totals.pulled += 1;
-        home.meter.take(now);
-        if let Some((group, wants)) = group.zip(pull.group.as_deref()) {
-            self.count_start(queue, &group, wants, now);
+        home.limiter.take(now);
+        if let Some((group, options)) = group.zip(pull.group.as_deref()) {
+            self.count_start(queue, &group, options, now);
         }
         self.emit(effects, queue, Some(&id), now, EventKind::Pulled);
         Delivered { record, token }
     }
 
     /// Ends the delivery of a job that is leaving the active state, and cancels its timeout. Called by `leave`.
-    pub(crate) fn end_delivery(&mut self, key: Generation) {
-        let job = self.job_mut(key);
+    pub(crate) fn end_delivery(&mut self, generation: Generation) {
+        let job = self.job_mut(generation);
         let attempt_ends_at = job.attempt_ends_at();
         let delivery = job.delivery.take().expect("an active job has exactly one delivery");
         if let Some(end) = attempt_ends_at {
-            self.timers.cancel(end, Timer::JobTimeout(key));
+            self.timers.cancel(end, Timer::JobTimeout(generation));
         }
         if let Some(list) = delivery.list {
             self.leave_list(list);
@@ -154,7 +154,7 @@ impl Engine {
         if let Some(conn) = delivery.conn
             && let Some(taken) = self.delivered.get_mut(&conn)
         {
-            taken.remove(&key);
+            taken.remove(&generation);
             if taken.is_empty() {
                 self.delivered.remove(&conn);
             }
@@ -169,19 +169,20 @@ impl Engine {
     /// Requeues one chunk of a closed connection's jobs, which keep their keys. Jobs with a renewed lock stay active until it expires, and
     /// detached jobs until they stall. A job that its schedule will replace is dropped instead. Returns true after the last chunk.
     pub(crate) fn release_some(&mut self, conn: ConnId, now: Timestamp, effects: &mut Effects) -> bool {
-        for _ in 0..self.chunked.most {
-            let Some(key) = self.delivered.get_mut(&conn).and_then(RankedSet::pop_first) else { break };
-            let delivery = self.job_mut(key).delivery.as_deref_mut().expect("an active job has exactly one delivery");
-            let stays = match &delivery.lock {
+        for _ in 0..self.chunked.max_jobs {
+            let Some(generation) = self.delivered.get_mut(&conn).and_then(RankedSet::pop_first) else { break };
+            let delivery =
+                self.job_mut(generation).delivery.as_deref_mut().expect("an active job has exactly one delivery");
+            let stays_active = match &delivery.lock {
                 Some(lock) => lock.renewals > 0,
                 None => delivery.detached,
             };
             delivery.conn = None;
-            effects.handled += 1;
-            if stays {
+            effects.bulk_jobs_changed += 1;
+            if stays_active {
                 delivery.conn_lost_at = Some(now);
-            } else if !self.drop_lost(key, now, effects) {
-                self.release(key, now);
+            } else if !self.drop_lost(generation, now, effects) {
+                self.release(generation, now);
             }
         }
         let is_last = self.delivered.get(&conn).is_none_or(RankedSet::is_empty);
@@ -192,12 +193,12 @@ impl Engine {
     }
 
     /// Returns a job to its previous position in the queue, without using an attempt or adding a timeline entry.
-    pub(crate) fn release(&mut self, key: Generation, now: Timestamp) {
-        self.leave(key);
-        let job = self.job_mut(key);
+    pub(crate) fn release(&mut self, generation: Generation, now: Timestamp) {
+        self.leave(generation);
+        let job = self.job_mut(generation);
         job.state = StoredState::Queued;
         job.started_at = None;
         job.last_heartbeat = now;
-        self.enter(key, now);
+        self.enter(generation, now);
     }
 }

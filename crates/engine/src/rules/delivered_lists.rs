@@ -17,12 +17,12 @@ const LIST_MIN: usize = 4;
 impl Job {
     /// Returns whether the job is unchanged since it was added, so that a store needs to write only the add.
     #[must_use]
-    pub fn is_as_added(&self) -> bool {
+    pub fn is_unchanged_since_add(&self) -> bool {
         self.state == StoredState::Queued
             && self.started_at.is_none()
             && self.last_heartbeat == self.created_at
             && self.extra.timeline.is_empty()
-            && self.is_untroubled()
+            && self.has_initial_state()
     }
 
     /// Returns whether the job's only change is its first delivery, and it has no state row that says otherwise.
@@ -32,11 +32,11 @@ impl Job {
             && !self.has_state_row
             && self.started_at == Some(self.last_heartbeat)
             && matches!(&self.extra.timeline[..], [step] if is_this(step))
-            && self.is_untroubled()
+            && self.has_initial_state()
     }
 
     /// Returns whether the job is on its first attempt, with its original options and no other state.
-    fn is_untroubled(&self) -> bool {
+    fn has_initial_state(&self) -> bool {
         self.attempts == 0
             && self.stall_count == 0
             && self.progress == 0.0
@@ -57,7 +57,7 @@ impl Engine {
     /// Builds the current turn's list, if enough jobs qualify.
     pub(crate) fn delivered_list(&self) -> Option<DeliveredList> {
         let mut found = DeliveredList { at: Timestamp(0), jobs: Vec::new() };
-        for job in self.dirty.jobs_delivered().iter().filter_map(|key| self.jobs.get(*key)) {
+        for job in self.dirty.jobs_delivered().iter().filter_map(|generation| self.jobs.get(*generation)) {
             let Some(at) = job.started_at.filter(|_| job.is_only_delivered() && job.list().is_none()) else { continue };
             if found.jobs.is_empty() {
                 found.at = at;
@@ -76,10 +76,11 @@ impl Engine {
     }
 
     /// Records that the list has been written.
-    pub(crate) fn keep_list(&mut self, list: &DeliveredList) {
+    pub(crate) fn register_list(&mut self, list: &DeliveredList) {
         self.delivered_lists.insert(list.first(), list.jobs.len());
-        for key in &list.jobs {
-            self.job_mut(*key).delivery.as_deref_mut().expect("a taken job has a delivery").list = Some(list.first());
+        for generation in &list.jobs {
+            self.job_mut(*generation).delivery.as_deref_mut().expect("a taken job has a delivery").list =
+                Some(list.first());
         }
     }
 
@@ -89,7 +90,7 @@ impl Engine {
         *left -= 1;
         if *left == 0 {
             self.delivered_lists.remove(&list);
-            self.dirty.list_gone(list);
+            self.dirty.list_deleted(list);
         }
     }
 }

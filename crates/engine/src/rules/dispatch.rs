@@ -22,7 +22,7 @@ impl Engine {
         let reply = match command {
             Command::Push { add, replay_of } => self.push(now, origin, add, replay_of, effects)?,
             Command::PushBulk { adds } => self.push_bulk(now, origin, adds, effects)?,
-            Command::UnderRule { rule, adds } => return self.add_under_rule(now, origin, &rule, *adds, effects),
+            Command::UnderRule { rule, adds } => return self.add_with_rule(now, origin, &rule, *adds, effects),
             Command::Flow(request) => self.flow(now, origin, request, effects)?,
             Command::Pull(pull) => return self.pull(now, origin, pull, effects),
             Command::WaitJob { id, timeout } => return self.wait_job(now, origin, &id, timeout),
@@ -78,10 +78,10 @@ impl Engine {
             JobCommand::Promote { id } => self.promote(now, &id),
             JobCommand::Cancel { id } => self.cancel(now, &id, effects),
             JobCommand::Discard { claim } => self.discard(now, &claim, effects),
-            JobCommand::RemoveJob { id } => self.remove_by_hand(now, &id, effects),
+            JobCommand::RemoveJob { id } => self.remove_manually(now, &id, effects),
             JobCommand::RemoveMoved { id, copied } => self.remove_moved(now, &id, copied, effects),
-            JobCommand::EditData { id, generation, seen, data } => self.edit_by_hand(now, &id, generation, seen, data),
-            JobCommand::RetryJob { id } => self.retry_by_hand(now, &id),
+            JobCommand::EditData { id, generation, seen, data } => self.edit_manually(now, &id, generation, seen, data),
+            JobCommand::RetryJob { id } => self.retry_manually(now, &id),
             JobCommand::ApplyPlan { change, jobs } => Ok(self.apply_plan(now, &change, &jobs, effects)),
             JobCommand::AddLog { id, message, level } => self.add_log(now, &id, message, level),
             JobCommand::ClearLogs { id, keep } => Ok(self.clear_logs(&id, keep)),
@@ -95,7 +95,7 @@ impl Engine {
             KeyCommand::ReleaseKey { queue, key, owner, generation } => {
                 self.release_key(now, &queue, &key, &owner, generation)?
             }
-            KeyCommand::SetKeyWindow(change) => self.set_window_by_hand(now, change)?,
+            KeyCommand::SetKeyWindow(change) => self.set_ttl_manually(now, change)?,
             KeyCommand::RestoreKey { queue, key, generation } => self.restore_key(now, &queue, &key, generation)?,
         })
     }

@@ -4,7 +4,7 @@ use crate::api::effects::Effects;
 use crate::api::event::EventKind;
 use crate::api::rejection::Rejection;
 use crate::api::reply::Reply;
-use crate::api::worker_command::{Claim, cut};
+use crate::api::worker_command::{Claim, truncate};
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::{Blob, FailureReason, LogLine, StoredState};
 use crate::model::job_spec::Payload;
@@ -24,19 +24,19 @@ impl Engine {
         message: Option<Option<String>>,
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
-        let key = self.active_or(id, now)?;
-        let job = self.job_mut(key);
+        let generation = self.active_or(id, now)?;
+        let job = self.job_mut(generation);
         job.progress = progress.clamp(0.0, 100.0);
         job.last_heartbeat = now;
         if let Some(message) = message {
-            job.rare_mut().progress_message = message.map(|message| cut(message, TEXT_BYTES_MAX));
+            job.rare_mut().progress_message = message.map(|message| truncate(message, TEXT_BYTES_MAX));
         }
         if let Some(delivery) = job.delivery.as_deref_mut() {
             delivery.stall_candidate = false;
         }
         let (queue, progress) = (job.queue, job.progress);
         let message = job.rare().and_then(|rare| rare.progress_message.clone());
-        self.dirty.job(key);
+        self.dirty.job(generation);
         self.emit(effects, queue, Some(id), now, EventKind::Progress { progress, message });
         Ok(Reply::Ok)
     }
@@ -47,22 +47,22 @@ impl Engine {
         match job.state {
             StoredState::Active => Ok(job.key),
             StoredState::Queued | StoredState::Blocked | StoredState::Completed | StoredState::Failed => {
-                Err(Rejection::NotActiveBut(job.state_name(now).as_str()))
+                Err(Rejection::WrongState(job.state_name(now).as_str()))
             }
         }
     }
 
     pub(crate) fn update_data(&mut self, id: &JobId, data: Option<Payload>) -> Result<Reply, Rejection> {
-        let key = self.current_run(id).ok_or(Rejection::CannotUpdate)?;
+        let generation = self.current_run(id).ok_or(Rejection::CannotUpdate)?;
         let fingerprint = self.fingerprint(data.as_ref());
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         job.fingerprint = fingerprint;
         job.data = Blob::from(data);
         // Keep the flow links that clients read from the payload when the payload is replaced.
         if job.parent_id().is_some() || !job.children_ids().is_empty() {
             job.links_mut();
         }
-        self.dirty.job_data(key);
+        self.dirty.job_data(generation);
         Ok(Reply::Ok)
     }
 
@@ -83,16 +83,16 @@ impl Engine {
         priority: i64,
         lifo: Option<bool>,
     ) -> Result<Reply, Rejection> {
-        let key = self.queued(id).ok_or(Rejection::NotInQueue)?;
-        let grouped = self.job(key).group().is_some();
+        let generation = self.queued(id).ok_or(Rejection::NotInQueue)?;
+        let grouped = self.job(generation).group().is_some();
         let bounds = if grouped { 0..=GROUP_PRIORITY_MAX } else { -PRIORITY_MAX..=PRIORITY_MAX };
         let fitting = i32::try_from(priority).ok().filter(|_| bounds.contains(&priority));
         let priority = fitting.ok_or(Rejection::PriorityOutOfBounds { priority, grouped })?;
-        self.leave(key);
-        let job = self.job_mut(key);
+        self.leave(generation);
+        let job = self.job_mut(generation);
         job.priority = priority;
         job.lifo = lifo.unwrap_or(job.lifo);
-        self.enter(key, now);
+        self.enter(generation, now);
         Ok(Reply::Ok)
     }
 
@@ -107,15 +107,15 @@ impl Engine {
         delay: Millis,
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
-        if let Some(key) = self.queued(&claim.id) {
-            self.leave(key);
-            let job = self.job_mut(key);
+        if let Some(generation) = self.queued(&claim.id) {
+            self.leave(generation);
+            let job = self.job_mut(generation);
             (job.run_at, job.last_heartbeat) = (now.plus(delay), now);
-            self.enter(key, now);
+            self.enter(generation, now);
             return Ok(Reply::Ok);
         }
-        let key = self.claimed(claim)?.ok_or(Rejection::CannotChangeDelay)?;
-        self.put_back(key, now, delay, effects);
+        let generation = self.claimed(claim)?.ok_or(Rejection::CannotChangeDelay)?;
+        self.delay_active(generation, now, delay, effects);
         Ok(Reply::Ok)
     }
 
@@ -133,14 +133,14 @@ impl Engine {
     }
 
     /// Moves an active job to the delayed state. The job keeps its key.
-    fn put_back(&mut self, key: Generation, now: Timestamp, delay: Millis, effects: &mut Effects) {
-        self.leave(key);
-        let job = self.job_mut(key);
+    fn delay_active(&mut self, generation: Generation, now: Timestamp, delay: Millis, effects: &mut Effects) {
+        self.leave(generation);
+        let job = self.job_mut(generation);
         job.state = StoredState::Queued;
         job.started_at = None;
         (job.run_at, job.last_heartbeat) = (now.plus(delay), now);
         let (id, queue) = (job.id.clone(), job.queue);
-        self.enter(key, now);
+        self.enter(generation, now);
         self.emit(effects, queue, Some(&id), now, EventKind::Delayed { delay });
     }
 
@@ -151,26 +151,26 @@ impl Engine {
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
         let Some(job) = self.jobs.by_id(&claim.id) else { return Err(Rejection::CannotMoveToWait("unknown")) };
-        let (key, queue, state) = (job.key, job.queue, job.state_name(now));
+        let (generation, queue, state) = (job.key, job.queue, job.state_name(now));
         match job.state {
             StoredState::Active => {
                 self.claimed(claim)?;
-                self.leave(key);
-                let job = self.job_mut(key);
+                self.leave(generation);
+                let job = self.job_mut(generation);
                 job.state = StoredState::Queued;
                 job.started_at = None;
                 job.run_at = now;
-                self.enter(key, now);
+                self.enter(generation, now);
                 self.emit(effects, queue, Some(&claim.id), now, EventKind::Waiting { prev: JobState::Active });
                 Ok(Reply::Ok)
             }
             StoredState::Queued => {
                 if state == JobState::Delayed {
-                    self.make_due(key, now);
+                    self.make_due(generation, now);
                 }
                 Ok(Reply::Ok)
             }
-            StoredState::Failed => match self.requeue(key, now) {
+            StoredState::Failed => match self.requeue(generation, now) {
                 true => Ok(Reply::Ok),
                 false => Err(Rejection::NotInDlq),
             },
@@ -179,10 +179,10 @@ impl Engine {
     }
 
     /// Makes a queued job ready now.
-    pub(crate) fn make_due(&mut self, key: Generation, now: Timestamp) {
-        self.leave(key);
-        self.job_mut(key).run_at = now;
-        self.enter(key, now);
+    pub(crate) fn make_due(&mut self, generation: Generation, now: Timestamp) {
+        self.leave(generation);
+        self.job_mut(generation).run_at = now;
+        self.enter(generation, now);
     }
 
     /// Parks an active job at its worker's request. The job keeps its key and waits for its unfinished children, or for children that are
@@ -193,56 +193,56 @@ impl Engine {
         claim: &Claim,
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
-        let key = self.claimed(claim)?.ok_or(Rejection::NotActive)?;
-        self.leave(key);
-        let waits_for = self.children_to_wait_for(key);
-        let job = self.job_mut(key);
+        let generation = self.claimed(claim)?.ok_or(Rejection::NotActive)?;
+        self.leave(generation);
+        let waits_for = self.children_to_wait_for(generation);
+        let job = self.job_mut(generation);
         job.state = StoredState::Blocked;
         job.started_at = None;
         let rare = job.rare_mut();
         rare.parked_by_worker = waits_for.is_empty();
         rare.unresolved = waits_for;
         let queue = job.queue;
-        self.enter(key, now);
+        self.enter(generation, now);
         self.emit(effects, queue, Some(&claim.id), now, EventKind::WaitingChildren);
         Ok(Reply::Moved)
     }
 
     pub(crate) fn promote(&mut self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).filter(|job| job.state_name(now) == JobState::Delayed);
-        let key = job.map(|job| job.key).ok_or(Rejection::NotDelayed)?;
-        self.make_due(key, now);
+        let generation = job.map(|job| job.key).ok_or(Rejection::NotDelayed)?;
+        self.make_due(generation, now);
         Ok(Reply::Ok)
     }
 
     pub(crate) fn cancel(&mut self, now: Timestamp, id: &JobId, effects: &mut Effects) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).filter(|job| job.is_live() && job.state != StoredState::Active);
-        let (key, queue) = job.map(|job| (job.key, job.queue)).ok_or(Rejection::CannotCancel)?;
-        self.remove_job(key, Some(FreedBy::Cancelled), now);
+        let (generation, queue) = job.map(|job| (job.key, job.queue)).ok_or(Rejection::CannotCancel)?;
+        self.remove_job(generation, Some(FreedBy::Cancelled), now);
         // Always report `waiting`, as bunqueue 2.9.5 clients expect.
         self.emit(effects, queue, Some(id), now, EventKind::Removed { prev: JobState::Waiting });
         Ok(Reply::Ok)
     }
 
     /// Handles the UI's Remove action, which accepts any job that is not active.
-    pub(crate) fn remove_by_hand(
+    pub(crate) fn remove_manually(
         &mut self,
         now: Timestamp,
         id: &JobId,
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).ok_or(Rejection::JobNotFound)?;
-        let (key, queue, prev) = (job.key, job.queue, job.state_name(now));
+        let (generation, queue, prev) = (job.key, job.queue, job.state_name(now));
         if job.state == StoredState::Active {
             return Err(Rejection::CannotCancel);
         }
-        self.remove_job(key, Some(FreedBy::Cancelled), now);
+        self.remove_job(generation, Some(FreedBy::Cancelled), now);
         self.emit(effects, queue, Some(id), now, EventKind::Removed { prev });
         Ok(Reply::Ok)
     }
 
     /// Handles the UI's Edit action. Rejects the edit if the job is active or finished, or its payload has changed since it was loaded.
-    pub(crate) fn edit_by_hand(
+    pub(crate) fn edit_manually(
         &mut self,
         now: Timestamp,
         id: &JobId,
@@ -264,9 +264,9 @@ impl Engine {
     }
 
     /// Handles the UI's Retry action. Requeues a finished job unless another unfinished job owns its key.
-    pub(crate) fn retry_by_hand(&mut self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
+    pub(crate) fn retry_manually(&mut self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).ok_or(Rejection::JobNotFound)?;
-        let key = job.key;
+        let generation = job.key;
         if job.is_live() {
             let state = job.state_name(now).as_str();
             return Err(Rejection::Changed(format!(
@@ -274,29 +274,29 @@ impl Engine {
             )));
         }
         let holder = job.dedup_key.as_ref().and_then(|text| self.valid_key(job.queue, text, now));
-        let refusal = holder.map(|entry| {
+        let rejection = holder.map(|entry| {
             Rejection::Changed(format!(
                 "Job {id} cannot be retried: its key {} is held by job {}",
                 entry.key, entry.owner_id
             ))
         });
-        match self.requeue(key, now) {
+        match self.requeue(generation, now) {
             true => Ok(Reply::Ok),
-            false => Err(refusal.unwrap_or(Rejection::NotInDlq)),
+            false => Err(rejection.unwrap_or(Rejection::NotInDlq)),
         }
     }
 
     /// Fails a job permanently at the client's request, without using an attempt or emitting an event.
     pub(crate) fn discard(&mut self, now: Timestamp, claim: &Claim, effects: &mut Effects) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(&claim.id).ok_or(Rejection::JobNotFound)?;
-        let key = match job.state {
+        let generation = match job.state {
             StoredState::Queued => job.key,
             StoredState::Active => self.claimed(claim)?.ok_or(Rejection::JobNotFound)?,
             StoredState::Blocked | StoredState::Completed | StoredState::Failed => return Err(Rejection::JobNotFound),
         };
-        let remove = self.job(key).spec.remove_on_fail;
-        let burial = FinalFailure { reason: FailureReason::Unknown, error: None, freed: FreedBy::Discarded, remove };
-        self.fail_for_good(key, now, burial, effects);
+        let remove = self.job(generation).spec.remove_on_fail;
+        let failure = FinalFailure { reason: FailureReason::Unknown, error: None, freed: FreedBy::Discarded, remove };
+        self.fail_permanently(generation, now, failure, effects);
         Ok(Reply::Ok)
     }
 
@@ -307,23 +307,23 @@ impl Engine {
         message: String,
         level: String,
     ) -> Result<Reply, Rejection> {
-        let key = self.jobs.key_of(id).ok_or(Rejection::JobNotFound)?;
-        let logs = &mut self.job_mut(key).rare_mut().logs;
+        let generation = self.jobs.generation_of(id).ok_or(Rejection::JobNotFound)?;
+        let logs = &mut self.job_mut(generation).rare_mut().logs;
         if logs.len() == LOGS_MAX {
             logs.remove(0);
         }
-        let (level, message) = (cut(level, TEXT_BYTES_MAX), cut(message, TEXT_BYTES_MAX));
+        let (level, message) = (truncate(level, TEXT_BYTES_MAX), truncate(message, TEXT_BYTES_MAX));
         logs.push(LogLine { at: now, level, message });
-        self.dirty.job(key);
+        self.dirty.job(generation);
         Ok(Reply::LogAdded)
     }
 
     pub(crate) fn clear_logs(&mut self, id: &JobId, keep: usize) -> Reply {
-        if let Some(key) = self.jobs.key_of(id) {
-            let logs = &mut self.job_mut(key).rare_mut().logs;
+        if let Some(generation) = self.jobs.generation_of(id) {
+            let logs = &mut self.job_mut(generation).rare_mut().logs;
             let gone = logs.len().saturating_sub(keep);
             logs.drain(..gone);
-            self.dirty.job(key);
+            self.dirty.job(generation);
         }
         Reply::Ok
     }

@@ -36,13 +36,13 @@ impl Engine {
     /// Returns an acknowledged job to its queue if `redeliver` is pending, as if the acknowledgment had been lost. The job keeps
     /// its key and uses no attempt. Returns whether the fault was injected.
     #[cold]
-    pub(crate) fn redeliver(&mut self, key: Generation, now: Timestamp) -> bool {
-        let queue = Arc::clone(self.queue_name(self.job(key).queue));
+    pub(crate) fn redeliver(&mut self, generation: Generation, now: Timestamp) -> bool {
+        let queue = Arc::clone(self.queue_name(self.job(generation).queue));
         if !self.take_fault(&queue, Fault::Redeliver) {
             return false;
         }
-        self.note(key, JobState::Waiting, now, Some(REDELIVERY_MESSAGE.to_owned()), None);
-        self.release(key, now);
+        self.record_timeline(generation, JobState::Waiting, now, Some(REDELIVERY_MESSAGE.to_owned()), None);
+        self.release(generation, now);
         true
     }
 }

@@ -4,8 +4,8 @@ use crate::api::effects::Effects;
 use crate::api::event::EventKind;
 use crate::api::rejection::Rejection;
 use crate::api::reply::Reply;
-use crate::api::worker_command::{Ack, Fail, cut};
-use crate::model::history::JobEnd;
+use crate::api::worker_command::{Ack, Fail, truncate};
+use crate::model::history::JobOutcome;
 use crate::model::ids::{Generation, JobId, LockToken};
 use crate::model::job::{AutoRetries, Blob, FailedAttempt, Failure, FailureReason, Job, StoredState};
 use crate::model::job_spec::Add;
@@ -16,7 +16,7 @@ use crate::model::limits::{
     STACK_TRACE_LIMIT_DEFAULT, TEXT_BYTES_MAX, TIMED_OUT_TOKENS_MAX,
 };
 use crate::rules::keys::OwnerEnd;
-use crate::rules::lock::given;
+use crate::rules::lock::non_empty_token;
 use crate::state::Engine;
 use crate::state::chunked::Acks;
 use crate::time::Timestamp;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 /// The status of the delivery that an ACK or FAIL refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Standing {
+enum DeliveryStatus {
     /// The job is active and the token is valid.
     Current(Generation),
     /// The lock expired or the job stalled, and the job has not been delivered again. The result is still accepted.
@@ -44,36 +44,38 @@ pub(crate) struct FinalFailure {
 }
 
 /// Returns the queue name and timings of a job that has just finished.
-fn end_of(job: &Job, now: Timestamp) -> (Arc<str>, JobEnd) {
-    let waited_and_ran = job.started_at.map(|started| (started.since(job.run_at), now.since(started)));
-    (Arc::clone(&job.spec.queue), JobEnd { failed: job.state == StoredState::Failed, waited_and_ran })
+fn outcome_of(job: &Job, now: Timestamp) -> (Arc<str>, JobOutcome) {
+    let durations = job.started_at.map(|started| (started.since(job.run_at), now.since(started)));
+    (Arc::clone(&job.spec.queue), JobOutcome { failed: job.state == StoredState::Failed, durations })
 }
 
 impl Engine {
-    fn standing(&self, id: &JobId, token: Option<&str>) -> Result<Standing, Rejection> {
+    fn delivery_status(&self, id: &JobId, token: Option<&str>) -> Result<DeliveryStatus, Rejection> {
         let unknown = || Rejection::NotInProcessing(id.clone());
         let job = self.jobs.by_id(id).ok_or_else(unknown)?;
-        let is_given = |other: &LockToken| given(token).is_some_and(|token| other.matches(token));
-        if job.rare().is_some_and(|rare| rare.timed_out.iter().any(is_given)) {
-            return Ok(Standing::TimedOut);
+        let has_token = |other: &LockToken| non_empty_token(token).is_some_and(|token| other.matches(token));
+        if job.rare().is_some_and(|rare| rare.timed_out.iter().any(has_token)) {
+            return Ok(DeliveryStatus::TimedOut);
         }
         match job.state {
-            StoredState::Active => self.check_token(job, token).map(|()| Standing::Current(job.key)),
-            StoredState::Queued if job.rare().and_then(|rare| rare.late_token.as_ref()).is_some_and(is_given) => {
-                Ok(Standing::Late(job.key))
+            StoredState::Active => self.check_token(job, token).map(|()| DeliveryStatus::Current(job.key)),
+            StoredState::Queued if job.rare().and_then(|rare| rare.late_token.as_ref()).is_some_and(has_token) => {
+                Ok(DeliveryStatus::Late(job.key))
             }
             StoredState::Queued | StoredState::Blocked | StoredState::Completed | StoredState::Failed => Err(unknown()),
         }
     }
 
     pub(crate) fn ack(&mut self, now: Timestamp, ack: Ack, effects: &mut Effects) -> Result<Reply, Rejection> {
-        match self.standing(&ack.id, ack.token.as_deref())? {
-            Standing::Current(key) if self.has_faults() && self.redeliver(key, now) => Ok(Reply::Ok),
-            Standing::Current(key) | Standing::Late(key) => {
-                self.complete(key, now, ack, effects);
+        match self.delivery_status(&ack.id, ack.token.as_deref())? {
+            DeliveryStatus::Current(generation) if self.has_faults() && self.redeliver(generation, now) => {
                 Ok(Reply::Ok)
             }
-            Standing::TimedOut => Ok(Reply::AlreadyFinalized),
+            DeliveryStatus::Current(generation) | DeliveryStatus::Late(generation) => {
+                self.complete(generation, now, ack, effects);
+                Ok(Reply::Ok)
+            }
+            DeliveryStatus::TimedOut => Ok(Reply::AlreadyFinalized),
         }
     }
 
@@ -87,20 +89,20 @@ impl Engine {
     ) -> Result<Reply, Rejection> {
         let mut acks = Acks::new(acks);
         while !self.ack_some(now, &mut acks, usize::MAX, effects) {}
-        acks.answer()
+        acks.response()
     }
 
-    /// Checks tokens and, once all are checked, completes up to `most` jobs. Returns true after the last chunk.
-    pub(crate) fn ack_some(&mut self, now: Timestamp, acks: &mut Acks, most: usize, effects: &mut Effects) -> bool {
+    /// Checks tokens and, once all are checked, completes up to `max` jobs. Returns true after the last chunk.
+    pub(crate) fn ack_some(&mut self, now: Timestamp, acks: &mut Acks, max: usize, effects: &mut Effects) -> bool {
         if acks.unchecked > 0 {
             let first = acks.left.len() - acks.unchecked;
-            let part = acks.unchecked.min(most.saturating_mul(CHECKED_PER_JOB));
-            acks.unchecked -= part;
-            for ack in acks.left.range(first..first + part) {
-                if let Err(why @ (Rejection::TokenRequired(_) | Rejection::TokenInvalid(_))) =
-                    self.standing(&ack.id, ack.token.as_deref())
+            let chunk_len = acks.unchecked.min(max.saturating_mul(CHECKED_PER_JOB));
+            acks.unchecked -= chunk_len;
+            for ack in acks.left.range(first..first + chunk_len) {
+                if let Err(reason @ (Rejection::TokenRequired(_) | Rejection::TokenInvalid(_))) =
+                    self.delivery_status(&ack.id, ack.token.as_deref())
                 {
-                    acks.refusal = Some(why);
+                    acks.rejection = Some(reason);
                     return true;
                 }
             }
@@ -108,14 +110,14 @@ impl Engine {
                 return false;
             }
         }
-        let part = acks.left.len().min(most);
-        effects.handled += part;
-        for ack in acks.left.drain(..part) {
+        let chunk_len = acks.left.len().min(max);
+        effects.bulk_jobs_changed += chunk_len;
+        for ack in acks.left.drain(..chunk_len) {
             let id = ack.id.clone();
             match self.ack(now, ack, effects) {
                 Ok(Reply::AlreadyFinalized) => acks.ignored.push((acks.done, id)),
                 Ok(_) => {}
-                Err(why) => acks.refusal = acks.refusal.take().or(Some(why)),
+                Err(reason) => acks.rejection = acks.rejection.take().or(Some(reason)),
             }
             acks.done += 1;
         }
@@ -123,26 +125,26 @@ impl Engine {
     }
 
     pub(crate) fn fail(&mut self, now: Timestamp, fail: Fail, effects: &mut Effects) -> Result<Reply, Rejection> {
-        let key = match self.standing(&fail.id, fail.token.as_deref())? {
-            Standing::Current(key) => key,
+        let generation = match self.delivery_status(&fail.id, fail.token.as_deref())? {
+            DeliveryStatus::Current(generation) => generation,
             // The attempt has already ended, so there is nothing left to fail.
-            Standing::Late(_) | Standing::TimedOut => return Ok(Reply::AlreadyFinalized),
+            DeliveryStatus::Late(_) | DeliveryStatus::TimedOut => return Ok(Reply::AlreadyFinalized),
         };
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         let limit = job.spec.rare.as_ref().and_then(|rare| rare.stack_trace_limit).unwrap_or(STACK_TRACE_LIMIT_DEFAULT);
         if !fail.stack.is_empty() {
             let lines = fail.stack.into_iter().take(limit as usize);
-            job.rare_mut().stacktrace = lines.map(|line| cut(line, STACK_LINE_BYTES_MAX)).collect();
+            job.rare_mut().stacktrace = lines.map(|line| truncate(line, STACK_LINE_BYTES_MAX)).collect();
         }
         let remove = fail.remove || job.spec.remove_on_fail;
-        let error = fail.error.map(|error| cut(error, TEXT_BYTES_MAX));
-        self.attempt_failed(key, now, error, FailureReason::ExplicitFail, fail.unrecoverable, remove, effects);
+        let error = fail.error.map(|error| truncate(error, TEXT_BYTES_MAX));
+        self.attempt_failed(generation, now, error, FailureReason::ExplicitFail, fail.unrecoverable, remove, effects);
         Ok(Reply::Ok)
     }
 
     /// Fails an attempt that exceeded the job's timeout. A later report from its worker is ignored.
-    pub(crate) fn job_timed_out(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        let job = self.job_mut(key);
+    pub(crate) fn job_timed_out(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        let job = self.job_mut(generation);
         let token = job.delivery.as_ref().and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.token);
         if let Some(token) = token {
             let timed_out = &mut job.rare_mut().timed_out;
@@ -158,14 +160,14 @@ impl Engine {
             effects.notify(now, "job:timeout", fields);
         }
         let error = Some("Job timeout exceeded".to_owned());
-        self.attempt_failed(key, now, error, FailureReason::Timeout, false, remove, effects);
+        self.attempt_failed(generation, now, error, FailureReason::Timeout, false, remove, effects);
     }
 
     /// Counts a failed attempt, then schedules a retry or fails the job permanently.
     #[expect(clippy::too_many_arguments, reason = "each argument is one fact of the failure, named at both callers")]
     fn attempt_failed(
         &mut self,
-        key: Generation,
+        generation: Generation,
         now: Timestamp,
         error: Option<String>,
         reason: FailureReason,
@@ -173,7 +175,7 @@ impl Engine {
         remove: bool,
         effects: &mut Effects,
     ) {
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         job.attempts += 1;
         let (id, queue, attempts) = (job.id.clone(), job.queue, job.attempts);
         let terminal = unrecoverable || attempts >= job.spec.max_attempts;
@@ -188,19 +190,19 @@ impl Engine {
                 | FailureReason::Stalled
                 | FailureReason::Unknown => (FailureReason::MaxAttemptsExceeded, FreedBy::FailedForGood),
             };
-            self.fail_for_good(key, now, FinalFailure { reason, error, freed, remove }, effects);
+            self.fail_permanently(generation, now, FinalFailure { reason, error, freed, remove }, effects);
             return;
         }
-        self.note_attempt(key, now, reason, error.clone());
-        self.note(key, JobState::Failed, now, error, Some(attempts));
-        self.release_key_on_retry(key, FreedBy::AttemptFailed, now);
-        self.retry_later(key, now);
+        self.record_attempt(generation, now, reason, error.clone());
+        self.record_timeline(generation, JobState::Failed, now, error, Some(attempts));
+        self.release_key_on_retry(generation, FreedBy::AttemptFailed, now);
+        self.retry_later(generation, now);
         self.emit(effects, queue, Some(&id), now, EventKind::Retried);
     }
 
     /// Requeues a job with its backoff delay. The job keeps its key.
-    pub(crate) fn retry_later(&mut self, key: Generation, now: Timestamp) {
-        let (backoff, attempts) = (self.job(key).spec.backoff, self.job(key).attempts);
+    pub(crate) fn retry_later(&mut self, generation: Generation, now: Timestamp) {
+        let (backoff, attempts) = (self.job(generation).spec.backoff, self.job(generation).attempts);
         let base = backoff.delay.0 as f64;
         let delay = match backoff.fixed {
             true => {
@@ -209,30 +211,30 @@ impl Engine {
             }
             // 2^30 times the smallest base already exceeds the cap. The default cap is 1h, or the base delay if that is longer.
             false => {
-                let grown = self.jitter(base * 2f64.powi(attempts.min(30) as i32), 0.5, 1.5);
-                grown.min(backoff.max_delay.unwrap_or(BACKOFF_MAX.max(backoff.delay)))
+                let scaled = self.jitter(base * 2f64.powi(attempts.min(30) as i32), 0.5, 1.5);
+                scaled.min(backoff.max_delay.unwrap_or(BACKOFF_MAX.max(backoff.delay)))
             }
         };
         let delay = backoff.max_delay.map_or(delay, |max| delay.min(max));
-        self.leave(key);
-        let job = self.job_mut(key);
+        self.leave(generation);
+        let job = self.job_mut(generation);
         // During startup recovery, a deferred add of an earlier job may have become this job's child.
         let waits = job.rare().is_some_and(|rare| !rare.unresolved.is_empty());
         job.state = if waits { StoredState::Blocked } else { StoredState::Queued };
         job.started_at = None;
         job.run_at = now.plus(delay);
-        self.note(key, JobState::Waiting, now, None, Some(attempts + 1));
-        self.enter(key, now);
+        self.record_timeline(generation, JobState::Waiting, now, None, Some(attempts + 1));
+        self.enter(generation, now);
     }
 
-    pub(crate) fn note_attempt(
+    pub(crate) fn record_attempt(
         &mut self,
-        key: Generation,
+        generation: Generation,
         now: Timestamp,
         reason: FailureReason,
         error: Option<String>,
     ) {
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         let entry = FailedAttempt { attempt: job.attempts, started_at: job.started_at, failed_at: now, reason, error };
         let attempts = &mut job.rare_mut().failed_attempts;
         if attempts.len() == FAILED_ATTEMPTS_MAX {
@@ -242,41 +244,41 @@ impl Engine {
     }
 
     /// Fails a job permanently, keeping it as a dead letter or removing it. Releases its key unless a TTL keeps the key held.
-    pub(crate) fn fail_for_good(
+    pub(crate) fn fail_permanently(
         &mut self,
-        key: Generation,
+        generation: Generation,
         now: Timestamp,
-        burial: FinalFailure,
+        failure: FinalFailure,
         effects: &mut Effects,
     ) {
-        let FinalFailure { reason, error, freed, remove } = burial;
+        let FinalFailure { reason, error, freed, remove } = failure;
         if reason != FailureReason::Unknown {
-            self.note_attempt(key, now, reason, error.clone());
+            self.record_attempt(generation, now, reason, error.clone());
         }
-        self.leave(key);
-        let attempts = self.job(key).attempts;
-        self.note(key, JobState::Failed, now, error.clone(), Some(attempts));
-        let queue = self.job(key).queue;
+        self.leave(generation);
+        let attempts = self.job(generation).attempts;
+        self.record_timeline(generation, JobState::Failed, now, error.clone(), Some(attempts));
+        let queue = self.job(generation).queue;
         let dlq = self.queues.get(queue).settings.dlq;
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         job.state = StoredState::Failed;
-        effects.ended.push(end_of(job, now));
+        effects.finished.push(outcome_of(job, now));
         let next_retry_at = dlq.next_retry_at(job.rare().and_then(|rare| rare.auto_retries), now);
         let expires_at = dlq.expires_at(now);
         let rare = job.rare_mut();
         rare.failure = Some(Failure { reason, error: error.clone(), entered_at: now, next_retry_at, expires_at });
         rare.unresolved.clear();
         rare.parked_by_worker = false;
-        self.enter(key, now);
+        self.enter(generation, now);
         self.totals.failed += 1;
         self.queues.get_mut(queue).totals.failed += 1;
-        self.end_key_of(key, OwnerEnd::Finished, freed, now);
-        self.after_end(key, now, effects);
-        self.report_to_parent(key, error);
-        if remove && !self.leaves_later(key) {
-            self.remove_job(key, None, now);
-        } else if effects.watched {
-            let job = self.job(key);
+        self.release_key_of(generation, OwnerEnd::Finished, freed, now);
+        self.after_finish(generation, now, effects);
+        self.report_to_parent(generation, error);
+        if remove && !self.defer_removal(generation) {
+            self.remove_job(generation, None, now);
+        } else if effects.notices_enabled {
+            let job = self.job(generation);
             let fields =
                 [("queue", (&job.spec.queue).into()), ("jobId", (&job.id).into()), ("reason", reason.as_str().into())];
             effects.notify(now, "dlq:added", fields);
@@ -285,16 +287,16 @@ impl Engine {
     }
 
     /// Completes a job: stores its result, unblocks its dependents, adds the next run if it repeats, and applies retention.
-    fn complete(&mut self, key: Generation, now: Timestamp, ack: Ack, effects: &mut Effects) {
-        self.leave(key);
-        self.note(key, JobState::Completed, now, None, None);
-        if let Some(started) = self.job(key).started_at {
-            self.totals.worked += 1;
-            self.totals.worked_ms += now.since(started).0.max(0).unsigned_abs();
+    fn complete(&mut self, generation: Generation, now: Timestamp, ack: Ack, effects: &mut Effects) {
+        self.leave(generation);
+        self.record_timeline(generation, JobState::Completed, now, None, None);
+        if let Some(started) = self.job(generation).started_at {
+            self.totals.timed_completions += 1;
+            self.totals.run_time_ms += now.since(started).0.max(0).unsigned_abs();
         }
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         job.state = StoredState::Completed;
-        effects.ended.push(end_of(job, now));
+        effects.finished.push(outcome_of(job, now));
         job.completed_at = Some(now);
         job.progress = 100.0;
         let earlier = std::mem::replace(&mut job.result, Blob::from(ack.result.clone()));
@@ -304,39 +306,39 @@ impl Engine {
         if let Some(rare) = job.extra.rare.as_deref_mut() {
             rare.late_token = None;
         }
-        self.enter(key, now);
+        self.enter(generation, now);
         if has_result {
-            self.dirty.job_result(key);
+            self.dirty.job_result(generation);
         }
         self.totals.completed += 1;
         self.queues.get_mut(queue).totals.completed += 1;
         self.emit(effects, queue, Some(&id), now, EventKind::Completed { result: ack.result });
-        self.end_key_of(key, OwnerEnd::Finished, FreedBy::Completed, now);
-        let freed = self.resolve_dependants(key, now);
-        self.notify_of_completion(key, &freed, now, effects);
-        self.drop_family(key);
-        let next = self.next_run(self.job(key), now);
-        self.after_end(key, now, effects);
-        if remove && !self.leaves_later(key) {
-            self.remove_job(key, None, now);
-            self.remember_completed(key, id, now);
+        self.release_key_of(generation, OwnerEnd::Finished, FreedBy::Completed, now);
+        let freed = self.resolve_dependents(generation, now);
+        self.notify_completion(generation, &freed, now, effects);
+        self.clear_dependency_outcomes(generation);
+        let next = self.next_run(self.job(generation), now);
+        self.after_finish(generation, now, effects);
+        if remove && !self.defer_removal(generation) {
+            self.remove_job(generation, None, now);
+            self.remember_completed(generation, id, now);
         }
         if let Some(next) = next {
             let next = self.admit_repeat(now, &next, effects);
-            if let Some(job) = self.jobs.get_mut(key) {
+            if let Some(job) = self.jobs.get_mut(generation) {
                 job.rare_mut().next_run = Some(next);
             }
         }
         while self.completed.len() > self.config.completed_max {
             let oldest = self.completed.first().expect("more than the bound are there").1;
             self.remove_job(oldest, None, now);
-            self.made_room += 1;
+            self.evicted_completed += 1;
         }
     }
 
     /// Postpones the removal of a job whose parent is not linked yet, because the parent needs its outcome. Returns true if so.
-    fn leaves_later(&mut self, key: Generation) -> bool {
-        let job = self.job_mut(key);
+    fn defer_removal(&mut self, generation: Generation) -> bool {
+        let job = self.job_mut(generation);
         let is_pending = job.is_parent_pending();
         if is_pending {
             job.rare_mut().remove_when_linked = true;
@@ -345,11 +347,11 @@ impl Engine {
     }
 
     /// Responds to the requests that wait for a finished job, and applies its deferred `keepLastIfActive` add.
-    fn after_end(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        self.answer_waits(key, effects);
-        let next = self.job_mut(key).extra.rare.as_deref_mut().and_then(|rare| rare.stored_next.take());
+    fn after_finish(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        self.respond_to_waits(generation, effects);
+        let next = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.stored_next.take());
         if let Some(next) = next {
-            self.admit_stored(now, *next, effects);
+            self.admit_deferred(now, *next, effects);
         }
     }
 
@@ -372,19 +374,24 @@ impl Engine {
     }
 
     /// Retries a finished job on request, clearing its record of failed attempts.
-    pub(crate) fn requeue(&mut self, key: Generation, now: Timestamp) -> bool {
-        self.wait_again(key, now, None)
+    pub(crate) fn requeue(&mut self, generation: Generation, now: Timestamp) -> bool {
+        self.retry_finished(generation, now, None)
     }
 
     /// Requeues a finished job, resetting its attempts and result and reclaiming its key with a full TTL. An automatic dead-letter retry
     /// (`retries`) keeps the failed attempts. Returns false if another unfinished job owns the key.
-    pub(crate) fn wait_again(&mut self, key: Generation, now: Timestamp, retries: Option<AutoRetries>) -> bool {
-        if !self.reclaim_key(key, now) {
+    pub(crate) fn retry_finished(
+        &mut self,
+        generation: Generation,
+        now: Timestamp,
+        retries: Option<AutoRetries>,
+    ) -> bool {
+        if !self.reclaim_key(generation, now) {
             return false;
         }
-        self.leave(key);
-        let waits_for = self.waits_again_for(key);
-        let job = self.job_mut(key);
+        self.leave(generation);
+        let waits_for = self.waits_again_for(generation);
+        let job = self.job_mut(generation);
         job.state = if waits_for.is_empty() { StoredState::Queued } else { StoredState::Blocked };
         job.attempts = 0;
         job.stall_count = 0;
@@ -407,22 +414,28 @@ impl Engine {
         if waits {
             job.rare_mut().unresolved = waits_for;
         }
-        self.note(key, if waits { JobState::WaitingChildren } else { JobState::Waiting }, now, None, None);
-        self.enter(key, now);
+        self.record_timeline(
+            generation,
+            if waits { JobState::WaitingChildren } else { JobState::Waiting },
+            now,
+            None,
+            None,
+        );
+        self.enter(generation, now);
         if had_result {
-            self.dirty.job_result(key);
+            self.dirty.job_result(generation);
         }
         true
     }
 
     /// Recovers a job that was active when the broker stopped. Counts an attempt and a stall, then retries the job or fails it.
-    pub(crate) fn recover_active(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        if self.drop_lost(key, now, effects) {
+    pub(crate) fn recover_active(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        if self.drop_lost(generation, now, effects) {
             return;
         }
-        let queue = self.job(key).queue;
+        let queue = self.job(generation).queue;
         let max_stalls = self.queues.get(queue).settings.stall.max_stalls;
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         job.attempts += 1;
         job.stall_count += 1;
         let (attempts, stalls, max_attempts) = (job.attempts, job.stall_count, job.spec.max_attempts);
@@ -432,12 +445,12 @@ impl Engine {
         } else if stalls >= max_stalls {
             (FailureReason::Stalled, format!("Job stalled {stalls} times (recovered at startup)"))
         } else {
-            self.note_attempt(key, now, FailureReason::Stalled, Some("broker restarted".to_owned()));
-            self.retry_later(key, now);
+            self.record_attempt(generation, now, FailureReason::Stalled, Some("broker restarted".to_owned()));
+            self.retry_later(generation, now);
             return;
         };
-        self.fail_for_good(
-            key,
+        self.fail_permanently(
+            generation,
             now,
             FinalFailure { reason, error: Some(text), freed: FreedBy::Stalled, remove: false },
             effects,

@@ -9,7 +9,7 @@ use crate::model::ids::Generation;
 use crate::model::job::{FailureReason, Job, StoredState};
 use crate::model::job_state::JobState;
 use crate::model::key::FreedBy;
-use crate::model::links::{Policy, is_pending};
+use crate::model::links::{FailurePolicy, is_pending};
 use crate::model::rows::Ending;
 use crate::rules::finish::FinalFailure;
 use crate::state::Engine;
@@ -48,45 +48,47 @@ impl Engine {
             ("error", error.as_deref().unwrap_or(NO_TEXT).into()),
         ];
         effects.notify(now, "flow:failed", fields);
-        let Some(key) = Some(job).filter(waits).map(|job| job.key) else { return };
+        let Some(generation) = Some(job).filter(waits).map(|job| job.key) else { return };
         let text = || error.clone().unwrap_or_else(|| NO_TEXT.to_owned());
         match policy {
-            Policy::KeepWaiting => {}
-            Policy::Fail => self.fail_parent(key, format!("Child job {id} failed: {}", text()), now, effects),
-            Policy::Continue => {
-                self.record_end(key, id, queue, Ending::Continued(text()));
-                if self.job(key).state == StoredState::Blocked {
-                    self.job_mut(key).run_at = now;
-                    self.unblock(key, now);
-                    self.notify_of_freed(key, now, effects);
+            FailurePolicy::KeepWaiting => {}
+            FailurePolicy::Fail => {
+                self.fail_parent(generation, format!("Child job {id} failed: {}", text()), now, effects)
+            }
+            FailurePolicy::Continue => {
+                self.record_outcome(generation, id, queue, Ending::Continued(text()));
+                if self.job(generation).state == StoredState::Blocked {
+                    self.job_mut(generation).run_at = now;
+                    self.unblock(generation, now);
+                    self.notify_unblocked(generation, now, effects);
                 }
             }
-            Policy::Ignore if self.is_open(key, &id) => {
-                if self.dependency_ended(key, &id, &queue, Ending::Ignored(text()), now) {
-                    self.notify_of_freed(key, now, effects);
+            FailurePolicy::Ignore if self.is_waiting_for(generation, &id) => {
+                if self.resolve_dependency(generation, &id, &queue, Ending::Ignored(text()), now) {
+                    self.notify_unblocked(generation, now, effects);
                 }
             }
-            Policy::Ignore => self.record_end(key, id, queue, Ending::Ignored(text())),
-            Policy::Forget => {
-                if self.dependency_ended(key, &id, &queue, Ending::Dropped, now) {
-                    self.notify_of_freed(key, now, effects);
+            FailurePolicy::Ignore => self.record_outcome(generation, id, queue, Ending::Ignored(text())),
+            FailurePolicy::Remove => {
+                if self.resolve_dependency(generation, &id, &queue, Ending::Dropped, now) {
+                    self.notify_unblocked(generation, now, effects);
                 }
             }
         }
     }
 
-    fn fail_parent(&mut self, key: Generation, error: String, now: Timestamp, effects: &mut Effects) {
-        let job = self.job(key);
+    fn fail_parent(&mut self, generation: Generation, error: String, now: Timestamp, effects: &mut Effects) {
+        let job = self.job(generation);
         let (id, queue, remove) = (job.id.clone(), job.queue, job.spec.remove_on_fail);
         let kind = EventKind::Failed { error: Some(error.clone()), data: Some(job.data.clone()), terminal: Some(true) };
         self.emit(effects, queue, Some(&id), now, kind);
         let (reason, freed) = (FailureReason::Unknown, FreedBy::FailedForGood);
-        self.fail_for_good(key, now, FinalFailure { reason, error: Some(error), freed, remove }, effects);
+        self.fail_permanently(generation, now, FinalFailure { reason, error: Some(error), freed, remove }, effects);
     }
 
     /// Reports that a parent may run although a child did not complete.
-    pub(crate) fn notify_of_freed(&self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        let job = self.job(key);
+    pub(crate) fn notify_unblocked(&self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        let job = self.job(generation);
         let kind = EventKind::Waiting { prev: JobState::WaitingChildren };
         self.emit(effects, job.queue, Some(&job.id), now, kind);
     }

@@ -2,13 +2,13 @@
 
 use crate::api::command::Planned;
 use crate::api::effects::{AddRecord, Effects};
-use crate::api::rejection::{FlowRefusal, Rejection};
+use crate::api::rejection::{FlowRejection, Rejection};
 use crate::api::reply::JobRecord;
 use crate::model::ids::{JobId, Origin};
 use crate::model::job_spec::{Add, RareOptions};
 use crate::model::key::DecisionCode;
 use crate::rules::admit::Source;
-use crate::rules::notify::notify_of_waiting;
+use crate::rules::notify::notify_waiting;
 use crate::rules::plan::blank;
 use crate::state::Engine;
 use crate::time::Timestamp;
@@ -24,11 +24,11 @@ struct Topology<'a> {
 }
 
 impl<'a> Topology<'a> {
-    fn new(jobs: &'a [Planned]) -> Result<Topology<'a>, (usize, FlowRefusal)> {
+    fn new(jobs: &'a [Planned]) -> Result<Topology<'a>, (usize, FlowRejection)> {
         let mut at = BTreeMap::default();
-        for (place, Planned { id, .. }) in jobs.iter().enumerate() {
-            if at.insert(id, place).is_some() {
-                return Err((place, FlowRefusal::DuplicateId(id.clone())));
+        for (position, Planned { id, .. }) in jobs.iter().enumerate() {
+            if at.insert(id, position).is_some() {
+                return Err((position, FlowRejection::DuplicateId(id.clone())));
             }
         }
         let of = |job: &'a Planned| job.add.spec.rare.as_deref().map_or(&[][..], |rare| &rare.children_ids);
@@ -36,43 +36,43 @@ impl<'a> Topology<'a> {
         Ok(Topology { jobs, at, children, no_options: RareOptions::default() })
     }
 
-    fn options(&self, place: usize) -> &RareOptions {
-        self.jobs[place].add.spec.rare.as_deref().unwrap_or(&self.no_options)
+    fn options(&self, position: usize) -> &RareOptions {
+        self.jobs[position].add.spec.rare.as_deref().unwrap_or(&self.no_options)
     }
 
     /// Checks that a job's references resolve, and that both ends of each parent-child link agree.
-    fn check(&self, place: usize) -> Result<(), FlowRefusal> {
-        let id = &self.jobs[place].id;
-        let options = self.options(place);
+    fn check(&self, position: usize) -> Result<(), FlowRejection> {
+        let id = &self.jobs[position].id;
+        let options = self.options(position);
         let dependencies: BTreeSet<&JobId> = options.depends_on.iter().collect();
         if dependencies.len() < options.depends_on.len() {
-            return Err(FlowRefusal::DuplicateDependency(id.clone()));
+            return Err(FlowRejection::DuplicateDependency(id.clone()));
         }
-        if self.children[place].len() < options.children_ids.len() {
-            return Err(FlowRefusal::DuplicateChild(id.clone()));
+        if self.children[position].len() < options.children_ids.len() {
+            return Err(FlowRejection::DuplicateChild(id.clone()));
         }
         for dependency in &options.depends_on {
             if !self.at.contains_key(dependency) {
-                return Err(FlowRefusal::DependencyNotFound(dependency.clone()));
+                return Err(FlowRejection::DependencyNotFound(dependency.clone()));
             }
             if dependency == id {
-                return Err(FlowRefusal::DependsOnItself(id.clone()));
+                return Err(FlowRejection::DependsOnItself(id.clone()));
             }
         }
         for child in &options.children_ids {
             if !dependencies.contains(child) {
-                return Err(FlowRefusal::ChildNotDependency(child.clone()));
+                return Err(FlowRejection::ChildNotDependency(child.clone()));
             }
-            let Some(place) = self.at.get(child) else { return Err(FlowRefusal::ChildNotFound(child.clone())) };
-            if self.options(*place).parent_id.as_ref() != Some(id) {
-                return Err(FlowRefusal::ChildDoesNotPointBack { child: child.clone(), parent: id.clone() });
+            let Some(position) = self.at.get(child) else { return Err(FlowRejection::ChildNotFound(child.clone())) };
+            if self.options(*position).parent_id.as_ref() != Some(id) {
+                return Err(FlowRejection::ChildDoesNotPointBack { child: child.clone(), parent: id.clone() });
             }
         }
         let Some(parent) = &options.parent_id else { return Ok(()) };
-        let Some(place) = self.at.get(parent) else { return Err(FlowRefusal::FlowParentNotFound(parent.clone())) };
-        match self.children[*place].contains(id) {
+        let Some(position) = self.at.get(parent) else { return Err(FlowRejection::FlowParentNotFound(parent.clone())) };
+        match self.children[*position].contains(id) {
             true => Ok(()),
-            false => Err(FlowRefusal::ParentDoesNotOwn { parent: parent.clone(), child: id.clone() }),
+            false => Err(FlowRejection::ParentDoesNotOwn { parent: parent.clone(), child: id.clone() }),
         }
     }
 }
@@ -88,55 +88,55 @@ impl Engine {
     ) -> Result<Vec<JobRecord>, Rejection> {
         let of = u32::try_from(jobs.len()).unwrap_or(u32::MAX);
         let source = |at: usize| Source { origin, bulk: Some((at as u32 + 1, of)), replay_of: None };
-        self.check_flow(jobs).map_err(|(at, why)| {
-            self.log_refused(now, source(at), &jobs[at].add, &why, effects);
-            why
+        self.check_flow(jobs).map_err(|(at, reason)| {
+            self.log_rejected(now, source(at), &jobs[at].add, &reason, effects);
+            reason
         })?;
         let mut records = Vec::with_capacity(jobs.len());
         for (at, Planned { id, add }) in jobs.iter().enumerate() {
             effects.durable |= add.spec.durable;
             let mut decision = blank(DecisionCode::Created);
             let queue = self.queues.ensure(&add.spec.queue);
-            let key = self.insert_job(now, queue, add, Some(id.clone()));
-            self.announce(now, key, &mut decision, effects);
+            let generation = self.insert_job(now, queue, add, Some(id.clone()));
+            self.record_new_job(now, generation, &mut decision, effects);
             let Source { origin, bulk, replay_of } = source(at);
             let (add, key_before, key_after) = (add.clone(), None, None);
             effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
-            let job = self.job(key);
+            let job = self.job(generation);
             records.push(JobRecord { job: job.clone(), state: job.state_name(now) });
         }
-        self.notify_of_flow(now, &records, effects);
+        self.notify_flow(now, &records, effects);
         Ok(records)
     }
 
-    fn notify_of_flow(&self, now: Timestamp, records: &[JobRecord], effects: &mut Effects) {
-        if !effects.watched {
+    fn notify_flow(&self, now: Timestamp, records: &[JobRecord], effects: &mut Effects) {
+        if !effects.notices_enabled {
             return;
         }
         let queues: BTreeSet<&str> = records.iter().map(|record| &*record.job.spec.queue).collect();
         let (jobs, queues) = (records.len() as u64, queues.len() as u64);
         effects.notify(now, "flow:pushed", [("jobs", jobs.into()), ("queues", queues.into())]);
-        records.iter().for_each(|record| notify_of_waiting(now, &record.job, effects));
+        records.iter().for_each(|record| notify_waiting(now, &record.job, effects));
     }
 
     /// Validates a flow without changing anything. An error includes the index of the offending job.
     fn check_flow(&self, jobs: &[Planned]) -> Result<(), (usize, Rejection)> {
-        let refused = |(at, why): (usize, FlowRefusal)| (at, Rejection::from(why));
-        let topology = Topology::new(jobs).map_err(refused)?;
-        for place in 0..jobs.len() {
-            topology.check(place).map_err(|why| refused((place, why)))?;
+        let rejected = |(at, reason): (usize, FlowRejection)| (at, Rejection::from(reason));
+        let topology = Topology::new(jobs).map_err(rejected)?;
+        for position in 0..jobs.len() {
+            topology.check(position).map_err(|reason| rejected((position, reason)))?;
         }
-        for (place, Planned { id, .. }) in jobs.iter().enumerate() {
+        for (position, Planned { id, .. }) in jobs.iter().enumerate() {
             // An ID that a job depends on counts as used, even if its job was removed.
-            if self.is_known_id(id) || self.consumers.contains_key(id) {
-                return Err(refused((place, FlowRefusal::Exists(id.clone()))));
+            if self.is_known_id(id) || self.dependents.contains_key(id) {
+                return Err(rejected((position, FlowRejection::Exists(id.clone()))));
             }
         }
         let edges: Vec<(&JobId, &[JobId])> =
-            (0..jobs.len()).map(|place| (&jobs[place].id, &topology.options(place).depends_on[..])).collect();
+            (0..jobs.len()).map(|position| (&jobs[position].id, &topology.options(position).depends_on[..])).collect();
         // No existing job waits for these IDs, as checked above.
-        if self.would_wait_in_circle(&edges) {
-            return Err(refused((0, FlowRefusal::Cycle)));
+        if self.would_form_cycle(&edges) {
+            return Err(rejected((0, FlowRejection::Cycle)));
         }
         self.check_flow_groups(jobs, &topology)
     }
@@ -144,14 +144,14 @@ impl Engine {
     /// Checks that each group has room for all of the flow's jobs that would be queued in it.
     fn check_flow_groups(&self, jobs: &[Planned], topology: &Topology<'_>) -> Result<(), (usize, Rejection)> {
         let mut before: BTreeMap<(&str, &str), u64> = BTreeMap::default();
-        for (place, Planned { add: Add { spec, .. }, .. }) in jobs.iter().enumerate() {
-            let options = topology.options(place);
+        for (position, Planned { add: Add { spec, .. }, .. }) in jobs.iter().enumerate() {
+            let options = topology.options(position);
             let Some(group) = options.group.as_ref().filter(|_| options.depends_on.is_empty()) else { continue };
             let size = before
                 .entry((&spec.queue, &group.id))
                 .or_insert_with(|| self.queues.find(&spec.queue).map_or(0, |queue| queue.group_size(&group.id)));
-            if let Some(most) = group.max_size.filter(|most| *size >= *most) {
-                return Err((place, Rejection::GroupFull(group.id.clone(), most)));
+            if let Some(max) = group.max_size.filter(|max| *size >= *max) {
+                return Err((position, Rejection::GroupFull(group.id.clone(), max)));
             }
             *size += 1;
         }

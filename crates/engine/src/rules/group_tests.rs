@@ -7,18 +7,18 @@ use crate::api::reply::{GroupReply, Reply};
 use crate::api::worker_command::{Ack, Pull};
 use crate::model::ids::JobId;
 use crate::model::job_spec::{Add, Group, JobSpec, RareOptions};
-use crate::model::limits::{GROUP_LIMITS_IDLE, GROUP_LIMITS_MAX, PARKED_WISHES_MAX};
+use crate::model::limits::{GROUP_LIMITS_IDLE, GROUP_LIMITS_MAX, PARKED_GROUP_OPTIONS_MAX};
 use crate::model::settings::{Affinity, GroupLimits, GroupWants, Rate};
 use crate::state::{Engine, EngineConfig};
-use crate::testing::{START, Stage, new_job, project};
+use crate::testing::{Harness, START, new_job, snapshot};
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-impl Stage {
-    fn about(&mut self, group: &str, about: GroupAction) -> GroupReply {
+impl Harness {
+    fn group_action(&mut self, group: &str, about: GroupAction) -> GroupReply {
         let request = GroupCommand::Of { queue: "q".into(), group: group.into(), about };
-        match self.ask(Command::Group(request)) {
-            Reply::Group(answer) => answer,
+        match self.request(Command::Group(request)) {
+            Reply::Group(response) => response,
             other => panic!("no answer about a group: {other:?}"),
         }
     }
@@ -30,22 +30,22 @@ impl Stage {
             let rare =
                 (!id.starts_with('-')).then(|| Box::new(RareOptions { group: Some(group), ..Default::default() }));
             let add = Add { custom_id: Some(JobId::parse(id)), ..Add::new(JobSpec { rare, ..new_job("q") }) };
-            self.ask(Command::Push { add, replay_of: None });
+            self.request(Command::Push { add, replay_of: None });
         }
     }
 
     /// Pulls without waiting and returns the delivered IDs.
-    fn take_ids(&mut self, count: u32, wants: GroupWants) -> String {
-        ids_of(&self.ask(pull(count, 0, wants)))
+    fn take_ids(&mut self, count: u32, options: GroupWants) -> String {
+        ids_of(&self.request(pull(count, 0, options)))
     }
 
     fn ack(&mut self, id: &str) -> Vec<(u64, Reply)> {
         self.step(Some(Command::Ack(Ack { id: JobId::parse(id), token: None, result: None, remove: false })))
     }
 
-    fn park(&mut self, wants: GroupWants) -> u64 {
-        assert!(self.step(Some(pull(1, 50_000, wants))).is_empty(), "it is parked");
-        self.asked
+    fn park(&mut self, options: GroupWants) -> u64 {
+        assert!(self.step(Some(pull(1, 50_000, options))).is_empty(), "it is parked");
+        self.last_request
     }
 }
 
@@ -55,14 +55,14 @@ fn ids_of(reply: &Reply) -> String {
 }
 
 /// Returns when the parked pull gets its response, and the delivered IDs.
-fn answered_at(stage: &mut Stage, request: u64) -> (Timestamp, String) {
-    let (at, reply) = stage.answer_to(request);
+fn response_time(harness: &mut Harness, request: u64) -> (Timestamp, String) {
+    let (at, reply) = harness.await_reply(request);
     (at, ids_of(&reply))
 }
 
-fn pull(count: u32, timeout: i64, wants: GroupWants) -> Command {
+fn pull(count: u32, timeout: i64, options: GroupWants) -> Command {
     let (queue, lock_ttl, timeout) = (Arc::from("q"), Millis(600_000), Millis(timeout));
-    let group = Some(wants).filter(|wants| *wants != GroupWants::default()).map(Arc::new);
+    let group = Some(options).filter(|options| *options != GroupWants::default()).map(Arc::new);
     Command::Pull(Pull { queue, count, bulk: true, timeout, owner: None, lock_ttl, detach: false, group })
 }
 
@@ -70,7 +70,7 @@ fn any() -> GroupWants {
     GroupWants::default()
 }
 
-fn at_once(concurrency: u64) -> GroupWants {
+fn concurrency(concurrency: u64) -> GroupWants {
     let limits = GroupLimits { concurrency: Some(concurrency), rate: None };
     GroupWants { limits, ..any() }
 }
@@ -89,201 +89,204 @@ fn only(affinity: Affinity) -> GroupWants {
 }
 
 #[test]
-fn groups_take_turns_behind_jobs_without_a_group() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "a2", "a3", "b1", "b2", "-1"]);
-    assert_eq!(stage.take_ids(9, any()), "-1 a1 b1 a2 b2 a3");
+fn groups_are_served_round_robin_after_ungrouped_jobs() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "a2", "a3", "b1", "b2", "-1"]);
+    assert_eq!(harness.take_ids(9, any()), "-1 a1 b1 a2 b2 a3");
 }
 
 #[test]
-fn a_paused_group_holds_nobody_else_up_and_keeps_its_jobs() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "b1", "a2", "b2"]);
-    assert_eq!(stage.about("a", GroupAction::Pause), GroupReply::Changed(true));
-    assert_eq!(stage.about("a", GroupAction::Pause), GroupReply::Changed(false));
-    assert_eq!(stage.about("a", GroupAction::IsPaused), GroupReply::Paused(true));
-    assert_eq!(stage.take_ids(9, any()), "b1 b2");
-    assert_eq!(stage.about("a", GroupAction::JobsCount), GroupReply::Count(2));
-    let waits = stage.park(at_once(5));
+fn a_paused_group_keeps_its_jobs_and_blocks_no_other() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "b1", "a2", "b2"]);
+    assert_eq!(harness.group_action("a", GroupAction::Pause), GroupReply::Changed(true));
+    assert_eq!(harness.group_action("a", GroupAction::Pause), GroupReply::Changed(false));
+    assert_eq!(harness.group_action("a", GroupAction::IsPaused), GroupReply::Paused(true));
+    assert_eq!(harness.take_ids(9, any()), "b1 b2");
+    assert_eq!(harness.group_action("a", GroupAction::JobsCount), GroupReply::Count(2));
+    let waits = harness.park(concurrency(5));
     let request = GroupCommand::Of { queue: "q".into(), group: "a".into(), about: GroupAction::Resume };
-    let replies = stage.step(Some(Command::Group(request)));
+    let replies = harness.step(Some(Command::Group(request)));
     let served = replies.iter().find(|(to, _)| *to == waits).expect("who waits is woken");
     assert_eq!(ids_of(&served.1), "a1");
-    assert_eq!(stage.about("a", GroupAction::ActiveCount), GroupReply::Count(1));
+    assert_eq!(harness.group_action("a", GroupAction::ActiveCount), GroupReply::Count(1));
 }
 
 #[test]
-fn a_worker_with_a_concurrency_per_group_takes_no_more_of_each() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "a2", "a3", "b1", "b2", "-1"]);
-    assert_eq!(stage.take_ids(9, at_once(1)), "-1 a1 b1");
-    assert_eq!(stage.take_ids(9, at_once(2)), "a2 b2", "each worker by its own limit");
-    assert_eq!(stage.take_ids(9, at_once(1)), "");
-    let waits = stage.park(at_once(2));
-    let replies = stage.ack("a1");
+fn a_workers_group_concurrency_limits_each_group() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "a2", "a3", "b1", "b2", "-1"]);
+    assert_eq!(harness.take_ids(9, concurrency(1)), "-1 a1 b1");
+    assert_eq!(harness.take_ids(9, concurrency(2)), "a2 b2", "each worker by its own limit");
+    assert_eq!(harness.take_ids(9, concurrency(1)), "");
+    let waits = harness.park(concurrency(2));
+    let replies = harness.ack("a1");
     let served = replies.iter().find(|(to, _)| *to == waits).expect("the slot is free");
     assert_eq!(ids_of(&served.1), "a3");
 }
 
 #[test]
-fn a_stored_concurrency_counts_only_for_workers_that_have_one() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "a2", "a3", "b1", "b2"]);
-    assert_eq!(stage.about("a", GroupAction::Concurrency), GroupReply::Concurrency(None));
-    assert_eq!(stage.about("a", GroupAction::SetConcurrency(2)), GroupReply::Done);
-    assert_eq!(stage.about("a", GroupAction::Concurrency), GroupReply::Concurrency(Some(2)));
-    assert_eq!(stage.take_ids(9, at_once(1)), "a1 b1 a2");
-    assert_eq!(stage.about("a", GroupAction::RemoveConcurrency), GroupReply::Removed(true));
-    assert_eq!(stage.about("a", GroupAction::RemoveConcurrency), GroupReply::Removed(false));
-    assert_eq!(stage.take_ids(9, any()), "b2 a3");
+fn a_stored_concurrency_applies_only_to_workers_that_set_one() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "a2", "a3", "b1", "b2"]);
+    assert_eq!(harness.group_action("a", GroupAction::Concurrency), GroupReply::Concurrency(None));
+    assert_eq!(harness.group_action("a", GroupAction::SetConcurrency(2)), GroupReply::Done);
+    assert_eq!(harness.group_action("a", GroupAction::Concurrency), GroupReply::Concurrency(Some(2)));
+    assert_eq!(harness.take_ids(9, concurrency(1)), "a1 b1 a2");
+    assert_eq!(harness.group_action("a", GroupAction::RemoveConcurrency), GroupReply::Removed(true));
+    assert_eq!(harness.group_action("a", GroupAction::RemoveConcurrency), GroupReply::Removed(false));
+    assert_eq!(harness.take_ids(9, any()), "b2 a3");
 }
 
 #[test]
 fn a_rate_per_group_is_a_window_that_begins_with_the_first_start() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "a2", "a3", "b1"]);
-    stage.now = stage.now.plus(Millis(300));
-    assert_eq!(stage.take_ids(9, per(2, 1_000)), "a1 b1 a2");
-    assert_eq!(stage.about("a", GroupAction::RateTtl(None)), GroupReply::Ttl(Some(Millis(1_000))));
-    assert_eq!(stage.about("a", GroupAction::RateTtl(Some(3))), GroupReply::Ttl(Some(Millis(0))));
-    assert_eq!(stage.about("c", GroupAction::RateTtl(None)), GroupReply::Ttl(None));
-    let waits = stage.park(per(2, 1_000));
-    assert_eq!(answered_at(&mut stage, waits), (START.plus(Millis(1_300)), "a3".to_owned()));
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "a2", "a3", "b1"]);
+    harness.now = harness.now.plus(Millis(300));
+    assert_eq!(harness.take_ids(9, per(2, 1_000)), "a1 b1 a2");
+    assert_eq!(harness.group_action("a", GroupAction::RateTtl(None)), GroupReply::Ttl(Some(Millis(1_000))));
+    assert_eq!(harness.group_action("a", GroupAction::RateTtl(Some(3))), GroupReply::Ttl(Some(Millis(0))));
+    assert_eq!(harness.group_action("c", GroupAction::RateTtl(None)), GroupReply::Ttl(None));
+    let waits = harness.park(per(2, 1_000));
+    assert_eq!(response_time(&mut harness, waits), (START.plus(Millis(1_300)), "a3".to_owned()));
 }
 
 #[test]
-fn a_stored_rate_counts_instead_of_the_workers_own() {
-    let mut stage = Stage::new();
-    assert_eq!(stage.about("a", GroupAction::SetRate(rate(1, 5_000))), GroupReply::Done);
-    assert_eq!(stage.about("a", GroupAction::Rate), GroupReply::Rate(Some(rate(1, 5_000))));
-    stage.add_named(&["a1", "a2", "b1", "b2"]);
-    assert_eq!(stage.take_ids(9, per(2, 1_000)), "a1 b1 b2");
-    assert_eq!(stage.about("a", GroupAction::RemoveRate), GroupReply::Removed(true));
-    assert_eq!(stage.take_ids(9, per(2, 1_000)), "a2", "the worker's own rate has had one start less");
+fn a_stored_rate_overrides_the_workers_rate() {
+    let mut harness = Harness::new();
+    assert_eq!(harness.group_action("a", GroupAction::SetRate(rate(1, 5_000))), GroupReply::Done);
+    assert_eq!(harness.group_action("a", GroupAction::Rate), GroupReply::Rate(Some(rate(1, 5_000))));
+    harness.add_named(&["a1", "a2", "b1", "b2"]);
+    assert_eq!(harness.take_ids(9, per(2, 1_000)), "a1 b1 b2");
+    assert_eq!(harness.group_action("a", GroupAction::RemoveRate), GroupReply::Removed(true));
+    assert_eq!(harness.take_ids(9, per(2, 1_000)), "a2", "the worker's own rate has had one start less");
 }
 
 #[test]
 fn workers_with_two_rates_do_not_end_each_others_windows() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "a2", "a3", "a4", "a5", "a6"]);
-    assert_eq!(stage.take_ids(1, per(2, 60_000)), "a1");
-    assert_eq!(stage.take_ids(9, per(3, 1_000)), "a2 a3 a4");
-    assert_eq!(stage.take_ids(9, per(2, 60_000)), "", "starts under the other rate count too");
-    stage.now = stage.now.plus(Millis(1_000));
-    assert_eq!(stage.take_ids(1, per(2, 60_000)), "");
-    assert_eq!(stage.take_ids(9, per(3, 1_000)), "a5 a6");
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "a2", "a3", "a4", "a5", "a6"]);
+    assert_eq!(harness.take_ids(1, per(2, 60_000)), "a1");
+    assert_eq!(harness.take_ids(9, per(3, 1_000)), "a2 a3 a4");
+    assert_eq!(harness.take_ids(9, per(2, 60_000)), "", "starts under the other rate count too");
+    harness.now = harness.now.plus(Millis(1_000));
+    assert_eq!(harness.take_ids(1, per(2, 60_000)), "");
+    assert_eq!(harness.take_ids(9, per(3, 1_000)), "a5 a6");
 }
 
 #[test]
-fn a_held_group_goes_on_at_its_moment() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1"]);
-    assert_eq!(stage.about("a", GroupAction::Hold(Millis(700))), GroupReply::Done);
+fn a_held_group_resumes_on_time() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1"]);
+    assert_eq!(harness.group_action("a", GroupAction::Hold(Millis(700))), GroupReply::Done);
     assert_eq!(
-        (stage.take_ids(9, any()), stage.take_ids(9, only(Affinity::Group("a".into())))),
+        (harness.take_ids(9, any()), harness.take_ids(9, only(Affinity::Group("a".into())))),
         (String::new(), String::new())
     );
-    assert_eq!(stage.about("a", GroupAction::RateTtl(None)), GroupReply::Ttl(Some(Millis(700))));
-    let waits = stage.park(any());
-    assert_eq!(answered_at(&mut stage, waits), (START.plus(Millis(700)), "a1".to_owned()));
+    assert_eq!(harness.group_action("a", GroupAction::RateTtl(None)), GroupReply::Ttl(Some(Millis(700))));
+    let waits = harness.park(any());
+    assert_eq!(response_time(&mut harness, waits), (START.plus(Millis(700)), "a1".to_owned()));
 }
 
 #[test]
-fn a_pull_may_mean_one_group_or_none() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "b1", "b2", "-1"]);
-    assert_eq!(stage.take_ids(9, only(Affinity::Group("b".into()))), "b1 b2");
-    assert_eq!(stage.take_ids(9, only(Affinity::Ungrouped)), "-1");
-    let (ungrouped, other) = (stage.park(only(Affinity::Ungrouped)), stage.park(only(Affinity::Group("c".into()))));
-    assert_eq!(stage.take_ids(9, any()), "a1");
-    stage.add_named(&["c1", "-2"]);
+fn a_pull_can_select_one_group_or_ungrouped_jobs() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "b1", "b2", "-1"]);
+    assert_eq!(harness.take_ids(9, only(Affinity::Group("b".into()))), "b1 b2");
+    assert_eq!(harness.take_ids(9, only(Affinity::Ungrouped)), "-1");
+    let (ungrouped, other) = (harness.park(only(Affinity::Ungrouped)), harness.park(only(Affinity::Group("c".into()))));
+    assert_eq!(harness.take_ids(9, any()), "a1");
+    harness.add_named(&["c1", "-2"]);
     assert_eq!(
-        stage.engine.job_by_id(&JobId::parse("c1")).and_then(|job| Some(job.delivery.as_ref()?.number)),
+        harness.engine.job_by_id(&JobId::parse("c1")).and_then(|job| Some(job.delivery.as_ref()?.number)),
         Some(5)
     );
     assert_eq!(
-        stage.engine.job_by_id(&JobId::parse("-2")).and_then(|job| Some(job.delivery.as_ref()?.number)),
+        harness.engine.job_by_id(&JobId::parse("-2")).and_then(|job| Some(job.delivery.as_ref()?.number)),
         Some(6)
     );
     assert!(ungrouped < other);
 }
 
 #[test]
-fn who_waits_for_a_blocked_group_does_not_stand_in_the_way_of_others() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "a2"]);
-    assert_eq!(stage.take_ids(9, at_once(1)), "a1");
-    let first = stage.park(at_once(1));
-    stage.asked += 1;
-    let replies = stage.step(Some(pull(1, 50_000, any())));
+fn a_pull_parked_on_a_blocked_group_blocks_no_other() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "a2"]);
+    assert_eq!(harness.take_ids(9, concurrency(1)), "a1");
+    let first = harness.park(concurrency(1));
+    harness.last_request += 1;
+    let replies = harness.step(Some(pull(1, 50_000, any())));
     assert_eq!(replies.iter().map(|(_, reply)| ids_of(reply)).collect::<Vec<_>>(), ["a2"]);
-    stage.ack("a1");
-    stage.add_named(&["a3"]);
-    assert!(stage.ack("a2").iter().any(|(to, reply)| *to == first && ids_of(reply) == "a3"));
+    harness.ack("a1");
+    harness.add_named(&["a3"]);
+    assert!(harness.ack("a2").iter().any(|(to, reply)| *to == first && ids_of(reply) == "a3"));
 }
 
 #[test]
-fn what_is_set_for_groups_survives_a_restart_and_obliterate_forgets_it() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1", "b1", "c1"]);
-    stage.about("a", GroupAction::Pause);
-    stage.about("b", GroupAction::SetConcurrency(1));
-    stage.about("b", GroupAction::SetRate(rate(1, 1_000)));
-    stage.about("c", GroupAction::Hold(Millis(5_000)));
-    let rows = project(&stage.engine);
-    stage.now = stage.now.plus(Millis(1_000));
-    stage.engine =
-        Engine::restore(EngineConfig::default(), 2, rows, stage.now, &mut Effects::default()).expect("good rows");
-    assert_eq!(stage.take_ids(9, any()), "b1");
-    assert_eq!(stage.about("a", GroupAction::IsPaused), GroupReply::Paused(true));
-    assert_eq!(stage.about("b", GroupAction::Concurrency), GroupReply::Concurrency(Some(1)));
-    assert_eq!(stage.about("b", GroupAction::Rate), GroupReply::Rate(Some(rate(1, 1_000))));
-    assert_eq!(stage.about("c", GroupAction::RateTtl(None)), GroupReply::Ttl(Some(Millis(4_000))));
+fn group_settings_survive_a_restart_but_not_obliterate() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1", "b1", "c1"]);
+    harness.group_action("a", GroupAction::Pause);
+    harness.group_action("b", GroupAction::SetConcurrency(1));
+    harness.group_action("b", GroupAction::SetRate(rate(1, 1_000)));
+    harness.group_action("c", GroupAction::Hold(Millis(5_000)));
+    let rows = snapshot(&harness.engine);
+    harness.now = harness.now.plus(Millis(1_000));
+    harness.engine =
+        Engine::restore(EngineConfig::default(), 2, rows, harness.now, &mut Effects::default()).expect("good rows");
+    assert_eq!(harness.take_ids(9, any()), "b1");
+    assert_eq!(harness.group_action("a", GroupAction::IsPaused), GroupReply::Paused(true));
+    assert_eq!(harness.group_action("b", GroupAction::Concurrency), GroupReply::Concurrency(Some(1)));
+    assert_eq!(harness.group_action("b", GroupAction::Rate), GroupReply::Rate(Some(rate(1, 1_000))));
+    assert_eq!(harness.group_action("c", GroupAction::RateTtl(None)), GroupReply::Ttl(Some(Millis(4_000))));
     assert!(matches!(
-        stage.ask(Command::Group(GroupCommand::JobsOfAll { queue: "q".into() })),
+        harness.request(Command::Group(GroupCommand::JobsOfAll { queue: "q".into() })),
         Reply::Group(GroupReply::Count(2))
     ));
-    stage.ask(Command::Chunked(ChunkedCommand::Obliterate { queue: "q".into() }));
-    assert_eq!(stage.about("a", GroupAction::IsPaused), GroupReply::Paused(false));
-    stage.add_named(&["a1", "c1"]);
-    assert_eq!(stage.take_ids(9, any()), "a1 c1");
+    harness.request(Command::Chunked(ChunkedCommand::Obliterate { queue: "q".into() }));
+    assert_eq!(harness.group_action("a", GroupAction::IsPaused), GroupReply::Paused(false));
+    harness.add_named(&["a1", "c1"]);
+    assert_eq!(harness.take_ids(9, any()), "a1 c1");
 }
 
 #[test]
-fn questions_about_a_group_make_none() {
-    let mut stage = Stage::new();
-    for about in [
+fn group_queries_create_no_group() {
+    let mut harness = Harness::new();
+    for action in [
         GroupAction::JobsCount,
         GroupAction::Rate,
         GroupAction::RateTtl(None),
         GroupAction::Resume,
         GroupAction::RemoveRate,
     ] {
-        stage.about("a", about);
+        harness.group_action("a", action);
     }
-    assert!(stage.engine.queues().is_empty());
+    assert!(harness.engine.queues().is_empty());
 }
 
 #[test]
-fn kinds_of_limits_are_bounded_and_forgotten_when_nobody_has_them() {
-    let mut stage = Stage::new();
-    stage.add_named(&["a1"]);
-    let most = GROUP_LIMITS_MAX as u64;
-    (1..=most).for_each(|limit| drop(stage.ask(pull(0, 0, at_once(limit)))));
-    let one_more = pull(0, 0, at_once(most + 1));
-    assert!(matches!(stage.ask(one_more.clone()), Reply::Rejected(Rejection::TooManyGroupLimits(GROUP_LIMITS_MAX))));
-    stage.now = stage.now.plus(GROUP_LIMITS_IDLE).plus(Millis(5_000));
-    stage.step(None);
-    assert!(matches!(stage.ask(one_more), Reply::PulledBulk { .. }));
+fn distinct_group_limits_are_bounded_and_dropped_when_unused() {
+    let mut harness = Harness::new();
+    harness.add_named(&["a1"]);
+    let max = GROUP_LIMITS_MAX as u64;
+    (1..=max).for_each(|limit| drop(harness.request(pull(0, 0, concurrency(limit)))));
+    let one_more = pull(0, 0, concurrency(max + 1));
+    assert!(matches!(
+        harness.request(one_more.clone()),
+        Reply::Rejected(Rejection::TooManyGroupLimits(GROUP_LIMITS_MAX))
+    ));
+    harness.now = harness.now.plus(GROUP_LIMITS_IDLE).plus(Millis(5_000));
+    harness.step(None);
+    assert!(matches!(harness.request(one_more), Reply::PulledBulk { .. }));
 }
 
 #[test]
-fn wishes_of_parked_pulls_are_bounded() {
-    let mut stage = Stage::new();
-    stage.checked = false;
+fn group_options_of_parked_pulls_are_bounded() {
+    let mut harness = Harness::new();
+    harness.checked = false;
     let park = |at: usize| pull(1, 50_000, only(Affinity::Group(at.to_string().into())));
-    (0..PARKED_WISHES_MAX).for_each(|at| assert!(stage.step(Some(park(at))).is_empty()));
-    let refused = stage.ask(park(PARKED_WISHES_MAX));
-    assert!(matches!(refused, Reply::Rejected(Rejection::TooManyGroupLimits(PARKED_WISHES_MAX))));
-    assert!(stage.step(Some(park(0))).is_empty(), "the same wish once more has room");
+    (0..PARKED_GROUP_OPTIONS_MAX).for_each(|at| assert!(harness.step(Some(park(at))).is_empty()));
+    let rejected = harness.request(park(PARKED_GROUP_OPTIONS_MAX));
+    assert!(matches!(rejected, Reply::Rejected(Rejection::TooManyGroupLimits(PARKED_GROUP_OPTIONS_MAX))));
+    assert!(harness.step(Some(park(0))).is_empty(), "the same wish once more has room");
 }

@@ -5,7 +5,7 @@ use crate::api::command::{
     ScheduleCommand, SourceJob,
 };
 use crate::api::effects::Effects;
-use crate::api::rejection::{Rejection, ScheduleRefusal};
+use crate::api::rejection::{Rejection, ScheduleRejection};
 use crate::api::reply::Reply;
 use crate::model::ids::{Generation, JobId};
 use crate::model::import_log::{ImportLogChange, ImportLogEntry};
@@ -79,15 +79,15 @@ impl Engine {
         self.release_id(now, &job.source.id);
         self.log_import(job.source.log_entry.clone());
         let was_active = job.state == ImportedState::Active;
-        let key = self.insert_imported(now, job, waits_for);
-        let key_in_use = !self.import_key(now, key);
+        let generation = self.insert_imported(now, job, waits_for);
+        let key_in_use = !self.import_key(now, generation);
         if was_active {
-            self.recover_imported(now, key, effects);
+            self.recover_imported(now, generation, effects);
         } else {
-            self.connect_to_flow(now, key);
+            self.connect_to_flow(now, generation);
         }
-        *keys += u64::from(self.jobs.get(key).and_then(|job| self.owned_key(job)).is_some());
-        let state = self.jobs.get(key).map_or(JobState::Failed, |job| job.state_name(now));
+        *keys += u64::from(self.jobs.get(generation).and_then(|job| self.owned_key(job)).is_some());
+        let state = self.jobs.get(generation).map_or(JobState::Failed, |job| job.state_name(now));
         ImportOutcome::Job { state, key_in_use }
     }
 
@@ -111,7 +111,7 @@ impl Engine {
         }
         match self.completed_ids.get(&source.id) {
             Some(_) if !source.has_custom_id => IdStatus::SameJob,
-            Some(completed) if completed.key < source.log_start && source.predecessors.is_empty() => {
+            Some(completed) if completed.generation < source.log_start && source.predecessors.is_empty() => {
                 IdStatus::PossiblySameJob
             }
             Some(_) | None => IdStatus::Available,
@@ -120,11 +120,11 @@ impl Engine {
 
     /// Removes the finished job that used an available ID, as an add with that ID would.
     fn release_id(&mut self, now: Timestamp, id: &JobId) {
-        if let Some(finished) = self.jobs.key_of(id) {
+        if let Some(finished) = self.jobs.generation_of(id) {
             self.remove_job(finished, None, now);
         }
         if let Some(completed) = self.completed_ids.remove(id) {
-            self.dirty.completed_id_gone(completed);
+            self.dirty.completed_id_deleted(completed);
         }
     }
 
@@ -154,65 +154,66 @@ impl Engine {
 
     fn insert_imported(&mut self, now: Timestamp, imported: ImportedJob, waits_for: Vec<JobId>) -> Generation {
         let queue = self.queues.ensure(&imported.add.spec.queue);
-        let key = self.insert_job(now, queue, &imported.add, Some(imported.source.id.clone()));
-        self.leave(key);
-        let job = self.job_mut(key);
+        let generation = self.insert_job(now, queue, &imported.add, Some(imported.source.id.clone()));
+        self.leave(generation);
+        let job = self.job_mut(generation);
         let failed_children = imported.failed_children.clone();
         restore_state(job, imported, waits_for);
         let (is_completed, has_result) = (job.state == StoredState::Completed, job.result != Blob::Absent);
         if is_completed {
-            self.drop_family(key);
+            self.clear_dependency_outcomes(generation);
         } else {
-            for (id, queue, ending) in failed_children {
-                let job = self.job(key);
+            for (id, queue, outcome) in failed_children {
+                let job = self.job(generation);
                 if job.children_ids().contains(&id) || job.depends_on().contains(&id) {
-                    self.record_end(key, id, queue, ending);
+                    self.record_outcome(generation, id, queue, outcome);
                 }
             }
         }
-        self.enter(key, now);
+        self.enter(generation, now);
         if has_result {
-            self.dirty.job_result(key);
+            self.dirty.job_result(generation);
         }
-        key
+        generation
     }
 
     /// Registers the job's key with the rest of its TTL. Returns false if another job holds the key.
-    fn import_key(&mut self, now: Timestamp, key: Generation) -> bool {
-        let job = self.job(key);
+    fn import_key(&mut self, now: Timestamp, generation: Generation) -> bool {
+        let job = self.job(generation);
         let (queue, created_at) = (job.queue, job.created_at);
         let has_expired = job.spec.dedup.ttl.is_some_and(|ttl| created_at.plus(ttl).is_due(now));
         let Some(text) = job.dedup_key.clone().filter(|_| job.is_live() && !has_expired) else { return true };
         if self.valid_key(queue, &text, now).is_some() {
             return false;
         }
-        self.register_key(key, created_at);
+        self.register_key(generation, created_at);
         true
     }
 
     /// Counts the interrupted attempt. A job with attempts left does not wait for a backoff.
-    fn recover_imported(&mut self, now: Timestamp, key: Generation, effects: &mut Effects) {
-        self.recover_active(key, now, effects);
-        if self.jobs.get(key).is_some_and(|job| job.state == StoredState::Queued) {
-            self.leave(key);
-            self.job_mut(key).run_at = now;
-            self.enter(key, now);
+    fn recover_imported(&mut self, now: Timestamp, generation: Generation, effects: &mut Effects) {
+        self.recover_active(generation, now, effects);
+        if self.jobs.get(generation).is_some_and(|job| job.state == StoredState::Queued) {
+            self.leave(generation);
+            self.job_mut(generation).run_at = now;
+            self.enter(generation, now);
         }
     }
 
     /// Applies the result of a finished job to jobs that wait for it, when the two were imported at different times.
-    fn connect_to_flow(&mut self, now: Timestamp, key: Generation) {
-        let job = self.job(key);
+    fn connect_to_flow(&mut self, now: Timestamp, generation: Generation) {
+        let job = self.job(generation);
         let candidates: Vec<Generation> = match job.state {
-            StoredState::Completed => return drop(self.resolve_dependants(key, now)),
-            StoredState::Failed => vec![key],
-            StoredState::Blocked => job.depends_on().iter().filter_map(|id| self.jobs.key_of(id)).collect(),
+            StoredState::Completed => return drop(self.resolve_dependents(generation, now)),
+            StoredState::Failed => vec![generation],
+            StoredState::Blocked => job.depends_on().iter().filter_map(|id| self.jobs.generation_of(id)).collect(),
             StoredState::Queued | StoredState::Active => return,
         };
         for child in candidates {
             let job = self.job(child);
-            let parent = job.parent_id().and_then(|id| self.jobs.key_of(id));
-            if let Some(failure) = job.failure().filter(|_| parent.is_some_and(|parent| self.is_open(parent, &job.id)))
+            let parent = job.parent_id().and_then(|id| self.jobs.generation_of(id));
+            if let Some(failure) =
+                job.failure().filter(|_| parent.is_some_and(|parent| self.is_waiting_for(parent, &job.id)))
             {
                 self.report_to_parent(child, failure.error.clone());
             }
@@ -221,9 +222,10 @@ impl Engine {
 
     /// Records a completed ID unless that would displace one of this broker's own.
     fn import_completed_id(&mut self, now: Timestamp, id: JobId) -> ImportOutcome {
-        if !self.is_known_id(&id) && !self.consumers.contains_key(&id) && self.completed_ids.len() < COMPLETED_IDS_MAX {
-            let key = Generation(self.next_number());
-            self.remember_completed(key, id, now);
+        if !self.is_known_id(&id) && !self.dependents.contains_key(&id) && self.completed_ids.len() < COMPLETED_IDS_MAX
+        {
+            let generation = Generation(self.next_number());
+            self.remember_completed(generation, id, now);
         }
         ImportOutcome::Done
     }
@@ -236,8 +238,8 @@ impl Engine {
         }
         match self.dispatch_schedule(now, ScheduleCommand::Save(Box::new(save)), effects) {
             Ok(_) => self.log_import(log_entry),
-            Err(Rejection::Schedule(ScheduleRefusal::TooMany(_))) => return ImportOutcome::TooManySchedules,
-            Err(why) => return ImportOutcome::Rejected(why.to_string()),
+            Err(Rejection::Schedule(ScheduleRejection::TooMany(_))) => return ImportOutcome::TooManySchedules,
+            Err(reason) => return ImportOutcome::Rejected(reason.to_string()),
         }
         let mut schedule = self.schedules.find(&rule.name).expect("the schedule was just saved").clone();
         schedule.executions = executions;

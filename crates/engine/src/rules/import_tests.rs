@@ -10,7 +10,7 @@ use crate::model::job::{Failure, FailureReason};
 use crate::model::job_spec::{Add, JobSpec, RareOptions};
 use crate::model::job_state::JobState;
 use crate::model::rows::Change;
-use crate::testing::{START, Stage, new_job};
+use crate::testing::{Harness, START, new_job};
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
@@ -69,9 +69,9 @@ fn failed() -> ImportedState {
     ImportedState::Failed { failure, attempts: Vec::new() }
 }
 
-fn import(stage: &mut Stage, jobs: &[ImportedJob]) -> Vec<ImportOutcome> {
+fn import(harness: &mut Harness, jobs: &[ImportedJob]) -> Vec<ImportOutcome> {
     let items = jobs.iter().map(|job| ImportItem::Job(Box::new(job.clone()))).collect();
-    let Reply::Imported { outcomes, .. } = stage.ask(Command::Import(items)) else { panic!("not imported") };
+    let Reply::Imported { outcomes, .. } = harness.request(Command::Import(items)) else { panic!("not imported") };
     outcomes
 }
 
@@ -79,8 +79,8 @@ fn imported(state: JobState) -> ImportOutcome {
     ImportOutcome::Job { state, key_in_use: false }
 }
 
-fn state(stage: &mut Stage, id: &str) -> Option<JobState> {
-    match stage.ask(Command::Query(Query::GetState { id: JobId::parse(id) })) {
+fn state(harness: &mut Harness, id: &str) -> Option<JobState> {
+    match harness.request(Command::Query(Query::GetState { id: JobId::parse(id) })) {
         Reply::State { state, .. } => state,
         other => panic!("no state: {other:?}"),
     }
@@ -89,7 +89,7 @@ fn state(stage: &mut Stage, id: &str) -> Option<JobState> {
 #[test]
 fn jobs_keep_their_states_and_keys_their_remaining_ttl() {
     use JobState::{Completed, Delayed, Failed, Waiting, WaitingChildren};
-    let mut stage = Stage::new();
+    let mut harness = Harness::new();
     let done = job("done", completed());
     let jobs = [
         done.clone(),
@@ -103,49 +103,49 @@ fn jobs_keep_their_states_and_keys_their_remaining_ttl() {
         ImportedJob { attempts: 2, ..job("last-attempt", ImportedState::Active) },
     ];
     let states = [Completed, Completed, Failed, Waiting, Waiting, Delayed, WaitingChildren, Waiting, Failed];
-    assert_eq!(import(&mut stage, &jobs), states.map(imported));
-    let ends: Vec<_> = stage.engine.keys().map(|entry| entry.expires_at()).collect();
-    assert_eq!(ends, [Some(Timestamp(START.0 + 50_000))]);
+    assert_eq!(import(&mut harness, &jobs), states.map(imported));
+    let expirations: Vec<_> = harness.engine.keys().map(|entry| entry.expires_at()).collect();
+    assert_eq!(expirations, [Some(Timestamp(START.0 + 50_000))]);
 
     let mut logged = 0;
-    let counted: Result<(), ()> = stage.engine.for_each_change(&mut |change| {
+    let counted: Result<(), ()> = harness.engine.for_each_change(&mut |change| {
         logged += usize::from(matches!(change, Change::ImportLog(_)));
         Ok(())
     });
     assert_eq!((counted, logged), (Ok(()), jobs.len()), "the log is part of the same commit");
-    assert_eq!(import(&mut stage, &jobs), vec![ImportOutcome::AlreadyImported; jobs.len()]);
+    assert_eq!(import(&mut harness, &jobs), vec![ImportOutcome::AlreadyImported; jobs.len()]);
 }
 
 #[test]
 fn a_parent_does_not_wait_for_an_unrelated_job_with_the_same_id() {
-    let mut stage = Stage::new();
+    let mut harness = Harness::new();
     let child = job("child", ImportedState::Queued);
-    stage.ask(Command::Push { add: child.add.clone(), replay_of: None });
+    harness.request(Command::Push { add: child.add.clone(), replay_of: None });
     let flow = [parent("parent", &child), child.clone()];
     let skipped = [ImportOutcome::DependencyIdInUse(child.source.id.clone()), ImportOutcome::NameInUse];
-    assert_eq!(import(&mut stage, &flow), skipped);
+    assert_eq!(import(&mut harness, &flow), skipped);
 
-    stage.ask(Command::Job(JobCommand::Cancel { id: child.source.id }));
-    assert_eq!(import(&mut stage, &flow), [JobState::WaitingChildren, JobState::Waiting].map(imported));
+    harness.request(Command::Job(JobCommand::Cancel { id: child.source.id }));
+    assert_eq!(import(&mut harness, &flow), [JobState::WaitingChildren, JobState::Waiting].map(imported));
 }
 
 #[test]
 fn a_child_that_is_imported_later_releases_its_parent() {
-    let mut stage = Stage::new();
+    let mut harness = Harness::new();
     let child = job("child", completed());
-    import(&mut stage, &[parent("parent", &child)]);
-    import(&mut stage, &[child]);
-    assert_eq!(state(&mut stage, "parent"), Some(JobState::Waiting));
+    import(&mut harness, &[parent("parent", &child)]);
+    import(&mut harness, &[child]);
+    assert_eq!(state(&mut harness, "parent"), Some(JobState::Waiting));
 }
 
 #[test]
 fn a_completed_custom_id_is_reused_unless_it_is_older_than_the_log() {
-    let mut stage = Stage::new();
+    let mut harness = Harness::new();
     let child = job("child", ImportedState::Queued);
-    stage.ask(Command::Import(vec![ImportItem::CompletedId(child.source.id.clone())]));
+    harness.request(Command::Import(vec![ImportItem::CompletedId(child.source.id.clone())]));
     let mut unlogged = child.clone();
     unlogged.source.log_start = Generation(100);
-    assert_eq!(import(&mut stage, &[unlogged]), [ImportOutcome::PossiblyCompleted]);
+    assert_eq!(import(&mut harness, &[unlogged]), [ImportOutcome::PossiblyCompleted]);
     let flow = [parent("parent", &child), child];
-    assert_eq!(import(&mut stage, &flow), [JobState::WaitingChildren, JobState::Waiting].map(imported));
+    assert_eq!(import(&mut harness, &flow), [JobState::WaitingChildren, JobState::Waiting].map(imported));
 }

@@ -23,8 +23,8 @@ impl Engine {
         self.jobs.by_id(id)
     }
 
-    pub fn job_by_key(&self, key: Generation) -> Option<&Job> {
-        self.jobs.get(key)
+    pub fn job_by_key(&self, generation: Generation) -> Option<&Job> {
+        self.jobs.get(generation)
     }
 
     /// Returns all jobs, in arbitrary order.
@@ -66,7 +66,7 @@ impl Engine {
                 dlq: self.dlq_config(queue.settings.dlq),
                 limits: queue.settings.limits,
                 groups: queue.groups.len(),
-                oldest_ready_at: queue.ready.iter().next().map(|key| self.job(key).created_at),
+                oldest_ready_at: queue.ready.iter().next().map(|generation| self.job(generation).created_at),
             })
             .collect()
     }
@@ -89,7 +89,11 @@ impl Engine {
 
     /// Returns the IDs of a queue's active jobs, oldest first.
     pub fn active_ids(&self, queue: &str) -> impl Iterator<Item = &JobId> {
-        self.queues.find(queue).into_iter().flat_map(|queue| queue.active.iter()).map(|key| &self.job(*key).id)
+        self.queues
+            .find(queue)
+            .into_iter()
+            .flat_map(|queue| queue.active.iter())
+            .map(|generation| &self.job(*generation).id)
     }
 
     /// Returns the key's entry if the key is held.
@@ -108,12 +112,12 @@ impl Engine {
 
     /// Returns keys by expiration time, with those that have no TTL last. Starts after `after`, which need not exist anymore.
     pub fn keys_by_end(&self, after: Option<(Option<Timestamp>, EntryId)>) -> impl Iterator<Item = &KeyEntry> {
-        self.keys.by_end(after)
+        self.keys.iter_by_expiration(after)
     }
 
     /// Counts the keys that expire before `end`.
     pub fn keys_ending_before(&self, end: Timestamp) -> usize {
-        self.keys.ending_before(end)
+        self.keys.expiring_before(end)
     }
 
     /// Returns keys in registration order. Starts after `after`, which need not exist anymore.
@@ -127,7 +131,7 @@ impl Engine {
 
     /// Returns the retained records of recently freed keys, newest first.
     pub fn freed_lately(&self) -> impl Iterator<Item = &FreedKey> {
-        self.keys.freed_lately()
+        self.keys.recently_freed()
     }
 
     /// Returns the record of when and why a key was last freed, if it is still retained.
@@ -138,8 +142,9 @@ impl Engine {
     /// Returns the unfinished jobs that have this key but lost it when it was freed. Only retained records of freed keys are searched.
     pub fn twins(&self, entry: &KeyEntry) -> Vec<Generation> {
         let lost = self.keys.all_freed(entry.queue, &entry.key).map(|freed| freed.owner);
-        let mut twins: Vec<Generation> =
-            lost.filter(|key| *key != entry.owner && self.jobs.get(*key).is_some_and(Job::is_live)).collect();
+        let mut twins: Vec<Generation> = lost
+            .filter(|generation| *generation != entry.owner && self.jobs.get(*generation).is_some_and(Job::is_live))
+            .collect();
         twins.sort();
         twins.dedup();
         twins
@@ -152,13 +157,13 @@ impl Engine {
 
     /// Counts the unfinished jobs that have a custom ID.
     pub fn custom_ids_len(&self) -> usize {
-        self.named.len()
+        self.jobs_with_custom_id.len()
     }
 
     /// Returns the unfinished jobs with a custom ID, newest first. Starts after `after`, which need not exist anymore.
     pub fn custom_ids(&self, after: Option<(Timestamp, Generation)>) -> impl Iterator<Item = &Job> {
-        let end = after.map_or(self.named.len(), |after| self.named.rank(&after));
-        self.named.slice(0..end).rev().map(|(_, key)| self.job(*key))
+        let end = after.map_or(self.jobs_with_custom_id.len(), |after| self.jobs_with_custom_id.rank(&after));
+        self.jobs_with_custom_id.slice(0..end).rev().map(|(_, generation)| self.job(*generation))
     }
 
     pub fn workers(&self) -> impl Iterator<Item = &WorkerRecord> {
@@ -197,7 +202,7 @@ impl Engine {
     /// Counts the jobs that can be listed for a queue and state. `None` matches all queues or all states.
     pub fn listed_len(&self, queue: Option<&str>, state: Option<JobState>) -> usize {
         let of = |queue: &Queue| {
-            let states = PAGE_ORDER.iter().filter(|known| state.is_none_or(|wanted| wanted == **known));
+            let states = PAGE_ORDER.iter().filter(|known| state.is_none_or(|requested| requested == **known));
             states.map(|state| queue.by_age(*state).len()).sum::<usize>()
         };
         match queue {
@@ -206,32 +211,32 @@ impl Engine {
         }
     }
 
-    /// Returns a page of the jobs that `look` accepts. Scans at most `PAGE_SCAN_MAX` jobs.
-    pub fn jobs_page(&self, query: &JobsQuery, now: Timestamp, look: &mut dyn FnMut(&Job) -> Look) -> JobsPage {
+    /// Returns a page of the jobs that `filter` accepts. Scans at most `PAGE_SCAN_MAX` jobs.
+    pub fn jobs_page(&self, query: &JobsQuery, now: Timestamp, filter: &mut dyn FnMut(&Job) -> Look) -> JobsPage {
         let mut page = JobsPage::default();
         let after = query.after.as_deref().and_then(Cursor::parse);
         let mut last: Option<Cursor> = after.clone();
         for (at, state) in PAGE_ORDER.iter().enumerate() {
-            if query.state.is_some_and(|wanted| wanted != *state) {
+            if query.state.is_some_and(|requested| requested != *state) {
                 continue;
             }
             for queue in self.queues.iter() {
-                let is_before = after.as_ref().is_some_and(|after| after.is_behind(at, queue.id));
-                if is_before || query.queue.as_ref().is_some_and(|wanted| *wanted != queue.name) {
+                let is_before = after.as_ref().is_some_and(|after| after.is_past(at, queue.id));
+                if is_before || query.queue.as_ref().is_some_and(|requested| *requested != queue.name) {
                     continue;
                 }
                 let from = after.as_ref().filter(|after| after.is_in(at, queue.id)).cloned();
-                for (place, key) in queue.listed(*state, from.map(|from| from.place)) {
-                    let job = self.job(key);
-                    let looked = if job.state_name(now) == *state { look(job) } else { Look::Pass };
-                    if looked == Look::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
+                for (position, generation) in queue.listed(*state, from.map(|from| from.position)) {
+                    let job = self.job(generation);
+                    let action = if job.state_name(now) == *state { filter(job) } else { Look::Pass };
+                    if action == Look::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
                         page.next = Some(last.map_or_else(Cursor::start, |last| last.to_string()));
                         return page;
                     }
                     page.scanned += 1;
-                    last = Some(Cursor { state: at, queue: queue.id, place });
-                    if looked == Look::Take {
-                        page.jobs.push(key);
+                    last = Some(Cursor { state: at, queue: queue.id, position });
+                    if action == Look::Take {
+                        page.jobs.push(generation);
                     }
                 }
             }

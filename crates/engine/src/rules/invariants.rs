@@ -24,7 +24,7 @@ impl Engine {
     pub fn check(&self, now: Timestamp) {
         self.check_jobs();
         self.check_waiting();
-        self.check_families();
+        self.check_retained_results();
         self.check_keys(now);
         self.check_timers(now);
         self.check_queues(now);
@@ -34,7 +34,7 @@ impl Engine {
 
     fn check_jobs(&self) {
         for job in self.jobs.iter() {
-            assert_eq!(self.jobs.key_of(&job.id), Some(job.key), "every id in the index names its job");
+            assert_eq!(self.jobs.generation_of(&job.id), Some(job.key), "every id in the index names its job");
             assert_eq!(
                 job.state == StoredState::Active,
                 job.delivery.is_some(),
@@ -47,18 +47,21 @@ impl Engine {
             );
             self.check_dead_letter(job);
             if let Some(conn) = job.delivery.as_ref().and_then(|delivery| delivery.conn) {
-                let is_listed = self.delivered.get(&conn).is_some_and(|taken| taken.iter().any(|key| *key == job.key));
+                let is_listed = self
+                    .delivered
+                    .get(&conn)
+                    .is_some_and(|taken| taken.iter().any(|generation| *generation == job.key));
                 assert!(is_listed, "a delivery stands in its connection's list");
             }
             for id in job.depends_on() {
-                let is_listed = self.consumers.get(id).is_some_and(|blocked| blocked.contains(&job.key));
+                let is_listed = self.dependents.get(id).is_some_and(|blocked| blocked.contains(&job.key));
                 let waits = job.rare().is_some_and(|rare| !rare.unresolved.is_empty());
                 assert_eq!(is_listed, job.state == StoredState::Blocked && waits, "consumers wait for a dependency");
             }
         }
         let named = self.jobs.iter().filter(|job| job.is_live() && job.has_custom_id);
         let named: BTreeSet<(Timestamp, Generation)> = named.map(|job| (job.created_at, job.key)).collect();
-        assert!(self.named.iter().eq(named.iter()), "the live jobs with a custom id are listed");
+        assert!(self.jobs_with_custom_id.iter().eq(named.iter()), "the live jobs with a custom id are listed");
         let taken: usize = self.delivered.values().map(RankedSet::len).sum();
         let held = self.jobs.iter().filter_map(|job| job.delivery.as_ref()?.conn).count();
         assert_eq!(taken, held, "a connection's list names deliveries only");
@@ -74,9 +77,9 @@ impl Engine {
             let is_later = stamps.into_iter().flatten().all(|at| at >= failure.entered_at);
             assert!(is_later, "a dead letter is retried or forgotten after it came: {}", job.id);
         }
-        let leaves = job.rare().is_some_and(|rare| rare.remove_when_linked);
+        let is_removable = job.rare().is_some_and(|rare| rare.remove_when_linked);
         let is_kept = !job.is_live() && job.is_parent_pending();
-        assert!(!leaves || is_kept, "only what has ended is kept until its parent is named: {}", job.id);
+        assert!(!is_removable || is_kept, "only what has ended is kept until its parent is named: {}", job.id);
     }
 
     /// Checks the dependencies of blocked jobs.
@@ -96,23 +99,24 @@ impl Engine {
                 "dependencies only are waited for: {}",
                 job.id
             );
-            let its: BTreeSet<&JobId> = unresolved.iter().filter(|id| self.is_open(job.key, id)).collect();
-            let counted = self.families.get(&job.key).map_or(0, |family| family.open);
-            assert_eq!(its.len(), counted, "the counter of open dependencies equals a recount: {}", job.id);
-            assert!(!its.is_empty() || unresolved.is_empty(), "nobody waits when all have ended: {}", job.id);
-            for id in &its {
+            let waiting_for: BTreeSet<&JobId> =
+                unresolved.iter().filter(|id| self.is_waiting_for(job.key, id)).collect();
+            let counted = self.dependencies.get(&job.key).map_or(0, |dependencies| dependencies.unresolved);
+            assert_eq!(waiting_for.len(), counted, "the counter of open dependencies equals a recount: {}", job.id);
+            assert!(!waiting_for.is_empty() || unresolved.is_empty(), "nobody waits when all have ended: {}", job.id);
+            for id in &waiting_for {
                 assert!(!self.has_completed(id), "{} waits for {id}, which has completed", job.id);
             }
-            open.insert(&job.id, its);
+            open.insert(&job.id, waiting_for);
         }
         // Repeatedly remove the jobs that wait for nothing. Any that remain form a cycle.
-        open.retain(|_, its| !its.is_empty());
+        open.retain(|_, waiting_for| !waiting_for.is_empty());
         let mut free: Vec<&JobId> = open.values().flatten().copied().filter(|id| !open.contains_key(id)).collect();
         while let Some(id) = free.pop() {
-            for waiting in self.consumers.get(id).into_iter().flatten().map(|key| &self.job(*key).id) {
-                let Some(its) = open.get_mut(waiting) else { continue };
-                its.remove(id);
-                if its.is_empty() {
+            for waiting in self.dependents.get(id).into_iter().flatten().map(|generation| &self.job(*generation).id) {
+                let Some(waiting_for) = open.get_mut(waiting) else { continue };
+                waiting_for.remove(id);
+                if waiting_for.is_empty() {
                     open.remove(waiting);
                     free.push(waiting);
                 }
@@ -122,29 +126,33 @@ impl Engine {
     }
 
     /// Checks which results are retained, and for which jobs.
-    fn check_families(&self) {
+    fn check_retained_results(&self) {
         let mut holders: BTreeMap<Generation, BTreeSet<Generation>> = BTreeMap::new();
-        for (key, family) in &self.families {
-            let job = self.jobs.get(*key).expect("a family belongs to a job");
+        for (generation, dependencies) in &self.dependencies {
+            let job = self.jobs.get(*generation).expect("a family belongs to a job");
             assert!(job.state != StoredState::Completed, "a completed job needs nothing of its children: {}", job.id);
-            assert!(family.open > 0 || !family.ends.is_empty(), "a family says something: {}", job.id);
-            for id in family.ends.keys() {
+            assert!(
+                dependencies.unresolved > 0 || !dependencies.outcomes.is_empty(),
+                "a family says something: {}",
+                job.id
+            );
+            for id in dependencies.outcomes.keys() {
                 let is_related = job.children_ids().contains(id) || job.depends_on().contains(id);
                 assert!(is_related, "a job knows of the ends of its children and dependencies only: {}, {id}", job.id);
             }
-            for end in family.ends.values() {
-                if let Ending::Value(child) = end.ending {
-                    holders.entry(child).or_default().insert(*key);
+            for end in dependencies.outcomes.values() {
+                if let Ending::Value(child) = end.outcome {
+                    holders.entry(child).or_default().insert(*generation);
                 }
             }
         }
-        let held = self.held.iter().map(|(child, held)| (*child, held.by.iter().copied().collect()));
+        let held = self.retained_results.iter().map(|(child, held)| (*child, held.readers.iter().copied().collect()));
         assert_eq!(
             held.collect::<BTreeMap<Generation, BTreeSet<Generation>>>(),
             holders,
             "results are kept for who may read them"
         );
-        for (child, held) in &self.held {
+        for (child, held) in &self.retained_results {
             assert!(held.orphan.is_none() || self.jobs.get(*child).is_none(), "a result is not kept beside its job");
         }
     }
@@ -153,7 +161,7 @@ impl Engine {
         let mut owners = BTreeSet::new();
         let ends = self.keys.iter().map(|entry| (entry.expires_at().unwrap_or(Timestamp(i64::MAX)), entry.entry));
         assert!(
-            self.keys.ends().iter().copied().eq(ends.collect::<BTreeSet<_>>()),
+            self.keys.by_expiration().iter().copied().eq(ends.collect::<BTreeSet<_>>()),
             "every window has its end in order"
         );
         assert!(self.keys.in_order().iter().eq(self.keys.by_entry(None).map(|key| &key.entry)), "every key is found");
@@ -176,41 +184,41 @@ impl Engine {
 
     /// Checks that deadlines and timers correspond one to one.
     fn check_timers(&self, now: Timestamp) {
-        let mut wanted: BTreeSet<(Timestamp, Timer)> = BTreeSet::new();
+        let mut expected: BTreeSet<(Timestamp, Timer)> = BTreeSet::new();
         for job in self.jobs.iter() {
             let rare = job.spec.rare.as_deref();
             match job.state {
                 StoredState::Queued => {
                     if !job.ready {
-                        wanted.insert((job.run_at, Timer::Promote(job.key)));
+                        expected.insert((job.run_at, Timer::Promote(job.key)));
                     }
                     if let Some(ttl) = rare.and_then(|rare| rare.ttl) {
                         let end = job.created_at.plus(ttl).plus(crate::time::Millis(1));
-                        wanted.insert((end, Timer::JobExpiry(job.key)));
+                        expected.insert((end, Timer::JobExpiry(job.key)));
                     }
                 }
                 StoredState::Active => {
                     let timeout = rare.and_then(|rare| rare.timeout).filter(|timeout| timeout.0 > 0);
                     let skipped = job.delivery.as_ref().map_or(crate::time::Millis(0), |delivery| delivery.skipped);
                     if let Some((timeout, started)) = timeout.zip(job.started_at) {
-                        wanted.insert((started.plus(timeout).plus(skipped), Timer::JobTimeout(job.key)));
+                        expected.insert((started.plus(timeout).plus(skipped), Timer::JobTimeout(job.key)));
                     }
                 }
-                StoredState::Failed => wanted.extend(self.queues.get(job.queue).settings.dlq.timers(job)),
+                StoredState::Failed => expected.extend(self.queues.get(job.queue).settings.dlq.timers(job)),
                 StoredState::Blocked | StoredState::Completed => {}
             }
         }
-        wanted.extend(self.schedules.iter().map(|schedule| (schedule.next_run, Timer::Schedule(schedule.id))));
-        wanted.extend(self.parked.iter().map(|(park, until)| (until, Timer::ParkEnd(park))));
+        expected.extend(self.schedules.iter().map(|schedule| (schedule.next_run, Timer::Schedule(schedule.id))));
+        expected.extend(self.parked.iter().map(|(park, until)| (until, Timer::ParkTimeout(park))));
         for queue in self.queues.iter() {
-            wanted.extend(queue.settings.limits.temporary.map(|(_, end)| (end, Timer::RateEnd(queue.id))));
-            wanted.extend(queue.groups.first_end().map(|end| (end, Timer::GroupEnd(queue.id))));
-            wanted.extend(queue.meter.refill_at.map(|at| (at, Timer::Refill(queue.id))));
+            expected.extend(queue.settings.limits.temporary.map(|(_, end)| (end, Timer::RateExpiry(queue.id))));
+            expected.extend(queue.groups.first_expiration().map(|end| (end, Timer::GroupExpiry(queue.id))));
+            expected.extend(queue.limiter.refill_at.map(|at| (at, Timer::Refill(queue.id))));
         }
-        wanted.extend(self.stats_to_write.due().map(|due| (due, Timer::KeyStats)));
+        expected.extend(self.pending_stats.due().map(|due| (due, Timer::KeyStats)));
         let set: BTreeSet<(Timestamp, Timer)> =
             self.timers.iter().filter(|(_, timer)| *timer != Timer::Sweep).copied().collect();
-        assert_eq!(set, wanted, "every deadline has its timer and every timer its deadline");
+        assert_eq!(set, expected, "every deadline has its timer and every timer its deadline");
         assert_eq!(set.iter().find(|(at, _)| at.is_due(now)), None, "after a step nothing is overdue");
     }
 
@@ -234,31 +242,32 @@ impl Engine {
         let mut counted = 0;
         let mut keys = 0;
         let listed = self.queues.registered();
-        let in_order = listed.is_sorted_by(|one, other| one.settings.place < other.settings.place);
+        let in_order = listed.is_sorted_by(|one, other| one.settings.position < other.settings.position);
         assert!(in_order, "each listed queue has a place of its own in the order of registration");
         for queue in self.queues.iter() {
-            for key in queue.all_jobs() {
-                assert_eq!(self.job(key).queue, queue.id, "a job stands in its own queue's sets");
+            for generation in queue.all_jobs() {
+                assert_eq!(self.job(generation).queue, queue.id, "a job stands in its own queue's sets");
                 counted += 1;
             }
             let held = self.keys.iter().filter(|entry| entry.queue == queue.id).map(|entry| entry.entry);
             assert!(queue.keys.iter().copied().eq(held.collect::<BTreeSet<_>>()), "a queue lists the keys held in it");
             keys += queue.keys.len();
             self.check_lists(queue);
-            let is_wanted = queue.parked.wants().any(|wants| queue.ready.first(wants, &queue.groups).is_some());
+            let has_waiter =
+                queue.parked.group_options().any(|options| queue.ready.first(options, &queue.groups).is_some());
             let refill_at = match queue.availability(now) {
                 Availability::Open => {
-                    assert!(!is_wanted, "nothing is ready while a pull waits for it: {}", queue.name);
+                    assert!(!has_waiter, "nothing is ready while a pull waits for it: {}", queue.name);
                     None
                 }
-                Availability::Shut => None,
-                Availability::Until(at) => Some(at).filter(|_| is_wanted),
+                Availability::Closed => None,
+                Availability::Until(at) => Some(at).filter(|_| has_waiter),
             };
-            assert_eq!(queue.meter.refill_at, refill_at, "who waits for a token is looked at when it is there");
+            assert_eq!(queue.limiter.refill_at, refill_at, "who waits for a token is looked at when it is there");
             self.check_groups(queue, now);
-            assert!(queue.meter.is_of(&queue.settings.limits), "each rate has its bucket: {}", queue.name);
-            let most = queue.settings.dlq.max_entries.map_or(self.config.failed_max, |most| most as usize);
-            assert!(queue.failed.len() <= most, "no more dead letters than are kept: {}", queue.name);
+            assert!(queue.limiter.matches(&queue.settings.limits), "each rate has its bucket: {}", queue.name);
+            let max = queue.settings.dlq.max_entries.map_or(self.config.failed_max, |max| max as usize);
+            assert!(queue.failed.len() <= max, "no more dead letters than are kept: {}", queue.name);
         }
         assert_eq!(counted, self.jobs.len(), "every job is in exactly one set");
         assert_eq!(keys, self.keys.len(), "the queues' key counters equal the number of keys");
@@ -267,7 +276,7 @@ impl Engine {
     /// Checks the group counters against a recount, and that each view lists exactly the available groups.
     fn check_groups(&self, queue: &Queue, now: Timestamp) {
         let mut counted: BTreeMap<&str, (u64, u64)> = BTreeMap::new();
-        for job in queue.all_jobs().map(|key| self.job(key)) {
+        for job in queue.all_jobs().map(|generation| self.job(generation)) {
             let Some(group) = job.group() else { continue };
             let (queued, active) = counted.entry(group).or_default();
             *queued += u64::from(job.state == StoredState::Queued);
@@ -283,16 +292,16 @@ impl Engine {
         for (name, Group { settings, windows, .. }) in queue.groups.iter() {
             let is_held = settings.held_until.is_none_or(|end| end > now);
             assert!(is_held, "after a tick no hold of a group is past its end: {name}");
-            let is_open = windows.iter().all(|window| window.ends_at > now && window.taken > 0);
+            let is_open = windows.iter().all(|window| window.expires_at > now && window.starts > 0);
             assert!(is_open, "a window of a group is open and has begun with a start: {name}");
             let rates: BTreeSet<Rate> = windows.iter().map(|window| window.rate).collect();
             assert_eq!(rates.len(), windows.len(), "a group has one window of each rate: {name}");
             assert!(settings.concurrency != Some(0), "a group is paused, not limited to nothing: {name}");
         }
-        let places: BTreeSet<u64> = queue.ready.line().map(|(turn, _)| turn).collect();
-        assert_eq!(places.len(), queue.ready.line().count(), "each group has a place of its own in the line");
-        for (limits, free) in queue.ready.turns().views() {
-            let line = queue.ready.line().filter(|(_, name)| queue.groups.is_free(name, limits));
+        let positions: BTreeSet<u64> = queue.ready.group_order().map(|(turn, _)| turn).collect();
+        assert_eq!(positions.len(), queue.ready.group_order().count(), "each group has a place of its own in the line");
+        for (limits, free) in queue.ready.round_robin().views() {
+            let line = queue.ready.group_order().filter(|(_, name)| queue.groups.is_available(name, limits));
             let line: BTreeMap<u64, &str> = line.map(|(turn, name)| (turn, &**name)).collect();
             let free = free.iter().map(|(turn, name)| (*turn, &**name));
             assert!(free.eq(line), "a view has the free groups with a ready job, in their turns");
@@ -302,17 +311,18 @@ impl Engine {
     /// Checks that a queue's indexes for each state contain the same jobs.
     fn check_lists(&self, queue: &Queue) {
         let ready: BTreeSet<Generation> = queue.ready.iter().collect();
-        let aged = |state: JobState| queue.by_age(state).iter().map(|(_, key)| *key).collect::<BTreeSet<_>>();
+        let aged =
+            |state: JobState| queue.by_age(state).iter().map(|(_, generation)| *generation).collect::<BTreeSet<_>>();
         let (prioritized, waiting): (BTreeSet<Generation>, BTreeSet<Generation>) =
-            ready.iter().copied().partition(|key| self.job(*key).priority > 0);
+            ready.iter().copied().partition(|generation| self.job(*generation).priority > 0);
         assert_eq!((aged(JobState::Prioritized), aged(JobState::Waiting)), (prioritized, waiting), "what is ready");
         for state in PAGE_ORDER {
-            let listed: BTreeSet<Generation> = queue.listed(state, None).map(|(_, key)| key).collect();
+            let listed: BTreeSet<Generation> = queue.listed(state, None).map(|(_, generation)| generation).collect();
             assert_eq!(listed, aged(state), "every list of {} has the same jobs", state.as_str());
         }
         let mut priorities: BTreeMap<i32, u64> = BTreeMap::new();
-        for key in queue.ready.iter().chain(queue.delayed.iter().map(|(_, key)| *key)) {
-            *priorities.entry(self.job(key).priority).or_default() += 1;
+        for generation in queue.ready.iter().chain(queue.delayed.iter().map(|(_, generation)| *generation)) {
+            *priorities.entry(self.job(generation).priority).or_default() += 1;
         }
         assert_eq!(queue.priorities, priorities, "the counters equal a recount");
     }

@@ -8,7 +8,7 @@ use crate::model::job_state::JobState;
 use crate::model::key::{KeyEntry, OwnerSeen};
 use crate::model::limits::{ANSWER_RECORDS_MAX, PAGE_SCAN_MAX};
 use crate::state::Engine;
-use crate::state::queue::ended_at;
+use crate::state::queue::finished_at;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
@@ -69,7 +69,7 @@ impl Engine {
             // A TTL that was changed by hand after the last add is not a renewal.
             renewed_at: window_start.zip(stats.last).filter(|_| stats.extended > 0).map(|(at, last)| at.min(last.at)),
             finished_at: match owner {
-                Some(job) => (!job.is_live()).then(|| ended_at(job)),
+                Some(job) => (!job.is_live()).then(|| finished_at(job)),
                 None => self.keys.renewed_after_finish.get(&entry.entry).copied(),
             },
             blocked_by: owner.and_then(|job| self.blocker(job, cache)).map(Box::new),
@@ -92,7 +92,7 @@ impl Engine {
     /// Records when the owner of a renewed key finished, because the owner itself may be removed.
     #[cold]
     pub(crate) fn record_renewal_after_finish(&mut self, entry: EntryId, owner: &OwnerSeen, now: Timestamp) {
-        let removed = self.completed_ids.get(&owner.id).filter(|completed| completed.key == owner.key);
+        let removed = self.completed_ids.get(&owner.id).filter(|completed| completed.generation == owner.key);
         let finished_at = owner.ended_at.or_else(|| removed?.at).unwrap_or(now);
         let earliest = self.keys.renewed_after_finish.entry(entry).or_insert(finished_at);
         *earliest = finished_at.min(*earliest);
@@ -110,7 +110,7 @@ impl Engine {
         }
         while let Some((waiting, remaining)) = path.last_mut() {
             let waiting = *waiting;
-            let Some(id) = remaining.find(|id| self.is_open(waiting, id)) else {
+            let Some(id) = remaining.find(|id| self.is_waiting_for(waiting, id)) else {
                 path.pop();
                 continue;
             };

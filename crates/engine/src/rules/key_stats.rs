@@ -11,11 +11,11 @@ use crate::state::timers::Timer;
 use crate::time::{Millis, Timestamp};
 
 /// The delay between the first unwritten change to a key's counters and the write.
-const WRITTEN_AFTER: Millis = Millis(1_000);
+const WRITE_DELAY: Millis = Millis(1_000);
 /// Maximum number of keys whose counters are written in one turn, to keep turns short.
-const AT_ONCE_MAX: usize = 512;
+const BATCH_MAX: usize = 512;
 /// The delay between batches while more keys are waiting.
-const BETWEEN: Millis = Millis(100);
+const BATCH_INTERVAL: Millis = Millis(100);
 
 impl Engine {
     /// Updates a key's counters and schedules their write.
@@ -23,21 +23,21 @@ impl Engine {
         if !self.keys.count(entry, change) {
             return;
         }
-        if self.dirty.has_key(entry) || !self.stats_to_write.is_waiting.insert(entry) {
+        if self.dirty.has_key(entry) || !self.pending_stats.is_waiting.insert(entry) {
             return;
         }
-        self.stats_to_write.waiting.push_back(entry);
-        if self.stats_to_write.due.is_none() {
-            self.set_stats_due(now.plus(WRITTEN_AFTER));
+        self.pending_stats.waiting.push_back(entry);
+        if self.pending_stats.due.is_none() {
+            self.set_stats_due(now.plus(WRITE_DELAY));
         }
     }
 
     /// Writes the batch of counters that have waited longest.
     pub(crate) fn stats_due(&mut self, now: Timestamp) {
         self.cancel_stats();
-        self.write_stats(AT_ONCE_MAX);
-        if !self.stats_to_write.waiting.is_empty() {
-            self.set_stats_due(now.plus(BETWEEN));
+        self.write_stats(BATCH_MAX);
+        if !self.pending_stats.waiting.is_empty() {
+            self.set_stats_due(now.plus(BATCH_INTERVAL));
         }
     }
 
@@ -48,23 +48,23 @@ impl Engine {
     }
 
     fn cancel_stats(&mut self) {
-        if let Some(due) = self.stats_to_write.due.take() {
+        if let Some(due) = self.pending_stats.due.take() {
             self.timers.cancel(due, Timer::KeyStats);
         }
     }
 
     /// Restarts the write delay from `now` after a clock correction.
-    pub(crate) fn set_stats_right(&mut self, now: Timestamp) {
-        if self.stats_to_write.due.is_some() {
+    pub(crate) fn reschedule_stats(&mut self, now: Timestamp) {
+        if self.pending_stats.due.is_some() {
             self.cancel_stats();
-            self.set_stats_due(now.plus(WRITTEN_AFTER));
+            self.set_stats_due(now.plus(WRITE_DELAY));
         }
     }
 
-    fn write_stats(&mut self, most: usize) {
-        for _ in 0..most {
-            let Some(entry) = self.stats_to_write.waiting.pop_front() else { return };
-            self.stats_to_write.is_waiting.remove(&entry);
+    fn write_stats(&mut self, max: usize) {
+        for _ in 0..max {
+            let Some(entry) = self.pending_stats.waiting.pop_front() else { return };
+            self.pending_stats.is_waiting.remove(&entry);
             if self.keys.get(entry).is_some() {
                 self.dirty.key(entry);
             }
@@ -72,7 +72,7 @@ impl Engine {
     }
 
     fn set_stats_due(&mut self, at: Timestamp) {
-        self.stats_to_write.due = Some(at);
+        self.pending_stats.due = Some(at);
         self.timers.set(at, Timer::KeyStats);
     }
 }

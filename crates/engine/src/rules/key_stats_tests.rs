@@ -42,7 +42,7 @@ fn written(engine: &mut Engine) -> Vec<u64> {
 }
 
 #[test]
-fn absorbed_adds_write_nothing_until_a_second_has_passed() {
+fn duplicates_write_nothing_until_a_second_has_passed() {
     let mut engine = engine();
     push(&mut engine, NOW, "k");
     assert_eq!(written(&mut engine), [0]);
@@ -59,7 +59,7 @@ fn absorbed_adds_write_nothing_until_a_second_has_passed() {
 }
 
 #[test]
-fn counters_go_with_the_next_change_of_their_key() {
+fn counters_are_written_with_the_keys_next_change() {
     let mut engine = engine();
     push(&mut engine, NOW, "k");
     push(&mut engine, NOW, "k");
@@ -71,21 +71,21 @@ fn counters_go_with_the_next_change_of_their_key() {
 #[test]
 fn many_keys_are_written_in_turns_of_bounded_length() {
     let mut engine = engine();
-    let keys: Vec<String> = (0..AT_ONCE_MAX + 5).map(|n| format!("k{n}")).collect();
+    let keys: Vec<String> = (0..BATCH_MAX + 5).map(|n| format!("k{n}")).collect();
     keys.iter().for_each(|key| push(&mut engine, NOW, key));
     written(&mut engine);
     keys.iter().for_each(|key| push(&mut engine, NOW, key));
-    let due = NOW.plus(WRITTEN_AFTER);
+    let due = NOW.plus(WRITE_DELAY);
     engine.tick(due, &mut Effects::default());
-    assert_eq!(written(&mut engine), vec![1; AT_ONCE_MAX]);
-    assert_eq!(engine.next_deadline(), Some(due.plus(BETWEEN)));
-    engine.tick(due.plus(BETWEEN), &mut Effects::default());
+    assert_eq!(written(&mut engine), vec![1; BATCH_MAX]);
+    assert_eq!(engine.next_deadline(), Some(due.plus(BATCH_INTERVAL)));
+    engine.tick(due.plus(BATCH_INTERVAL), &mut Effects::default());
     assert_eq!(written(&mut engine), [1; 5]);
-    engine.check(due.plus(BETWEEN));
+    engine.check(due.plus(BATCH_INTERVAL));
 }
 
 #[test]
-fn a_stop_writes_all_of_them() {
+fn a_stop_writes_all_counters() {
     let mut engine = engine();
     push(&mut engine, NOW, "k");
     written(&mut engine);
@@ -96,7 +96,7 @@ fn a_stop_writes_all_of_them() {
 }
 
 #[test]
-fn a_key_that_ended_meanwhile_is_not_written() {
+fn a_key_released_in_the_meantime_is_not_written() {
     let mut engine = engine();
     push(&mut engine, NOW, "k");
     push(&mut engine, NOW, "other");
@@ -106,7 +106,7 @@ fn a_key_that_ended_meanwhile_is_not_written() {
     let release = Command::Key(KeyCommand::RemoveDeduplicationKey { queue: Arc::from("q"), key: Arc::from("k") });
     engine.handle(NOW, Origin::Internal, release, &mut effects);
     written(&mut engine);
-    engine.tick(NOW.plus(WRITTEN_AFTER), &mut effects);
+    engine.tick(NOW.plus(WRITE_DELAY), &mut effects);
     assert!(!engine.has_changes());
-    engine.check(NOW.plus(WRITTEN_AFTER));
+    engine.check(NOW.plus(WRITE_DELAY));
 }

@@ -52,18 +52,18 @@ impl Engine {
     }
 
     /// Sets, restarts or removes a key's TTL.
-    pub(crate) fn set_key_window(&mut self, entry: EntryId, ttl: Option<Millis>, until: Option<Timestamp>) {
-        self.keys.set_window(entry, TtlWindow::new(ttl, until));
+    pub(crate) fn set_key_ttl(&mut self, entry: EntryId, ttl: Option<Millis>, until: Option<Timestamp>) {
+        self.keys.set_ttl(entry, TtlWindow::new(ttl, until));
         self.dirty.key(entry);
     }
 
     /// Releases the key of a job that has ended, unless the key's TTL keeps it held. Does nothing if the job owns no key.
-    pub(crate) fn end_key_of(&mut self, job: Generation, end: OwnerEnd, by: FreedBy, now: Timestamp) {
+    pub(crate) fn release_key_of(&mut self, job: Generation, end: OwnerEnd, by: FreedBy, now: Timestamp) {
         let Some(entry) = self.jobs.get(job).and_then(|job| self.owned_key(job)) else { return };
-        let window_stays = entry.expires_at().is_some_and(|end| !end.is_due(now))
+        let keeps_ttl_key = entry.expires_at().is_some_and(|end| !end.is_due(now))
             && self.config.dedup_window == DedupWindow::Ttl
             && end == OwnerEnd::Finished;
-        if !window_stays {
+        if !keeps_ttl_key {
             self.free_key(entry.entry, by, now);
         }
     }
@@ -76,7 +76,7 @@ impl Engine {
             owner_id: entry.owner_id.clone(),
             by,
             at: now,
-            would_end_at: entry.expires_at(),
+            would_expire_at: entry.expires_at(),
             entry,
         };
         if by == FreedBy::ReleasedByHand {
@@ -110,15 +110,15 @@ impl Engine {
     fn unlink_key(&mut self, entry: EntryId) -> Option<KeyEntry> {
         let entry = self.keys.remove(entry)?;
         self.queues.get_mut(entry.queue).keys.remove(&entry.entry);
-        self.dirty.key_gone(entry.entry);
+        self.dirty.key_deleted(entry.entry);
         if entry.entry == entry.owner.first_entry() {
-            self.dirty.taken_key_gone(entry.owner);
+            self.dirty.inline_key_released(entry.owner);
         }
         Some(entry)
     }
 
     /// Gives a key that outlives its owner its own row, because the job's row, which may record the key, is being deleted.
-    pub(crate) fn keep_key_without(&mut self, job: Generation) {
+    pub(crate) fn persist_orphaned_key(&mut self, job: Generation) {
         let entry = job.first_entry();
         if self.keys.get(entry).is_some_and(|entry| entry.owner == job) {
             self.dirty.key(entry);

@@ -8,7 +8,7 @@ use crate::api::reply::{LimitsReply, Reply};
 use crate::model::ids::QueueId;
 use crate::model::settings::{Limits, Rate};
 use crate::state::Engine;
-use crate::state::limiter::Meter;
+use crate::state::limiter::RateLimiter;
 use crate::state::queue::Queue;
 use crate::state::timers::Timer;
 use crate::state::token_bucket::Bucket;
@@ -36,15 +36,15 @@ impl Engine {
                 let end = now.plus(ttl);
                 let queue = self.queues.get_mut(id);
                 queue.settings.limits.temporary = Some((rate, end));
-                queue.meter.temporary = Some(Bucket::new(rate, now, 0));
-                self.timers.set(end, Timer::RateEnd(id));
+                queue.limiter.temporary = Some(Bucket::new(rate, now, 0));
+                self.timers.set(end, Timer::RateExpiry(id));
             }
             None => {
                 self.end_temporary(id);
                 let queue = self.queues.get_mut(id);
                 queue.settings.limits.rate = Some(rate);
-                if queue.meter.permanent.is_none_or(|bucket| bucket.rate() != rate) {
-                    queue.meter.permanent = Some(Bucket::new(rate, now, 0));
+                if queue.limiter.permanent.is_none_or(|bucket| bucket.rate() != rate) {
+                    queue.limiter.permanent = Some(Bucket::new(rate, now, 0));
                 }
             }
         }
@@ -53,29 +53,29 @@ impl Engine {
 
     fn clear_rate(&mut self, name: &Arc<str>) {
         let Some(id) = self.queues.find(name).map(|queue| queue.id) else { return };
-        self.forget_rate(id);
+        self.remove_rate(id);
         self.limits_changed(id);
     }
 
     /// Removes the permanent and temporary rate limits and their timers.
-    pub(crate) fn forget_rate(&mut self, id: QueueId) {
+    pub(crate) fn remove_rate(&mut self, id: QueueId) {
         self.end_temporary(id);
         let queue = self.queues.get_mut(id);
         queue.settings.limits.rate = None;
-        queue.meter.permanent = None;
+        queue.limiter.permanent = None;
         self.wait_for_refill(id, None);
     }
 
     fn end_temporary(&mut self, id: QueueId) {
         let queue = self.queues.get_mut(id);
-        queue.meter.temporary = None;
+        queue.limiter.temporary = None;
         if let Some((_, end)) = queue.settings.limits.temporary.take() {
-            self.timers.cancel(end, Timer::RateEnd(id));
+            self.timers.cancel(end, Timer::RateExpiry(id));
         }
     }
 
     /// Removes an expired temporary rate limit.
-    pub(crate) fn rate_ended(&mut self, id: QueueId) {
+    pub(crate) fn expire_rate(&mut self, id: QueueId) {
         self.end_temporary(id);
         self.limits_changed(id);
     }
@@ -95,7 +95,7 @@ impl Engine {
     fn limits_changed(&mut self, id: QueueId) {
         let name = self.queues.get(id).name.clone();
         self.dirty.queue(&name);
-        self.woken.push(id);
+        self.queues_to_serve.push(id);
     }
 
     pub(crate) fn limits(&self, now: Timestamp, name: &str, max_jobs: Option<u64>) -> LimitsReply {
@@ -103,22 +103,22 @@ impl Engine {
             return LimitsReply { rate: None, wait: None, concurrency: None, maxed: false };
         };
         let limits = &queue.settings.limits;
-        let wait = queue.meter.bucket().map(|bucket| {
+        let wait = queue.limiter.bucket().map(|bucket| {
             let used = bucket.rate().max - bucket.tokens(now);
             match limits.temporary {
-                _ if max_jobs.is_some_and(|most| used < most) => Millis(0),
+                _ if max_jobs.is_some_and(|max| used < max) => Millis(0),
                 Some((_, end)) => end.since(now),
                 // If no token will ever be available, tell the client to retry after the rate's duration.
                 None => bucket.next_at().map_or(bucket.rate().duration, |at| Millis(at.since(now).0.max(0))),
             }
         });
         let maxed = queue.has_no_slot();
-        LimitsReply { rate: queue.meter.bucket().map(Bucket::rate), wait, concurrency: limits.concurrency, maxed }
+        LimitsReply { rate: queue.limiter.bucket().map(Bucket::rate), wait, concurrency: limits.concurrency, maxed }
     }
 
     /// Sets or cancels the timer that rechecks a queue's parked pulls.
     pub(crate) fn wait_for_refill(&mut self, id: QueueId, at: Option<Timestamp>) {
-        let before = std::mem::replace(&mut self.queues.get_mut(id).meter.refill_at, at);
+        let before = std::mem::replace(&mut self.queues.get_mut(id).limiter.refill_at, at);
         if before == at {
             return;
         }
@@ -131,32 +131,33 @@ impl Engine {
     }
 
     /// Cancels the refill timer if no parked pull matches a ready job anymore. Call it after removing a job or a parked pull.
-    pub(crate) fn review_refill(&mut self, id: QueueId) {
+    pub(crate) fn cancel_unused_refill(&mut self, id: QueueId) {
         let queue = self.queues.get(id);
-        let is_wanted = || queue.parked.wants().any(|wants| queue.ready.first(wants, &queue.groups).is_some());
-        if queue.meter.refill_at.is_some() && !is_wanted() {
+        let has_waiter =
+            || queue.parked.group_options().any(|options| queue.ready.first(options, &queue.groups).is_some());
+        if queue.limiter.refill_at.is_some() && !has_waiter() {
             self.wait_for_refill(id, None);
         }
     }
 
     /// Shifts the buckets and the temporary rate's expiration after the clock was set back by `by`.
-    pub(crate) fn set_limits_right(&mut self, id: QueueId, by: Millis) {
-        let Queue { name, settings, meter, .. } = self.queues.get_mut(id);
-        meter.temporary.iter_mut().chain(&mut meter.permanent).for_each(|bucket| bucket.set_back(by));
+    pub(crate) fn correct_limits(&mut self, id: QueueId, by: Millis) {
+        let Queue { name, settings, limiter, .. } = self.queues.get_mut(id);
+        limiter.temporary.iter_mut().chain(&mut limiter.permanent).for_each(|bucket| bucket.set_back(by));
         if let Some((_, end)) = &mut settings.limits.temporary {
-            self.timers.cancel(*end, Timer::RateEnd(id));
+            self.timers.cancel(*end, Timer::RateExpiry(id));
             *end = end.minus(by);
-            self.timers.set(*end, Timer::RateEnd(id));
+            self.timers.set(*end, Timer::RateExpiry(id));
             self.dirty.queue(name);
         }
-        let refill_at = self.queues.get(id).meter.refill_at.map(|at| at.minus(by));
+        let refill_at = self.queues.get(id).limiter.refill_at.map(|at| at.minus(by));
         self.wait_for_refill(id, refill_at);
     }
 
     /// Wakes the parked pulls when a rate token becomes available.
     pub(crate) fn refilled(&mut self, id: QueueId) {
         self.wait_for_refill(id, None);
-        self.woken.push(id);
+        self.queues_to_serve.push(id);
     }
 
     /// Rebuilds the buckets from the job starts in the last `duration`, and sets the timers of temporary rates. Call it after all jobs have
@@ -169,15 +170,15 @@ impl Engine {
             let limits = queue.settings.limits;
             let rate = limits.temporary.map(|(rate, _)| rate).or(limits.rate);
             let started = rate.map_or(0, |rate| {
-                let is_late = |key| {
-                    let started_at = self.job(key).started_at;
+                let is_late = |generation| {
+                    let started_at = self.job(generation).started_at;
                     started_at.is_some_and(|at| now.since(at) < rate.duration)
                 };
-                queue.all_jobs().filter(|key| is_late(*key)).count() as u64
+                queue.all_jobs().filter(|generation| is_late(*generation)).count() as u64
             });
-            self.queues.get_mut(id).meter = Meter::of(&limits, now, started);
+            self.queues.get_mut(id).limiter = RateLimiter::of(&limits, now, started);
             if let Some((_, end)) = limits.temporary {
-                self.timers.set(end, Timer::RateEnd(id));
+                self.timers.set(end, Timer::RateExpiry(id));
             }
         }
     }

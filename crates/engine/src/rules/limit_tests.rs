@@ -8,13 +8,13 @@ use crate::model::ids::{ConnId, Origin};
 use crate::model::job_spec::{Add, JobSpec};
 use crate::model::settings::{Limits, QueueSettings, Rate};
 use crate::state::{Engine, EngineConfig};
-use crate::testing::{START, Stage, new_job, project};
+use crate::testing::{Harness, START, new_job, snapshot};
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-impl Stage {
+impl Harness {
     fn limit(&mut self, request: LimitCommand) {
-        assert!(matches!(self.ask(Command::Limit(request)), Reply::Ok));
+        assert!(matches!(self.request(Command::Limit(request)), Reply::Ok));
     }
 
     fn set_rate(&mut self, max: u64, duration: i64, ttl: Option<i64>) {
@@ -26,9 +26,9 @@ impl Stage {
         self.limit(LimitCommand::SetConcurrency { queue: "q".into(), limit });
     }
 
-    fn standing(&mut self, max_jobs: Option<u64>) -> LimitsReply {
-        match self.ask(Command::Limit(LimitCommand::Get { queue: "q".into(), max_jobs })) {
-            Reply::Limits(standing) => standing,
+    fn limits(&mut self, max_jobs: Option<u64>) -> LimitsReply {
+        match self.request(Command::Limit(LimitCommand::Get { queue: "q".into(), max_jobs })) {
+            Reply::Limits(owner_state) => owner_state,
             other => panic!("no limits: {other:?}"),
         }
     }
@@ -36,13 +36,13 @@ impl Stage {
     fn add(&mut self, count: usize) {
         for _ in 0..count {
             let add = Add::new(JobSpec { max_attempts: 100, ..new_job("q") });
-            self.ask(Command::Push { add, replay_of: None });
+            self.request(Command::Push { add, replay_of: None });
         }
     }
 
     /// Pulls up to `count` jobs without waiting and returns how many were delivered.
     fn take(&mut self, count: u32) -> usize {
-        match self.ask(pull(count, 0)) {
+        match self.request(pull(count, 0)) {
             Reply::PulledBulk { jobs, .. } => jobs.len(),
             other => panic!("no jobs: {other:?}"),
         }
@@ -55,12 +55,12 @@ impl Stage {
     }
 
     /// Returns when the parked pull gets its response.
-    fn answered_at(&mut self, request: u64) -> Timestamp {
-        self.answer_to(request).0
+    fn response_time(&mut self, request: u64) -> Timestamp {
+        self.await_reply(request).0
     }
 
     fn restart(&mut self, down: i64) {
-        let rows = project(&self.engine);
+        let rows = snapshot(&self.engine);
         self.now = self.now.plus(Millis(down));
         let mut effects = Effects::default();
         self.engine = Engine::restore(EngineConfig::default(), 2, rows, self.now, &mut effects).expect("good rows");
@@ -75,206 +75,206 @@ fn pull(count: u32, timeout: i64) -> Command {
 }
 
 #[test]
-fn of_a_rate_of_two_the_third_take_gets_nothing() {
-    let mut stage = Stage::new();
-    stage.set_rate(2, 1_000, None);
-    stage.add(5);
-    assert_eq!((stage.take(1), stage.take(1), stage.take(1)), (1, 1, 0));
-    stage.now = stage.now.plus(Millis(499));
-    assert_eq!(stage.take(5), 0);
-    stage.now = stage.now.plus(Millis(1));
-    assert_eq!(stage.take(5), 1);
+fn a_rate_of_two_blocks_the_third_pull() {
+    let mut harness = Harness::new();
+    harness.set_rate(2, 1_000, None);
+    harness.add(5);
+    assert_eq!((harness.take(1), harness.take(1), harness.take(1)), (1, 1, 0));
+    harness.now = harness.now.plus(Millis(499));
+    assert_eq!(harness.take(5), 0);
+    harness.now = harness.now.plus(Millis(1));
+    assert_eq!(harness.take(5), 1);
 }
 
 #[test]
-fn a_parked_pull_is_woken_at_the_moment_of_the_refill() {
-    let mut stage = Stage::new();
-    stage.set_rate(2, 1_000, None);
-    stage.add(3);
-    assert_eq!(stage.take(10), 2);
-    assert!(stage.step(Some(pull(1, 3_000))).is_empty(), "it is parked");
-    let asked = stage.asked;
-    assert_eq!(stage.answered_at(asked), START.plus(Millis(500)), "when the token is there");
+fn a_parked_pull_wakes_at_the_refill_time() {
+    let mut harness = Harness::new();
+    harness.set_rate(2, 1_000, None);
+    harness.add(3);
+    assert_eq!(harness.take(10), 2);
+    assert!(harness.step(Some(pull(1, 3_000))).is_empty(), "it is parked");
+    let request = harness.last_request;
+    assert_eq!(harness.response_time(request), START.plus(Millis(500)), "when the token is there");
 }
 
 #[test]
-fn nobody_waits_for_a_token_when_the_last_ready_job_is_gone() {
-    let mut stage = Stage::new();
-    stage.set_rate(1, 1_000, None);
-    stage.add(2);
-    assert_eq!(stage.take(1), 1);
-    assert!(stage.step(Some(pull(1, 50_000))).is_empty(), "it is parked");
+fn no_refill_timer_without_ready_jobs() {
+    let mut harness = Harness::new();
+    harness.set_rate(1, 1_000, None);
+    harness.add(2);
+    assert_eq!(harness.take(1), 1);
+    assert!(harness.step(Some(pull(1, 50_000))).is_empty(), "it is parked");
     let waiting = |job: &&crate::model::job::Job| job.delivery.is_none();
-    let id = stage.engine.jobs().find(waiting).expect("a job that waits").id.clone();
-    assert!(matches!(stage.ask(Command::Job(JobCommand::Cancel { id })), Reply::Ok));
+    let id = harness.engine.jobs().find(waiting).expect("a job that waits").id.clone();
+    assert!(matches!(harness.request(Command::Job(JobCommand::Cancel { id })), Reply::Ok));
 }
 
 #[test]
-fn nobody_waits_for_a_token_of_a_paused_queue() {
-    let mut stage = Stage::new();
-    stage.set_rate(1, 1_000, None);
-    stage.add(2);
-    assert_eq!(stage.take(1), 1);
-    assert!(stage.step(Some(pull(1, 50_000))).is_empty(), "it is parked");
-    let request = stage.asked;
-    assert!(matches!(stage.ask(Command::Queue(QueueCommand::Pause { queue: "q".into() })), Reply::Ok));
-    stage.now = stage.now.plus(Millis(3_000));
-    let replies = stage.step(Some(Command::Queue(QueueCommand::Resume { queue: "q".into() })));
+fn no_refill_timer_for_a_paused_queue() {
+    let mut harness = Harness::new();
+    harness.set_rate(1, 1_000, None);
+    harness.add(2);
+    assert_eq!(harness.take(1), 1);
+    assert!(harness.step(Some(pull(1, 50_000))).is_empty(), "it is parked");
+    let request = harness.last_request;
+    assert!(matches!(harness.request(Command::Queue(QueueCommand::Pause { queue: "q".into() })), Reply::Ok));
+    harness.now = harness.now.plus(Millis(3_000));
+    let replies = harness.step(Some(Command::Queue(QueueCommand::Resume { queue: "q".into() })));
     assert!(replies.iter().any(|(to, _)| *to == request), "the token is there when the queue goes on");
 }
 
 #[test]
-fn a_limit_that_is_cleared_or_raised_wakes_who_waits() {
-    let mut stage = Stage::new();
-    stage.set_rate(1, 60_000, None);
-    stage.add(3);
-    assert_eq!(stage.take(1), 1);
-    stage.step(Some(pull(1, 9_000)));
-    let waits = stage.asked;
-    let replies = stage.step(Some(Command::Limit(LimitCommand::ClearRate { queue: "q".into() })));
+fn clearing_or_raising_a_limit_wakes_parked_pulls() {
+    let mut harness = Harness::new();
+    harness.set_rate(1, 60_000, None);
+    harness.add(3);
+    assert_eq!(harness.take(1), 1);
+    harness.step(Some(pull(1, 9_000)));
+    let waits = harness.last_request;
+    let replies = harness.step(Some(Command::Limit(LimitCommand::ClearRate { queue: "q".into() })));
     assert!(replies.iter().any(|(to, _)| *to == waits));
-    stage.set_concurrency(2);
-    stage.step(Some(pull(1, 9_000)));
-    let waits = stage.asked;
-    let replies = stage.step(Some(Command::Limit(LimitCommand::SetConcurrency { queue: "q".into(), limit: 3 })));
+    harness.set_concurrency(2);
+    harness.step(Some(pull(1, 9_000)));
+    let waits = harness.last_request;
+    let replies = harness.step(Some(Command::Limit(LimitCommand::SetConcurrency { queue: "q".into(), limit: 3 })));
     assert!(replies.iter().any(|(to, _)| *to == waits));
 }
 
 #[test]
 fn concurrency_counts_jobs_that_were_active_before_it_was_set() {
-    let mut stage = Stage::new();
-    stage.add(4);
-    assert_eq!(stage.take(2), 2);
-    stage.set_concurrency(1);
-    assert!(stage.standing(None).maxed);
-    assert_eq!(stage.take(1), 0);
-    stage.finish_one();
-    assert_eq!(stage.take(1), 0, "one is still active");
-    stage.finish_one();
-    assert!(!stage.standing(None).maxed);
-    assert_eq!(stage.take(5), 1);
+    let mut harness = Harness::new();
+    harness.add(4);
+    assert_eq!(harness.take(2), 2);
+    harness.set_concurrency(1);
+    assert!(harness.limits(None).maxed);
+    assert_eq!(harness.take(1), 0);
+    harness.finish_one();
+    assert_eq!(harness.take(1), 0, "one is still active");
+    harness.finish_one();
+    assert!(!harness.limits(None).maxed);
+    assert_eq!(harness.take(5), 1);
 }
 
 #[test]
-fn a_slot_that_is_freed_goes_to_who_waits() {
-    let mut stage = Stage::new();
-    stage.add(2);
-    stage.set_concurrency(1);
-    assert_eq!(stage.take(1), 1);
-    stage.step(Some(pull(1, 9_000)));
-    let waits = stage.asked;
-    let id = stage.engine.jobs().find(|job| job.delivery.is_some()).expect("an active job").id.clone();
-    let replies = stage.step(Some(Command::Ack(Ack { id, token: None, result: None, remove: false })));
+fn a_freed_slot_goes_to_a_parked_pull() {
+    let mut harness = Harness::new();
+    harness.add(2);
+    harness.set_concurrency(1);
+    assert_eq!(harness.take(1), 1);
+    harness.step(Some(pull(1, 9_000)));
+    let waits = harness.last_request;
+    let id = harness.engine.jobs().find(|job| job.delivery.is_some()).expect("an active job").id.clone();
+    let replies = harness.step(Some(Command::Ack(Ack { id, token: None, result: None, remove: false })));
     assert!(replies.iter().any(|(to, _)| *to == waits));
 }
 
 #[test]
-fn a_refusal_costs_no_token() {
-    let mut stage = Stage::new();
-    stage.set_rate(2, 1_000, None);
-    stage.set_concurrency(1);
-    stage.add(3);
-    assert_eq!((stage.take(3), stage.take(3), stage.take(3)), (1, 0, 0));
-    stage.finish_one();
-    assert_eq!(stage.take(3), 1, "the second token is still there");
+fn a_blocked_pull_uses_no_token() {
+    let mut harness = Harness::new();
+    harness.set_rate(2, 1_000, None);
+    harness.set_concurrency(1);
+    harness.add(3);
+    assert_eq!((harness.take(3), harness.take(3), harness.take(3)), (1, 0, 0));
+    harness.finish_one();
+    assert_eq!(harness.take(3), 1, "the second token is still there");
 }
 
 #[test]
-fn a_temporary_rate_hides_the_permanent_one_until_its_end() {
-    let mut stage = Stage::new();
+fn a_temporary_rate_overrides_the_permanent_one_until_it_expires() {
+    let mut harness = Harness::new();
     let (permanent, zero) = (Rate { max: 3, duration: Millis(1_000) }, Rate { max: 0, duration: Millis(1_000) });
-    stage.set_rate(3, 1_000, None);
-    stage.set_rate(0, 1_000, Some(700));
-    stage.add(9);
+    harness.set_rate(3, 1_000, None);
+    harness.set_rate(0, 1_000, Some(700));
+    harness.add(9);
     assert_eq!(
-        (stage.take(9), stage.standing(None).rate, stage.standing(None).wait),
+        (harness.take(9), harness.limits(None).rate, harness.limits(None).wait),
         (0, Some(zero), Some(Millis(700)))
     );
-    assert!(stage.step(Some(pull(1, 3_000))).is_empty(), "it is parked");
-    let asked = stage.asked;
-    assert_eq!(stage.answered_at(asked), START.plus(Millis(700)));
-    assert_eq!(stage.standing(None).rate, Some(permanent));
+    assert!(harness.step(Some(pull(1, 3_000))).is_empty(), "it is parked");
+    let request = harness.last_request;
+    assert_eq!(harness.response_time(request), START.plus(Millis(700)));
+    assert_eq!(harness.limits(None).rate, Some(permanent));
 }
 
 #[test]
-fn the_same_rate_once_more_does_not_fill_the_bucket() {
-    let mut stage = Stage::new();
-    stage.set_rate(2, 1_000, None);
-    stage.add(9);
-    assert_eq!(stage.take(9), 2);
-    stage.set_rate(2, 1_000, None);
-    assert_eq!(stage.take(9), 0);
-    stage.set_rate(3, 1_000, None);
-    assert_eq!(stage.take(9), 3, "another rate starts full");
+fn setting_the_same_rate_does_not_refill_the_bucket() {
+    let mut harness = Harness::new();
+    harness.set_rate(2, 1_000, None);
+    harness.add(9);
+    assert_eq!(harness.take(9), 2);
+    harness.set_rate(2, 1_000, None);
+    assert_eq!(harness.take(9), 0);
+    harness.set_rate(3, 1_000, None);
+    assert_eq!(harness.take(9), 3, "another rate starts full");
 }
 
 #[test]
-fn what_is_told_of_the_limits() {
-    let mut stage = Stage::new();
+fn limits_are_reported() {
+    let mut harness = Harness::new();
     let nothing = LimitsReply { rate: None, wait: None, concurrency: None, maxed: false };
-    assert_eq!(stage.standing(None), nothing);
-    assert!(stage.engine.queues().is_empty(), "a question makes no queue");
-    stage.set_rate(2, 1_000, None);
-    stage.add(3);
-    assert_eq!(stage.standing(None).wait, Some(Millis(0)));
-    stage.take(2);
-    assert_eq!(stage.standing(None).wait, Some(Millis(500)));
-    assert_eq!((stage.standing(Some(3)).wait, stage.standing(Some(2)).wait), (Some(Millis(0)), Some(Millis(500))));
-    stage.limit(LimitCommand::ClearRate { queue: "q".into() });
-    assert_eq!(stage.standing(None), nothing);
-    stage.set_concurrency(0);
-    assert_eq!((stage.standing(None).maxed, stage.take(1)), (true, 0));
-    stage.limit(LimitCommand::ClearConcurrency { queue: "q".into() });
-    assert_eq!(stage.take(1), 1);
+    assert_eq!(harness.limits(None), nothing);
+    assert!(harness.engine.queues().is_empty(), "a question makes no queue");
+    harness.set_rate(2, 1_000, None);
+    harness.add(3);
+    assert_eq!(harness.limits(None).wait, Some(Millis(0)));
+    harness.take(2);
+    assert_eq!(harness.limits(None).wait, Some(Millis(500)));
+    assert_eq!((harness.limits(Some(3)).wait, harness.limits(Some(2)).wait), (Some(Millis(0)), Some(Millis(500))));
+    harness.limit(LimitCommand::ClearRate { queue: "q".into() });
+    assert_eq!(harness.limits(None), nothing);
+    harness.set_concurrency(0);
+    assert_eq!((harness.limits(None).maxed, harness.take(1)), (true, 0));
+    harness.limit(LimitCommand::ClearConcurrency { queue: "q".into() });
+    assert_eq!(harness.take(1), 1);
 }
 
 #[test]
-fn a_restart_keeps_the_limits_and_knows_what_was_started_lately() {
-    let mut stage = Stage::new();
-    stage.set_rate(3, 60_000, None);
-    stage.set_concurrency(2);
-    stage.add(9);
-    assert_eq!(stage.take(9), 2);
-    stage.restart(1_000);
+fn a_restart_keeps_limits_and_counts_recent_starts() {
+    let mut harness = Harness::new();
+    harness.set_rate(3, 60_000, None);
+    harness.set_concurrency(2);
+    harness.add(9);
+    assert_eq!(harness.take(9), 2);
+    harness.restart(1_000);
     // Both jobs were active, so the restart counts an attempt and requeues them. Their starts still count toward the rate.
-    stage.now = stage.now.plus(Millis(10_000));
-    assert_eq!(stage.take(9), 1);
-    assert_eq!(stage.standing(None).concurrency, Some(2));
+    harness.now = harness.now.plus(Millis(10_000));
+    assert_eq!(harness.take(9), 1);
+    assert_eq!(harness.limits(None).concurrency, Some(2));
 }
 
 #[test]
-fn a_temporary_rate_ends_at_its_moment_also_when_nobody_runs() {
-    let mut stage = Stage::new();
-    stage.set_rate(1, 1_000, Some(5_000));
-    stage.restart(2_000);
-    assert_eq!(stage.standing(None).wait, Some(Millis(3_000)));
-    stage.restart(3_000);
-    assert_eq!(stage.standing(None).rate, None);
+fn a_temporary_rate_expires_on_time_even_while_stopped() {
+    let mut harness = Harness::new();
+    harness.set_rate(1, 1_000, Some(5_000));
+    harness.restart(2_000);
+    assert_eq!(harness.limits(None).wait, Some(Millis(3_000)));
+    harness.restart(3_000);
+    assert_eq!(harness.limits(None).rate, None);
 }
 
 #[test]
-fn obliterate_forgets_the_limits() {
-    let mut stage = Stage::new();
-    stage.set_rate(1, 1_000, None);
-    stage.set_rate(1, 1_000, Some(5_000));
-    stage.set_concurrency(1);
-    stage.ask(Command::Chunked(ChunkedCommand::Obliterate { queue: "q".into() }));
-    stage.add(3);
-    assert_eq!(stage.take(9), 3);
+fn obliterate_removes_the_limits() {
+    let mut harness = Harness::new();
+    harness.set_rate(1, 1_000, None);
+    harness.set_rate(1, 1_000, Some(5_000));
+    harness.set_concurrency(1);
+    harness.request(Command::Chunked(ChunkedCommand::Obliterate { queue: "q".into() }));
+    harness.add(3);
+    assert_eq!(harness.take(9), 3);
 }
 
 #[test]
-fn over_a_minute_the_rate_holds_and_no_moment_is_missed() {
-    let mut stage = Stage::new();
-    stage.set_rate(7, 1_000, None);
-    stage.add(430);
-    assert_eq!(stage.take(1_000), 7);
+fn the_rate_is_exact_over_a_minute() {
+    let mut harness = Harness::new();
+    harness.set_rate(7, 1_000, None);
+    harness.add(430);
+    assert_eq!(harness.take(1_000), 7);
     let mut taken = 0;
     let end = START.plus(Millis(60_000));
-    while stage.now < end {
-        stage.step(Some(pull(1, 60_000)));
-        let asked = stage.asked;
-        if stage.answered_at(asked) <= end {
+    while harness.now < end {
+        harness.step(Some(pull(1, 60_000)));
+        let request = harness.last_request;
+        if harness.response_time(request) <= end {
             taken += 1;
         }
     }
@@ -288,9 +288,9 @@ fn settings_without_limits_are_the_default() {
 }
 
 #[test]
-fn a_dashboard_is_told_of_limits_and_of_what_they_refuse() {
-    let mut stage = Stage::new();
-    stage.add(3);
+fn limit_changes_and_blocked_pulls_produce_notices() {
+    let mut harness = Harness::new();
+    harness.add(3);
     let rate = |ttl| LimitCommand::SetRate { queue: "q".into(), rate: Rate { max: 1, duration: Millis(1_000) }, ttl };
     let commands = [
         Command::Limit(rate(None)),
@@ -303,13 +303,13 @@ fn a_dashboard_is_told_of_limits_and_of_what_they_refuse() {
         Command::Limit(LimitCommand::ClearConcurrency { queue: "q".into() }),
         Command::Limit(LimitCommand::Get { queue: "q".into(), max_jobs: None }),
     ];
-    let mut effects = Effects { watched: true, ..Effects::default() };
+    let mut effects = Effects { notices_enabled: true, ..Effects::default() };
     for command in commands {
         let origin = Origin::Client { conn: ConnId(1), request: 1 };
-        stage.engine.handle(stage.now, origin, command, &mut effects);
+        harness.engine.handle(harness.now, origin, command, &mut effects);
     }
-    let told: Vec<(&str, usize)> = effects.notices.iter().map(|notice| (notice.name, notice.fields.len())).collect();
-    let wanted = [
+    let notices: Vec<(&str, usize)> = effects.notices.iter().map(|notice| (notice.name, notice.fields.len())).collect();
+    let expected = [
         ("ratelimit:set", 3),
         ("ratelimit:set", 4),
         ("ratelimit:rejected", 1),
@@ -318,5 +318,5 @@ fn a_dashboard_is_told_of_limits_and_of_what_they_refuse() {
         ("concurrency:rejected", 1),
         ("concurrency:cleared", 1),
     ];
-    assert_eq!(told, wanted);
+    assert_eq!(notices, expected);
 }

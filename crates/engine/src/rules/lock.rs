@@ -16,7 +16,7 @@ use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 /// Normalizes a request's token. Clients may send an empty string for no token.
-pub(crate) fn given(token: Option<&str>) -> Option<&str> {
+pub(crate) fn non_empty_token(token: Option<&str>) -> Option<&str> {
     token.filter(|token| !token.is_empty())
 }
 
@@ -24,7 +24,7 @@ impl Engine {
     /// Checks the token of a locked job. Only the token's holder may finish or move the job.
     pub(crate) fn check_token(&self, job: &Job, token: Option<&str>) -> Result<(), Rejection> {
         let Some(lock) = job.delivery.as_ref().and_then(|delivery| delivery.lock.as_ref()) else { return Ok(()) };
-        match given(token) {
+        match non_empty_token(token) {
             None => Err(Rejection::TokenRequired(job.id.clone())),
             Some(token) if lock.token.matches(token) => Ok(()),
             Some(_) => Err(Rejection::TokenInvalid(job.id.clone())),
@@ -43,9 +43,9 @@ impl Engine {
 
     /// Handles JobHeartbeat. Without a token, records the heartbeat but does not renew the lock.
     pub(crate) fn job_heartbeat(&mut self, now: Timestamp, renewal: &Renewal) -> Result<Reply, Rejection> {
-        match self.renew(now, renewal, given(renewal.claim.token.as_deref())) {
+        match self.renew(now, renewal, non_empty_token(renewal.claim.token.as_deref())) {
             true => Ok(Reply::DataOk),
-            false => Err(Rejection::HeartbeatRefused),
+            false => Err(Rejection::HeartbeatRejected),
         }
     }
 
@@ -53,7 +53,7 @@ impl Engine {
     pub(crate) fn job_heartbeats(&mut self, now: Timestamp, renewals: &[Renewal]) -> Reply {
         let mut count = 0;
         for renewal in renewals {
-            count += u64::from(self.renew(now, renewal, given(renewal.claim.token.as_deref())));
+            count += u64::from(self.renew(now, renewal, non_empty_token(renewal.claim.token.as_deref())));
         }
         Reply::Renewed { count }
     }
@@ -78,15 +78,15 @@ impl Engine {
     fn extend(&mut self, now: Timestamp, renewal: &Renewal) -> bool {
         let lock = self.jobs.by_id(&renewal.claim.id).and_then(|job| job.delivery.as_ref()?.lock.as_ref());
         let Some(own) = lock.map(|lock| lock.token.to_string()) else { return false };
-        let token = given(renewal.claim.token.as_deref()).unwrap_or(&own).to_owned();
+        let token = non_empty_token(renewal.claim.token.as_deref()).unwrap_or(&own).to_owned();
         self.renew(now, renewal, Some(&token))
     }
 
     /// Records a heartbeat and, with a token, renews the lock. An expired lock is dropped instead, which leaves only stall detection to
     /// guard the job. Returns false if the heartbeat is rejected.
     fn renew(&mut self, now: Timestamp, renewal: &Renewal, token: Option<&str>) -> bool {
-        let Some(key) = self.jobs.key_of(&renewal.claim.id) else { return false };
-        let job = self.job_mut(key);
+        let Some(generation) = self.jobs.generation_of(&renewal.claim.id) else { return false };
+        let job = self.job_mut(generation);
         let Some(delivery) = job.delivery.as_deref_mut() else { return false };
         if let Some(token) = token {
             let Some(lock) = delivery.lock.as_mut().filter(|lock| lock.token.matches(token)) else { return false };
@@ -105,38 +105,38 @@ impl Engine {
     /// Checks for expired locks and stalled jobs, then removes silent workers and idle queues. Runs every 5s.
     pub(crate) fn sweep(&mut self, now: Timestamp, effects: &mut Effects) {
         self.begin_sweep(now, effects);
-        self.workers.review(now, effects);
-        self.notify_of_room(now, effects);
-        self.queues.iter_mut().for_each(|queue| queue.forget_unused_views(now));
-        self.forget_idle_queues(effects);
+        self.workers.sweep(now, effects);
+        self.notify_evicted(now, effects);
+        self.queues.iter_mut().for_each(|queue| queue.prune_views(now));
+        self.drop_idle_queues(effects);
     }
 
     /// Ends the job's delivery if its lock has expired or it has stalled. Returns whether the delivery ended.
-    pub(crate) fn check_lock(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) -> bool {
-        let Some(job) = self.jobs.get(key).filter(|job| job.state == StoredState::Active) else { return false };
+    pub(crate) fn check_lock(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) -> bool {
+        let Some(job) = self.jobs.get(generation).filter(|job| job.state == StoredState::Active) else { return false };
         let lock = job.delivery.as_ref().and_then(|delivery| delivery.lock.as_ref());
         if lock.is_some_and(|lock| lock.expires_at.is_due(now)) {
-            self.lose_lock(key, now, effects);
+            self.lose_lock(generation, now, effects);
             return true;
         }
-        self.check_stall(key, now, effects)
+        self.check_stall(generation, now, effects)
     }
 
     /// Handles an expired lock, which uses one attempt and one stall. The job returns to its previous position immediately and keeps its
     /// key, or fails permanently if it has reached either limit.
-    fn lose_lock(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        if self.drop_lost(key, now, effects) {
+    fn lose_lock(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        if self.drop_lost(generation, now, effects) {
             return;
         }
-        let lock = self.job(key).delivery.as_ref().and_then(|delivery| delivery.lock.clone());
-        let (queue, id) = (self.job(key).queue, self.job(key).id.clone());
+        let lock = self.job(generation).delivery.as_ref().and_then(|delivery| delivery.lock.clone());
+        let (queue, id) = (self.job(generation).queue, self.job(generation).id.clone());
         let max_stalls = self.queues.get(queue).settings.stall.max_stalls;
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         job.attempts += 1;
         job.stall_count += 1;
         job.last_heartbeat = now;
         let stalls = job.stall_count;
-        if effects.watched {
+        if effects.notices_enabled {
             let renewals = lock.as_ref().map_or(0, |lock| u64::from(lock.renewals));
             let fields =
                 [("jobId", (&job.id).into()), ("queue", (&job.spec.queue).into()), ("renewalCount", renewals.into())];
@@ -152,24 +152,25 @@ impl Engine {
             self.emit(effects, queue, Some(&id), now, EventKind::Stalled { detail });
             let failed = EventKind::Failed { error: Some(text.to_owned()), data: None, terminal: None };
             self.emit(effects, queue, Some(&id), now, failed);
-            let burial = FinalFailure { reason, error: Some(text.to_owned()), freed: FreedBy::Stalled, remove: false };
-            self.fail_for_good(key, now, burial, effects);
+            let failure = FinalFailure { reason, error: Some(text.to_owned()), freed: FreedBy::Stalled, remove: false };
+            self.fail_permanently(generation, now, failure, effects);
             return;
         }
         self.emit(effects, queue, Some(&id), now, EventKind::Stalled { detail: None });
-        self.note_attempt(key, now, FailureReason::Stalled, Some("Lock expired".to_owned()));
-        self.release_key_on_retry(key, FreedBy::Stalled, now);
-        self.release(key, now);
-        self.job_mut(key).rare_mut().late_token = lock.map(|lock| lock.token);
+        self.record_attempt(generation, now, FailureReason::Stalled, Some("Lock expired".to_owned()));
+        self.release_key_on_retry(generation, FreedBy::Stalled, now);
+        self.release(generation, now);
+        self.job_mut(generation).rare_mut().late_token = lock.map(|lock| lock.token);
     }
 
     /// Marks a job without a recent heartbeat as a candidate, and stalls it if it is still silent at the next sweep. A heartbeat that is
     /// merely late therefore does no harm. Returns whether the job stalled.
-    fn check_stall(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) -> bool {
-        let silent = self.silent_after(self.job(key)).is_some_and(|after| now > after);
-        let delivery = self.job_mut(key).delivery.as_deref_mut().expect("an active job has exactly one delivery");
+    fn check_stall(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) -> bool {
+        let silent = self.stall_deadline(self.job(generation)).is_some_and(|after| now > after);
+        let delivery =
+            self.job_mut(generation).delivery.as_deref_mut().expect("an active job has exactly one delivery");
         if silent && delivery.stall_candidate {
-            self.stalled(key, now, effects);
+            self.stalled(generation, now, effects);
             return true;
         }
         delivery.stall_candidate = silent;
@@ -178,7 +179,7 @@ impl Engine {
 
     /// Returns the time after which an active job without a further heartbeat is a stall candidate, or `None` if its queue does
     /// not detect stalls.
-    pub(crate) fn silent_after(&self, job: &Job) -> Option<Timestamp> {
+    pub(crate) fn stall_deadline(&self, job: &Job) -> Option<Timestamp> {
         let stall = self.queues.get(job.queue).settings.stall;
         let interval = job.spec.rare.as_ref().and_then(|rare| rare.stall_timeout).unwrap_or(stall.stall_interval);
         let skipped = job.delivery.as_ref().map_or(Millis(0), |delivery| delivery.skipped);
@@ -186,15 +187,15 @@ impl Engine {
         stall.enabled.then(|| grace_end.max(job.last_heartbeat.plus(interval)))
     }
 
-    fn stalled(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        if self.drop_lost(key, now, effects) {
+    fn stalled(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        if self.drop_lost(generation, now, effects) {
             return;
         }
-        let job = self.job(key);
+        let job = self.job(generation);
         let (queue, id): (_, JobId) = (job.queue, job.id.clone());
         let token = job.delivery.as_ref().and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.token);
         let max_stalls = self.queues.get(queue).settings.stall.max_stalls;
-        let job = self.job_mut(key);
+        let job = self.job_mut(generation);
         job.attempts += 1;
         job.stall_count += 1;
         let (attempts, stalls) = (job.attempts, job.stall_count);
@@ -203,31 +204,31 @@ impl Engine {
         let detail = Some((stalls, is_dead));
         self.emit(effects, queue, Some(&id), now, EventKind::Stalled { detail });
         if !is_dead {
-            self.note_attempt(key, now, FailureReason::Stalled, Some("stalled".to_owned()));
-            self.note(key, JobState::Failed, now, Some("stalled".to_owned()), Some(attempts));
-            self.release_key_on_retry(key, FreedBy::Stalled, now);
-            self.retry_later(key, now);
-            self.job_mut(key).rare_mut().late_token = token;
+            self.record_attempt(generation, now, FailureReason::Stalled, Some("stalled".to_owned()));
+            self.record_timeline(generation, JobState::Failed, now, Some("stalled".to_owned()), Some(attempts));
+            self.release_key_on_retry(generation, FreedBy::Stalled, now);
+            self.retry_later(generation, now);
+            self.job_mut(generation).rare_mut().late_token = token;
             return;
         }
         let (reason, text) = match out_of_stalls {
             true => (FailureReason::Stalled, format!("Job stalled {stalls} times")),
             false => (FailureReason::MaxAttemptsExceeded, format!("Job stalled at max attempts ({attempts})")),
         };
-        let burial = FinalFailure { reason, error: Some(text), freed: FreedBy::Stalled, remove: false };
-        self.fail_for_good(key, now, burial, effects);
+        let failure = FinalFailure { reason, error: Some(text), freed: FreedBy::Stalled, remove: false };
+        self.fail_permanently(generation, now, failure, effects);
     }
 
     /// Removes queues that are unused and have no settings.
-    pub(crate) fn forget_idle_queues(&mut self, effects: &mut Effects) {
+    pub(crate) fn drop_idle_queues(&mut self, effects: &mut Effects) {
         let idle: Vec<_> = self.queues.iter().filter(|queue| queue.is_idle()).map(|queue| queue.id).collect();
         for queue in idle {
             let Queue { name, totals, .. } = self.queues.get(queue);
             let name = Arc::clone(name);
-            effects.forgotten.push((Arc::clone(&name), *totals));
-            self.queues.forget(queue);
-            // The queue may still be in `woken`, if a job became ready and was then dropped in this step.
-            self.woken.retain(|other| *other != queue);
+            effects.dropped_queues.push((Arc::clone(&name), *totals));
+            self.queues.remove(queue);
+            // The queue may still be in `queues_to_serve`, if a job became ready and was then dropped in this step.
+            self.queues_to_serve.retain(|other| *other != queue);
             self.dirty.queue(&name);
         }
     }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 impl Engine {
     /// Copies a command to report after it has run. Returns `None` if no dashboard is subscribed or events already cover it.
-    pub(crate) fn to_notify_of(command: &Command, effects: &Effects) -> Option<Box<Command>> {
+    pub(crate) fn command_to_report(command: &Command, effects: &Effects) -> Option<Box<Command>> {
         let by_events = matches!(
             command,
             Command::Push { .. }
@@ -22,27 +22,27 @@ impl Engine {
                 | Command::Flow(_)
                 | Command::Query(Query::Totals)
         );
-        (effects.watched && !by_events).then(|| Box::new(command.clone()))
+        (effects.notices_enabled && !by_events).then(|| Box::new(command.clone()))
     }
 
     /// Reports newly listed queues.
-    pub(crate) fn notify_of_new_queues(&mut self, now: Timestamp, effects: &mut Effects) {
+    pub(crate) fn notify_new_queues(&mut self, now: Timestamp, effects: &mut Effects) {
         for queue in self.queues.queue_changes().created.drain(..) {
             effects.notify(now, "queue:created", [("queue", (&queue).into())]);
         }
     }
 
     /// Reports created and removed queues.
-    pub(crate) fn notify_of_queues(&mut self, now: Timestamp, effects: &mut Effects) {
-        self.notify_of_new_queues(now, effects);
+    pub(crate) fn notify_queues(&mut self, now: Timestamp, effects: &mut Effects) {
+        self.notify_new_queues(now, effects);
         for queue in self.queues.queue_changes().removed.drain(..) {
             effects.notify(now, "queue:removed", [("queue", (&queue).into())]);
         }
     }
 
     /// Reports how many completed jobs were evicted by retention.
-    pub(crate) fn notify_of_room(&mut self, now: Timestamp, effects: &mut Effects) {
-        match std::mem::take(&mut self.made_room) {
+    pub(crate) fn notify_evicted(&mut self, now: Timestamp, effects: &mut Effects) {
+        match std::mem::take(&mut self.evicted_completed) {
             0 => {}
             count => effects.notify(now, "cleanup:completed-removed", [("count", count.into())]),
         }
@@ -50,8 +50,8 @@ impl Engine {
 }
 
 /// Reports a new job that is blocked by dependencies.
-pub(crate) fn notify_of_waiting(at: Timestamp, job: &Job, effects: &mut Effects) {
-    if job.state != StoredState::Blocked || !effects.watched {
+pub(crate) fn notify_waiting(at: Timestamp, job: &Job, effects: &mut Effects) {
+    if job.state != StoredState::Blocked || !effects.notices_enabled {
         return;
     }
     let depends_on = job.depends_on().iter().map(|id| id.to_string().into()).collect();
@@ -61,7 +61,7 @@ pub(crate) fn notify_of_waiting(at: Timestamp, job: &Job, effects: &mut Effects)
 }
 
 /// Reports that `command` ran and returned `reply`.
-pub(crate) fn notify_of(at: Timestamp, command: &Command, reply: &Reply, effects: &mut Effects) {
+pub(crate) fn notify_command(at: Timestamp, command: &Command, reply: &Reply, effects: &mut Effects) {
     let count = match reply {
         Reply::Count(count) => *count,
         Reply::Cleaned(ids) => ids.len() as u64,
@@ -70,21 +70,21 @@ pub(crate) fn notify_of(at: Timestamp, command: &Command, reply: &Reply, effects
         _ => 0,
     };
     match command {
-        Command::Job(change) => notify_of_job(at, change, effects),
-        Command::Queue(change) => notify_of_queue(at, change, effects),
-        Command::Chunked(change) => notify_of_many(at, change, count, effects),
+        Command::Job(change) => notify_job(at, change, effects),
+        Command::Queue(change) => notify_queue(at, change, effects),
+        Command::Chunked(change) => notify_bulk(at, change, count, effects),
         Command::Dead(DeadLetterCommand::Configure { queue, patch }) => {
-            let config = ("config", Field::Settings(patch.given()));
+            let config = ("config", Field::Settings(patch.notice_fields()));
             effects.notify(at, "config:dlq-changed", [("queue", queue.into()), config]);
         }
-        Command::Limit(request) => notify_of_limits(at, request, effects),
-        Command::PushBulk { adds } => notify_of_batch(at, adds.first().map(|add| &add.spec.queue), reply, effects),
+        Command::Limit(request) => notify_limits(at, request, effects),
+        Command::PushBulk { adds } => notify_batch(at, adds.first().map(|add| &add.spec.queue), reply, effects),
         Command::Pull(pull) if count > 1 => {
             effects.notify(at, "batch:pulled", [("queue", (&pull.queue).into()), ("count", count.into())]);
         }
         Command::RegisterWorker(_) => {
             if let Reply::Worker(worker) = reply {
-                notify_of_worker(at, worker, effects);
+                notify_worker(at, worker, effects);
             }
         }
         Command::WorkerHeartbeat { id, .. } => {
@@ -93,7 +93,7 @@ pub(crate) fn notify_of(at: Timestamp, command: &Command, reply: &Reply, effects
         Command::UnregisterWorker { id } => {
             effects.notify(at, "worker:disconnected", [("workerId", id.as_str().into())]);
         }
-        Command::UnderRule { adds, .. } => notify_of(at, adds, reply, effects),
+        Command::UnderRule { adds, .. } => notify_command(at, adds, reply, effects),
         // Reported by events or by the command's own handler.
         Command::Push { .. }
         | Command::Pull(_)
@@ -119,7 +119,7 @@ pub(crate) fn notify_of(at: Timestamp, command: &Command, reply: &Reply, effects
     }
 }
 
-fn notify_of_job(at: Timestamp, change: &JobCommand, effects: &mut Effects) {
+fn notify_job(at: Timestamp, change: &JobCommand, effects: &mut Effects) {
     match change {
         JobCommand::Promote { id } => effects.notify(at, "job:promoted", [("jobId", id.into())]),
         JobCommand::Update { id, .. } => effects.notify(at, "job:data-updated", [("jobId", id.into())]),
@@ -148,7 +148,7 @@ fn notify_of_job(at: Timestamp, change: &JobCommand, effects: &mut Effects) {
     }
 }
 
-fn notify_of_batch(at: Timestamp, queue: Option<&Arc<str>>, reply: &Reply, effects: &mut Effects) {
+fn notify_batch(at: Timestamp, queue: Option<&Arc<str>>, reply: &Reply, effects: &mut Effects) {
     let (Some(queue), Reply::AddedBulk(added)) = (queue, reply) else { return };
     let duplicates = added.iter().filter(|one| one.duplicate.is_some()).count() as u64;
     let total = added.len() as u64;
@@ -162,7 +162,7 @@ fn notify_of_batch(at: Timestamp, queue: Option<&Arc<str>>, reply: &Reply, effec
     effects.notify(at, "batch:pushed", fields);
 }
 
-fn notify_of_worker(at: Timestamp, worker: &WorkerRecord, effects: &mut Effects) {
+fn notify_worker(at: Timestamp, worker: &WorkerRecord, effects: &mut Effects) {
     let fields = [
         ("workerId", worker.worker_id.as_str().into()),
         ("name", worker.name.as_str().into()),
@@ -173,19 +173,19 @@ fn notify_of_worker(at: Timestamp, worker: &WorkerRecord, effects: &mut Effects)
     effects.notify(at, "worker:connected", fields);
 }
 
-fn notify_of_queue(at: Timestamp, change: &QueueCommand, effects: &mut Effects) {
+fn notify_queue(at: Timestamp, change: &QueueCommand, effects: &mut Effects) {
     match change {
         QueueCommand::Pause { queue } => effects.notify(at, "queue:paused", [("queue", queue.into())]),
         QueueCommand::Resume { queue } => effects.notify(at, "queue:resumed", [("queue", queue.into())]),
         QueueCommand::SetStallConfig { queue, patch } => {
-            let config = ("config", Field::Settings(patch.given()));
+            let config = ("config", Field::Settings(patch.notice_fields()));
             effects.notify(at, "config:stall-changed", [("queue", queue.into()), config]);
         }
     }
 }
 
 /// Reports a command that has changed `count` jobs.
-fn notify_of_many(at: Timestamp, change: &ChunkedCommand, count: u64, effects: &mut Effects) {
+fn notify_bulk(at: Timestamp, change: &ChunkedCommand, count: u64, effects: &mut Effects) {
     let jobs = ("count", count.into());
     match change {
         ChunkedCommand::Obliterate { queue } => effects.notify(at, "queue:obliterated", [("queue", queue.into())]),
@@ -216,7 +216,7 @@ fn clean_state(state: CleanState) -> &'static str {
 }
 
 /// Notifies a dashboard of a limit that was set or cleared.
-pub(crate) fn notify_of_limits(at: Timestamp, request: &LimitCommand, effects: &mut Effects) {
+pub(crate) fn notify_limits(at: Timestamp, request: &LimitCommand, effects: &mut Effects) {
     match request {
         LimitCommand::SetRate { queue, rate, ttl: None } => {
             let fields = [("queue", queue.into()), ("max", rate.max.into()), ("duration", rate.duration.into())];

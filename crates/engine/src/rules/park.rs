@@ -11,7 +11,7 @@ use crate::model::job::{Blob, StoredState};
 use crate::model::limits::PARKED_PER_CONN_MAX;
 use crate::state::Engine;
 use crate::state::limiter::Availability;
-use crate::state::parked::{ParkedRequest, Waits};
+use crate::state::parked::{ParkedRequest, WaitTarget};
 use crate::state::timers::Timer;
 use crate::time::{Millis, Timestamp};
 
@@ -24,13 +24,13 @@ impl Engine {
         queue: QueueId,
         pull: Pull,
     ) -> Result<(), Rejection> {
-        let wants = pull.group.clone();
-        self.queues.get(queue).parked.has_room(&wants)?;
+        let options = pull.group.clone();
+        self.queues.get(queue).parked.has_room(&options)?;
         let until = now.plus(pull.timeout);
-        let park = self.park(origin, until, Waits::Pull { queue, pull })?;
-        self.queues.get_mut(queue).parked.insert(wants, park);
+        let park = self.park(origin, until, WaitTarget::Pull { queue, pull })?;
+        self.queues.get_mut(queue).parked.insert(options, park);
         // The pull may be waiting for a rate token, which needs a refill timer.
-        self.woken.push(queue);
+        self.queues_to_serve.push(queue);
         Ok(())
     }
 
@@ -48,54 +48,54 @@ impl Engine {
             return if self.completed_ids.contains(id) { Ok(Some(removed)) } else { Err(Rejection::JobNotFound) };
         };
         if !job.is_live() {
-            return Ok(Some(waited(job)));
+            return Ok(Some(wait_response(job)));
         }
-        let key = job.key;
+        let generation = job.key;
         if timeout.0 == 0 {
             return Ok(Some(Reply::Waited { key: None, completed: false, result: Blob::Absent, failed: None }));
         }
-        let park = self.park(origin, now.plus(timeout), Waits::Job(key))?;
-        self.parked.waits_for.entry(key).or_default().insert(park);
+        let park = self.park(origin, now.plus(timeout), WaitTarget::Job(generation))?;
+        self.parked.waits_for.entry(generation).or_default().insert(park);
         Ok(None)
     }
 
-    pub(crate) fn park(&mut self, origin: Origin, until: Timestamp, waits: Waits) -> Result<ParkId, Rejection> {
+    pub(crate) fn park(&mut self, origin: Origin, until: Timestamp, target: WaitTarget) -> Result<ParkId, Rejection> {
         let park = ParkId(self.parked.next);
         if let Origin::Client { conn, .. } = origin {
-            let its = self.parked.per_conn.entry(conn).or_default();
-            if its.len() >= PARKED_PER_CONN_MAX {
+            let of_conn = self.parked.per_conn.entry(conn).or_default();
+            if of_conn.len() >= PARKED_PER_CONN_MAX {
                 return Err(Rejection::TooManyParked(PARKED_PER_CONN_MAX));
             }
-            its.insert(park);
+            of_conn.insert(park);
         }
         self.parked.next += 1;
-        self.timers.set(until, Timer::ParkEnd(park));
-        self.parked.requests.insert(park, ParkedRequest { origin, until, waits });
+        self.timers.set(until, Timer::ParkTimeout(park));
+        self.parked.requests.insert(park, ParkedRequest { origin, until, target });
         Ok(park)
     }
 
     /// Removes a parked request with its timer and index entries.
     fn unpark(&mut self, park: ParkId) -> Option<ParkedRequest> {
         let request = self.parked.requests.remove(&park)?;
-        self.timers.cancel(request.until, Timer::ParkEnd(park));
+        self.timers.cancel(request.until, Timer::ParkTimeout(park));
         if let Origin::Client { conn, .. } = request.origin
-            && let Some(its) = self.parked.per_conn.get_mut(&conn)
+            && let Some(of_conn) = self.parked.per_conn.get_mut(&conn)
         {
-            its.remove(&park);
-            if its.is_empty() {
+            of_conn.remove(&park);
+            if of_conn.is_empty() {
                 self.parked.per_conn.remove(&conn);
             }
         }
-        match &request.waits {
-            Waits::Pull { queue, pull } => {
+        match &request.target {
+            WaitTarget::Pull { queue, pull } => {
                 self.queues.get_mut(*queue).parked.remove(&pull.group, park);
-                self.review_refill(*queue);
+                self.cancel_unused_refill(*queue);
             }
-            Waits::Job(key) => {
-                if let Some(waiting) = self.parked.waits_for.get_mut(key) {
+            WaitTarget::Job(generation) => {
+                if let Some(waiting) = self.parked.waits_for.get_mut(generation) {
                     waiting.remove(&park);
                     if waiting.is_empty() {
-                        self.parked.waits_for.remove(key);
+                        self.parked.waits_for.remove(generation);
                     }
                 }
             }
@@ -104,23 +104,23 @@ impl Engine {
     }
 
     /// Responds to a parked request that has timed out.
-    pub(crate) fn park_ended(&mut self, park: ParkId, effects: &mut Effects) {
+    pub(crate) fn park_timed_out(&mut self, park: ParkId, effects: &mut Effects) {
         let Some(request) = self.unpark(park) else { return };
-        let reply = match request.waits {
-            Waits::Pull { pull, .. } => Engine::empty_pull(&pull),
-            Waits::Job(_) => Reply::Waited { key: None, completed: false, result: Blob::Absent, failed: None },
+        let reply = match request.target {
+            WaitTarget::Pull { pull, .. } => Engine::empty_pull(&pull),
+            WaitTarget::Job(_) => Reply::Waited { key: None, completed: false, result: Blob::Absent, failed: None },
         };
         effects.outputs.push(Output::Reply { to: request.origin, reply });
     }
 
     /// Responds to the parked requests that have timed out. Use it while other timers must not run.
-    pub fn end_parked(&mut self, now: Timestamp, effects: &mut Effects) {
+    pub fn expire_parked(&mut self, now: Timestamp, effects: &mut Effects) {
         let due = self.timers.iter().take_while(|(at, _)| at.is_due(now));
         let over = due.filter_map(|(_, timer)| match timer {
-            Timer::ParkEnd(park) => Some(*park),
+            Timer::ParkTimeout(park) => Some(*park),
             _ => None,
         });
-        over.collect::<Vec<_>>().into_iter().for_each(|park| self.park_ended(park, effects));
+        over.collect::<Vec<_>>().into_iter().for_each(|park| self.park_timed_out(park, effects));
     }
 
     /// Delivers ready jobs to parked pulls in FIFO order. If only a rate token is missing, sets a timer to recheck the pulls when the token
@@ -128,25 +128,27 @@ impl Engine {
     pub(crate) fn serve_parked(&mut self, queue: QueueId, now: Timestamp, effects: &mut Effects) {
         loop {
             let found = self.queues.get(queue);
-            let wanted = || found.parked.first_of(|wants| found.ready.first(wants, &found.groups).is_some());
+            let next_pull = || found.parked.first_of(|options| found.ready.first(options, &found.groups).is_some());
             let (park, refill_at) = match found.availability(now) {
-                Availability::Open => (wanted(), None),
-                Availability::Shut => (None, None),
-                Availability::Until(at) => (None, wanted().map(|_| at)),
+                Availability::Open => (next_pull(), None),
+                Availability::Closed => (None, None),
+                Availability::Until(at) => (None, next_pull().map(|_| at)),
             };
             self.wait_for_refill(queue, refill_at);
             let Some(park) = park else { return };
             let Some(request) = self.unpark(park) else { return };
-            let Waits::Pull { pull, .. } = request.waits else { unreachable!("only pulls stand in a queue's line") };
+            let WaitTarget::Pull { pull, .. } = request.target else {
+                unreachable!("only pulls stand in a queue's line")
+            };
             let reply = self.deliver(now, request.origin, &pull, effects);
             effects.outputs.push(Output::Reply { to: request.origin, reply });
         }
     }
 
     /// Responds to the requests that are waiting for a job that has now finished.
-    pub(crate) fn answer_waits(&mut self, key: Generation, effects: &mut Effects) {
-        let Some(parks) = self.parked.waits_for.get(&key).cloned() else { return };
-        let reply = waited(self.job(key));
+    pub(crate) fn respond_to_waits(&mut self, generation: Generation, effects: &mut Effects) {
+        let Some(parks) = self.parked.waits_for.get(&generation).cloned() else { return };
+        let reply = wait_response(self.job(generation));
         for park in parks {
             let Some(request) = self.unpark(park) else { continue };
             effects.outputs.push(Output::Reply { to: request.origin, reply: reply.clone() });
@@ -154,24 +156,24 @@ impl Engine {
     }
 
     /// Ends the waits for a job that is about to be removed, so that they report that it did not complete.
-    pub(crate) fn end_waits(&mut self, key: Generation) {
-        let parks = self.parked.waits_for.remove(&key).unwrap_or_default();
+    pub(crate) fn end_waits(&mut self, generation: Generation) {
+        let parks = self.parked.waits_for.remove(&generation).unwrap_or_default();
         for park in parks {
             // Time out immediately, so that the end of this step responds with `completed: false`.
             if let Some(request) = self.parked.requests.get_mut(&park) {
-                self.timers.cancel(request.until, Timer::ParkEnd(park));
+                self.timers.cancel(request.until, Timer::ParkTimeout(park));
                 request.until = Timestamp(0);
-                self.timers.set(request.until, Timer::ParkEnd(park));
+                self.timers.set(request.until, Timer::ParkTimeout(park));
             }
         }
     }
 
     /// Shifts the deadlines of parked requests after a clock jump, so that they keep their remaining time.
-    pub(crate) fn skip_parked(&mut self, by: Millis) {
+    pub(crate) fn shift_parked(&mut self, by: Millis) {
         for (park, request) in &mut self.parked.requests {
-            self.timers.cancel(request.until, Timer::ParkEnd(*park));
+            self.timers.cancel(request.until, Timer::ParkTimeout(*park));
             request.until = request.until.plus(by);
-            self.timers.set(request.until, Timer::ParkEnd(*park));
+            self.timers.set(request.until, Timer::ParkTimeout(*park));
         }
     }
 
@@ -184,7 +186,7 @@ impl Engine {
 }
 
 /// Builds the WaitJob response for a finished job.
-fn waited(job: &crate::model::job::Job) -> Reply {
+fn wait_response(job: &crate::model::job::Job) -> Reply {
     let completed = job.state == StoredState::Completed;
     let failed = job.failure().map(|failure| failure.error.clone().unwrap_or_default());
     Reply::Waited { key: Some(job.key), completed, result: job.result.clone(), failed }

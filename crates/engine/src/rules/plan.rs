@@ -2,7 +2,7 @@
 //! explanation and the UI's dry run all come from the same `Plan`.
 
 use crate::api::effects::{AddRecord, Decision, Facts};
-use crate::api::rejection::{FlowRefusal, Rejection};
+use crate::api::rejection::{FlowRejection, Rejection};
 use crate::model::deduplication_rule::is_key_of_rule;
 use crate::model::ids::{EntryId, Generation, JobId, Origin, QueueId};
 use crate::model::job::{Job, StoredState};
@@ -11,10 +11,10 @@ use crate::model::job_state::JobState;
 use crate::model::key::{DecisionCode, DedupPolicy, KeyEntry, KeySeen, OwnerSeen};
 use crate::model::schedule::Timing;
 use crate::rules::custom_id::IdDecision;
-use crate::rules::dedup::{DedupDecision, OwnerStanding, decide};
+use crate::rules::dedup::{DedupDecision, OwnerState, decide};
 use crate::state::Engine;
 use crate::state::completed_ids::Completed;
-use crate::state::queue::ended_at;
+use crate::state::queue::finished_at;
 use crate::time::{Millis, Timestamp};
 use std::collections::BTreeSet;
 #[derive(Debug)]
@@ -36,11 +36,11 @@ pub(crate) enum Action {
     /// Reset the TTL, then return the owner.
     Extend { entry: EntryId, ttl: Millis, until: Timestamp },
     /// Reset the TTL, then reject the add.
-    RefuseButExtend { entry: EntryId, ttl: Millis, until: Timestamp },
+    RejectAndExtend { entry: EntryId, ttl: Millis, until: Timestamp },
     /// Reject the add and change nothing.
-    RefuseTied(EntryId),
+    RejectDependents(EntryId),
     /// Defer the add until the active owner finishes.
-    Keep { owner: Generation, entry: EntryId },
+    Defer { owner: Generation, entry: EntryId },
     /// Remove `replaced` and `retired`, then create a job.
     Create { replaced: Option<Generation>, retired: Option<Generation> },
 }
@@ -49,8 +49,8 @@ impl Action {
     /// Returns the key's entry if the action leaves the key with its current owner.
     pub(crate) fn held(self) -> Option<EntryId> {
         match self {
-            Action::ReturnOwner(entry) | Action::RefuseTied(entry) => Some(entry),
-            Action::Extend { entry, .. } | Action::RefuseButExtend { entry, .. } | Action::Keep { entry, .. } => {
+            Action::ReturnOwner(entry) | Action::RejectDependents(entry) => Some(entry),
+            Action::Extend { entry, .. } | Action::RejectAndExtend { entry, .. } | Action::Defer { entry, .. } => {
                 Some(entry)
             }
             Action::ReturnJob(_) | Action::Create { .. } => None,
@@ -70,7 +70,7 @@ impl Engine {
         let plan = self.check_add(now, add, None).and_then(|()| self.plan(now, add));
         let (decision, key_before) = match plan {
             Ok(plan) => (plan.decision, plan.key_before),
-            Err(why) => (refused(&why), self.entry_of(add).map(KeySeen::from)),
+            Err(reason) => (rejected(&reason), self.entry_of(add).map(KeySeen::from)),
         };
         let (add, at, origin) = (add.clone(), now, Origin::Internal);
         AddRecord { at, origin, add, bulk: None, replay_of: None, decision, key_before, key_after: None }
@@ -107,7 +107,7 @@ impl Engine {
 
     /// Detects a dependency cycle among the adds, and reports it at the first add that has dependencies. An add whose ID belongs to an
     /// unfinished job is ignored, because it creates no job.
-    pub(crate) fn circle_of(&self, adds: &[Add]) -> Option<(usize, Rejection)> {
+    pub(crate) fn find_cycle(&self, adds: &[Add]) -> Option<(usize, Rejection)> {
         let edges = |add: &'_ Add| -> bool {
             let is_new = |id| !self.jobs.by_id(id).is_some_and(Job::is_live);
             add.custom_id.as_ref().is_some_and(is_new)
@@ -119,15 +119,15 @@ impl Engine {
             .filter(|add| edges(add))
             .filter_map(|add| Some((add.custom_id.as_ref()?, &add.spec.rare.as_ref()?.depends_on[..])))
             .collect();
-        self.would_wait_in_circle(&jobs).then(|| (first, FlowRefusal::Cycle.into()))
+        self.would_form_cycle(&jobs).then(|| (first, FlowRejection::Cycle.into()))
     }
 
     /// Runs steps 2 to 4 of docs/dedup.md, "How the broker handles an add".
     pub(crate) fn plan(&self, now: Timestamp, add: &Add) -> Result<Plan, Rejection> {
         let plan = self.plan_by_id_and_key(now, add)?;
         let is_new = matches!(plan.action, Action::Create { .. });
-        match is_new.then(|| self.circle_of(std::slice::from_ref(add))).flatten() {
-            Some((_, why)) => Err(why),
+        match is_new.then(|| self.find_cycle(std::slice::from_ref(add))).flatten() {
+            Some((_, reason)) => Err(reason),
             None => Ok(plan),
         }
     }
@@ -136,7 +136,7 @@ impl Engine {
         let queue = self.queues.find(&add.spec.queue).map(|queue| queue.id);
         let id = self.decide_id(add.custom_id.as_ref())?;
         if let IdDecision::Live(job) = id {
-            return Ok(Plan { queue, ..self.plan_repeat_of_id(now, add, job) });
+            return Ok(Plan { queue, ..self.plan_duplicate_id(now, add, job) });
         }
         let retired = match id {
             IdDecision::Retire(job) => Some(job),
@@ -147,22 +147,22 @@ impl Engine {
             self.check_group(add, None)?;
             let decision = self.plan_free_key(now, queue, add);
             let again = add.custom_id.as_ref().filter(|_| decision.code == DecisionCode::Created);
-            let decision = match again.and_then(|id| self.seen_ended(now, id)) {
+            let decision = match again.and_then(|id| self.observe_finished(now, id)) {
                 Some(before) => Decision { owner: Some(before), ..blank(DecisionCode::CreatedAgain) },
                 None => decision,
             };
             let action = Action::Create { replaced: None, retired };
             return Ok(Plan { action, decision, key_before: None, queue });
         };
-        let standing = match self.jobs.get(entry.owner) {
-            Some(job) if job.state == StoredState::Active => OwnerStanding::Active,
-            Some(job) if job.is_live() => OwnerStanding::Pending,
-            Some(_) | None => OwnerStanding::Ended,
+        let owner_state = match self.jobs.get(entry.owner) {
+            Some(job) if job.state == StoredState::Active => OwnerState::Active,
+            Some(job) if job.is_live() => OwnerState::Pending,
+            Some(_) | None => OwnerState::Finished,
         };
-        let tied = Engine::is_tied_to(add, &entry.owner_id) || self.consumers.contains_key(&entry.owner_id);
+        let tied = Engine::is_linked_to(add, &entry.owner_id) || self.dependents.contains_key(&entry.owner_id);
         let redefines = add.spec.rare.is_some() && self.redefines_series(add, entry);
         let policy = if redefines { DedupPolicy::Replace } else { DedupPolicy::of(&add.spec.dedup) };
-        let mut verdict = decide(Some(standing), policy, tied, now);
+        let mut verdict = decide(Some(owner_state), policy, tied, now);
         if let Some(rules) = self.imitated_rules() {
             let state = self.jobs.get(entry.owner).map(|job| self.reported_state(job, now));
             verdict = rules.decide(state, policy, now).unwrap_or(verdict);
@@ -177,16 +177,16 @@ impl Engine {
     /// Rejects an add to a full group, unless it replaces one of that group's queued jobs.
     fn check_group(&self, add: &Add, replaced: Option<Generation>) -> Result<(), Rejection> {
         let Some(group) = add.spec.rare.as_ref().and_then(|rare| rare.group.as_ref()) else { return Ok(()) };
-        let Some((most, queue)) = group.max_size.zip(self.queues.find(&add.spec.queue)) else { return Ok(()) };
+        let Some((max, queue)) = group.max_size.zip(self.queues.find(&add.spec.queue)) else { return Ok(()) };
         let is_member = |job: &Job| job.state == StoredState::Queued && job.group() == Some(&group.id);
-        let leaves = replaced.is_some_and(|owner| is_member(self.job(owner)));
-        match queue.group_size(&group.id) - u64::from(leaves) < most {
+        let frees_slot = replaced.is_some_and(|owner| is_member(self.job(owner)));
+        match queue.group_size(&group.id) - u64::from(frees_slot) < max {
             true => Ok(()),
-            false => Err(Rejection::GroupFull(group.id.clone(), most)),
+            false => Err(Rejection::GroupFull(group.id.clone(), max)),
         }
     }
 
-    fn plan_repeat_of_id(&self, now: Timestamp, add: &Add, job: Generation) -> Plan {
+    fn plan_duplicate_id(&self, now: Timestamp, add: &Add, job: Generation) -> Plan {
         let found = self.job(job);
         let home = &self.queues.get(found.queue).name;
         let elsewhere = (*home != add.spec.queue).then(|| home.clone());
@@ -194,14 +194,14 @@ impl Engine {
         let facts = Facts {
             data_differs: found.fingerprint != self.fingerprint(add.data.as_ref()),
             ignored_fields_differ: false,
-            options_dropped: add.spec.asks_beyond(&found.spec),
+            options_dropped: add.spec.has_options_missing_from(&found.spec),
             key_not_taken: add.dedup_key.is_some() && found.dedup_key.as_deref() != add.dedup_key.as_deref(),
             job_id_not_used: false,
         };
         let decision = Decision {
             job: Some(found.id.clone()),
             job_key: Some(job),
-            owner: Some(self.seen(now, job, &found.id)),
+            owner: Some(self.observe_owner(now, job, &found.id)),
             elsewhere,
             facts,
             ..blank(code)
@@ -214,7 +214,7 @@ impl Engine {
         let Some(freed) = freed else { return blank(DecisionCode::Created) };
         let twin = self.jobs.get(freed.owner).filter(|job| job.is_live());
         Decision {
-            owner: twin.map(|job| self.seen(now, job.key, &job.id)),
+            owner: twin.map(|job| self.observe_owner(now, job.key, &job.id)),
             freed: Some(Box::new(freed.into())),
             ..blank(if twin.is_some() { DecisionCode::CreatedTwin } else { DecisionCode::CreatedFreed })
         }
@@ -230,35 +230,35 @@ impl Engine {
         retired: Option<Generation>,
     ) -> Plan {
         let held = entry.entry;
-        let owner = self.seen(now, entry.owner, &entry.owner_id);
+        let owner = self.observe_owner(now, entry.owner, &entry.owner_id);
         let ttl = add.spec.dedup.ttl.unwrap_or_default();
         let create = |replaced| Action::Create { replaced, retired };
         let (action, code) = match verdict {
-            DedupDecision::Admit | DedupDecision::SucceedEnded => (create(None), DecisionCode::Created),
-            DedupDecision::ReturnOwner => (Action::ReturnOwner(held), self.returned_code(add, entry)),
+            DedupDecision::Admit | DedupDecision::TransferFromFinished => (create(None), DecisionCode::Created),
+            DedupDecision::ReturnOwner => (Action::ReturnOwner(held), self.deduplicated_code(add, entry)),
             DedupDecision::ExtendOwner { until } => {
                 (Action::Extend { entry: held, ttl, until }, DecisionCode::Extended)
             }
             // Clients are unaware of rules, so a rule must never cause an error.
-            DedupDecision::RefuseButExtend { until } if is_key_of_rule(&entry.key) => {
+            DedupDecision::RejectAndExtend { until } if is_key_of_rule(&entry.key) => {
                 (Action::Extend { entry: held, ttl, until }, DecisionCode::Extended)
             }
-            DedupDecision::RefuseDependants if is_key_of_rule(&entry.key) => (create(None), DecisionCode::CreatedTwin),
-            DedupDecision::RefuseButExtend { until } => {
-                (Action::RefuseButExtend { entry: held, ttl, until }, DecisionCode::RejectedExtend)
+            DedupDecision::RejectDependents if is_key_of_rule(&entry.key) => (create(None), DecisionCode::CreatedTwin),
+            DedupDecision::RejectAndExtend { until } => {
+                (Action::RejectAndExtend { entry: held, ttl, until }, DecisionCode::RejectedExtend)
             }
             DedupDecision::ReplaceOwner => (create(Some(entry.owner)), DecisionCode::Replaced),
-            DedupDecision::SucceedActive => (create(None), DecisionCode::Moved),
-            DedupDecision::KeepForLater => {
+            DedupDecision::TransferFromActive => (create(None), DecisionCode::Moved),
+            DedupDecision::Defer => {
                 let holds = self.job(entry.owner).rare().is_some_and(|rare| rare.stored_next.is_some());
                 let code = if holds { DecisionCode::NextUpdated } else { DecisionCode::NextHeld };
-                (Action::Keep { owner: entry.owner, entry: held }, code)
+                (Action::Defer { owner: entry.owner, entry: held }, code)
             }
-            DedupDecision::RefuseDependants => (Action::RefuseTied(held), DecisionCode::RejectedDependents),
+            DedupDecision::RejectDependents => (Action::RejectDependents(held), DecisionCode::RejectedDependents),
         };
         let refusal = match action {
-            Action::RefuseButExtend { .. } => Some(Rejection::DuplicateExtended.to_string()),
-            Action::RefuseTied(_) => Some(Rejection::CannotReplace(entry.owner_id.clone()).to_string()),
+            Action::RejectAndExtend { .. } => Some(Rejection::DuplicateExtended.to_string()),
+            Action::RejectDependents(_) => Some(Rejection::CannotReplace(entry.owner_id.clone()).to_string()),
             _ => None,
         };
         let returns = matches!(action, Action::ReturnOwner(_) | Action::Extend { .. });
@@ -271,19 +271,19 @@ impl Engine {
         let facts = Facts {
             data_differs: differs && !ignored_fields_differ,
             ignored_fields_differ,
-            options_dropped: returned.is_some_and(|job| add.spec.asks_beyond(&job.spec)),
+            options_dropped: returned.is_some_and(|job| add.spec.has_options_missing_from(&job.spec)),
             key_not_taken: false,
             job_id_not_used: returns && add.custom_id.is_some(),
         };
-        let job = (returns || matches!(action, Action::Keep { .. })).then(|| entry.owner_id.clone());
+        let job = (returns || matches!(action, Action::Defer { .. })).then(|| entry.owner_id.clone());
         let job_key = job.is_some().then_some(entry.owner);
         let decision = Decision { job, job_key, owner: Some(owner), refusal, facts, ..blank(code) };
         Plan { action, decision, key_before: Some(entry.into()), queue: Some(entry.queue) }
     }
 
-    fn returned_code(&self, add: &Add, entry: &KeyEntry) -> DecisionCode {
-        let asked_in_vain = add.spec.dedup.extend && !add.spec.dedup.replace;
-        match asked_in_vain {
+    fn deduplicated_code(&self, add: &Add, entry: &KeyEntry) -> DecisionCode {
+        let extend_ignored = add.spec.dedup.extend && !add.spec.dedup.replace;
+        match extend_ignored {
             true => DecisionCode::ExtendedNoTtl,
             false if entry.from_hash => DecisionCode::ExistingHash,
             false => DecisionCode::ExistingKey,
@@ -295,20 +295,20 @@ impl Engine {
         self.keys.find(queue.id, add.dedup_key.as_ref()?)
     }
 
-    pub(crate) fn seen(&self, now: Timestamp, key: Generation, id: &JobId) -> OwnerSeen {
+    pub(crate) fn observe_owner(&self, now: Timestamp, key: Generation, id: &JobId) -> OwnerSeen {
         let job = self.jobs.get(key);
         let state: Option<JobState> = job.map(|job| self.reported_state(job, now));
-        let ended_at = job.filter(|job| !job.is_live()).map(ended_at);
+        let ended_at = job.filter(|job| !job.is_live()).map(finished_at);
         OwnerSeen { key, id: id.clone(), state, attempts: job.map_or(0, |job| job.attempts), ended_at }
     }
 
     /// Describes the finished job that last had this ID, if it is still known.
-    fn seen_ended(&self, now: Timestamp, id: &JobId) -> Option<OwnerSeen> {
+    fn observe_finished(&self, now: Timestamp, id: &JobId) -> Option<OwnerSeen> {
         if let Some(job) = self.jobs.by_id(id) {
-            return Some(self.seen(now, job.key, id));
+            return Some(self.observe_owner(now, job.key, id));
         }
-        let Completed { key, at } = self.completed_ids.get(id)?;
-        Some(OwnerSeen { ended_at: at, state: Some(JobState::Completed), ..self.seen(now, key, id) })
+        let Completed { generation, at } = self.completed_ids.get(id)?;
+        Some(OwnerSeen { ended_at: at, state: Some(JobState::Completed), ..self.observe_owner(now, generation, id) })
     }
 }
 
@@ -326,10 +326,10 @@ pub(crate) fn blank(code: DecisionCode) -> Decision {
     }
 }
 
-pub(crate) fn refused(why: &Rejection) -> Decision {
-    let code = match why {
+pub(crate) fn rejected(reason: &Rejection) -> Decision {
+    let code = match reason {
         Rejection::GroupFull(..) => DecisionCode::RejectedLimit,
         _ => DecisionCode::RejectedInvalid,
     };
-    Decision { refusal: Some(why.to_string()), ..blank(code) }
+    Decision { refusal: Some(reason.to_string()), ..blank(code) }
 }

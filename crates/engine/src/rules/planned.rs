@@ -7,7 +7,7 @@ use crate::api::worker_command::Claim;
 use crate::model::ids::JobId;
 use crate::model::job::{Job, StoredState};
 use crate::model::key::FreedBy;
-use crate::rules::notify::notify_of;
+use crate::rules::notify::notify_command;
 use crate::state::Engine;
 use crate::time::{Millis, Timestamp};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -34,7 +34,7 @@ impl Engine {
     pub fn waiting_for<'a>(&'a self, job: &'a Job) -> impl Iterator<Item = &'a Job> {
         let is_waiting = |parent: &&Job| match job.state {
             StoredState::Completed => parent.state == StoredState::Blocked,
-            _ => self.is_open(parent.key, &job.id),
+            _ => self.is_waiting_for(parent.key, &job.id),
         };
         self.dependants(&job.id).filter(is_waiting)
     }
@@ -61,7 +61,7 @@ impl Engine {
         effects: &mut Effects,
     ) -> Reply {
         let reply = Reply::Cleaned(jobs.iter().filter_map(|job| self.apply_to(now, change, job, effects)).collect());
-        effects.handled += jobs.len();
+        effects.bulk_jobs_changed += jobs.len();
         let like = match change {
             PlannedChange::Clean { queue, state } => {
                 ChunkedCommand::Clean { queue: Arc::clone(queue), state: *state, grace: Millis(0), limit: jobs.len() }
@@ -73,7 +73,7 @@ impl Engine {
             }
             _ => return reply,
         };
-        notify_of(now, &Command::Chunked(like), &reply, effects);
+        notify_command(now, &Command::Chunked(like), &reply, effects);
         reply
     }
 
@@ -93,9 +93,9 @@ impl Engine {
         if affects_flow && !planned.may_affect_flow {
             return None;
         }
-        let (id, key) = (job.id.clone(), job.key);
+        let (id, generation) = (job.id.clone(), job.key);
         let remove = |engine: &mut Engine, by| {
-            engine.remove_job(key, Some(by), now);
+            engine.remove_job(generation, Some(by), now);
             Some(id.clone())
         };
         let command = match change {
@@ -111,7 +111,7 @@ impl Engine {
             }
         };
         let reply = self.change_job(now, command.clone(), effects).ok()?;
-        notify_of(now, &Command::Job(command), &reply, effects);
+        notify_command(now, &Command::Job(command), &reply, effects);
         Some(id)
     }
 }

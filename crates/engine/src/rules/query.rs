@@ -17,13 +17,13 @@ use std::sync::Arc;
 /// filter.
 fn lists_of<'a>(queue: &'a Queue, states: &[ListState]) -> Vec<&'a RankedSet<(Timestamp, Generation)>> {
     let paused = queue.settings.paused;
-    let is_meant = |state: JobState| {
+    let matches = |state: JobState| {
         let is_ready = matches!(state, JobState::Waiting | JobState::Prioritized);
         states.is_empty()
             || (is_ready && paused && states.contains(&ListState::Paused))
             || (!(is_ready && paused) && states.contains(&ListState::State(state)))
     };
-    PAGE_ORDER.iter().filter(|state| is_meant(**state)).map(|state| queue.by_age(*state)).collect()
+    PAGE_ORDER.iter().filter(|state| matches(**state)).map(|state| queue.by_age(*state)).collect()
 }
 
 impl Engine {
@@ -50,8 +50,8 @@ impl Engine {
     pub(crate) fn get_result(&self, id: JobId) -> Reply {
         let job = self.jobs.by_id(&id).filter(|job| job.state == StoredState::Completed);
         let result = job.map_or(Blob::Absent, |job| job.result.clone());
-        let key = job.map(|job| job.key);
-        Reply::Result { id, key, result }
+        let generation = job.map(|job| job.key);
+        Reply::Result { id, key: generation, result }
     }
 
     pub(crate) fn get_progress(&self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
@@ -77,7 +77,7 @@ impl Engine {
         let start = offset.min(total);
         let end = start.saturating_add(limit).min(total);
         if end - start > ANSWER_RECORDS_MAX {
-            return Err(Rejection::AnswerTooLong);
+            return Err(Rejection::ResponseTooLarge);
         }
         let mut found = if ascending { merged(&lists, start..end) } else { merged(&lists, total - end..total - start) };
         if !ascending {
@@ -85,11 +85,11 @@ impl Engine {
         }
         let mut bytes = 0;
         let mut records = Vec::with_capacity(found.len());
-        for (_, key) in found {
-            let job = self.job(key);
+        for (_, generation) in found {
+            let job = self.job(generation);
             bytes += job.payload_bytes();
             if bytes > ANSWER_BYTES_MAX {
-                return Err(Rejection::AnswerTooLong);
+                return Err(Rejection::ResponseTooLarge);
             }
             records.push(self.record(job, now));
         }

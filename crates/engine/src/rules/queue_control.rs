@@ -42,7 +42,7 @@ impl Engine {
     pub(crate) fn resume(&mut self, now: Timestamp, name: &Arc<str>, effects: &mut Effects) -> Reply {
         let Some(id) = self.queues.find(name).map(|queue| queue.id) else { return Reply::Ok };
         self.queues.get_mut(id).settings.paused = false;
-        self.woken.push(id);
+        self.queues_to_serve.push(id);
         self.dirty.queue(name);
         self.emit(effects, id, None, now, EventKind::Resumed);
         Reply::Ok
@@ -52,7 +52,7 @@ impl Engine {
     pub(crate) fn delayed_in(&self, name: &str, count: Option<usize>) -> VecDeque<Generation> {
         let Some(queue) = self.queues.find(name) else { return VecDeque::new() };
         let delayed = queue.by_age(JobState::Delayed).slice(0..count.unwrap_or(usize::MAX));
-        delayed.map(|(_, key)| *key).collect()
+        delayed.map(|(_, generation)| *generation).collect()
     }
 
     /// Returns the jobs that RetryCompleted selects, in order of completion.
@@ -68,7 +68,7 @@ impl Engine {
             Some(id) => self.finished_in(queue.id, &id, StoredState::Completed).into_iter().collect(),
             None => {
                 let in_time = queue.completed.iter().take_while(|(at, _)| until.is_none_or(|until| *at <= until));
-                in_time.map(|(_, key)| *key).take(count.unwrap_or(usize::MAX)).collect()
+                in_time.map(|(_, generation)| *generation).take(count.unwrap_or(usize::MAX)).collect()
             }
         }
     }
@@ -130,13 +130,13 @@ impl Engine {
         generation: Generation,
     ) -> Result<Reply, Rejection> {
         let queue = self.queues.find(name).map(|queue| queue.id);
-        let entry = self.seen_key(now, queue, key, owner, generation)?;
+        let entry = self.expect_key_owner(now, queue, key, owner, generation)?;
         self.free_key(entry, FreedBy::ReleasedByHand, now);
         Ok(Reply::Ok)
     }
 
     /// Returns a key's entry if its owner and generation match what the user saw.
-    fn seen_key(
+    fn expect_key_owner(
         &self,
         now: Timestamp,
         queue: Option<QueueId>,
@@ -156,9 +156,9 @@ impl Engine {
 
     /// Handles the UI's Extend action, if the key's owner matches what the user saw. Without `until`, the key is held until its owner
     /// finishes, so the owner must be unfinished.
-    pub(crate) fn set_window_by_hand(&mut self, now: Timestamp, change: WindowChange) -> Result<Reply, Rejection> {
+    pub(crate) fn set_ttl_manually(&mut self, now: Timestamp, change: WindowChange) -> Result<Reply, Rejection> {
         let queue = self.queues.find(&change.queue).map(|queue| queue.id);
-        let entry = self.seen_key(now, queue, &change.key, &change.owner, change.generation)?;
+        let entry = self.expect_key_owner(now, queue, &change.key, &change.owner, change.generation)?;
         let owner_lives = self.jobs.get(change.generation).is_some_and(Job::is_live);
         match change.until {
             None if !owner_lives => {
@@ -170,7 +170,7 @@ impl Engine {
             }
             Some(_) | None => {}
         }
-        self.set_key_window(entry, change.ttl, change.until);
+        self.set_key_ttl(entry, change.ttl, change.until);
         Ok(Reply::Ok)
     }
 

@@ -6,7 +6,7 @@ use crate::api::reply::Reply;
 use crate::api::worker_command::Pull;
 use crate::model::job::Blob;
 use crate::state::Engine;
-use crate::state::parked::Waits;
+use crate::state::parked::WaitTarget;
 use crate::time::{Millis, Timestamp};
 
 impl Engine {
@@ -18,26 +18,26 @@ impl Engine {
         let old = std::mem::replace(self, Engine::new(self.config.clone(), seed));
         self.next_at_least(old.next);
         self.workers.by_id = old.workers.by_id;
-        self.workers.skip(now.since(before));
+        self.workers.shift_clock(now.since(before));
         for worker in self.workers.by_id.values_mut() {
             (worker.registered_at, worker.full_since) = (worker.registered_at.min(now), None);
         }
         self.tick(now, effects);
         for request in old.parked.requests.into_values() {
-            match request.waits {
-                Waits::Pull { pull, .. } => {
+            match request.target {
+                WaitTarget::Pull { pull, .. } => {
                     let timeout = request.until.since(before).max(Millis(0));
                     self.handle(now, request.origin, Command::Pull(Pull { timeout, ..pull }), effects);
                 }
-                Waits::Job(_) => {
+                WaitTarget::Job(_) => {
                     let reply = Reply::Waited { key: None, completed: false, result: Blob::Absent, failed: None };
                     effects.outputs.push(Output::Reply { to: request.origin, reply });
                 }
             }
         }
-        for mut run in old.chunked.line {
-            let reply = run.work.answer().unwrap_or_else(Reply::Rejected);
-            effects.outputs.extend(run.asked.map(|to| Output::Reply { to, reply }));
+        for mut run in old.chunked.pending {
+            let reply = run.work.response().unwrap_or_else(Reply::Rejected);
+            effects.outputs.extend(run.requester.map(|to| Output::Reply { to, reply }));
         }
     }
 }

@@ -2,18 +2,18 @@
 //! and no TTL is reset.
 
 use crate::api::effects::Effects;
-use crate::model::clock_error::Ahead;
+use crate::model::clock_error::ClockSkew;
 use crate::model::ids::{EntryId, Generation, JobId, QueueId};
 use crate::model::job::{Blob, Job, StoredState};
 use crate::model::key::KeyEntry;
-use crate::model::rows::{EndRow, Ending, JobRow, KeyRow, RestoreError, Snapshot};
+use crate::model::rows::{DependencyRow, Ending, JobRow, KeyRow, RestoreError, Snapshot};
 use crate::model::schedule::Schedule;
 use crate::model::settings::QueueSettings;
 use crate::state::{Engine, EngineConfig};
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-fn cannot_be(message: String) -> Result<(), RestoreError> {
+fn inconsistent(message: String) -> Result<(), RestoreError> {
     Err(RestoreError { message })
 }
 
@@ -21,33 +21,43 @@ fn cannot_be(message: String) -> Result<(), RestoreError> {
 ///
 /// Settings, completed IDs and dependency outcomes must come before jobs, and jobs before keys.
 #[derive(Debug)]
-pub struct Restoring {
+pub struct EngineLoader {
     engine: Engine,
     now: Timestamp,
     were_active: Vec<Generation>,
     /// Loaded by `finish`, after all jobs.
     schedules: Vec<Schedule>,
     delivered_lists: Vec<Generation>,
-    late: Late,
-    ran_on: bool,
+    corrections: ClockCorrections,
+    is_reload: bool,
     failed: Option<RestoreError>,
 }
 
 /// Jobs and keys with timestamps from a clock that was ahead.
 #[derive(Debug, Default)]
-struct Late {
+struct ClockCorrections {
     jobs: Vec<Generation>,
     keys: Vec<EntryId>,
     /// The largest offset among the jobs.
     by: Millis,
 }
 
-impl Restoring {
+impl EngineLoader {
     /// Starts with an empty engine. `seed` seeds IDs, tokens and jitter.
-    pub fn new(config: EngineConfig, seed: u64, now: Timestamp) -> Restoring {
+    pub fn new(config: EngineConfig, seed: u64, now: Timestamp) -> EngineLoader {
         let engine = Engine::new(config, seed);
-        let (were_active, schedules, delivered_lists, late) = (Vec::new(), Vec::new(), Vec::new(), Late::default());
-        Restoring { engine, now, were_active, schedules, delivered_lists, late, ran_on: false, failed: None }
+        let (were_active, schedules, delivered_lists, corrections) =
+            (Vec::new(), Vec::new(), Vec::new(), ClockCorrections::default());
+        EngineLoader {
+            engine,
+            now,
+            were_active,
+            schedules,
+            delivered_lists,
+            corrections,
+            is_reload: false,
+            failed: None,
+        }
     }
 
     /// Loads a batch of rows. After an inconsistent row, ignores all further rows, and `finish` returns the error.
@@ -65,49 +75,49 @@ impl Restoring {
             groups,
             webhooks,
             reserved,
-            ends,
+            dependencies,
             completed_ids,
             schedules,
             delivered_lists,
-            ran_on,
+            is_reload,
         } = rows;
-        let Restoring { engine, now, late, .. } = self;
+        let EngineLoader { engine, now, corrections, .. } = self;
         engine.next_at_least(reserved);
         webhooks.into_iter().for_each(|webhook| engine.webhooks.insert(webhook));
         engine.load_queues(queues);
         for row in groups {
             engine.load_group(&row.queue, &row.group, row.settings);
         }
-        for (key, id) in completed_ids {
-            engine.completed_ids.insert(key, JobId::parse(&id), None);
+        for (generation, id) in completed_ids {
+            engine.completed_ids.insert(generation, JobId::parse(&id), None);
         }
-        for row in ends {
-            engine.load_end(row);
+        for row in dependencies {
+            engine.load_dependency(row);
         }
         engine.jobs.reserve(jobs.len());
         engine.keys.reserve(keys.len());
         for mut row in jobs {
-            let by = row.job.set_right(Ahead::Of(*now));
+            let by = row.job.correct_timestamps(ClockSkew::After(*now));
             if by > Millis(0) {
-                late.jobs.push(row.job.key);
-                late.by = late.by.max(by);
+                corrections.jobs.push(row.job.key);
+                corrections.by = corrections.by.max(by);
             }
             if row.job.state == StoredState::Active {
                 self.were_active.push(row.job.key);
             }
             engine.load_job(row, *now)?;
-            engine.dirty.was_read();
+            engine.dirty.clear_loaded();
         }
         for mut row in keys {
-            if row.entry.set_right(Ahead::Of(*now)) {
-                late.keys.push(row.entry.entry);
+            if row.entry.correct_timestamps(ClockSkew::After(*now)) {
+                corrections.keys.push(row.entry.entry);
             }
             engine.load_key(row)?;
-            engine.dirty.was_read();
+            engine.dirty.clear_loaded();
         }
         self.schedules.extend(schedules);
         self.delivered_lists.extend(delivered_lists);
-        self.ran_on |= ran_on;
+        self.is_reload |= is_reload;
         Ok(())
     }
 
@@ -117,26 +127,27 @@ impl Restoring {
     /// # Errors
     /// A row is inconsistent. The error identifies it.
     pub fn finish(self, effects: &mut Effects) -> Result<Engine, RestoreError> {
-        let Restoring { mut engine, now, were_active, schedules, delivered_lists, late, ran_on, failed } = self;
+        let EngineLoader { mut engine, now, were_active, schedules, delivered_lists, corrections, is_reload, failed } =
+            self;
         failed.map_or(Ok(()), Err)?;
         engine.load_limits(now);
         engine.load_schedules(schedules)?;
         // The loaded rows are already in the database. Only the changes from here on must be written.
         engine.dirty = crate::state::changed_rows::Dirty::default();
-        engine.write_late(&late);
+        engine.persist_corrections(&corrections);
         // The jobs in these lists are recovered below.
-        delivered_lists.into_iter().for_each(|list| engine.dirty.list_gone(list));
-        engine.drop_ended_keys(now);
-        engine.settle_ends(now);
-        if !ran_on {
+        delivered_lists.into_iter().for_each(|list| engine.dirty.list_deleted(list));
+        engine.drop_expired_keys(now);
+        engine.reconcile_dependencies(now);
+        if !is_reload {
             engine.skip_missed_runs(now);
         }
-        engine.set_schedules_right(Ahead::Of(now));
+        engine.correct_schedules(ClockSkew::After(now));
         engine.plan_calendar(now);
-        for key in were_active {
+        for generation in were_active {
             // Recovering an earlier job may have applied a deferred add that replaced this one.
-            if engine.jobs.get(key).is_some() {
-                engine.recover_active(key, now, effects);
+            if engine.jobs.get(generation).is_some() {
+                engine.recover_active(generation, now, effects);
             }
         }
         // The limit may be lower than that of the broker that wrote the database.
@@ -150,7 +161,7 @@ impl Restoring {
 impl Engine {
     /// Loads the queues in registration order.
     fn load_queues(&mut self, mut queues: Vec<(Arc<str>, QueueSettings)>) {
-        queues.sort_by(|(name, one), (other, two)| (one.place, name).cmp(&(two.place, other)));
+        queues.sort_by(|(name, one), (other, two)| (one.position, name).cmp(&(two.position, other)));
         for (name, settings) in queues {
             let id = self.queues.ensure(&name);
             self.queues.restore(id, settings);
@@ -158,17 +169,17 @@ impl Engine {
     }
 
     /// Marks the corrected jobs and keys for writing. Limits and holds have no start time, so they shift by the largest job offset.
-    fn write_late(&mut self, late: &Late) {
+    fn persist_corrections(&mut self, late: &ClockCorrections) {
         for job in &late.jobs {
             self.dirty.job(*job);
-            self.dirty.job_dated(*job);
+            self.dirty.job_redated(*job);
         }
         late.keys.iter().for_each(|entry| self.dirty.key(*entry));
         if late.by > Millis(0) {
             let queues: Vec<QueueId> = self.queues.iter().map(|queue| queue.id).collect();
             for queue in queues {
-                self.set_limits_right(queue, late.by);
-                self.set_groups_right(queue, late.by);
+                self.correct_limits(queue, late.by);
+                self.correct_groups(queue, late.by);
             }
         }
     }
@@ -176,18 +187,18 @@ impl Engine {
     fn load_job(&mut self, row: JobRow, now: Timestamp) -> Result<(), RestoreError> {
         let JobRow { mut job, queue } = row;
         if let Some(other) = self.jobs.by_id(&job.id) {
-            return cannot_be(format!("jobs {} and {} have the same ID {}", other.key.0, job.key.0, job.id));
+            return inconsistent(format!("jobs {} and {} have the same ID {}", other.key.0, job.key.0, job.id));
         }
         if self.jobs.get(job.key).is_some() {
-            return cannot_be(format!("job {} appears twice", job.key.0));
+            return inconsistent(format!("job {} appears twice", job.key.0));
         }
         if (job.state == StoredState::Failed) != job.failure().is_some() {
-            return cannot_be(format!("the columns of job {} disagree on whether it is a dead letter", job.key.0));
+            return inconsistent(format!("the columns of job {} disagree on whether it is a dead letter", job.key.0));
         }
-        self.never_again(job.key.0);
+        self.mark_allocated(job.key.0);
         job.queue = self.queues.ensure(&queue);
         self.queues.register(job.queue);
-        job.spec = self.queues.get_mut(job.queue).shared(&job.spec);
+        job.spec = self.queues.get_mut(job.queue).intern_spec(&job.spec);
         job.delivery = None;
         if let Some(rare) = job.extra.rare.as_deref_mut() {
             rare.unresolved.sort_unstable();
@@ -196,58 +207,58 @@ impl Engine {
         if job.state == StoredState::Active {
             job.state = StoredState::Queued;
         }
-        let key = job.key;
+        let generation = job.key;
         self.jobs.insert(job);
-        self.enter(key, now);
+        self.enter(generation, now);
         Ok(())
     }
 
     /// Loads a dependency outcome. Blocked jobs are loaded later and then count their unresolved dependencies.
-    fn load_end(&mut self, row: EndRow) {
-        let EndRow { job, dependency, end } = row;
-        self.never_again(end.number);
-        if let Ending::Value(child) = end.ending {
-            self.hold_result(child, job);
+    fn load_dependency(&mut self, row: DependencyRow) {
+        let DependencyRow { job, dependency, record } = row;
+        self.mark_allocated(record.number);
+        if let Ending::Value(child) = record.outcome {
+            self.retain_result(child, job);
         }
-        self.families.entry(job).or_default().ends.insert(JobId::parse(&dependency), end);
+        self.dependencies.entry(job).or_default().outcomes.insert(JobId::parse(&dependency), record);
     }
 
     /// Marks the results of removed jobs as on disk, drops the outcomes kept for missing jobs, and unblocks fully resolved jobs.
-    fn settle_ends(&mut self, now: Timestamp) {
-        for (key, held) in &mut self.held {
-            if self.jobs.get(*key).is_none() {
+    fn reconcile_dependencies(&mut self, now: Timestamp) {
+        for (generation, held) in &mut self.retained_results {
+            if self.jobs.get(*generation).is_none() {
                 held.orphan = Some(Blob::OnDisk);
             }
         }
-        let mut stray: Vec<Generation> =
-            self.families.keys().filter(|key| self.jobs.get(**key).is_none()).copied().collect();
-        stray.sort_unstable();
-        stray.into_iter().for_each(|key| self.drop_family(key));
+        let mut orphans: Vec<Generation> =
+            self.dependencies.keys().filter(|generation| self.jobs.get(**generation).is_none()).copied().collect();
+        orphans.sort_unstable();
+        orphans.into_iter().for_each(|generation| self.clear_dependency_outcomes(generation));
         let is_done = |job: &&Job| {
             let waits = job.rare().is_some_and(|rare| !rare.unresolved.is_empty());
             job.state == StoredState::Blocked
                 && waits
-                && self.families.get(&job.key).is_none_or(|family| family.open == 0)
+                && self.dependencies.get(&job.key).is_none_or(|dependencies| dependencies.unresolved == 0)
         };
         let mut done: Vec<Generation> = self.jobs.iter().filter(is_done).map(|job| job.key).collect();
         done.sort_unstable();
-        done.into_iter().for_each(|key| self.unblock(key, now));
+        done.into_iter().for_each(|generation| self.unblock(generation, now));
     }
 
     fn load_key(&mut self, row: KeyRow) -> Result<(), RestoreError> {
         let queue = self.queues.ensure(&row.queue);
         let entry = KeyEntry { queue, ..row.entry };
-        self.never_again(entry.entry.0);
-        self.never_again(entry.owner.0);
+        self.mark_allocated(entry.entry.0);
+        self.mark_allocated(entry.owner.0);
         if self.keys.find(queue, &entry.key).is_some() {
-            return cannot_be(format!("key {} appears twice in queue {}", entry.key, row.queue));
+            return inconsistent(format!("key {} appears twice in queue {}", entry.key, row.queue));
         }
         self.link_key(entry);
         Ok(())
     }
 
     /// Releases keys that expired while the broker was stopped, and keys without a TTL whose owner is finished or missing.
-    fn drop_ended_keys(&mut self, now: Timestamp) {
+    fn drop_expired_keys(&mut self, now: Timestamp) {
         let ended = self.keys.iter().filter(|entry| match entry.expires_at() {
             Some(end) => end.is_due(now),
             None => !self.jobs.get(entry.owner).is_some_and(Job::is_live),
@@ -259,7 +270,7 @@ impl Engine {
     }
 
     /// Ensures that all numbers allocated from now on are greater than `number`.
-    fn never_again(&mut self, number: u64) {
+    fn mark_allocated(&mut self, number: u64) {
         self.next_at_least(number + 1);
     }
 }

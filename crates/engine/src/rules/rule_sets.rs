@@ -113,10 +113,10 @@ impl Rules {
         Some(match cell {
             Deduplicate => DedupDecision::ReturnOwner,
             Extend => DedupDecision::ExtendOwner { until },
-            RejectAndExtend => DedupDecision::RefuseButExtend { until },
+            RejectAndExtend => DedupDecision::RejectAndExtend { until },
             Replace => DedupDecision::ReplaceOwner,
-            Create if state == Some(JobState::Active) => DedupDecision::SucceedActive,
-            Create => DedupDecision::SucceedEnded,
+            Create if state == Some(JobState::Active) => DedupDecision::TransferFromActive,
+            Create => DedupDecision::TransferFromFinished,
         })
     }
 }
@@ -149,17 +149,17 @@ impl Engine {
     ///
     /// The engine orders jobs by priority and then by due time, so each job gets a lower priority than those before it.
     pub(crate) fn promote_on_pull(&mut self, queue: QueueId, now: Timestamp) {
-        let ready = self.queues.get(queue).ready.iter().map(|key| self.job(key));
+        let ready = self.queues.get(queue).ready.iter().map(|generation| self.job(generation));
         let mut arrivals: Vec<_> = ready
             .filter(|job| job.priority == 0 || self.awaits_promotion(job))
             .map(|job| (self.awaits_promotion(job), job.run_at, job.key))
             .collect();
         arrivals.sort_unstable();
-        for (_, _, key) in arrivals {
+        for (_, _, generation) in arrivals {
             let position = i32::try_from(self.next_number()).unwrap_or(i32::MAX);
-            self.leave(key);
-            self.job_mut(key).priority = -position;
-            self.enter(key, now);
+            self.leave(generation);
+            self.job_mut(generation).priority = -position;
+            self.enter(generation, now);
         }
         self.queues.get_mut(queue).polled_at = Some(now);
     }
@@ -173,7 +173,7 @@ impl Engine {
     /// Releases the key of a job that will be retried, if the imitated system does so.
     pub(crate) fn release_key_on_retry(&mut self, job: Generation, by: FreedBy, now: Timestamp) {
         if self.imitated_rules().is_some_and(|rules| !rules.keeps_key_on_retry) {
-            self.end_key_of(job, OwnerEnd::Removed, by, now);
+            self.release_key_of(job, OwnerEnd::Removed, by, now);
         }
     }
 }

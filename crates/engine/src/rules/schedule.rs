@@ -7,7 +7,7 @@ use crate::api::command::{SaveSchedule, ScheduleCommand};
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
 use crate::api::notice::Field;
-use crate::api::rejection::{Rejection, ScheduleRefusal};
+use crate::api::rejection::{Rejection, ScheduleRejection};
 use crate::api::reply::{Reply, ScheduleReply};
 use crate::model::ids::Generation;
 use crate::model::job::StoredState;
@@ -38,7 +38,7 @@ impl Engine {
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
         let found = |engine: &Engine, name: &str| {
-            engine.schedules.find(name).cloned().ok_or(Rejection::Schedule(ScheduleRefusal::NotFound))
+            engine.schedules.find(name).cloned().ok_or(Rejection::Schedule(ScheduleRejection::NotFound))
         };
         match request {
             ScheduleCommand::Save(save) => self.save_schedule(now, *save, effects),
@@ -48,15 +48,15 @@ impl Engine {
             ScheduleCommand::List => Ok(Reply::Schedule(ScheduleReply::All(self.schedules.iter().cloned().collect()))),
             ScheduleCommand::Delete { name } => {
                 let schedule = found(self, &name)?;
-                self.forget_schedule(now, schedule.id, effects);
+                self.delete_schedule(now, schedule.id, effects);
                 Ok(Reply::Ok)
             }
             ScheduleCommand::RemoveMoved { rule, data } => {
                 let schedule = found(self, &rule.name)?;
                 if (schedule.rule, schedule.data) != (rule, data) {
-                    return Err(Rejection::Schedule(ScheduleRefusal::NotFound));
+                    return Err(Rejection::Schedule(ScheduleRejection::NotFound));
                 }
-                self.forget_schedule(now, schedule.id, effects);
+                self.delete_schedule(now, schedule.id, effects);
                 Ok(Reply::Ok)
             }
             ScheduleCommand::RunNow { name } => {
@@ -86,18 +86,18 @@ impl Engine {
             .map_err(Rejection::SchedulePattern)?;
         let before = self.schedules.find(&rule.name).cloned();
         if before.is_none() && self.schedules.len() >= SCHEDULES_MAX {
-            return Err(Rejection::Schedule(ScheduleRefusal::TooMany(SCHEDULES_MAX)));
+            return Err(Rejection::Schedule(ScheduleRejection::TooMany(SCHEDULES_MAX)));
         }
         let next_run = match &before {
             Some(before) if before.rule.timing == rule.timing => Some(before.next_run),
             None if save.immediately => Some(now),
             Some(_) | None => rule.timing.first(now, &self.config.zones),
         };
-        let next_run = next_run.ok_or(Rejection::Schedule(ScheduleRefusal::Never))?;
+        let next_run = next_run.ok_or(Rejection::Schedule(ScheduleRejection::NoOccurrences))?;
         if let Some(before) = &before {
             self.timers.cancel(before.next_run, Timer::Schedule(before.id));
             if save.takes_back {
-                self.take_back(now, &rule, effects);
+                self.remove_outdated_job(now, &rule, effects);
             }
         }
         let (event, id, executions, last) = match before {
@@ -113,13 +113,13 @@ impl Engine {
     }
 
     /// Removes the queued job that the schedule created from its previous definition.
-    fn take_back(&mut self, now: Timestamp, rule: &Rule, effects: &mut Effects) {
+    fn remove_outdated_job(&mut self, now: Timestamp, rule: &Rule, effects: &mut Effects) {
         let Some(queue) = self.queues.find(&rule.spec.queue).map(|queue| queue.id) else { return };
         let key = rule.dedup_key.as_ref().and_then(|key| self.valid_key(queue, key, now));
         let Some(job) = key.and_then(|entry| self.jobs.get(entry.owner)) else { return };
         if job.state == StoredState::Queued && job.made_by() == Some(&rule.name) {
-            let (key, id, prev) = (job.key, job.id.clone(), job.state_name(now));
-            self.remove_job(key, Some(FreedBy::Cancelled), now);
+            let (generation, id, prev) = (job.key, job.id.clone(), job.state_name(now));
+            self.remove_job(generation, Some(FreedBy::Cancelled), now);
             self.emit(effects, queue, Some(&id), now, EventKind::Removed { prev });
         }
     }
@@ -131,7 +131,7 @@ impl Engine {
         let next = rule.timing.after(schedule.next_run, now, &self.config.zones);
         // A schedule that has reached its limit is deleted when its next run would be due, as in bunqueue 2.9.5.
         let Some(next) = next.filter(|_| !schedule.is_exhausted()) else {
-            return self.forget_schedule(now, id, effects);
+            return self.delete_schedule(now, id, effects);
         };
         self.timers.cancel(schedule.next_run, Timer::Schedule(id));
         self.timers.set(next, Timer::Schedule(id));
@@ -155,32 +155,32 @@ impl Engine {
         let (outcome, job) = match added {
             Ok(added) if added.duplicate.is_none() => (RunOutcome::Added, Some(added.id)),
             Ok(added) => (RunOutcome::Collapsed, Some(added.id)),
-            Err(why) => {
-                notify(now, "cron:missed", &rule, ("error", why.to_string().as_str().into()), effects);
-                return self.note_run(id, LastRun { at: now, outcome: RunOutcome::Refused, job: None });
+            Err(reason) => {
+                notify(now, "cron:missed", &rule, ("error", reason.to_string().as_str().into()), effects);
+                return self.record_run(id, LastRun { at: now, outcome: RunOutcome::Refused, job: None });
             }
         };
         effects.notify(now, "cron:fired", [("name", (&rule.name).into()), ("queue", (&rule.spec.queue).into())]);
-        self.note_run(id, LastRun { at: now, outcome, job });
+        self.record_run(id, LastRun { at: now, outcome, job });
     }
 
-    fn note_run(&mut self, id: ScheduleId, last: LastRun) {
+    fn record_run(&mut self, id: ScheduleId, last: LastRun) {
         let schedule = self.schedules.get_mut(id).expect("an add takes no schedule away");
         schedule.last = Some(last);
         self.dirty.schedule(id, false);
     }
 
-    fn forget_schedule(&mut self, now: Timestamp, id: ScheduleId, effects: &mut Effects) {
+    fn delete_schedule(&mut self, now: Timestamp, id: ScheduleId, effects: &mut Effects) {
         let gone = self.schedules.remove(id).expect("a schedule that is to be forgotten is there");
         self.timers.cancel(gone.next_run, Timer::Schedule(id));
-        self.dirty.schedule_gone(id);
+        self.dirty.schedule_deleted(id);
         effects.notify(now, "cron:deleted", [("name", (&gone.rule.name).into())]);
     }
 
     /// Drops a job whose delivery was lost, if the job allows that and its schedule will create another. Returns whether the job was
     /// dropped.
-    pub(crate) fn drop_lost(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) -> bool {
-        let job = self.job(key);
+    pub(crate) fn drop_lost(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) -> bool {
+        let job = self.job(generation);
         let drops = job.spec.rare.as_ref().is_some_and(|rare| rare.drop_if_lost);
         let schedule = job.made_by().filter(|_| drops).and_then(|name| self.schedules.find(name));
         if schedule.is_none_or(Schedule::is_exhausted) {
@@ -188,11 +188,11 @@ impl Engine {
         }
         let (id, queue) = (job.id.clone(), job.queue);
         // A deferred add was already acknowledged to its client, so it must still be applied.
-        let stored = self.job_mut(key).extra.rare.as_deref_mut().and_then(|rare| rare.stored_next.take());
-        self.remove_job(key, Some(FreedBy::Stalled), now);
+        let stored = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.stored_next.take());
+        self.remove_job(generation, Some(FreedBy::Stalled), now);
         self.emit(effects, queue, Some(&id), now, EventKind::Removed { prev: JobState::Active });
         if let Some(stored) = stored {
-            self.admit_stored(now, *stored, effects);
+            self.admit_deferred(now, *stored, effects);
         }
         true
     }

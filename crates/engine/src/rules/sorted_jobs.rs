@@ -23,7 +23,7 @@ impl Engine {
         query: &JobsQuery,
         order: JobOrder,
         reverse: bool,
-        look: &mut dyn FnMut(&Job) -> Look,
+        filter: &mut dyn FnMut(&Job) -> Look,
     ) -> JobsPage {
         let after = query.after.as_deref().and_then(parse_cursor);
         let mut groups: Vec<_> = self.grouped_indexes(query, order).into_iter().collect();
@@ -37,14 +37,14 @@ impl Engine {
         for (group, indexes) in groups {
             let from = after.filter(|(start, _)| *start == group).map(|(_, entry)| entry);
             for entry in merge(&indexes, from, reverse) {
-                let looked = look(self.job(entry.1));
-                if looked == Look::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
+                let action = filter(self.job(entry.1));
+                if action == Look::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
                     page.next = Some(last.map_or_else(Cursor::start, format_cursor));
                     return page;
                 }
                 page.scanned += 1;
                 last = Some((group, entry));
-                if looked == Look::Take {
+                if action == Look::Take {
                     page.jobs.push(entry.1);
                 }
             }
@@ -62,7 +62,7 @@ impl Engine {
                     JobOrder::Queue => ((0, &*queue.name), queue.by_age(state)),
                     JobOrder::State => ((position, ""), queue.by_age(state)),
                 };
-                if !index.is_empty() && query.state.is_none_or(|wanted| wanted == state) {
+                if !index.is_empty() && query.state.is_none_or(|requested| requested == state) {
                     groups.entry(group).or_default().push(index);
                 }
             }
@@ -75,15 +75,17 @@ impl Engine {
 fn merge<'a>(indexes: &[&'a Index], after: Option<Entry>, reverse: bool) -> impl Iterator<Item = Entry> + use<'a> {
     let remaining = |index: &&'a Index| match after {
         None => index.iter(),
-        Some((at, key)) if reverse => index.slice(index.rank(&(at, Generation(key.0.saturating_add(1))))..index.len()),
+        Some((at, generation)) if reverse => {
+            index.slice(index.rank(&(at, Generation(generation.0.saturating_add(1))))..index.len())
+        }
         Some(entry) => index.slice(0..index.rank(&entry)),
     };
     let mut slices: Vec<_> = indexes.iter().map(remaining).collect();
     let mut advance = move |source: usize| {
-        let (at, key) = *if reverse { slices[source].next() } else { slices[source].next_back() }?;
+        let (at, generation) = *if reverse { slices[source].next() } else { slices[source].next_back() }?;
         // The heap returns its greatest item, and inverting the bits reverses the order.
-        let rank = if reverse { (!at.0, !key.0) } else { (at.0, key.0) };
-        Some((rank, source, (at, key)))
+        let rank = if reverse { (!at.0, !generation.0) } else { (at.0, generation.0) };
+        Some((rank, source, (at, generation)))
     };
     let mut heads: BinaryHeap<_> = (0..indexes.len()).filter_map(&mut advance).collect();
     std::iter::from_fn(move || {
@@ -93,8 +95,8 @@ fn merge<'a>(indexes: &[&'a Index], after: Option<Entry>, reverse: bool) -> impl
     })
 }
 
-fn format_cursor(((state, queue), (at, key)): (Group<'_>, Entry)) -> String {
-    format!("{}/{}/{state}/{queue}", at.0, key.0)
+fn format_cursor(((state, queue), (at, generation)): (Group<'_>, Entry)) -> String {
+    format!("{}/{}/{state}/{queue}", at.0, generation.0)
 }
 
 /// Returns `None` for the start of the list, and for text that is not a cursor.

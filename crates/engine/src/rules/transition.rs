@@ -19,45 +19,45 @@ fn expires_at(job: &Job) -> Option<Timestamp> {
 }
 
 impl Engine {
-    pub(crate) fn job(&self, key: Generation) -> &Job {
-        self.jobs.get(key).expect("a generation in a set names a job")
+    pub(crate) fn job(&self, generation: Generation) -> &Job {
+        self.jobs.get(generation).expect("a generation in a set names a job")
     }
 
-    pub(crate) fn job_mut(&mut self, key: Generation) -> &mut Job {
-        self.jobs.get_mut(key).expect("a generation in a set names a job")
+    pub(crate) fn job_mut(&mut self, generation: Generation) -> &mut Job {
+        self.jobs.get_mut(generation).expect("a generation in a set names a job")
     }
 
     /// Removes the job from the set for its state and cancels its timers.
-    pub(crate) fn leave(&mut self, key: Generation) {
-        let job = self.jobs.get(key).expect("a generation in a set names a job");
+    pub(crate) fn leave(&mut self, generation: Generation) {
+        let job = self.jobs.get(generation).expect("a generation in a set names a job");
         self.queues.get_mut(job.queue).remove(job);
         if job.is_live() && job.has_custom_id {
-            self.named.remove(&(job.created_at, key));
+            self.jobs_with_custom_id.remove(&(job.created_at, generation));
         }
         match job.state {
             StoredState::Queued => {
                 if !job.ready {
-                    self.timers.cancel(job.run_at, Timer::Promote(key));
+                    self.timers.cancel(job.run_at, Timer::Promote(generation));
                 }
                 if let Some(at) = expires_at(job) {
-                    self.timers.cancel(at, Timer::JobExpiry(key));
+                    self.timers.cancel(at, Timer::JobExpiry(generation));
                 }
                 let (queue, was_ready) = (job.queue, job.ready);
                 if was_ready {
-                    self.review_refill(queue);
+                    self.cancel_unused_refill(queue);
                 }
             }
-            StoredState::Blocked => self.stop_to_wait(key),
+            StoredState::Blocked => self.unindex_dependencies(generation),
             StoredState::Active => {
                 // This frees a concurrency slot for a parked pull.
                 let queue = self.queues.get(job.queue);
                 if !queue.ready.is_empty() && !queue.parked.is_empty() {
-                    self.woken.push(queue.id);
+                    self.queues_to_serve.push(queue.id);
                 }
-                self.end_delivery(key);
+                self.end_delivery(generation);
             }
             StoredState::Completed => {
-                self.completed.remove(&(crate::state::queue::ended_at(job), key));
+                self.completed.remove(&(crate::state::queue::finished_at(job), generation));
             }
             StoredState::Failed => {
                 let timers = self.queues.get(job.queue).settings.dlq.timers(job);
@@ -67,31 +67,31 @@ impl Engine {
     }
 
     /// Inserts the job into the set for its state, sets its timers and marks its row for writing.
-    pub(crate) fn enter(&mut self, key: Generation, now: Timestamp) {
-        self.place(key, now);
-        self.dirty.job(key);
+    pub(crate) fn enter(&mut self, generation: Generation, now: Timestamp) {
+        self.enqueue(generation, now);
+        self.dirty.job(generation);
     }
 
-    fn place(&mut self, key: Generation, now: Timestamp) {
-        let job = self.jobs.get_mut(key).expect("a generation in a set names a job");
+    fn enqueue(&mut self, generation: Generation, now: Timestamp) {
+        let job = self.jobs.get_mut(generation).expect("a generation in a set names a job");
         job.ready = job.run_at.is_due(now);
         let job = &*job;
         match job.state {
             StoredState::Queued => {
                 if job.ready {
-                    if self.woken.last() != Some(&job.queue) {
-                        self.woken.push(job.queue);
+                    if self.queues_to_serve.last() != Some(&job.queue) {
+                        self.queues_to_serve.push(job.queue);
                     }
                 } else {
-                    self.timers.set(job.run_at, Timer::Promote(key));
+                    self.timers.set(job.run_at, Timer::Promote(generation));
                 }
                 if let Some(at) = expires_at(job) {
-                    self.timers.set(at, Timer::JobExpiry(key));
+                    self.timers.set(at, Timer::JobExpiry(generation));
                 }
             }
-            StoredState::Blocked => self.begin_to_wait(key),
+            StoredState::Blocked => self.index_dependencies(generation),
             StoredState::Completed => {
-                self.completed.insert((crate::state::queue::ended_at(job), key));
+                self.completed.insert((crate::state::queue::finished_at(job), generation));
             }
             StoredState::Failed => {
                 let timers = self.queues.get(job.queue).settings.dlq.timers(job);
@@ -99,34 +99,34 @@ impl Engine {
             }
             StoredState::Active => {}
         }
-        let job = self.jobs.get(key).expect("a generation in a set names a job");
+        let job = self.jobs.get(generation).expect("a generation in a set names a job");
         self.queues.get_mut(job.queue).insert(job);
         if job.is_live() && job.has_custom_id {
-            self.named.insert((job.created_at, key));
+            self.jobs_with_custom_id.insert((job.created_at, generation));
         }
     }
 
     /// Appends to the job's timeline unless it is full.
-    pub(crate) fn note(
+    pub(crate) fn record_timeline(
         &mut self,
-        key: Generation,
+        generation: Generation,
         state: JobState,
         at: Timestamp,
         error: Option<String>,
         attempt: Option<u32>,
     ) {
-        self.job_mut(key).extra.note(TimelineEntry { state, at, error, attempt, worker: None });
+        self.job_mut(generation).extra.record(TimelineEntry { state, at, error, attempt, worker: None });
     }
 
     /// Makes a delayed job ready. Its row already has the due time, so it is not rewritten.
-    pub(crate) fn delay_elapsed(&mut self, key: Generation, now: Timestamp) {
-        self.leave(key);
-        self.place(key, now);
+    pub(crate) fn delay_elapsed(&mut self, generation: Generation, now: Timestamp) {
+        self.leave(generation);
+        self.enqueue(generation, now);
     }
 
     /// Removes a queued job whose own TTL has expired, and releases its key.
-    pub(crate) fn job_expired(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
-        let job = self.job(key);
+    pub(crate) fn job_expired(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        let job = self.job(generation);
         if let Some(ttl) = job.spec.rare.as_ref().and_then(|rare| rare.ttl) {
             let (queue, age) = (&job.spec.queue, now.since(job.created_at));
             let fields =
@@ -134,26 +134,26 @@ impl Engine {
             effects.notify(now, "job:expired", fields);
         }
         // Nothing else would unblock a parent that waits for this job.
-        self.report_to_parent(key, Some("Job expired before it was processed".to_owned()));
-        self.remove_job(key, Some(FreedBy::JobExpired), now);
+        self.report_to_parent(generation, Some("Job expired before it was processed".to_owned()));
+        self.remove_job(generation, Some(FreedBy::JobExpired), now);
     }
 
     /// Removes a job. `by` is the reason for releasing its key. With `None` the key is left unchanged, so that a TTL outlasts retention,
     /// `removeOnComplete` and ID reuse.
-    pub(crate) fn remove_job(&mut self, key: Generation, by: Option<FreedBy>, now: Timestamp) {
+    pub(crate) fn remove_job(&mut self, generation: Generation, by: Option<FreedBy>, now: Timestamp) {
         if let Some(by) = by {
-            self.end_key_of(key, OwnerEnd::Removed, by, now);
+            self.release_key_of(generation, OwnerEnd::Removed, by, now);
         }
-        self.leave(key);
-        self.end_waits(key);
-        self.drop_family(key);
-        let keep_result = self.orphan_result(key);
-        let job = self.jobs.remove(key);
+        self.leave(generation);
+        self.end_waits(generation);
+        self.clear_dependency_outcomes(generation);
+        let keep_result = self.orphan_result(generation);
+        let job = self.jobs.remove(generation);
         if job.as_ref().is_some_and(|job| job.dedup_key.is_some()) {
-            self.keep_key_without(key);
+            self.persist_orphaned_key(generation);
         }
         let has_result = job.is_some_and(|job| !matches!(job.result, Blob::Absent));
-        self.dirty.job_gone(key, keep_result, has_result);
+        self.dirty.job_deleted(generation, keep_result, has_result);
     }
 
     /// Returns whether this ID is a valid dependency: its job exists or is known to have completed.
@@ -170,13 +170,13 @@ impl Engine {
     }
 
     /// Records that a removed job had completed.
-    pub(crate) fn remember_completed(&mut self, key: Generation, id: JobId, now: Timestamp) {
-        if let Some(before) = self.completed_ids.insert(key, id, Some(now)) {
-            self.dirty.completed_id_gone(before);
+    pub(crate) fn remember_completed(&mut self, generation: Generation, id: JobId, now: Timestamp) {
+        if let Some(before) = self.completed_ids.insert(generation, id, Some(now)) {
+            self.dirty.completed_id_deleted(before);
         }
-        self.dirty.completed_id(key);
-        while let Some(oldest) = self.completed_ids.pop_over(COMPLETED_IDS_MAX) {
-            self.dirty.completed_id_gone(oldest);
+        self.dirty.completed_id(generation);
+        while let Some(oldest) = self.completed_ids.evict_above(COMPLETED_IDS_MAX) {
+            self.dirty.completed_id_deleted(oldest);
         }
     }
 }

@@ -62,7 +62,7 @@ impl Engine {
                     Some(error) => self.webhooks.errors.insert(id, error.clone()),
                     None => self.webhooks.errors.remove(&id),
                 };
-                notify_of_call(now, webhook, event, error, effects);
+                record_calls(now, webhook, event, error, effects);
                 Ok(Reply::Ok)
             }
         }
@@ -70,7 +70,7 @@ impl Engine {
 
     fn add_webhook(&mut self, now: Timestamp, new: NewWebhook, effects: &mut Effects) -> Result<Reply, Rejection> {
         if !new.reach.is_allowed(self.config.strict_webhooks) {
-            return Err(Rejection::WebhookReach(new.reach));
+            return Err(Rejection::WebhookAddress(new.reach));
         }
         if self.webhooks.by_id.len() >= WEBHOOKS_MAX {
             return Err(Rejection::TooManyWebhooks(WEBHOOKS_MAX));
@@ -96,7 +96,7 @@ impl Engine {
     }
 }
 
-fn notify_of_call(
+fn record_calls(
     at: Timestamp,
     webhook: &Webhook,
     event: Option<WebhookEvent>,

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 /// The parts of a job's row that changed.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct JobDirt {
-    pub(crate) fresh: bool,
+pub(crate) struct JobChanges {
+    pub(crate) is_new: bool,
     pub(crate) data: bool,
     pub(crate) result: bool,
 }
@@ -18,32 +18,32 @@ pub(crate) struct JobDirt {
 /// The rows to write, in the order of their first change.
 #[derive(Debug, Default)]
 pub(crate) struct Dirty {
-    pub(crate) jobs: FxHashMap<Generation, JobDirt>,
+    pub(crate) jobs: FxHashMap<Generation, JobChanges>,
     pub(crate) job_order: Vec<Generation>,
     /// Deleted jobs, each with a flag that skips deleting its result.
-    pub(crate) jobs_gone: Vec<(Generation, bool)>,
+    pub(crate) deleted_jobs: Vec<(Generation, bool)>,
     /// Jobs whose creation time was corrected.
-    pub(crate) jobs_dated: Vec<Generation>,
+    pub(crate) redated_jobs: Vec<Generation>,
     jobs_delivered: Vec<Generation>,
-    pub(crate) lists_gone: Vec<Generation>,
-    pub(crate) ends: Vec<(Generation, JobId)>,
-    pub(crate) ends_gone: Vec<u64>,
+    pub(crate) deleted_lists: Vec<Generation>,
+    pub(crate) dependencies: Vec<(Generation, JobId)>,
+    pub(crate) deleted_dependencies: Vec<u64>,
     /// Results whose jobs were removed before the result was written.
     pub(crate) orphans: Vec<Generation>,
-    pub(crate) orphans_gone: Vec<Generation>,
+    pub(crate) deleted_orphans: Vec<Generation>,
     pub(crate) keys: FxHashMap<EntryId, ()>,
     pub(crate) key_order: Vec<EntryId>,
-    pub(crate) keys_gone: Vec<EntryId>,
+    pub(crate) deleted_keys: Vec<EntryId>,
     /// Jobs whose rows may still record a key that they no longer own.
-    pub(crate) taken_keys_gone: Vec<Generation>,
+    pub(crate) released_inline_keys: Vec<Generation>,
     pub(crate) queues: Vec<Arc<str>>,
     pub(crate) groups: BTreeSet<(Arc<str>, Arc<str>)>,
     pub(crate) webhooks: BTreeSet<Arc<str>>,
     pub(crate) completed_ids: Vec<Generation>,
-    pub(crate) completed_ids_gone: Vec<Generation>,
+    pub(crate) deleted_completed_ids: Vec<Generation>,
     /// The value is true if the whole row must be written.
     pub(crate) schedules: BTreeMap<ScheduleId, bool>,
-    pub(crate) schedules_gone: Vec<ScheduleId>,
+    pub(crate) deleted_schedules: Vec<ScheduleId>,
     pub(crate) import_log: Vec<ImportLogChange>,
     pub(crate) reserve: bool,
 }
@@ -51,55 +51,55 @@ pub(crate) struct Dirty {
 impl Dirty {
     pub(crate) fn is_empty(&self) -> bool {
         self.job_order.is_empty()
-            && self.jobs_gone.is_empty()
-            && self.jobs_dated.is_empty()
-            && self.lists_gone.is_empty()
-            && self.ends.is_empty()
-            && self.ends_gone.is_empty()
+            && self.deleted_jobs.is_empty()
+            && self.redated_jobs.is_empty()
+            && self.deleted_lists.is_empty()
+            && self.dependencies.is_empty()
+            && self.deleted_dependencies.is_empty()
             && self.orphans.is_empty()
-            && self.orphans_gone.is_empty()
+            && self.deleted_orphans.is_empty()
             && self.key_order.is_empty()
-            && self.keys_gone.is_empty()
-            && self.taken_keys_gone.is_empty()
+            && self.deleted_keys.is_empty()
+            && self.released_inline_keys.is_empty()
             && self.queues.is_empty()
             && self.groups.is_empty()
             && self.webhooks.is_empty()
             && self.completed_ids.is_empty()
-            && self.completed_ids_gone.is_empty()
+            && self.deleted_completed_ids.is_empty()
             && self.schedules.is_empty()
-            && self.schedules_gone.is_empty()
+            && self.deleted_schedules.is_empty()
             && self.import_log.is_empty()
             && !self.reserve
     }
 
     /// Clears the changed jobs and keys, which were just loaded from the database, so that a large load does not pile up here.
-    pub(crate) fn was_read(&mut self) {
+    pub(crate) fn clear_loaded(&mut self) {
         self.jobs.clear();
         self.job_order.clear();
         self.keys.clear();
         self.key_order.clear();
     }
 
-    fn touch(&mut self, key: Generation) -> &mut JobDirt {
+    fn touch(&mut self, generation: Generation) -> &mut JobChanges {
         let order = &mut self.job_order;
-        self.jobs.entry(key).or_insert_with(|| {
-            order.push(key);
-            JobDirt::default()
+        self.jobs.entry(generation).or_insert_with(|| {
+            order.push(generation);
+            JobChanges::default()
         })
     }
 
     /// Marks a job as new, so that its whole row and its payload are written.
-    pub(crate) fn job_fresh(&mut self, key: Generation) {
-        *self.touch(key) = JobDirt { fresh: true, data: true, result: false };
+    pub(crate) fn job_created(&mut self, generation: Generation) {
+        *self.touch(generation) = JobChanges { is_new: true, data: true, result: false };
     }
 
     /// Records that the job's creation time was corrected.
-    pub(crate) fn job_dated(&mut self, key: Generation) {
-        self.jobs_dated.push(key);
+    pub(crate) fn job_redated(&mut self, generation: Generation) {
+        self.redated_jobs.push(generation);
     }
 
-    pub(crate) fn job_delivered(&mut self, key: Generation) {
-        self.jobs_delivered.push(key);
+    pub(crate) fn job_delivered(&mut self, generation: Generation) {
+        self.jobs_delivered.push(generation);
     }
 
     /// Returns the jobs delivered since the last commit, whatever their current state.
@@ -107,50 +107,50 @@ impl Dirty {
         &self.jobs_delivered
     }
 
-    pub(crate) fn list_gone(&mut self, list: Generation) {
-        self.lists_gone.push(list);
+    pub(crate) fn list_deleted(&mut self, list: Generation) {
+        self.deleted_lists.push(list);
     }
 
     /// Returns whether the job has no row yet.
-    pub(crate) fn is_fresh(&self, key: Generation) -> bool {
-        self.jobs.get(&key).is_some_and(|dirt| dirt.fresh)
+    pub(crate) fn is_new(&self, generation: Generation) -> bool {
+        self.jobs.get(&generation).is_some_and(|changes| changes.is_new)
     }
 
-    pub(crate) fn job(&mut self, key: Generation) {
-        self.touch(key);
+    pub(crate) fn job(&mut self, generation: Generation) {
+        self.touch(generation);
     }
 
-    pub(crate) fn job_data(&mut self, key: Generation) {
-        self.touch(key).data = true;
+    pub(crate) fn job_data(&mut self, generation: Generation) {
+        self.touch(generation).data = true;
     }
 
-    pub(crate) fn job_result(&mut self, key: Generation) {
-        self.touch(key).result = true;
+    pub(crate) fn job_result(&mut self, generation: Generation) {
+        self.touch(generation).result = true;
     }
 
     /// Deletes the job's row if it has one, and the row of its result unless the result is kept or there is none.
-    pub(crate) fn job_gone(&mut self, key: Generation, keep_result: bool, has_result: bool) {
-        let dirt = self.jobs.remove(&key).unwrap_or_default();
-        if !dirt.fresh {
-            self.jobs_gone.push((key, keep_result || !(has_result || dirt.result)));
+    pub(crate) fn job_deleted(&mut self, generation: Generation, keep_result: bool, has_result: bool) {
+        let changes = self.jobs.remove(&generation).unwrap_or_default();
+        if !changes.is_new {
+            self.deleted_jobs.push((generation, keep_result || !(has_result || changes.result)));
         }
     }
 
-    pub(crate) fn end(&mut self, waiting: Generation, id: JobId) {
-        self.ends.push((waiting, id));
+    pub(crate) fn dependency(&mut self, waiting: Generation, id: JobId) {
+        self.dependencies.push((waiting, id));
     }
 
-    pub(crate) fn end_gone(&mut self, number: u64) {
-        self.ends_gone.push(number);
+    pub(crate) fn dependency_deleted(&mut self, number: u64) {
+        self.deleted_dependencies.push(number);
     }
 
     /// Queues an unwritten result that outlives its job for writing.
-    pub(crate) fn orphan(&mut self, key: Generation) {
-        self.orphans.push(key);
+    pub(crate) fn orphan(&mut self, generation: Generation) {
+        self.orphans.push(generation);
     }
 
-    pub(crate) fn orphan_gone(&mut self, key: Generation) {
-        self.orphans_gone.push(key);
+    pub(crate) fn orphan_deleted(&mut self, generation: Generation) {
+        self.deleted_orphans.push(generation);
     }
 
     pub(crate) fn key(&mut self, entry: EntryId) {
@@ -164,13 +164,13 @@ impl Dirty {
         self.keys.contains_key(&entry)
     }
 
-    pub(crate) fn key_gone(&mut self, entry: EntryId) {
+    pub(crate) fn key_deleted(&mut self, entry: EntryId) {
         self.keys.remove(&entry);
-        self.keys_gone.push(entry);
+        self.deleted_keys.push(entry);
     }
 
-    pub(crate) fn taken_key_gone(&mut self, job: Generation) {
-        self.taken_keys_gone.push(job);
+    pub(crate) fn inline_key_released(&mut self, job: Generation) {
+        self.released_inline_keys.push(job);
     }
 
     pub(crate) fn queue(&mut self, name: &Arc<str>) {
@@ -187,22 +187,22 @@ impl Dirty {
         self.webhooks.insert(id.clone());
     }
 
-    pub(crate) fn completed_id(&mut self, key: Generation) {
-        self.completed_ids.push(key);
+    pub(crate) fn completed_id(&mut self, generation: Generation) {
+        self.completed_ids.push(generation);
     }
 
-    pub(crate) fn completed_id_gone(&mut self, key: Generation) {
-        self.completed_ids_gone.push(key);
+    pub(crate) fn completed_id_deleted(&mut self, generation: Generation) {
+        self.deleted_completed_ids.push(generation);
     }
 
-    /// Marks a schedule as changed. Set `whole` if it is new or a client changed it.
-    pub(crate) fn schedule(&mut self, id: ScheduleId, whole: bool) {
-        *self.schedules.entry(id).or_default() |= whole;
+    /// Marks a schedule as changed. Set `with_definition` if it is new or a client changed it.
+    pub(crate) fn schedule(&mut self, id: ScheduleId, with_definition: bool) {
+        *self.schedules.entry(id).or_default() |= with_definition;
     }
 
-    pub(crate) fn schedule_gone(&mut self, id: ScheduleId) {
+    pub(crate) fn schedule_deleted(&mut self, id: ScheduleId) {
         self.schedules.remove(&id);
-        self.schedules_gone.push(id);
+        self.deleted_schedules.push(id);
     }
 
     pub(crate) fn reserve(&mut self) {

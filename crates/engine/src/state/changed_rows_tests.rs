@@ -34,7 +34,7 @@ fn a_delayed_job_that_becomes_ready_is_not_written() {
 }
 
 #[test]
-fn a_result_is_deleted_only_where_there_is_one() {
+fn only_existing_results_are_deleted() {
     let mut engine = with_job(new_job("q"));
     run(&mut engine, NOW, Command::Chunked(ChunkedCommand::Drain { queue: "q".into() }));
     let mut deleted = Vec::new();
@@ -49,8 +49,8 @@ fn a_result_is_deleted_only_where_there_is_one() {
 
     let mut dirty = Dirty::default();
     dirty.job_result(Generation(2));
-    dirty.job_gone(Generation(2), false, false);
-    dirty.job_gone(Generation(3), false, true);
-    dirty.job_gone(Generation(4), true, true);
-    assert_eq!(dirty.jobs_gone, [(Generation(2), false), (Generation(3), false), (Generation(4), true)]);
+    dirty.job_deleted(Generation(2), false, false);
+    dirty.job_deleted(Generation(3), false, true);
+    dirty.job_deleted(Generation(4), true, true);
+    assert_eq!(dirty.deleted_jobs, [(Generation(2), false), (Generation(3), false), (Generation(4), true)]);
 }

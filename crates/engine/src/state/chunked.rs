@@ -15,36 +15,36 @@ use std::sync::Arc;
 /// Unfinished chunked work, served round-robin.
 #[derive(Debug)]
 pub(crate) struct ChunkedRuns {
-    pub(crate) line: VecDeque<ChunkedRun>,
+    pub(crate) pending: VecDeque<ChunkedRun>,
     /// When the last chunk ran.
     pub(crate) at: Timestamp,
     /// Maximum number of jobs per chunk.
-    pub(crate) most: usize,
+    pub(crate) max_jobs: usize,
     /// Paused so that interactive clients are served first.
-    pub(crate) held: bool,
+    pub(crate) paused: bool,
 }
 
 impl Default for ChunkedRuns {
     fn default() -> ChunkedRuns {
-        ChunkedRuns { line: VecDeque::new(), at: Timestamp::default(), most: CHUNK_JOBS_MAX, held: false }
+        ChunkedRuns { pending: VecDeque::new(), at: Timestamp::default(), max_jobs: CHUNK_JOBS_MAX, paused: false }
     }
 }
 
 impl ChunkedRuns {
     /// Returns when the next chunk is due, which is immediately unless the work is paused or there is none.
     pub(crate) fn next(&self) -> Option<Timestamp> {
-        (!self.held && !self.line.is_empty()).then_some(self.at)
+        (!self.paused && !self.pending.is_empty()).then_some(self.at)
     }
 
     /// Keeps the next chunk due immediately after a clock correction.
-    pub(crate) fn begin_anew(&mut self, now: Timestamp) {
+    pub(crate) fn reset_due_time(&mut self, now: Timestamp) {
         self.at = now;
     }
 
     /// Defers the dashboard notification for the command from `origin` until the command finishes.
     pub(crate) fn notify_later(&mut self, origin: Origin, command: Option<Box<Command>>) {
-        if let Some(run) = self.line.back_mut().filter(|run| run.asked == Some(origin)) {
-            run.told = command;
+        if let Some(run) = self.pending.back_mut().filter(|run| run.requester == Some(origin)) {
+            run.notification = command;
         }
     }
 }
@@ -53,9 +53,9 @@ impl ChunkedRuns {
 pub(crate) struct ChunkedRun {
     pub(crate) work: ChunkedWork,
     /// The requester that is waiting for the response.
-    pub(crate) asked: Option<Origin>,
+    pub(crate) requester: Option<Origin>,
     /// The command to report to dashboards when the response is sent.
-    pub(crate) told: Option<Box<Command>>,
+    pub(crate) notification: Option<Box<Command>>,
 }
 
 #[derive(Debug)]
@@ -72,7 +72,7 @@ pub(crate) enum ChunkedWork {
         ids: Vec<JobId>,
     },
     /// Applies the same action to each job.
-    Each { jobs: VecDeque<Generation>, what: Each, count: u64 },
+    Bulk { jobs: VecDeque<Generation>, action: BulkAction, count: u64 },
     /// ACKB.
     Acks(Acks),
     /// Returns the jobs of a closed connection to their queues.
@@ -80,14 +80,14 @@ pub(crate) enum ChunkedWork {
     /// Checks the jobs that were active when the sweep began for expired locks and stalls.
     Sweep(VecDeque<Generation>),
     /// Releases the keys in `next..end` that a queue's previous rule generated.
-    FreeKeysOfRule { queue: Arc<str>, next: EntryId, end: EntryId, answer: Reply },
+    FreeKeysOfRule { queue: Arc<str>, next: EntryId, end: EntryId, response: Reply },
 }
 
 /// The action to apply to a job, provided that it is still in the expected state.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Each {
+pub(crate) enum BulkAction {
     /// RetryCompleted or RetryDlq. Skips jobs whose key now belongs to another unfinished job.
-    Revive(StoredState),
+    Retry(StoredState),
     /// PurgeDlq.
     Purge,
     /// PromoteJobs.
@@ -96,13 +96,13 @@ pub(crate) enum Each {
 
 impl ChunkedWork {
     /// Returns the response. Call it after the last chunk.
-    pub(crate) fn answer(&mut self) -> Result<Reply, Rejection> {
+    pub(crate) fn response(&mut self) -> Result<Reply, Rejection> {
         match self {
             ChunkedWork::Empty { all: true, .. } | ChunkedWork::Release(_) | ChunkedWork::Sweep(_) => Ok(Reply::Ok),
-            ChunkedWork::Empty { count, .. } | ChunkedWork::Each { count, .. } => Ok(Reply::Count(*count)),
+            ChunkedWork::Empty { count, .. } | ChunkedWork::Bulk { count, .. } => Ok(Reply::Count(*count)),
             ChunkedWork::Clean { ids, .. } => Ok(Reply::Cleaned(std::mem::take(ids))),
-            ChunkedWork::Acks(acks) => acks.answer(),
-            ChunkedWork::FreeKeysOfRule { answer, .. } => Ok(answer.clone()),
+            ChunkedWork::Acks(acks) => acks.response(),
+            ChunkedWork::FreeKeysOfRule { response, .. } => Ok(response.clone()),
         }
     }
 }
@@ -115,18 +115,18 @@ pub(crate) struct Acks {
     pub(crate) unchecked: usize,
     pub(crate) done: usize,
     pub(crate) ignored: Vec<(usize, JobId)>,
-    pub(crate) refusal: Option<Rejection>,
+    pub(crate) rejection: Option<Rejection>,
 }
 
 impl Acks {
     pub(crate) fn new(acks: Vec<Ack>) -> Acks {
-        Acks { unchecked: acks.len(), left: acks.into(), done: 0, ignored: Vec::new(), refusal: None }
+        Acks { unchecked: acks.len(), left: acks.into(), done: 0, ignored: Vec::new(), rejection: None }
     }
 
     /// Returns the response for the whole batch. Call it after the last chunk.
-    pub(crate) fn answer(&mut self) -> Result<Reply, Rejection> {
-        match self.refusal.take() {
-            Some(why) => Err(why),
+    pub(crate) fn response(&mut self) -> Result<Reply, Rejection> {
+        match self.rejection.take() {
+            Some(reason) => Err(reason),
             None if self.ignored.is_empty() => Ok(Reply::Ok),
             None => Ok(Reply::AckBulkIgnored { ignored: std::mem::take(&mut self.ignored) }),
         }

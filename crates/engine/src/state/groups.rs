@@ -13,9 +13,9 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RateWindow {
     pub(crate) rate: Rate,
-    pub(crate) ends_at: Timestamp,
+    pub(crate) expires_at: Timestamp,
     /// Jobs started since the window opened, including those pulled with a different rate.
-    pub(crate) taken: u64,
+    pub(crate) starts: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,26 +30,26 @@ pub(crate) struct Group {
 
 impl Group {
     /// Returns whether a worker with these limits may take a job from the group now.
-    pub(crate) fn is_free(&self, limits: &GroupLimits) -> bool {
+    pub(crate) fn is_available(&self, limits: &GroupLimits) -> bool {
         let GroupSettings { paused, held_until, rate, concurrency } = self.settings;
         if paused || held_until.is_some() {
             return false;
         }
-        let most = limits.concurrency.map(|own| concurrency.unwrap_or(own));
+        let max = limits.concurrency.map(|own| concurrency.unwrap_or(own));
         let rate = limits.rate.map(|own| rate.unwrap_or(own));
         let window = rate.and_then(|rate| self.windows.iter().find(|window| window.rate == rate));
-        most.is_none_or(|most| self.active < most) && window.is_none_or(|window| window.taken < window.rate.max)
+        max.is_none_or(|max| self.active < max) && window.is_none_or(|window| window.starts < window.rate.max)
     }
 
     /// Shifts the group's deadlines after the clock was set back by `by` with no time elapsed.
     pub(crate) fn set_back(&mut self, by: Millis) {
         self.settings.held_until.iter_mut().for_each(|end| *end = end.minus(by));
-        self.windows.iter_mut().for_each(|window| window.ends_at = window.ends_at.minus(by));
+        self.windows.iter_mut().for_each(|window| window.expires_at = window.expires_at.minus(by));
     }
 
     /// Returns the expiration times of the group's hold and rate windows.
-    pub(crate) fn ends(&self) -> impl Iterator<Item = Timestamp> {
-        self.settings.held_until.into_iter().chain(self.windows.iter().map(|window| window.ends_at))
+    pub(crate) fn expirations(&self) -> impl Iterator<Item = Timestamp> {
+        self.settings.held_until.into_iter().chain(self.windows.iter().map(|window| window.expires_at))
     }
 }
 
@@ -58,7 +58,7 @@ impl Group {
 pub(crate) struct Groups {
     by_name: BTreeMap<Arc<str>, Group>,
     /// The expiration times of all holds and rate windows.
-    ends: BTreeSet<(Timestamp, Arc<str>)>,
+    expirations: BTreeSet<(Timestamp, Arc<str>)>,
     /// The time of the timer that is set for the earliest expiration.
     pub(crate) timer: Option<Timestamp>,
     /// Ready and delayed jobs of all groups.
@@ -91,21 +91,21 @@ impl Groups {
         self.queued
     }
 
-    pub(crate) fn is_free(&self, name: &str, limits: &GroupLimits) -> bool {
-        self.get(name).is_none_or(|group| group.is_free(limits))
+    pub(crate) fn is_available(&self, name: &str, limits: &GroupLimits) -> bool {
+        self.get(name).is_none_or(|group| group.is_available(limits))
     }
 
     /// Applies a change to a group, creating the group if needed and removing it if it returns to the default state.
     pub(crate) fn change<T>(&mut self, name: &Arc<str>, how: impl FnOnce(&mut Group) -> T) -> T {
         let group = self.by_name.entry(name.clone()).or_default();
-        for end in group.ends() {
-            self.ends.remove(&(end, name.clone()));
+        for end in group.expirations() {
+            self.expirations.remove(&(end, name.clone()));
         }
         self.queued -= group.queued;
         let changed = how(group);
         self.queued += group.queued;
-        for end in group.ends() {
-            self.ends.insert((end, name.clone()));
+        for end in group.expirations() {
+            self.expirations.insert((end, name.clone()));
         }
         if *group == Group::default() {
             self.by_name.remove(name);
@@ -119,27 +119,27 @@ impl Groups {
         self.change(name, |group| {
             let rate = group.settings.rate.unwrap_or(own);
             if !group.windows.iter().any(|window| window.rate == rate) {
-                group.windows.push(RateWindow { rate, ends_at: now.plus(rate.duration), taken: 0 });
+                group.windows.push(RateWindow { rate, expires_at: now.plus(rate.duration), starts: 0 });
             }
-            group.windows.iter_mut().for_each(|window| window.taken += 1);
+            group.windows.iter_mut().for_each(|window| window.starts += 1);
         });
     }
 
     /// Finds the earliest expiration by scanning all groups instead of using the index.
-    pub(crate) fn first_end(&self) -> Option<Timestamp> {
-        self.by_name.values().flat_map(Group::ends).min()
+    pub(crate) fn first_expiration(&self) -> Option<Timestamp> {
+        self.by_name.values().flat_map(Group::expirations).min()
     }
 
-    pub(crate) fn next_end(&self) -> Option<Timestamp> {
-        self.ends.first().map(|(at, _)| *at)
+    pub(crate) fn next_expiration(&self) -> Option<Timestamp> {
+        self.expirations.first().map(|(at, _)| *at)
     }
 
     /// Removes expired holds and rate windows. Returns the affected groups, each with whether its row changed.
-    pub(crate) fn end_due(&mut self, now: Timestamp) -> Vec<(Arc<str>, bool)> {
+    pub(crate) fn expire_due(&mut self, now: Timestamp) -> Vec<(Arc<str>, bool)> {
         let mut ended = Vec::new();
-        while let Some((_, name)) = self.ends.first().filter(|(at, _)| at.is_due(now)).cloned() {
+        while let Some((_, name)) = self.expirations.first().filter(|(at, _)| at.is_due(now)).cloned() {
             let was_held = self.change(&name, |group| {
-                group.windows.retain(|window| !window.ends_at.is_due(now));
+                group.windows.retain(|window| !window.expires_at.is_due(now));
                 let over = group.settings.held_until.filter(|end| end.is_due(now));
                 group.settings.held_until = group.settings.held_until.filter(|end| !end.is_due(now));
                 over.is_some()

@@ -13,7 +13,7 @@ use std::hash::BuildHasher;
 #[derive(Debug)]
 pub(crate) struct Jobs {
     slab: Slab<Job>,
-    by_key: Index,
+    by_generation: Index,
     by_id: Index,
     keyed: SeededHasher,
     /// The most recently found slot, cached because a command looks up the same job many times. It may now hold another job.
@@ -21,59 +21,59 @@ pub(crate) struct Jobs {
 }
 
 /// Hashes without a seed, because clients cannot choose generations.
-fn hash_of(key: Generation) -> u64 {
-    FxBuildHasher.hash_one(key)
+fn hash_of(generation: Generation) -> u64 {
+    FxBuildHasher.hash_one(generation)
 }
 
 impl Jobs {
     pub(crate) fn new(keyed: &SeededHasher) -> Jobs {
-        let (by_key, by_id) = (Index::default(), Index::default());
-        Jobs { slab: Slab::default(), by_key, by_id, keyed: keyed.clone(), last: Cell::new(0) }
+        let (by_generation, by_id) = (Index::default(), Index::default());
+        Jobs { slab: Slab::default(), by_generation, by_id, keyed: keyed.clone(), last: Cell::new(0) }
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.by_key.len()
+        self.by_generation.len()
     }
 
     /// Inserts a job. The caller must ensure that its generation is new and its ID is unused.
     pub(crate) fn insert(&mut self, job: Job) {
         let (key_hash, id_hash) = (hash_of(job.key), self.keyed.hash_one(&job.id));
-        let Jobs { slab, by_key, by_id, keyed, .. } = self;
+        let Jobs { slab, by_generation, by_id, keyed, .. } = self;
         let has_it = |slot| at(slab, slot).id == job.id;
         assert!(by_id.find(id_hash, has_it).is_none(), "an id names at most one job: {}", job.id);
         let slot = slab.insert(job);
         self.last.set(slot);
-        by_key.insert(key_hash, slot, |slot| hash_of(at(slab, slot).key));
+        by_generation.insert(key_hash, slot, |slot| hash_of(at(slab, slot).key));
         by_id.insert(id_hash, slot, |slot| keyed.hash_one(&at(slab, slot).id));
     }
 
     pub(crate) fn reserve(&mut self, more: usize) {
-        let Jobs { slab, by_key, by_id, keyed, .. } = self;
-        by_key.reserve(more, |slot| hash_of(at(slab, slot).key));
+        let Jobs { slab, by_generation, by_id, keyed, .. } = self;
+        by_generation.reserve(more, |slot| hash_of(at(slab, slot).key));
         by_id.reserve(more, |slot| keyed.hash_one(&at(slab, slot).id));
     }
 
-    pub(crate) fn remove(&mut self, key: Generation) -> Option<Job> {
-        let Jobs { slab, by_key, by_id, keyed, .. } = self;
-        let slot = by_key.remove(hash_of(key), |slot| at(slab, slot).key == key)?;
+    pub(crate) fn remove(&mut self, generation: Generation) -> Option<Job> {
+        let Jobs { slab, by_generation, by_id, keyed, .. } = self;
+        let slot = by_generation.remove(hash_of(generation), |slot| at(slab, slot).key == generation)?;
         let by_its_id = by_id.remove(keyed.hash_one(&at(slab, slot).id), |other| other == slot);
         by_its_id.expect("every job is found by its id");
         slab.remove(slot)
     }
 
     #[inline]
-    pub(crate) fn get(&self, key: Generation) -> Option<&Job> {
-        self.slab.get(self.last.get()).filter(|job| job.key == key).or_else(|| self.find(key))
+    pub(crate) fn get(&self, generation: Generation) -> Option<&Job> {
+        self.slab.get(self.last.get()).filter(|job| job.key == generation).or_else(|| self.find(generation))
     }
 
-    pub(crate) fn get_mut(&mut self, key: Generation) -> Option<&mut Job> {
-        self.get(key)?;
+    pub(crate) fn get_mut(&mut self, generation: Generation) -> Option<&mut Job> {
+        self.get(generation)?;
         self.slab.get_mut(self.last.get())
     }
 
     #[inline(never)]
-    fn find(&self, key: Generation) -> Option<&Job> {
-        self.found(self.by_key.find(hash_of(key), |slot| at(&self.slab, slot).key == key)?)
+    fn find(&self, generation: Generation) -> Option<&Job> {
+        self.found(self.by_generation.find(hash_of(generation), |slot| at(&self.slab, slot).key == generation)?)
     }
 
     fn found(&self, slot: u32) -> Option<&Job> {
@@ -86,7 +86,7 @@ impl Jobs {
         self.found(slot)
     }
 
-    pub(crate) fn key_of(&self, id: &JobId) -> Option<Generation> {
+    pub(crate) fn generation_of(&self, id: &JobId) -> Option<Generation> {
         self.by_id(id).map(|job| job.key)
     }
 

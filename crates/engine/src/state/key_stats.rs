@@ -6,7 +6,7 @@ use rustc_hash::FxHashSet;
 use std::collections::VecDeque;
 
 #[derive(Debug, Default)]
-pub(crate) struct StatsToWrite {
+pub(crate) struct PendingKeyStats {
     /// Ordered by first unwritten change. Some of these keys may have been released since.
     pub(crate) waiting: VecDeque<EntryId>,
     pub(crate) is_waiting: FxHashSet<EntryId>,
@@ -14,7 +14,7 @@ pub(crate) struct StatsToWrite {
     pub(crate) due: Option<Timestamp>,
 }
 
-impl StatsToWrite {
+impl PendingKeyStats {
     pub(crate) fn due(&self) -> Option<Timestamp> {
         self.due
     }

@@ -4,7 +4,7 @@ use crate::collections::hash_index::Index;
 use crate::collections::ranked_set::RankedSet;
 use crate::collections::seeded_hash::SeededHasher;
 use crate::collections::slab::Slab;
-use crate::model::clock_error::Ahead;
+use crate::model::clock_error::ClockSkew;
 use crate::model::ids::{EntryId, KeyText, QueueId};
 use crate::model::key::{FreedKey, KeyEntry, KeyStats, TtlWindow};
 use crate::model::limits::{FREED_KEYS_MAX, RELEASED_KEYS_MAX};
@@ -58,8 +58,8 @@ pub(crate) struct Keys {
     keyed: SeededHasher,
     /// In order of registration.
     order: RankedSet<EntryId>,
-    /// Ordered by expiration time, so this set also serves as the keys' timers. Keys without a TTL come last, at `NO_END`.
-    ends: RankedSet<(Timestamp, EntryId)>,
+    /// Ordered by expiration time, so this set also serves as the keys' timers. Keys without a TTL come last, at `NEVER_EXPIRES`.
+    by_expiration: RankedSet<(Timestamp, EntryId)>,
     pub(crate) freed: FreedKeys,
     /// A separate record of manually released keys, so that an undo finds them however many other keys are freed meanwhile.
     pub(crate) released: FreedKeys,
@@ -67,11 +67,11 @@ pub(crate) struct Keys {
     pub(crate) renewed_after_finish: BTreeMap<EntryId, Timestamp>,
 }
 
-/// The sort position in `ends` of keys without a TTL.
-const NO_END: Timestamp = Timestamp(i64::MAX);
+/// The sort position in `by_expiration` of keys without a TTL.
+const NEVER_EXPIRES: Timestamp = Timestamp(i64::MAX);
 
-fn end_of(entry: &KeyEntry) -> (Timestamp, EntryId) {
-    (entry.expires_at().unwrap_or(NO_END), entry.entry)
+fn expiration_of(entry: &KeyEntry) -> (Timestamp, EntryId) {
+    (entry.expires_at().unwrap_or(NEVER_EXPIRES), entry.entry)
 }
 
 /// Hashes without a seed, because clients cannot choose entry IDs.
@@ -132,7 +132,7 @@ impl Keys {
             last: Cell::new(0),
             keyed: keyed.clone(),
             order: RankedSet::default(),
-            ends: RankedSet::default(),
+            by_expiration: RankedSet::default(),
             freed: FreedKeys::new(FREED_KEYS_MAX, keyed),
             released: FreedKeys::new(RELEASED_KEYS_MAX, keyed),
             renewed_after_finish: BTreeMap::new(),
@@ -173,11 +173,11 @@ impl Keys {
     }
 
     pub(crate) fn find(&self, queue: QueueId, key: &str) -> Option<&KeyEntry> {
-        let is_it = |slot| {
+        let matches = |slot| {
             let entry = at(&self.slab, slot);
             entry.queue == queue && *entry.key == *key
         };
-        let slot = self.by_text.find(self.keyed.hash_one(ScopedRef { queue, key }), is_it)?;
+        let slot = self.by_text.find(self.keyed.hash_one(ScopedRef { queue, key }), matches)?;
         self.last.set(slot);
         self.slab.get(slot)
     }
@@ -192,7 +192,7 @@ impl Keys {
     }
 
     /// Returns the recently freed keys, newest first.
-    pub(crate) fn freed_lately(&self) -> impl Iterator<Item = &FreedKey> {
+    pub(crate) fn recently_freed(&self) -> impl Iterator<Item = &FreedKey> {
         self.freed.list.iter().rev()
     }
 
@@ -204,13 +204,13 @@ impl Keys {
     pub(crate) fn insert(&mut self, entry: KeyEntry) {
         let (entry_hash, text_hash) = (hash_of(entry.entry), hash_of_text(&self.keyed, &entry));
         self.order.insert(entry.entry);
-        self.ends.insert(end_of(&entry));
+        self.by_expiration.insert(expiration_of(&entry));
         let Keys { slab, by_entry, by_text, keyed, .. } = self;
-        let is_it = |slot| {
+        let matches = |slot| {
             let other = at(slab, slot);
             other.queue == entry.queue && other.key == entry.key
         };
-        assert!(by_text.find(text_hash, is_it).is_none(), "a key is in its queue once: {}", entry.key);
+        assert!(by_text.find(text_hash, matches).is_none(), "a key is in its queue once: {}", entry.key);
         let slot = slab.insert(entry);
         by_entry.insert(entry_hash, slot, |slot| hash_of(at(slab, slot).entry));
         by_text.insert(text_hash, slot, |slot| hash_of_text(keyed, at(slab, slot)));
@@ -229,39 +229,39 @@ impl Keys {
         by_its_text.expect("every key is found by its text");
         let entry = slab.remove(slot)?;
         self.order.remove(&entry.entry);
-        self.ends.remove(&end_of(&entry));
+        self.by_expiration.remove(&expiration_of(&entry));
         self.renewed_after_finish.remove(&entry.entry);
         Some(entry)
     }
 
-    pub(crate) fn set_window(&mut self, entry: EntryId, window: TtlWindow) {
+    pub(crate) fn set_ttl(&mut self, entry: EntryId, window: TtlWindow) {
         let Some(held) = self.get_mut(entry) else { return };
-        let before = end_of(held);
+        let before = expiration_of(held);
         held.window = window;
-        let after = end_of(held);
-        self.ends.remove(&before);
-        self.ends.insert(after);
+        let after = expiration_of(held);
+        self.by_expiration.remove(&before);
+        self.by_expiration.insert(after);
     }
 
     /// Corrects the key's timestamps. Returns whether any changed.
-    pub(crate) fn set_right(&mut self, entry: EntryId, ahead: Ahead) -> bool {
+    pub(crate) fn correct_clock(&mut self, entry: EntryId, ahead: ClockSkew) -> bool {
         let Some(held) = self.get_mut(entry) else { return false };
-        let before = end_of(held);
-        let is_changed = held.set_right(ahead);
-        let after = end_of(held);
-        self.ends.remove(&before);
-        self.ends.insert(after);
+        let before = expiration_of(held);
+        let is_changed = held.correct_timestamps(ahead);
+        let after = expiration_of(held);
+        self.by_expiration.remove(&before);
+        self.by_expiration.insert(after);
         is_changed
     }
 
     /// Returns the key that expires next.
-    pub(crate) fn next_end(&self) -> Option<(Timestamp, EntryId)> {
-        self.ends.first().copied().filter(|(end, _)| *end < NO_END)
+    pub(crate) fn next_expiration(&self) -> Option<(Timestamp, EntryId)> {
+        self.by_expiration.first().copied().filter(|(end, _)| *end < NEVER_EXPIRES)
     }
 
     /// Returns the keys ordered by expiration time, with those that have no TTL last.
-    pub(crate) fn ends(&self) -> &RankedSet<(Timestamp, EntryId)> {
-        &self.ends
+    pub(crate) fn by_expiration(&self) -> &RankedSet<(Timestamp, EntryId)> {
+        &self.by_expiration
     }
 
     /// Returns the keys in registration order.
@@ -276,16 +276,20 @@ impl Keys {
     }
 
     /// Iterates in expiration order, starting after `after`.
-    pub(crate) fn by_end(&self, after: Option<(Option<Timestamp>, EntryId)>) -> impl Iterator<Item = &KeyEntry> {
-        let behind =
-            |(end, entry): (Option<Timestamp>, EntryId)| (end.unwrap_or(NO_END), EntryId(entry.0.saturating_add(1)));
-        let from = after.map_or(0, |after| self.ends.rank(&behind(after)));
-        self.ends.slice(from..self.ends.len()).filter_map(|(_, entry)| self.get(*entry))
+    pub(crate) fn iter_by_expiration(
+        &self,
+        after: Option<(Option<Timestamp>, EntryId)>,
+    ) -> impl Iterator<Item = &KeyEntry> {
+        let behind = |(end, entry): (Option<Timestamp>, EntryId)| {
+            (end.unwrap_or(NEVER_EXPIRES), EntryId(entry.0.saturating_add(1)))
+        };
+        let from = after.map_or(0, |after| self.by_expiration.rank(&behind(after)));
+        self.by_expiration.slice(from..self.by_expiration.len()).filter_map(|(_, entry)| self.get(*entry))
     }
 
     /// Counts the keys that expire before `end`.
-    pub(crate) fn ending_before(&self, end: Timestamp) -> usize {
-        self.ends.rank(&(end, EntryId(0)))
+    pub(crate) fn expiring_before(&self, end: Timestamp) -> usize {
+        self.by_expiration.rank(&(end, EntryId(0)))
     }
 }
 

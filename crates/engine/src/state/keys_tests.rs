@@ -40,7 +40,7 @@ fn release(engine: &mut Engine, now: Timestamp, queue: &str, key: &str) {
 }
 
 #[test]
-fn thousands_of_keys_are_told_apart_in_every_queue() {
+fn thousands_of_keys_stay_distinct_per_queue() {
     let mut engine = engine();
     let owners: Vec<_> =
         (0..4_000).map(|n| push(&mut engine, NOW, ["q", "r"][n % 2], &format!("key-{}", n / 2))).collect();
@@ -54,7 +54,7 @@ fn thousands_of_keys_are_told_apart_in_every_queue() {
 }
 
 #[test]
-fn the_newest_way_a_key_became_free_is_remembered() {
+fn the_latest_release_of_a_key_is_recorded() {
     let mut engine = engine();
     let first = push(&mut engine, NOW, "q", "k");
     push(&mut engine, NOW, "r", "k");
@@ -70,7 +70,7 @@ fn the_newest_way_a_key_became_free_is_remembered() {
 }
 
 #[test]
-fn the_memory_of_freed_keys_is_bounded_and_forgets_the_oldest() {
+fn release_records_are_bounded_and_evict_the_oldest() {
     let mut engine = engine();
     push(&mut engine, NOW, "q", "again");
     release(&mut engine, NOW, "q", "again");
@@ -92,7 +92,7 @@ fn the_memory_of_freed_keys_is_bounded_and_forgets_the_oldest() {
 }
 
 #[test]
-fn a_queue_that_was_forgotten_starts_anew() {
+fn a_dropped_queue_starts_empty() {
     let mut engine = engine();
     for queue in ["q", "r"] {
         push(&mut engine, NOW, queue, "k");
@@ -109,7 +109,7 @@ fn a_queue_that_was_forgotten_starts_anew() {
 }
 
 #[test]
-fn twins_are_live_jobs_that_lost_the_key_under_them() {
+fn twins_are_unfinished_jobs_that_lost_their_key() {
     let mut engine = engine();
     let twins = |engine: &Engine| engine.twins(engine.key("q", "k", NOW).expect("it is held"));
     let first = push(&mut engine, NOW, "q", "k");
@@ -130,7 +130,7 @@ fn twins_are_live_jobs_that_lost_the_key_under_them() {
 }
 
 #[test]
-fn a_job_that_comes_back_to_its_own_window_has_not_replaced_anybody() {
+fn reclaiming_its_own_ttl_key_is_not_a_replacement() {
     let mut engine = engine();
     let mut spec = new_job("q");
     spec.dedup.ttl = Some(Millis(60_000));
@@ -145,13 +145,13 @@ fn a_job_that_comes_back_to_its_own_window_has_not_replaced_anybody() {
     assert_eq!((entry.stats().replaced, entry.expires_at()), (0, Some(Timestamp(1_090_000))));
 }
 
-fn seen(engine: &Engine, key: &str) -> (JobId, Generation) {
+fn owner_of(engine: &Engine, key: &str) -> (JobId, Generation) {
     let entry = engine.key("q", key, NOW).expect("it is held");
     (entry.owner_id.clone(), entry.owner)
 }
 
 /// Runs a UI command and returns whether it succeeded.
-fn by_hand(engine: &mut Engine, now: Timestamp, command: Command) -> bool {
+fn run_manually(engine: &mut Engine, now: Timestamp, command: Command) -> bool {
     let mut effects = Effects::default();
     engine.tick(now, &mut effects);
     engine.handle(now, Origin::Internal, command, &mut effects);
@@ -160,13 +160,13 @@ fn by_hand(engine: &mut Engine, now: Timestamp, command: Command) -> bool {
 }
 
 #[test]
-fn a_release_by_hand_can_be_undone_however_many_keys_end_meanwhile() {
+fn a_manual_release_can_be_undone_after_many_other_releases() {
     let mut engine = engine();
     push(&mut engine, NOW, "q", "k");
-    let (owner, generation) = seen(&engine, "k");
+    let (owner, generation) = owner_of(&engine, "k");
     let (queue, key): (Arc<str>, Arc<str>) = (Arc::from("q"), Arc::from("k"));
     let release = Command::Key(KeyCommand::ReleaseKey { queue: queue.clone(), key: key.clone(), owner, generation });
-    assert!(by_hand(&mut engine, NOW, release));
+    assert!(run_manually(&mut engine, NOW, release));
     for n in 0..3 * FREED_KEYS_MAX {
         push(&mut engine, NOW, "q", &format!("other-{n}"));
         run(
@@ -179,15 +179,15 @@ fn a_release_by_hand_can_be_undone_however_many_keys_end_meanwhile() {
         );
     }
     let restore = Command::Key(KeyCommand::RestoreKey { queue, key, generation });
-    assert!(by_hand(&mut engine, NOW, restore));
-    assert_eq!(seen(&engine, "k").1, generation);
+    assert!(run_manually(&mut engine, NOW, restore));
+    assert_eq!(owner_of(&engine, "k").1, generation);
 }
 
 #[test]
-fn a_window_is_set_by_hand_only_on_what_was_seen() {
+fn a_manual_ttl_change_requires_the_expected_owner() {
     let mut engine = engine();
     push(&mut engine, NOW, "q", "k");
-    let (owner, generation) = seen(&engine, "k");
+    let (owner, generation) = owner_of(&engine, "k");
     let change = |generation, until: Option<i64>| {
         Command::Key(KeyCommand::SetKeyWindow(WindowChange {
             queue: Arc::from("q"),
@@ -198,14 +198,14 @@ fn a_window_is_set_by_hand_only_on_what_was_seen() {
             until: until.map(|left| NOW.plus(Millis(left))),
         }))
     };
-    assert!(!by_hand(&mut engine, NOW, change(Generation(generation.0 + 1), Some(500))));
-    assert!(!by_hand(&mut engine, NOW, change(generation, Some(0))));
+    assert!(!run_manually(&mut engine, NOW, change(Generation(generation.0 + 1), Some(500))));
+    assert!(!run_manually(&mut engine, NOW, change(generation, Some(0))));
     assert_eq!(engine.key("q", "k", NOW).unwrap().expires_at(), None);
-    assert!(by_hand(&mut engine, NOW, change(generation, Some(500))));
+    assert!(run_manually(&mut engine, NOW, change(generation, Some(500))));
     assert_eq!(engine.key("q", "k", NOW).unwrap().expires_at(), Some(NOW.plus(Millis(500))));
-    assert!(by_hand(&mut engine, NOW, change(generation, None)));
+    assert!(run_manually(&mut engine, NOW, change(generation, None)));
     assert_eq!(engine.key("q", "k", NOW.plus(Millis(600))).map(|entry| entry.owner), Some(generation));
-    assert!(by_hand(&mut engine, NOW, change(generation, Some(500))));
+    assert!(run_manually(&mut engine, NOW, change(generation, Some(500))));
     run(&mut engine, NOW.plus(Millis(500)), Command::Query(Query::Totals));
     assert!(engine.key("q", "k", NOW.plus(Millis(500))).is_none());
 }

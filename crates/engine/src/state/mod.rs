@@ -4,6 +4,7 @@ pub(crate) mod changed_rows;
 pub(crate) mod chunked;
 pub(crate) mod completed_ids;
 pub(crate) mod delivered_lists;
+pub(crate) mod dry_run_keys;
 pub(crate) mod flows;
 pub(crate) mod groups;
 pub(crate) mod id_source;
@@ -11,7 +12,6 @@ pub(crate) mod jobs;
 pub(crate) mod key_stats;
 pub(crate) mod keys;
 pub(crate) mod limiter;
-pub(crate) mod marks;
 pub(crate) mod page_order;
 pub(crate) mod parked;
 pub(crate) mod queue;
@@ -34,12 +34,12 @@ use crate::state::changed_rows::Dirty;
 use crate::state::chunked::ChunkedRuns;
 use crate::state::completed_ids::CompletedIds;
 use crate::state::delivered_lists::DeliveredLists;
-use crate::state::flows::{Dependencies, FailedChild, HeldResult};
+use crate::state::dry_run_keys::DryRunKeys;
+use crate::state::flows::{Dependencies, FailedChild, RetainedResult};
 use crate::state::id_source::Ids;
 use crate::state::jobs::Jobs;
-use crate::state::key_stats::StatsToWrite;
+use crate::state::key_stats::PendingKeyStats;
 use crate::state::keys::Keys;
-use crate::state::marks::Marks;
 use crate::state::parked::Parked;
 use crate::state::queue::Queues;
 use crate::state::schedules::Schedules;
@@ -104,20 +104,20 @@ pub struct Engine {
     pub(crate) jobs: Jobs,
     pub(crate) queues: Queues,
     pub(crate) keys: Keys,
-    pub(crate) marks: Marks,
+    pub(crate) dry_run_keys: DryRunKeys,
     pub(crate) timers: Timers,
     pub(crate) dirty: Dirty,
-    pub(crate) stats_to_write: StatsToWrite,
+    pub(crate) pending_stats: PendingKeyStats,
     pub(crate) parked: Parked,
     pub(crate) workers: Workers,
     pub(crate) schedules: Schedules,
     pub(crate) webhooks: Webhooks,
     /// Blocked jobs, indexed by each ID they depend on, including dependencies that have already completed.
-    pub(crate) consumers: HashMap<JobId, BTreeSet<Generation>, SeededHasher>,
+    pub(crate) dependents: HashMap<JobId, BTreeSet<Generation>, SeededHasher>,
     /// The dependency state of jobs that are blocked or may still read their children's outcomes.
-    pub(crate) families: FxHashMap<Generation, Dependencies>,
+    pub(crate) dependencies: FxHashMap<Generation, Dependencies>,
     /// Results that parents may read, keyed by the generation that produced them.
-    pub(crate) held: FxHashMap<Generation, HeldResult>,
+    pub(crate) retained_results: FxHashMap<Generation, RetainedResult>,
     /// Failures in this step that have not yet been propagated to parents.
     pub(crate) failed_children: VecDeque<FailedChild>,
     /// Active jobs, keyed by the connection that pulled them.
@@ -126,19 +126,19 @@ pub struct Engine {
     /// Completed jobs of all queues, oldest first, for retention.
     pub(crate) completed: RankedSet<(Timestamp, Generation)>,
     /// Unfinished jobs with a custom ID, oldest first. These IDs deduplicate adds, as keys do.
-    pub(crate) named: RankedSet<(Timestamp, Generation)>,
+    pub(crate) jobs_with_custom_id: RankedSet<(Timestamp, Generation)>,
     pub(crate) completed_ids: CompletedIds,
     pub(crate) totals: Totals,
     pub(crate) chunked: ChunkedRuns,
     /// How many more times each fault is injected into each queue. Contains no zeros.
     pub(crate) faults: BTreeMap<(Arc<str>, Fault), u32>,
     /// Queues to check for parked pulls that can be served before the step ends.
-    pub(crate) woken: Vec<QueueId>,
+    pub(crate) queues_to_serve: Vec<QueueId>,
     pub(crate) deliveries: u64,
     /// The number of completed jobs evicted by retention since the last sweep.
-    pub(crate) made_room: u64,
+    pub(crate) evicted_completed: u64,
     /// Whether the first tick has started the sweeps.
-    pub(crate) sweeps: bool,
+    pub(crate) sweeps_started: bool,
     /// The next generation or entry ID.
     pub(crate) next: u64,
     /// Numbers below this one can be allocated without another write.

@@ -6,7 +6,7 @@
 use crate::model::ids::{Generation, QueueId};
 use crate::model::job_state::JobState;
 use crate::state::queue::Queue;
-use crate::state::ready::{After, LanePlace, Place};
+use crate::state::ready::{GroupPosition, ReadyCursor, ReadyPosition};
 use crate::time::Timestamp;
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -23,9 +23,9 @@ pub(crate) const PAGE_ORDER: [JobState; 7] = [
 
 /// A job's position among the jobs with the same queue and state.
 #[derive(Clone, Debug)]
-pub(crate) enum ListPlace {
+pub(crate) enum ListPosition {
     /// Waiting and prioritized jobs, in delivery order.
-    Ready(After),
+    Ready(ReadyCursor),
     /// Delayed jobs by due time, and failed and completed jobs by finish time.
     At(Timestamp, Generation),
     /// All other jobs, in insertion order.
@@ -38,7 +38,7 @@ pub(crate) struct Cursor {
     /// Index into `PAGE_ORDER`.
     pub(crate) state: usize,
     pub(crate) queue: QueueId,
-    pub(crate) place: ListPlace,
+    pub(crate) position: ListPosition,
 }
 
 impl Cursor {
@@ -48,7 +48,7 @@ impl Cursor {
     }
 
     /// Returns whether all jobs with this state and queue come before the cursor.
-    pub(crate) fn is_behind(&self, state: usize, queue: QueueId) -> bool {
+    pub(crate) fn is_past(&self, state: usize, queue: QueueId) -> bool {
         (state, queue) < (self.state, self.queue)
     }
 
@@ -62,55 +62,65 @@ impl Cursor {
         let mut number = || parts.next()?.parse::<i64>().ok();
         let state = usize::try_from(number()?).ok()?;
         let queue = QueueId(u32::try_from(number()?).ok()?);
-        let key = Generation(u64::try_from(number()?).ok()?);
+        let generation = Generation(u64::try_from(number()?).ok()?);
         let (at, priority, fifo) = (number()?, i32::try_from(number()?).ok()?, number()? == 1);
-        let place = match (PAGE_ORDER.get(state)?, parts.next()) {
-            (JobState::Waiting | JobState::Prioritized, Some(group)) => {
-                ListPlace::Ready(After::InLane(Arc::from(group), LanePlace { priority, run_at: at, key }))
-            }
+        let position = match (PAGE_ORDER.get(state)?, parts.next()) {
+            (JobState::Waiting | JobState::Prioritized, Some(group)) => ListPosition::Ready(ReadyCursor::InGroup(
+                Arc::from(group),
+                GroupPosition { priority, run_at: at, generation },
+            )),
             (JobState::Waiting | JobState::Prioritized, None) => {
-                ListPlace::Ready(After::Ungrouped(Place { priority: Reverse(priority), fifo, order: at, key }))
+                ListPosition::Ready(ReadyCursor::Ungrouped(ReadyPosition {
+                    priority: Reverse(priority),
+                    fifo,
+                    order: at,
+                    generation,
+                }))
             }
-            (JobState::Delayed | JobState::Failed | JobState::Completed, _) => ListPlace::At(Timestamp(at), key),
-            (JobState::Active | JobState::WaitingChildren, _) => ListPlace::Nth(key),
+            (JobState::Delayed | JobState::Failed | JobState::Completed, _) => {
+                ListPosition::At(Timestamp(at), generation)
+            }
+            (JobState::Active | JobState::WaitingChildren, _) => ListPosition::Nth(generation),
         };
-        Some(Cursor { state, queue, place })
+        Some(Cursor { state, queue, position })
     }
 }
 
 impl std::fmt::Display for Cursor {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (key, at, priority, fifo, group) = match &self.place {
-            ListPlace::Ready(After::Ungrouped(place)) => {
-                (place.key, place.order, place.priority.0, i32::from(place.fifo), None)
+        let (generation, at, priority, fifo, group) = match &self.position {
+            ListPosition::Ready(ReadyCursor::Ungrouped(position)) => {
+                (position.generation, position.order, position.priority.0, i32::from(position.fifo), None)
             }
-            ListPlace::Ready(After::InLane(group, place)) => (place.key, place.run_at, place.priority, 0, Some(group)),
-            ListPlace::At(at, key) => (*key, at.0, 0, 0, None),
-            ListPlace::Nth(key) => (*key, 0, 0, 0, None),
+            ListPosition::Ready(ReadyCursor::InGroup(group, position)) => {
+                (position.generation, position.run_at, position.priority, 0, Some(group))
+            }
+            ListPosition::At(at, generation) => (*generation, at.0, 0, 0, None),
+            ListPosition::Nth(generation) => (*generation, 0, 0, 0, None),
         };
-        write!(out, "{}.{}.{}.{at}.{priority}.{fifo}", self.state, self.queue.0, key.0)?;
+        write!(out, "{}.{}.{}.{at}.{priority}.{fifo}", self.state, self.queue.0, generation.0)?;
         group.map_or(Ok(()), |group| write!(out, ".{group}"))
     }
 }
 
-impl ListPlace {
-    fn moment(&self) -> Option<(Timestamp, Generation)> {
+impl ListPosition {
+    fn timestamp(&self) -> Option<(Timestamp, Generation)> {
         match self {
-            ListPlace::At(at, key) => Some((*at, *key)),
-            ListPlace::Ready(_) | ListPlace::Nth(_) => None,
+            ListPosition::At(at, generation) => Some((*at, *generation)),
+            ListPosition::Ready(_) | ListPosition::Nth(_) => None,
         }
     }
 
     fn nth(&self) -> Option<Generation> {
         match self {
-            ListPlace::Nth(key) => Some(*key),
-            ListPlace::Ready(_) | ListPlace::At(..) => None,
+            ListPosition::Nth(generation) => Some(*generation),
+            ListPosition::Ready(_) | ListPosition::At(..) => None,
         }
     }
 }
 
-fn next(key: Generation) -> Generation {
-    Generation(key.0.saturating_add(1))
+fn next(generation: Generation) -> Generation {
+    Generation(generation.0.saturating_add(1))
 }
 
 impl Queue {
@@ -118,35 +128,45 @@ impl Queue {
     pub(crate) fn listed(
         &self,
         state: JobState,
-        after: Option<ListPlace>,
-    ) -> Box<dyn Iterator<Item = (ListPlace, Generation)> + '_> {
-        let at = |(at, key): &(Timestamp, Generation)| (ListPlace::At(*at, *key), *key);
-        let moment = after.as_ref().and_then(ListPlace::moment);
+        after: Option<ListPosition>,
+    ) -> Box<dyn Iterator<Item = (ListPosition, Generation)> + '_> {
+        let at = |(at, generation): &(Timestamp, Generation)| (ListPosition::At(*at, *generation), *generation);
+        let time = after.as_ref().and_then(ListPosition::timestamp);
         match state {
             JobState::Waiting | JobState::Prioritized => {
                 let after = match after {
-                    Some(ListPlace::Ready(after)) => Some(after),
-                    Some(ListPlace::At(..) | ListPlace::Nth(_)) | None => None,
+                    Some(ListPosition::Ready(after)) => Some(after),
+                    Some(ListPosition::At(..) | ListPosition::Nth(_)) | None => None,
                 };
                 let listed = self.ready.listed(state == JobState::Prioritized, after);
-                Box::new(listed.map(|(place, key)| (ListPlace::Ready(place), key)))
+                Box::new(listed.map(|(position, generation)| (ListPosition::Ready(position), generation)))
             }
             JobState::Delayed => {
-                let from = moment.map_or(0, |(at, key)| self.delayed.rank(&(at, next(key))));
+                let from = time.map_or(0, |(at, generation)| self.delayed.rank(&(at, next(generation))));
                 Box::new(self.delayed.slice(from..self.delayed.len()).map(at))
             }
             JobState::Failed | JobState::Completed => {
                 let list = if state == JobState::Failed { &self.failed } else { &self.completed };
-                let end = moment.map_or(list.len(), |moment| list.rank(&moment));
+                let end = time.map_or(list.len(), |time| list.rank(&time));
                 Box::new(list.slice(0..end).rev().map(at))
             }
             JobState::WaitingChildren => {
-                let from = after.and_then(|after| after.nth()).map_or(0, |key| self.blocked.rank(&next(key)));
-                Box::new(self.blocked.slice(from..self.blocked.len()).map(|key| (ListPlace::Nth(*key), *key)))
+                let from =
+                    after.and_then(|after| after.nth()).map_or(0, |generation| self.blocked.rank(&next(generation)));
+                Box::new(
+                    self.blocked
+                        .slice(from..self.blocked.len())
+                        .map(|generation| (ListPosition::Nth(*generation), *generation)),
+                )
             }
             JobState::Active => {
-                let from = after.and_then(|after| after.nth()).map_or(0, |key| self.active.rank(&next(key)));
-                Box::new(self.active.slice(from..self.active.len()).map(|key| (ListPlace::Nth(*key), *key)))
+                let from =
+                    after.and_then(|after| after.nth()).map_or(0, |generation| self.active.rank(&next(generation)));
+                Box::new(
+                    self.active
+                        .slice(from..self.active.len())
+                        .map(|generation| (ListPosition::Nth(*generation), *generation)),
+                )
             }
         }
     }

@@ -54,15 +54,15 @@ fn page(engine: &Engine, query: &JobsQuery) -> (Vec<Generation>, Option<String>)
 }
 
 #[test]
-fn pages_of_any_length_make_up_the_whole_list() {
+fn pages_of_any_length_cover_the_whole_list() {
     let engine = filled();
     for state in [None].into_iter().chain(PAGE_ORDER.map(Some)) {
         for queue in [None, Some(Arc::from("b"))] {
             let query = JobsQuery { queue, state, after: None, limit: usize::MAX };
-            let (whole, next) = page(&engine, &query);
+            let (all, next) = page(&engine, &query);
             assert_eq!(next, None);
-            assert_eq!(whole.len(), engine.listed_len(query.queue.as_deref(), state), "the length is known beforehand");
-            for limit in [1, 2, 7, whole.len().max(1)] {
+            assert_eq!(all.len(), engine.listed_len(query.queue.as_deref(), state), "the length is known beforehand");
+            for limit in [1, 2, 7, all.len().max(1)] {
                 let (mut found, mut after) = (Vec::new(), None);
                 loop {
                     let (jobs, next) = page(&engine, &JobsQuery { after, limit, ..query.clone() });
@@ -72,32 +72,32 @@ fn pages_of_any_length_make_up_the_whole_list() {
                         break;
                     }
                 }
-                assert_eq!(found, whole, "pages of {limit} in {state:?}");
+                assert_eq!(found, all, "pages of {limit} in {state:?}");
             }
         }
     }
 }
 
 #[test]
-fn a_page_goes_on_behind_a_job_that_is_gone() {
+fn paging_continues_after_a_removed_job() {
     let mut engine = filled();
     let query = JobsQuery { limit: usize::MAX, ..JobsQuery::default() };
-    let (whole, _) = page(&engine, &query);
-    for limit in (1..whole.len() - whole.len() / 9).step_by(8) {
+    let (all, _) = page(&engine, &query);
+    for limit in (1..all.len() - all.len() / 9).step_by(8) {
         let (jobs, after) = page(&engine, &JobsQuery { limit, ..query.clone() });
         let last = *jobs.last().unwrap();
-        let at = whole.iter().position(|key| *key == last).unwrap();
+        let at = all.iter().position(|generation| *generation == last).unwrap();
         let id = engine.job_by_key(last).unwrap().id.clone();
         run(&mut engine, Command::Job(JobCommand::Cancel { id }));
         assert!(engine.job_by_key(last).is_none());
         let (rest, _) = page(&engine, &JobsQuery { after, ..query.clone() });
-        let left = whole[at + 1..].iter().filter(|key| engine.job_by_key(**key).is_some());
+        let left = all[at + 1..].iter().filter(|generation| engine.job_by_key(**generation).is_some());
         assert!(rest.iter().eq(left), "behind place {at}");
     }
 }
 
 #[test]
-fn what_is_no_cursor_is_the_start() {
+fn an_invalid_cursor_starts_from_the_beginning() {
     let engine = filled();
     let query = JobsQuery { limit: 5, ..JobsQuery::default() };
     let (first, _) = page(&engine, &query);

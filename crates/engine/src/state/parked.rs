@@ -3,7 +3,7 @@
 use crate::api::rejection::Rejection;
 use crate::api::worker_command::Pull;
 use crate::model::ids::{ConnId, Generation, Origin, ParkId, QueueId};
-use crate::model::limits::PARKED_WISHES_MAX;
+use crate::model::limits::PARKED_GROUP_OPTIONS_MAX;
 use crate::model::settings::GroupWants;
 use crate::time::Timestamp;
 use rustc_hash::FxHashMap;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 /// What a parked request waits for.
 #[derive(Clone, Debug)]
-pub(crate) enum Waits {
+pub(crate) enum WaitTarget {
     /// A job in the queue.
     Pull { queue: QueueId, pull: Pull },
     /// A job to finish.
@@ -23,13 +23,13 @@ pub(crate) enum Waits {
 pub(crate) struct ParkedRequest {
     pub(crate) origin: Origin,
     pub(crate) until: Timestamp,
-    pub(crate) waits: Waits,
+    pub(crate) target: WaitTarget,
 }
 
 /// The parked pulls of one queue. Pulls with the same group options share a FIFO list.
 #[derive(Debug, Default)]
 pub(crate) struct ParkedPulls {
-    lines: BTreeMap<Option<Arc<GroupWants>>, BTreeSet<ParkId>>,
+    by_options: BTreeMap<Option<Arc<GroupWants>>, BTreeSet<ParkId>>,
     pub(crate) len: usize,
 }
 
@@ -43,32 +43,32 @@ impl ParkedPulls {
     }
 
     /// Returns the distinct group options of the parked pulls.
-    pub(crate) fn wants(&self) -> impl Iterator<Item = Option<&GroupWants>> {
-        self.lines.keys().map(Option::as_deref)
+    pub(crate) fn group_options(&self) -> impl Iterator<Item = Option<&GroupWants>> {
+        self.by_options.keys().map(Option::as_deref)
     }
 
     /// Returns the longest-waiting pull that a ready job satisfies.
     pub(crate) fn first_of(&self, is_served: impl Fn(Option<&GroupWants>) -> bool) -> Option<ParkId> {
-        let served = self.lines.iter().filter(|(wants, _)| is_served(wants.as_deref()));
+        let served = self.by_options.iter().filter(|(options, _)| is_served(options.as_deref()));
         served.filter_map(|(_, line)| line.first()).min().copied()
     }
 
-    pub(crate) fn has_room(&self, wants: &Option<Arc<GroupWants>>) -> Result<(), Rejection> {
-        match self.lines.len() < PARKED_WISHES_MAX || self.lines.contains_key(wants) {
+    pub(crate) fn has_room(&self, options: &Option<Arc<GroupWants>>) -> Result<(), Rejection> {
+        match self.by_options.len() < PARKED_GROUP_OPTIONS_MAX || self.by_options.contains_key(options) {
             true => Ok(()),
-            false => Err(Rejection::TooManyGroupLimits(PARKED_WISHES_MAX)),
+            false => Err(Rejection::TooManyGroupLimits(PARKED_GROUP_OPTIONS_MAX)),
         }
     }
 
-    pub(crate) fn insert(&mut self, wants: Option<Arc<GroupWants>>, park: ParkId) {
-        self.len += usize::from(self.lines.entry(wants).or_default().insert(park));
+    pub(crate) fn insert(&mut self, options: Option<Arc<GroupWants>>, park: ParkId) {
+        self.len += usize::from(self.by_options.entry(options).or_default().insert(park));
     }
 
-    pub(crate) fn remove(&mut self, wants: &Option<Arc<GroupWants>>, park: ParkId) {
-        let Some(line) = self.lines.get_mut(wants) else { return };
+    pub(crate) fn remove(&mut self, options: &Option<Arc<GroupWants>>, park: ParkId) {
+        let Some(line) = self.by_options.get_mut(options) else { return };
         self.len -= usize::from(line.remove(&park));
         if line.is_empty() {
-            self.lines.remove(wants);
+            self.by_options.remove(options);
         }
     }
 }

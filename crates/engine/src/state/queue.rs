@@ -11,7 +11,7 @@ use crate::model::job_state::JobState;
 use crate::model::limits::SHARED_SPECS_MAX;
 use crate::model::settings::{Affinity, GroupLimits, GroupWants, QueueSettings, default_settings};
 use crate::state::groups::{Group, Groups};
-use crate::state::limiter::{Availability, Meter};
+use crate::state::limiter::{Availability, RateLimiter};
 use crate::state::parked::ParkedPulls;
 use crate::state::ready::Ready;
 use crate::time::Timestamp;
@@ -27,7 +27,7 @@ pub(crate) struct Queue {
     pub(crate) registered: bool,
     pub(crate) settings: QueueSettings,
     /// Rate limit usage.
-    pub(crate) meter: Meter,
+    pub(crate) limiter: RateLimiter,
     pub(crate) ready: Ready,
     pub(crate) groups: Groups,
     /// Ready and delayed jobs of each priority.
@@ -49,7 +49,7 @@ pub(crate) struct Queue {
     pub(crate) keys: RankedSet<EntryId>,
     pub(crate) totals: Totals,
     /// The number of running commands that are emptying this queue.
-    pub(crate) emptied_by: u32,
+    pub(crate) emptying_commands: u32,
     /// The distinct specs of the most recent jobs.
     specs: VecDeque<Arc<JobSpec>>,
 }
@@ -61,7 +61,7 @@ impl Queue {
             name,
             registered: false,
             settings: default_settings(),
-            meter: Meter::default(),
+            limiter: RateLimiter::default(),
             ready: Ready::default(),
             groups: Groups::default(),
             priorities: BTreeMap::new(),
@@ -75,14 +75,14 @@ impl Queue {
             polled_at: None,
             keys: RankedSet::default(),
             totals: Totals::default(),
-            emptied_by: 0,
+            emptying_commands: 0,
             specs: VecDeque::new(),
         }
     }
 
     /// Interns a spec among the recently used ones. Most jobs in a queue differ only in payload and identity, so a million of them can
     /// share one spec.
-    pub(crate) fn shared(&mut self, spec: &Arc<JobSpec>) -> Arc<JobSpec> {
+    pub(crate) fn intern_spec(&mut self, spec: &Arc<JobSpec>) -> Arc<JobSpec> {
         if let Some(known) = self.known_spec(spec) {
             return Arc::clone(known);
         }
@@ -105,8 +105,8 @@ impl Queue {
             StoredState::Queued => self.delayed.insert((job.run_at, job.key)),
             StoredState::Blocked => self.blocked.insert(job.key),
             StoredState::Active => self.active.insert(job.key),
-            StoredState::Completed => self.completed.insert((ended_at(job), job.key)),
-            StoredState::Failed => self.failed.insert((ended_at(job), job.key)),
+            StoredState::Completed => self.completed.insert((finished_at(job), job.key)),
+            StoredState::Failed => self.failed.insert((finished_at(job), job.key)),
         };
         assert!(is_new, "a job is in exactly one set: {}", job.id);
         self.by_age[listed_as(job) as usize].insert((job.created_at, job.key));
@@ -129,14 +129,14 @@ impl Queue {
             StoredState::Queued => self.delayed.remove(&(job.run_at, job.key)),
             StoredState::Blocked => self.blocked.remove(&job.key),
             StoredState::Active => self.active.remove(&job.key),
-            StoredState::Completed => self.completed.remove(&(ended_at(job), job.key)),
-            StoredState::Failed => self.failed.remove(&(ended_at(job), job.key)),
+            StoredState::Completed => self.completed.remove(&(finished_at(job), job.key)),
+            StoredState::Failed => self.failed.remove(&(finished_at(job), job.key)),
         };
         assert!(was_there, "a job is in the set of its state: {}", job.id);
         let was_listed = self.by_age[listed_as(job) as usize].remove(&(job.created_at, job.key));
         assert!(was_listed, "a job is listed by its age: {}", job.id);
         if job.state == StoredState::Queued {
-            one_less(&mut self.priorities, &job.priority);
+            decrement(&mut self.priorities, &job.priority);
         }
         if let Some(group) = job.group() {
             match job.state {
@@ -150,30 +150,31 @@ impl Queue {
     /// Applies a change to a group, then rechecks whether the group can be served.
     pub(crate) fn change_group<T>(&mut self, name: &Arc<str>, how: impl FnOnce(&mut Group) -> T) -> T {
         let changed = self.groups.change(name, how);
-        self.ready.review(name, &self.groups);
+        self.ready.refresh_group(name, &self.groups);
         changed
     }
 
     /// Returns the job that a pull would receive now.
-    pub(crate) fn offer(&self, wants: Option<&GroupWants>, now: Timestamp) -> Option<Generation> {
+    pub(crate) fn next_job(&self, options: Option<&GroupWants>, now: Timestamp) -> Option<Generation> {
         if self.ready.is_empty() || self.availability(now) != Availability::Open {
             return None;
         }
-        self.ready.first(wants, &self.groups)
+        self.ready.first(options, &self.groups)
     }
 
     /// Prepares the view of the groups that a pull with these options needs.
-    pub(crate) fn learn_wants(&mut self, wants: Option<&GroupWants>, now: Timestamp) -> Result<(), Rejection> {
-        match wants {
-            Some(GroupWants { affinity: Affinity::Any, limits }) => self.ready.learn(limits, now, &self.groups),
+    pub(crate) fn prepare_group_view(&mut self, options: Option<&GroupWants>, now: Timestamp) -> Result<(), Rejection> {
+        match options {
+            Some(GroupWants { affinity: Affinity::Any, limits }) => self.ready.prepare_view(limits, now, &self.groups),
             // No view is needed: a single group is checked directly, and ungrouped jobs have no group limits.
             Some(GroupWants { affinity: Affinity::Ungrouped | Affinity::Group(_), .. }) | None => Ok(()),
         }
     }
 
-    pub(crate) fn forget_unused_views(&mut self, now: Timestamp) {
-        let waited: BTreeSet<GroupLimits> = self.parked.wants().filter_map(|wants| Some(wants?.limits)).collect();
-        self.ready.turns_mut().forget_unused(now, |limits| waited.contains(limits));
+    pub(crate) fn prune_views(&mut self, now: Timestamp) {
+        let waited: BTreeSet<GroupLimits> =
+            self.parked.group_options().filter_map(|options| Some(options?.limits)).collect();
+        self.ready.round_robin_mut().prune_views(now, |limits| waited.contains(limits));
     }
 
     /// Returns the jobs in a state by creation time. Ready jobs count as waiting or prioritized even if the queue is paused.
@@ -207,7 +208,7 @@ impl Queue {
     }
 
     pub(crate) fn all_jobs(&self) -> impl Iterator<Item = Generation> {
-        self.by_age.iter().flatten().map(|(_, key)| *key)
+        self.by_age.iter().flatten().map(|(_, generation)| *generation)
     }
 
     /// Returns whether the queue can be removed because it has no jobs, keys, parked pulls or settings.
@@ -216,8 +217,8 @@ impl Queue {
             && self.parked.is_empty()
             && self.keys.is_empty()
             && self.groups.is_empty()
-            && self.emptied_by == 0
-            && self.settings == QueueSettings { place: self.settings.place, ..default_settings() }
+            && self.emptying_commands == 0
+            && self.settings == QueueSettings { position: self.settings.position, ..default_settings() }
     }
 }
 
@@ -234,7 +235,7 @@ fn listed_as(job: &Job) -> JobState {
     }
 }
 
-fn one_less<K: Ord>(counts: &mut BTreeMap<K, u64>, of: &K) {
+fn decrement<K: Ord>(counts: &mut BTreeMap<K, u64>, of: &K) {
     if let Some(count) = counts.get_mut(of) {
         *count -= 1;
         if *count == 0 {
@@ -244,7 +245,7 @@ fn one_less<K: Ord>(counts: &mut BTreeMap<K, u64>, of: &K) {
 }
 
 /// Returns when a finished job completed or failed.
-pub(crate) fn ended_at(job: &Job) -> Timestamp {
+pub(crate) fn finished_at(job: &Job) -> Timestamp {
     match job.failure() {
         Some(failure) => failure.entered_at,
         None => job.completed_at.unwrap_or(job.created_at),
@@ -260,7 +261,7 @@ pub(crate) struct Queues {
     last: Cell<QueueId>,
     next: u32,
     /// The last list position assigned.
-    last_place: u64,
+    last_position: u64,
     /// Queues added to or removed from the list since the last notification.
     queue_changes: QueueChanges,
 }
@@ -278,22 +279,22 @@ impl Queues {
             by_name: HashMap::with_hasher(keyed.clone()),
             last: Cell::new(QueueId(0)),
             next: 0,
-            last_place: 0,
+            last_position: 0,
             queue_changes: QueueChanges::default(),
         }
     }
 
     /// Appends a queue to the list. Returns false if it was already listed.
     pub(crate) fn register(&mut self, id: QueueId) -> bool {
-        let place = self.last_place + 1;
+        let position = self.last_position + 1;
         let queue = self.get_mut(id);
         if queue.registered {
             return false;
         }
         queue.registered = true;
-        queue.settings.place = place;
+        queue.settings.position = position;
         let name = Arc::clone(&queue.name);
-        self.last_place = place;
+        self.last_position = position;
         self.queue_changes.created.push(name);
         true
     }
@@ -317,17 +318,17 @@ impl Queues {
     /// Restores a queue's stored settings.
     pub(crate) fn restore(&mut self, id: QueueId, settings: QueueSettings) {
         // Databases from older versions have no positions. Their queues are listed in the order in which they are loaded.
-        let place = settings.place.max(self.last_place + 1);
-        self.last_place = place;
+        let position = settings.position.max(self.last_position + 1);
+        self.last_position = position;
         let queue = self.get_mut(id);
         queue.registered = true;
-        queue.settings = QueueSettings { place, ..settings };
+        queue.settings = QueueSettings { position, ..settings };
     }
 
     /// Returns the listed queues in registration order.
     pub(crate) fn registered(&self) -> Vec<&Queue> {
         let mut listed: Vec<&Queue> = self.iter().filter(|queue| queue.registered).collect();
-        listed.sort_by_key(|queue| queue.settings.place);
+        listed.sort_by_key(|queue| queue.settings.position);
         listed
     }
 
@@ -367,7 +368,7 @@ impl Queues {
     }
 
     /// Removes a queue. Nothing may still refer to it.
-    pub(crate) fn forget(&mut self, id: QueueId) {
+    pub(crate) fn remove(&mut self, id: QueueId) {
         let queue = self.by_id.remove(&id).expect("a queue id in use names a queue");
         self.by_name.remove(&queue.name);
         if queue.registered {

@@ -42,21 +42,21 @@ impl RoundRobin {
     }
 
     /// Allocates a position after all others.
-    pub(crate) fn line_up(&mut self) -> u64 {
+    pub(crate) fn next_position(&mut self) -> u64 {
         self.last += 1;
         self.last
     }
 
     /// Removes the group at this position from every view.
-    pub(crate) fn leave(&mut self, turn: u64) {
+    pub(crate) fn remove(&mut self, turn: u64) {
         self.views.iter_mut().for_each(|view| drop(view.free.remove(&turn)));
     }
 
     /// Puts the group at this position in every view in which it is available, and removes it from the others.
-    pub(crate) fn stand(&mut self, turn: u64, name: &Arc<str>, groups: &Groups) {
+    pub(crate) fn update_group(&mut self, turn: u64, name: &Arc<str>, groups: &Groups) {
         let group = groups.get(name);
         for view in &mut self.views {
-            if group.is_none_or(|group| group.is_free(&view.limits)) {
+            if group.is_none_or(|group| group.is_available(&view.limits)) {
                 view.free.insert(turn, name.clone());
             } else {
                 view.free.remove(&turn);
@@ -65,7 +65,7 @@ impl RoundRobin {
     }
 
     /// Marks the view for these limits as used, building it from `line` if it does not exist.
-    pub(crate) fn learn<'a>(
+    pub(crate) fn prepare_view<'a>(
         &mut self,
         limits: &GroupLimits,
         now: Timestamp,
@@ -80,13 +80,13 @@ impl RoundRobin {
         if self.views.len() > GROUP_LIMITS_MAX {
             return Err(Rejection::TooManyGroupLimits(GROUP_LIMITS_MAX));
         }
-        let free = line.filter(|(_, name)| groups.is_free(name, limits)).map(|(turn, name)| (turn, name.clone()));
+        let free = line.filter(|(_, name)| groups.is_available(name, limits)).map(|(turn, name)| (turn, name.clone()));
         self.views.push(View { limits: *limits, free: free.collect(), used_at: now });
         Ok(())
     }
 
     /// Removes the views that no recent or parked pull uses.
-    pub(crate) fn forget_unused(&mut self, now: Timestamp, is_waited_for: impl Fn(&GroupLimits) -> bool) {
+    pub(crate) fn prune_views(&mut self, now: Timestamp, is_waited_for: impl Fn(&GroupLimits) -> bool) {
         let is_used = |view: &View| {
             view.limits == GroupLimits::default()
                 || now.since(view.used_at) < GROUP_LIMITS_IDLE

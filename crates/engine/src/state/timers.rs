@@ -17,9 +17,9 @@ pub(crate) enum Timer {
     /// An attempt times out.
     JobTimeout(Generation),
     /// A queue's temporary rate limit expires.
-    RateEnd(QueueId),
+    RateExpiry(QueueId),
     /// A hold or rate window of one of a queue's groups expires.
-    GroupEnd(QueueId),
+    GroupExpiry(QueueId),
     /// A rate token becomes available for a queue's parked pulls.
     Refill(QueueId),
     /// A delayed job becomes ready.
@@ -27,11 +27,11 @@ pub(crate) enum Timer {
     /// A schedule fires.
     Schedule(ScheduleId),
     /// A dead letter is retried automatically.
-    DeadRetry(Generation),
-    /// A dead letter expires. Sorts after `DeadRetry`, so that a retry due at the same time runs first.
-    DeadEnd(Generation),
+    DeadLetterRetry(Generation),
+    /// A dead letter expires. Sorts after `DeadLetterRetry`, so that a retry due at the same time runs first.
+    DeadLetterExpiry(Generation),
     /// A parked request times out.
-    ParkEnd(ParkId),
+    ParkTimeout(ParkId),
     /// Locks and stalls are checked.
     Sweep,
     /// Key counters are written.
@@ -71,8 +71,8 @@ impl Timers {
 impl DlqConfig {
     /// Returns a dead letter's retry and expiration timers.
     pub(crate) fn timers(&self, job: &Job) -> impl Iterator<Item = (Timestamp, Timer)> {
-        let retry = self.retry_due_at(job).map(|at| (at, Timer::DeadRetry(job.key)));
-        let end = job.failure().and_then(|failure| failure.expires_at).map(|at| (at, Timer::DeadEnd(job.key)));
+        let retry = self.retry_due_at(job).map(|at| (at, Timer::DeadLetterRetry(job.key)));
+        let end = job.failure().and_then(|failure| failure.expires_at).map(|at| (at, Timer::DeadLetterExpiry(job.key)));
         retry.into_iter().chain(end)
     }
 }

@@ -11,7 +11,7 @@ fn rate(max: u64, duration: i64) -> Rate {
 }
 
 #[test]
-fn full_when_made_and_never_fuller() {
+fn starts_full_and_never_exceeds_capacity() {
     let bucket = Bucket::new(rate(3, 1_000), NOW, 0);
     assert_eq!(bucket.tokens(NOW), 3);
     assert_eq!(bucket.tokens(NOW.plus(Millis(1_000_000))), 3);
@@ -19,7 +19,7 @@ fn full_when_made_and_never_fuller() {
 }
 
 #[test]
-fn the_next_token_is_there_at_its_moment_and_not_a_millisecond_before() {
+fn the_next_token_arrives_exactly_on_time() {
     for (max, duration) in
         [(1, 1_000), (2, 1_000), (3, 1_000), (7, 1_000), (1_000, 1), (999, 60_000), (1, 31_536_000_000)]
     {
@@ -52,7 +52,7 @@ fn over_a_long_time_the_rate_is_exact() {
 }
 
 #[test]
-fn an_empty_bucket_owes_nothing() {
+fn an_empty_bucket_accumulates_no_debt() {
     let mut bucket = Bucket::new(rate(2, 1_000), NOW, 2);
     bucket.take(NOW);
     bucket.take(NOW);
@@ -60,7 +60,7 @@ fn an_empty_bucket_owes_nothing() {
 }
 
 #[test]
-fn a_rate_of_nothing_gives_nothing() {
+fn a_zero_rate_gives_no_tokens() {
     let mut bucket = Bucket::new(rate(0, 1_000), NOW, 0);
     bucket.take(NOW);
     assert_eq!((bucket.tokens(NOW.plus(Millis(1_000_000))), bucket.next_at()), (0, None));
@@ -68,10 +68,10 @@ fn a_rate_of_nothing_gives_nothing() {
 
 #[test]
 fn the_largest_numbers_do_not_overflow() {
-    let most = 9_007_199_254_740_991;
-    let mut bucket = Bucket::new(rate(most as u64, most), NOW, 0);
+    let max = 9_007_199_254_740_991;
+    let mut bucket = Bucket::new(rate(max as u64, max), NOW, 0);
     bucket.take(NOW);
-    assert_eq!(bucket.tokens(NOW), most as u64 - 1);
+    assert_eq!(bucket.tokens(NOW), max as u64 - 1);
     let empty = Bucket::new(rate(1, i64::MAX), Timestamp(i64::MAX), 1);
     assert_eq!(empty.next_at(), Some(Timestamp(i64::MAX)));
 }

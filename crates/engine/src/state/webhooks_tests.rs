@@ -7,7 +7,7 @@ use crate::api::reply::{Reply, WebhookReply};
 use crate::model::ids::{ConnId, Origin};
 use crate::model::webhook::{Reach, Secret, WEBHOOKS_MAX};
 use crate::state::{Engine, EngineConfig};
-use crate::testing::project;
+use crate::testing::snapshot;
 use crate::time::Timestamp;
 
 const NOW: Timestamp = Timestamp(1_000_000);
@@ -17,12 +17,12 @@ fn engine(strict: bool) -> Engine {
     Engine::new(EngineConfig { strict_webhooks: strict, ..EngineConfig::default() }, 1)
 }
 
-fn ask(engine: &mut Engine, request: WebhookCommand) -> Result<Reply, String> {
+fn execute(engine: &mut Engine, request: WebhookCommand) -> Result<Reply, String> {
     let mut effects = Effects::default();
     engine.handle(NOW, FROM, Command::Webhook(request), &mut effects);
     engine.check(NOW);
     match effects.outputs.remove(0) {
-        Output::Reply { reply: Reply::Rejected(why), .. } => Err(why.to_string()),
+        Output::Reply { reply: Reply::Rejected(reason), .. } => Err(reason.to_string()),
         Output::Reply { reply, .. } => Ok(reply),
         other => panic!("{other:?}"),
     }
@@ -34,21 +34,21 @@ fn new(reach: Reach) -> NewWebhook {
 }
 
 fn add(engine: &mut Engine) -> Webhook {
-    match ask(engine, WebhookCommand::Add(new(Reach::World))) {
+    match execute(engine, WebhookCommand::Add(new(Reach::World))) {
         Ok(Reply::Webhook(WebhookReply::Added(webhook))) => *webhook,
         other => panic!("{other:?}"),
     }
 }
 
 fn list(engine: &mut Engine) -> Vec<Webhook> {
-    match ask(engine, WebhookCommand::List) {
+    match execute(engine, WebhookCommand::List) {
         Ok(Reply::Webhook(WebhookReply::List(list))) => list,
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn who_may_be_called() {
+fn allowed_address_classes() {
     let table = [
         (Reach::World, true, true),
         (Reach::Localhost, true, false),
@@ -61,22 +61,22 @@ fn who_may_be_called() {
     ];
     for (reach, by_default, strictly) in table {
         for (strict, allowed) in [(false, by_default), (true, strictly)] {
-            let answer = ask(&mut engine(strict), WebhookCommand::Add(new(reach)));
-            let refused = format!("Webhook URL cannot point to {reach}");
-            assert_eq!(answer.err(), (!allowed).then_some(refused), "strict: {strict}");
+            let response = execute(&mut engine(strict), WebhookCommand::Add(new(reach)));
+            let rejected = format!("Webhook URL cannot point to {reach}");
+            assert_eq!(response.err(), (!allowed).then_some(rejected), "strict: {strict}");
         }
     }
 }
 
 #[test]
-fn what_is_wanted() {
+fn event_and_queue_subscriptions() {
     let mut engine = engine(false);
     let webhook = add(&mut engine);
-    assert!(webhook.wants("q", WebhookEvent::Failed));
-    assert!(!webhook.wants("q", WebhookEvent::Pushed), "not this event");
-    assert!(!webhook.wants("r", WebhookEvent::Failed), "not this queue");
-    ask(&mut engine, WebhookCommand::SetEnabled { id: webhook.id, enabled: false }).unwrap();
-    assert!(!list(&mut engine)[0].wants("q", WebhookEvent::Failed), "not while it is off");
+    assert!(webhook.subscribes_to("q", WebhookEvent::Failed));
+    assert!(!webhook.subscribes_to("q", WebhookEvent::Pushed), "not this event");
+    assert!(!webhook.subscribes_to("r", WebhookEvent::Failed), "not this queue");
+    execute(&mut engine, WebhookCommand::SetEnabled { id: webhook.id, enabled: false }).unwrap();
+    assert!(!list(&mut engine)[0].subscribes_to("q", WebhookEvent::Failed), "not while it is off");
 }
 
 #[test]
@@ -90,31 +90,31 @@ fn calls_are_counted_and_a_restart_keeps_everything() {
         failures,
         error: None,
     };
-    ask(&mut engine, called(&first.id, 1)).unwrap();
-    ask(&mut engine, called(&"gone".into(), 1)).unwrap();
-    ask(&mut engine, WebhookCommand::SetEnabled { id: second.id.clone(), enabled: false }).unwrap();
+    execute(&mut engine, called(&first.id, 1)).unwrap();
+    execute(&mut engine, called(&"gone".into(), 1)).unwrap();
+    execute(&mut engine, WebhookCommand::SetEnabled { id: second.id.clone(), enabled: false }).unwrap();
     let before = list(&mut engine);
     assert_eq!((before[0].successes, before[0].failures, before[0].last_triggered), (2, 1, Some(NOW)));
     assert_eq!((&before[0].id, &before[1].id), (&first.id, &second.id));
-    let rows = project(&engine);
+    let rows = snapshot(&engine);
     let mut engine = Engine::restore(EngineConfig::default(), 2, rows, NOW, &mut Effects::default()).unwrap();
     assert_eq!(list(&mut engine), before);
 }
 
 #[test]
-fn what_is_gone_is_not_found_and_there_may_only_be_so_many() {
+fn removed_webhooks_are_not_found_and_the_count_is_limited() {
     let mut engine = engine(false);
     let webhook = add(&mut engine);
-    assert!(ask(&mut engine, WebhookCommand::Remove { id: webhook.id.clone() }).is_ok());
+    assert!(execute(&mut engine, WebhookCommand::Remove { id: webhook.id.clone() }).is_ok());
     let gone = [
         WebhookCommand::Remove { id: webhook.id.clone() },
         WebhookCommand::SetEnabled { id: webhook.id, enabled: true },
     ];
     for request in gone {
-        assert_eq!(ask(&mut engine, request).err().as_deref(), Some("Webhook not found"));
+        assert_eq!(execute(&mut engine, request).err().as_deref(), Some("Webhook not found"));
     }
     (0..WEBHOOKS_MAX).for_each(|_| drop(add(&mut engine)));
-    let one_more = ask(&mut engine, WebhookCommand::Add(new(Reach::World)));
+    let one_more = execute(&mut engine, WebhookCommand::Add(new(Reach::World)));
     assert_eq!(one_more.err().as_deref(), Some("Too many webhooks (max 100)"));
 }
 

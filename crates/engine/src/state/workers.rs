@@ -18,7 +18,7 @@ pub(crate) struct Workers {
 }
 
 /// Returns how much a counter has increased. A decrease means that the worker restarted with the same ID and reset it.
-fn grown(before: u64, now: u64) -> u64 {
+fn counter_increase(before: u64, now: u64) -> u64 {
     if now < before { now } else { now - before }
 }
 
@@ -47,8 +47,8 @@ impl Workers {
         worker.full_since = is_full.then(|| worker.full_since.unwrap_or(now));
         let processed = processed.unwrap_or(worker.processed);
         let failed = failed.unwrap_or(worker.failed);
-        self.processed = self.processed.saturating_add(grown(worker.processed, processed));
-        self.failed = self.failed.saturating_add(grown(worker.failed, failed));
+        self.processed = self.processed.saturating_add(counter_increase(worker.processed, processed));
+        self.failed = self.failed.saturating_add(counter_increase(worker.failed, failed));
         (worker.processed, worker.failed) = (processed, failed);
         Ok(Reply::DataOk)
     }
@@ -72,12 +72,12 @@ impl Workers {
     }
 
     /// Compensates for a clock jump with no time elapsed.
-    pub(crate) fn skip(&mut self, by: Millis) {
+    pub(crate) fn shift_clock(&mut self, by: Millis) {
         self.by_id.values_mut().for_each(|worker| worker.last_seen = worker.last_seen.plus(by));
     }
 
     /// Removes workers that have stopped sending heartbeats, and reports those that have had no free slot for too long.
-    pub(crate) fn review(&mut self, now: Timestamp, effects: &mut Effects) {
+    pub(crate) fn sweep(&mut self, now: Timestamp, effects: &mut Effects) {
         for (id, _) in self.by_id.extract_if(.., |_, worker| now.since(worker.last_seen) > WORKER_SILENT_MAX) {
             effects.notify(now, "worker:removed-stale", [("workerId", id.as_str().into())]);
         }

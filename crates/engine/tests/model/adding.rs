@@ -1,7 +1,7 @@
 //! The text format of an add step, and the parser for a step's words.
 
-use crate::commands::{ClaimOf, QUEUES, Token, Worked, queue_name};
-use crate::tree_steps::{POLICIES, ParentOf, Policy};
+use crate::commands::{ClaimOf, JobRef, QUEUES, Token, queue_name};
+use crate::flow_steps::{POLICIES, ParentOf, Policy};
 use std::fmt;
 
 /// The custom ID of an add.
@@ -125,20 +125,20 @@ impl<'a> Words<'a> {
 
     pub fn claim(&self) -> ClaimOf {
         let token = match self.all("token").next() {
-            None => Token::Right,
+            None => Token::Valid,
             Some("none") => Token::None,
             Some(_) => Token::Old,
         };
         let job = match self.words[1].strip_prefix('t') {
-            Some(back) => Worked::Taken(self.value(back)),
-            None => Worked::Job(self.number(1)),
+            Some(back) => JobRef::Taken(self.value(back)),
+            None => JobRef::Job(self.number(1)),
         };
         ClaimOf { job, token }
     }
 
     fn parent(&self) -> Option<ParentOf> {
         let joins = self.option("joins").map(ParentOf::Joins);
-        let other = self.option("bare").map(ParentOf::Bare).or(self.option("elsewhere").map(ParentOf::Elsewhere));
+        let other = self.option("bare").map(ParentOf::Bare).or(self.option("elsewhere").map(ParentOf::OtherQueue));
         joins.or(other).or(self.flag("pending").then_some(ParentOf::Pending))
     }
 

@@ -1,10 +1,10 @@
 //! Adds and keys in the naive model, following docs/dedup.md rule by rule.
 
 use crate::adding::AddStep;
-use crate::commands::{KEY_OF_RULE, REPEAT_EVERY};
-use crate::marks::mark;
-use crate::naive::{Answer, Code, Decided, Entry, Generation, Id, Job, Model, Refusal, Spec, State};
-use crate::trees::Parent;
+use crate::commands::{REPEAT_EVERY, RULE_KEY};
+use crate::coverage::cover;
+use crate::flows::Parent;
+use crate::naive::{Code, Decided, Entry, Generation, Id, Job, Model, Rejection, Response, Spec, State};
 use std::rc::Rc;
 
 struct Admitted {
@@ -14,40 +14,40 @@ struct Admitted {
 }
 
 /// The outcome of looking up an add's custom ID.
-enum IdMet {
+enum IdDecision {
     /// The ID is available. A finished job that has it will be removed.
     Free(Option<Generation>),
-    Decided(Result<Admitted, Refusal>),
+    Decided(Result<Admitted, Rejection>),
 }
 
 impl Model {
-    pub fn push(&mut self, spec: &Rc<Spec>) -> Answer {
-        if let Some(why) = self.wrong_reference(spec, &[]) {
+    pub fn push(&mut self, spec: &Rc<Spec>) -> Response {
+        if let Some(reason) = self.invalid_reference(spec, &[]) {
             self.decide(Code::Invalid, None);
-            return Answer::No(why);
+            return Response::Rejected(reason);
         }
         match self.admit(spec) {
-            Ok(Admitted { id, duplicate, replaced }) => Answer::Added { id, duplicate, replaced },
-            Err(why) => Answer::No(why),
+            Ok(Admitted { id, duplicate, replaced }) => Response::Added { id, duplicate, replaced },
+            Err(reason) => Response::Rejected(reason),
         }
     }
 
     /// Handles PUSHB. Validates all adds first. If an add is rejected after that, the adds before it are kept.
-    pub fn bulk(&mut self, specs: &[Rc<Spec>]) -> Answer {
+    pub fn bulk(&mut self, specs: &[Rc<Spec>]) -> Response {
         let ids: Vec<Id> = specs.iter().filter_map(|spec| spec.id).collect();
         for (at, spec) in specs.iter().enumerate() {
-            if let Some(why) = self.wrong_reference(spec, &ids) {
-                mark("bulk", "refused as a whole");
+            if let Some(reason) = self.invalid_reference(spec, &ids) {
+                cover("bulk", "refused as a whole");
                 self.decide(Code::Invalid, None);
-                return Answer::No(Refusal::InBatch(at, Box::new(why)));
+                return Response::Rejected(Rejection::InBatch(at, Box::new(reason)));
             }
         }
-        if self.in_circle(specs) {
+        if self.forms_cycle(specs) {
             let at = specs.iter().position(|spec| self.may_be_waited_for(spec)).expect("a circle has jobs");
             self.decide(Code::Invalid, None);
-            return Answer::No(Refusal::InBatch(at, Box::new(Refusal::Circle)));
+            return Response::Rejected(Rejection::InBatch(at, Box::new(Rejection::Cycle)));
         }
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         for spec in specs {
             // An earlier add in the batch may have changed the parent.
             let joins = self.check_parent(spec);
@@ -55,49 +55,49 @@ impl Model {
                 self.decide(Code::Invalid, None);
             }
             match joins.and_then(|()| self.admit(spec)) {
-                Ok(admitted) => answers.push(admitted.id),
-                Err(why) => {
-                    if !answers.is_empty() {
-                        mark("bulk", "accepted prefix");
+                Ok(admitted) => responses.push(admitted.id),
+                Err(reason) => {
+                    if !responses.is_empty() {
+                        cover("bulk", "accepted prefix");
                     }
-                    return Answer::No(why);
+                    return Response::Rejected(reason);
                 }
             }
         }
-        Answer::AddedBulk(answers)
+        Response::AddedBulk(responses)
     }
 
     /// Finds an unknown dependency, or a parent that cannot be joined.
-    fn wrong_reference(&self, spec: &Spec, batch: &[Id]) -> Option<Refusal> {
-        let is_known = |id: Id| self.by_id(id).is_some() || self.done_and_gone.contains(&id) || batch.contains(&id);
-        let unknown = spec.after.iter().find(|id| !is_known(**id)).map(|id| Refusal::Dependency(*id));
+    fn invalid_reference(&self, spec: &Spec, batch: &[Id]) -> Option<Rejection> {
+        let is_known = |id: Id| self.by_id(id).is_some() || self.completed_ids.contains(&id) || batch.contains(&id);
+        let unknown = spec.after.iter().find(|id| !is_known(**id)).map(|id| Rejection::Dependency(*id));
         unknown.or_else(|| self.check_parent(spec).err())
     }
 
     fn decide(&mut self, code: Code, id: Option<Id>) {
-        self.decided.push(Decided { code, id, made: None });
+        self.decided.push(Decided { code, id, created: None });
     }
 
     /// Checks an add's custom ID against existing jobs.
-    fn meet_id(&mut self, spec: &Spec) -> IdMet {
-        let Some(id) = spec.id else { return IdMet::Free(None) };
+    fn decide_id(&mut self, spec: &Spec) -> IdDecision {
+        let Some(id) = spec.id else { return IdDecision::Free(None) };
         let twin = self.by_id(id);
         if let Some(twin) = twin.filter(|twin| self.jobs[*twin].is_live()) {
-            mark("jobId", "live");
+            cover("jobId", "live");
             let here = self.jobs[twin].spec.step.queue == spec.step.queue;
             if !here {
-                mark("jobId", "live in another queue");
+                cover("jobId", "live in another queue");
             }
-            self.decide(if here { Code::SameJobId } else { Code::Elsewhere }, Some(id));
-            self.answered.push((spec.step.label, id));
-            return IdMet::Decided(Ok(Admitted { id, duplicate: Some("jobId"), replaced: None }));
+            self.decide(if here { Code::SameJobId } else { Code::OtherQueue }, Some(id));
+            self.responses.push((spec.step.label, id));
+            return IdDecision::Decided(Ok(Admitted { id, duplicate: Some("jobId"), replaced: None }));
         }
-        if twin.is_none() && self.done_and_gone.contains(&id) && self.waits_for(id) {
-            mark("jobId", "has consumers");
+        if twin.is_none() && self.completed_ids.contains(&id) && self.waits_for(id) {
+            cover("jobId", "has consumers");
             self.decide(Code::Invalid, None);
-            return IdMet::Decided(Err(Refusal::Consumers(id)));
+            return IdDecision::Decided(Err(Rejection::Consumers(id)));
         }
-        IdMet::Free(twin)
+        IdDecision::Free(twin)
     }
 
     /// Adds the job for a schedule's run. Returns the coverage label to use if no job was created.
@@ -108,110 +108,110 @@ impl Model {
         }
     }
 
-    fn admit(&mut self, spec: &Rc<Spec>) -> Result<Admitted, Refusal> {
+    fn admit(&mut self, spec: &Rc<Spec>) -> Result<Admitted, Rejection> {
         let queue = spec.step.queue;
-        let retired = match self.meet_id(spec) {
-            IdMet::Free(retired) => retired,
-            IdMet::Decided(outcome) => return outcome,
+        let retired = match self.decide_id(spec) {
+            IdDecision::Free(retired) => retired,
+            IdDecision::Decided(outcome) => return outcome,
         };
         let mut replaced = None;
         let mut code = Code::New;
         let entry = spec.step.key.and_then(|key| self.valid(queue, key));
         if let Some(entry) = entry {
-            let met = self.meet(spec, entry);
-            let is_new = matches!(met, Met::Replace | Met::Supersede | Met::Take);
-            let leaves = matches!(met, Met::Replace).then(|| self.entries[entry].owner);
-            if is_new && let Err(why) = self.has_room(spec, leaves) {
+            let decision = self.decide_key(spec, entry);
+            let is_new = matches!(decision, KeyDecision::Replace | KeyDecision::Supersede | KeyDecision::Take);
+            let replaced_owner = matches!(decision, KeyDecision::Replace).then(|| self.entries[entry].owner);
+            if is_new && let Err(reason) = self.has_room(spec, replaced_owner) {
                 self.decide(Code::Invalid, None);
-                return Err(why);
+                return Err(reason);
             }
-            if is_new && self.in_circle(std::slice::from_ref(spec)) {
-                return self.refuse_circle();
+            if is_new && self.forms_cycle(std::slice::from_ref(spec)) {
+                return self.reject_cycle();
             }
-            match met {
-                Met::Answer(code, rule) => {
+            match decision {
+                KeyDecision::Respond(code, rule) => {
                     if retired.is_some() {
-                        mark("jobId", "not retired, its key is held");
+                        cover("jobId", "not retired, its key is held");
                     }
                     let id = self.entries[entry].owner_id;
                     self.decide(code, Some(id));
-                    self.answered.push((spec.step.label, id));
+                    self.responses.push((spec.step.label, id));
                     return Ok(Admitted { id, duplicate: Some(rule), replaced: None });
                 }
-                Met::Refuse(code, why) => {
+                KeyDecision::Reject(code, reason) => {
                     self.decide(code, None);
-                    return Err(why);
+                    return Err(reason);
                 }
-                Met::Replace => {
+                KeyDecision::Replace => {
                     let Entry { owner, owner_id, .. } = self.entries[entry];
                     self.remove_job(owner);
                     replaced = Some(owner_id);
                     code = Code::Replaced;
                 }
-                Met::Supersede => code = Code::Moved,
-                Met::Take => {}
+                KeyDecision::Supersede => code = Code::Moved,
+                KeyDecision::Take => {}
             }
         }
         if entry.is_none()
-            && let Err(why) = self.has_room(spec, None)
+            && let Err(reason) = self.has_room(spec, None)
         {
             self.decide(Code::Invalid, None);
-            return Err(why);
+            return Err(reason);
         }
-        if entry.is_none() && self.in_circle(std::slice::from_ref(spec)) {
-            return self.refuse_circle();
+        if entry.is_none() && self.forms_cycle(std::slice::from_ref(spec)) {
+            return self.reject_cycle();
         }
         if let Some(retired) = retired {
-            mark("jobId", "retired");
+            cover("jobId", "retired");
             self.jobs[retired].state = State::Gone;
-            self.jobs[retired].stored_next = None;
+            self.jobs[retired].deferred_add = None;
         }
-        let made = self.insert(spec);
-        self.take_key(made);
-        self.take_place(made);
-        let id = self.jobs[made].id;
-        self.decided.push(Decided { code, id: Some(id), made: Some(made) });
+        let created = self.insert(spec);
+        self.take_key(created);
+        self.link_new_job(created);
+        let id = self.jobs[created].id;
+        self.decided.push(Decided { code, id: Some(id), created: Some(created) });
         Ok(Admitted { id, duplicate: None, replaced })
     }
 
     /// Applies the add's strategy to the key's owner. Also extends the TTL or defers the add.
-    fn meet(&mut self, spec: &Rc<Spec>, entry: usize) -> Met {
+    fn decide_key(&mut self, spec: &Rc<Spec>, entry: usize) -> KeyDecision {
         let step = &spec.step;
         let Entry { owner, owner_id, .. } = self.entries[entry];
         let owner_state = self.jobs[owner].state;
         let is_active = owner_state == State::Active;
         let is_live = self.jobs[owner].is_live();
-        let is_tied = self.waits_for(owner_id) || Model::is_tied_to(spec, owner_id);
-        self.mark_met(step, owner, is_tied);
+        let is_tied = self.waits_for(owner_id) || Model::is_linked_to(spec, owner_id);
+        self.cover_decision(step, owner, is_tied);
         if step.keep && is_active {
-            let had = self.jobs[owner].stored_next.replace(spec.clone()).is_some();
+            let had = self.jobs[owner].deferred_add.replace(spec.clone()).is_some();
             self.entries[entry].expires_at = None;
-            return Met::Answer(if had { Code::Updated } else { Code::Held }, "keepLast");
+            return KeyDecision::Respond(if had { Code::Updated } else { Code::Held }, "keepLast");
         }
         if step.replace {
             return match (is_live, is_tied) {
-                (false, _) => Met::Take,
-                (true, true) if step.key == Some(KEY_OF_RULE) => Met::Take,
-                (true, true) => Met::Refuse(Code::RejectedDependents, Refusal::Replace(owner_id)),
-                (true, false) if is_active => Met::Supersede,
-                (true, false) => Met::Replace,
+                (false, _) => KeyDecision::Take,
+                (true, true) if step.key == Some(RULE_KEY) => KeyDecision::Take,
+                (true, true) => KeyDecision::Reject(Code::RejectedDependents, Rejection::Replace(owner_id)),
+                (true, false) if is_active => KeyDecision::Supersede,
+                (true, false) => KeyDecision::Replace,
             };
         }
         match step.ttl {
             Some(ttl) if step.extend && ttl > 0 && !step.keep => {
                 self.entries[entry].expires_at = Some(self.now + ttl);
-                if is_live && !is_active || step.key == Some(KEY_OF_RULE) {
-                    Met::Answer(Code::Extended, "extend")
+                if is_live && !is_active || step.key == Some(RULE_KEY) {
+                    KeyDecision::Respond(Code::Extended, "extend")
                 } else {
-                    Met::Refuse(Code::RejectedExtend, Refusal::Extend)
+                    KeyDecision::Reject(Code::RejectedExtend, Rejection::Extend)
                 }
             }
-            _ if step.extend => Met::Answer(Code::NoTtl, "default"),
-            _ => Met::Answer(Code::SameKey, "default"),
+            _ if step.extend => KeyDecision::Respond(Code::NoTtl, "default"),
+            _ => KeyDecision::Respond(Code::SameKey, "default"),
         }
     }
 
-    fn mark_met(&self, step: &AddStep, owner: Generation, is_tied: bool) {
+    fn cover_decision(&self, step: &AddStep, owner: Generation, is_tied: bool) {
         let strategy = match step {
             AddStep { keep: true, replace, .. } => {
                 if *replace {
@@ -225,7 +225,7 @@ impl Model {
             _ => "default",
         };
         let job = &self.jobs[owner];
-        let standing = match job.state {
+        let owner_state = match job.state {
             State::Queued if job.attempts > 0 => "retrying",
             State::Queued => "queued",
             State::Blocked if job.parked => "parked",
@@ -235,12 +235,12 @@ impl Model {
             State::Failed => "failed",
             State::Gone => "gone",
         };
-        mark(strategy, standing);
+        cover(strategy, owner_state);
         if is_tied && job.is_live() {
-            mark(strategy, "tied");
+            cover(strategy, "tied");
         }
         if self.by_id(job.id).is_some_and(|other| other != owner) {
-            mark(strategy, "id reused");
+            cover(strategy, "id reused");
         }
     }
 
@@ -250,10 +250,10 @@ impl Model {
         self.jobs.iter().any(|job| is_waiting(job) && job.depends_on.contains(&id))
     }
 
-    fn refuse_circle(&mut self) -> Result<Admitted, Refusal> {
-        mark("dependencies", "in a circle");
+    fn reject_cycle(&mut self) -> Result<Admitted, Rejection> {
+        cover("dependencies", "in a circle");
         self.decide(Code::Invalid, None);
-        Err(Refusal::Circle)
+        Err(Rejection::Cycle)
     }
 
     fn may_be_waited_for(&self, spec: &Spec) -> bool {
@@ -277,7 +277,7 @@ impl Model {
     }
 
     /// Returns whether the new jobs would form a cycle, among themselves or with jobs that already wait for them.
-    fn in_circle(&self, specs: &[Rc<Spec>]) -> bool {
+    fn forms_cycle(&self, specs: &[Rc<Spec>]) -> bool {
         let mut left: Vec<&Rc<Spec>> = specs.iter().filter(|spec| self.may_be_waited_for(spec)).collect();
         let stands_for =
             |id: &Id, other: &Spec| other.id.is_some_and(|other| other == *id || self.waiting_on(other).contains(id));
@@ -291,13 +291,13 @@ impl Model {
 
     pub fn insert(&mut self, spec: &Rc<Spec>) -> Generation {
         let generation = self.jobs.len();
-        let id = spec.id.unwrap_or(Id::Made(generation));
+        let id = spec.id.unwrap_or(Id::Generated(generation));
         let is_done = |id: &Id| match self.by_id(*id) {
             Some(job) => self.jobs[job].state == State::Completed,
-            None => self.done_and_gone.contains(id),
+            None => self.completed_ids.contains(id),
         };
         let unresolved: Vec<Id> = spec.after.iter().copied().filter(|id| !is_done(id)).collect();
-        self.done_and_gone.retain(|gone| *gone != id);
+        self.completed_ids.retain(|gone| *gone != id);
         self.jobs.push(Job {
             id,
             state: if unresolved.is_empty() { State::Queued } else { State::Blocked },
@@ -306,22 +306,22 @@ impl Model {
             run_at: self.now + spec.step.delay,
             started_at: 0,
             heartbeat_at: self.now,
-            ended_at: 0,
+            finished_at: 0,
             attempts: 0,
             stalls: 0,
             unresolved,
             parent: spec.parent,
             children: spec.children.clone(),
             depends_on: spec.after.clone(),
-            ends: Vec::new(),
+            outcomes: Vec::new(),
             has_result: false,
-            leaves: false,
-            lined: false,
+            remove_when_linked: false,
+            is_ready_in_group: false,
             parked: false,
             retried: 0,
             retry_at: None,
-            gone_at: None,
-            stored_next: None,
+            expires_at: None,
+            deferred_add: None,
             delivery: None,
             late: None,
             timed_out: Vec::new(),
@@ -329,7 +329,7 @@ impl Model {
             spec: spec.clone(),
         });
         self.touch(generation);
-        self.see_children(generation);
+        self.retain_child_results(generation);
         generation
     }
 
@@ -349,49 +349,49 @@ impl Model {
         let job = &mut self.jobs[generation];
         job.state = State::Gone;
         job.delivery = None;
-        job.stored_next = None;
+        job.deferred_add = None;
         self.touch(generation);
     }
 
     /// Finishes a job: releases its key unless a TTL keeps it held, then applies its deferred add.
-    pub fn ended(&mut self, generation: Generation, state: State, remove: bool) {
-        let stays = !self.until_done;
+    pub fn finished(&mut self, generation: Generation, state: State, remove: bool) {
+        let keeps_ttl_key = !self.until_done;
         if let Some(entry) = self.entries.iter().find(|entry| entry.owner == generation) {
-            let is_open = stays && entry.expires_at.is_some_and(|end| self.now < end);
-            mark("end", if is_open { "window stays" } else { "key released" });
+            let is_open = keeps_ttl_key && entry.expires_at.is_some_and(|end| self.now < end);
+            cover("end", if is_open { "window stays" } else { "key released" });
         }
-        self.entries.retain(|entry| entry.owner != generation || stays && entry.expires_at.is_some());
+        self.entries.retain(|entry| entry.owner != generation || keeps_ttl_key && entry.expires_at.is_some());
         let now = self.now;
         let is_pending = self.jobs[generation].parent == Some(Parent::Pending);
-        let (leaves, remove) = (remove && is_pending, remove && !is_pending);
+        let (replaced_owner, remove) = (remove && is_pending, remove && !is_pending);
         let job = &mut self.jobs[generation];
-        job.leaves = leaves;
+        job.remove_when_linked = replaced_owner;
         job.unresolved.clear();
         job.parked = false;
         // Jobs whose label is a multiple of four complete without a result.
         job.has_result = state == State::Completed && !job.spec.step.label.is_multiple_of(4);
         job.state = state;
-        job.ended_at = now;
+        job.finished_at = now;
         job.delivery = None;
         job.late = None;
         self.touch(generation);
         if state == State::Failed {
-            self.stamp(generation);
+            self.set_dead_letter_times(generation);
         }
         let job = &mut self.jobs[generation];
-        let (id, next) = (job.id, job.stored_next.take());
+        let (id, next) = (job.id, job.deferred_add.take());
         if state == State::Completed {
             self.release_dependents(generation);
         } else {
             self.will_report_to_parent(generation);
         }
         if let Some(next) = next {
-            self.follow(&next);
+            self.admit_deferred(&next);
         }
         if remove {
             self.jobs[generation].state = State::Gone;
             if state == State::Completed {
-                self.done_and_gone.push(id);
+                self.completed_ids.push(id);
             }
         }
         if state == State::Completed {
@@ -407,7 +407,7 @@ impl Model {
         }
         let completed = |at: &Generation| self.jobs[*at].state == State::Completed;
         let mut kept: Vec<Generation> = (0..self.jobs.len()).filter(completed).collect();
-        kept.sort_by_key(|at| (self.jobs[*at].ended_at, *at));
+        kept.sort_by_key(|at| (self.jobs[*at].finished_at, *at));
         for at in kept.iter().take(kept.len().saturating_sub(self.retain)) {
             self.forget(*at);
         }
@@ -420,16 +420,16 @@ impl Model {
             return;
         }
         let step = AddStep { delay: REPEAT_EVERY, ..spec.step.clone() };
-        let made = self.insert(&Rc::new(Spec::plain(step)));
-        self.jobs[made].occurrence = occurrence + 1;
-        if self.is_taken(made) {
-            mark("next occurrence", "leaves the key");
+        let created = self.insert(&Rc::new(Spec::plain(step)));
+        self.jobs[created].occurrence = occurrence + 1;
+        if self.is_taken(created) {
+            cover("next occurrence", "leaves the key");
         } else {
-            mark("next occurrence", "takes the key");
-            self.take_key(made);
+            cover("next occurrence", "takes the key");
+            self.take_key(created);
         }
-        let id = Some(self.jobs[made].id);
-        self.decided.push(Decided { code: Code::New, id, made: Some(made) });
+        let id = Some(self.jobs[created].id);
+        self.decided.push(Decided { code: Code::New, id, created: Some(created) });
     }
 
     /// Returns whether another unfinished job owns the key that this job requested.
@@ -441,28 +441,28 @@ impl Model {
 
     /// Applies a deferred `keepLastIfActive` add as an ordinary add. The contract does not cover dependencies that were removed after the
     /// add was accepted, so the job waits for them like any job whose dependency is removed.
-    pub fn follow(&mut self, spec: &Rc<Spec>) {
+    pub fn admit_deferred(&mut self, spec: &Rc<Spec>) {
         let is_free = |id: Id| match self.by_id(id) {
             Some(twin) => !self.jobs[twin].is_live(),
-            None => !(self.done_and_gone.contains(&id) && self.waits_for(id)),
+            None => !(self.completed_ids.contains(&id) && self.waits_for(id)),
         };
         let id = spec.id.filter(|id| is_free(*id));
         if id != spec.id {
-            mark("stored add", "follows without its jobId");
+            cover("stored add", "follows without its jobId");
         }
         let spec = Rc::new(Spec { id, ..(**spec).clone() });
         let before = self.jobs.len();
         // There is no client to respond to.
         let _ = self.admit(&spec);
-        mark("stored add", if self.jobs.len() > before { "follows" } else { "meets another owner" });
+        cover("stored add", if self.jobs.len() > before { "follows" } else { "meets another owner" });
     }
 }
 
 /// The decision for an add whose key is held.
-enum Met {
+enum KeyDecision {
     /// Return the owner's ID, with the name of the strategy.
-    Answer(Code, &'static str),
-    Refuse(Code, Refusal),
+    Respond(Code, &'static str),
+    Reject(Code, Rejection),
     /// Remove the owner and give the key to the new job.
     Replace,
     /// Transfer the key to the new job. The active owner keeps running.

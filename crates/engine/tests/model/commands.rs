@@ -4,10 +4,10 @@
 //! whose job does not exist does nothing.
 
 use crate::adding::{AddStep, Words, flags, option};
+use crate::flow_steps::{self, FlowStep};
 use crate::group_steps::{self, GroupStep};
-use crate::groups::Wants;
+use crate::groups::PullOptions;
 use crate::schedule_steps::{self, ScheduleStep};
-use crate::tree_steps::{self, TreeStep};
 use onceover_engine::api::command::DlqPatch;
 use onceover_engine::model::job_state::CleanState;
 use onceover_engine::time::Millis;
@@ -19,7 +19,7 @@ pub const QUEUES: [&str; 3] = ["a", "b", "c"];
 /// Nearly identical keys, to test exact comparison, then a rule's key and the schedules' keys. Written as `k0` to `k5`.
 pub const KEYS: [&str; 6] = ["k", "K", "k ", "rule:[\"é\"]", "cron:s0", "cron:s1"];
 /// The index of the key that a rule generates, which never causes an error.
-pub const KEY_OF_RULE: u8 = 3;
+pub const RULE_KEY: u8 = 3;
 /// Custom IDs, including some that look numeric. Written as `x0` to `x3`.
 pub const IDS: [&str; 4] = ["5", "05", "x:1 /", "X"];
 
@@ -28,7 +28,7 @@ pub const IDS: [&str; 4] = ["5", "05", "x:1 /", "X"];
 pub enum Token {
     /// The job's most recent token, if any.
     #[default]
-    Right,
+    Valid,
     None,
     /// The job's previous token, or an invalid token if there is none.
     Old,
@@ -36,7 +36,7 @@ pub enum Token {
 
 /// The job that a worker's step applies to.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Worked {
+pub enum JobRef {
     /// By label.
     Job(u32),
     /// An active job, counted back from the most recently pulled. Written as `t0`, `t1`.
@@ -45,7 +45,7 @@ pub enum Worked {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ClaimOf {
-    pub job: Worked,
+    pub job: JobRef,
     pub token: Token,
 }
 
@@ -58,7 +58,7 @@ pub enum Step {
     },
     Push(AddStep),
     Bulk(Vec<AddStep>),
-    Tree(TreeStep),
+    Tree(FlowStep),
     Group(GroupStep),
     Schedule(ScheduleStep),
     Pull {
@@ -66,7 +66,7 @@ pub enum Step {
         conn: u8,
         lock: Option<i64>,
         detach: bool,
-        wants: Option<Wants>,
+        group_options: Option<PullOptions>,
     },
     Ack {
         claim: ClaimOf,
@@ -140,7 +140,7 @@ pub enum Step {
         ttl: Option<i64>,
     },
     /// Sets the concurrency limit, or clears it if `max` is `None`.
-    Most {
+    Concurrency {
         queue: u8,
         max: Option<u32>,
     },
@@ -190,11 +190,11 @@ fn dlq_config(out: &mut fmt::Formatter<'_>, queue: u8, patch: &DlqPatch) -> fmt:
 impl fmt::Display for ClaimOf {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.job {
-            Worked::Job(label) => write!(out, "{label}")?,
-            Worked::Taken(back) => write!(out, "t{back}")?,
+            JobRef::Job(label) => write!(out, "{label}")?,
+            JobRef::Taken(back) => write!(out, "t{back}")?,
         }
         match self.token {
-            Token::Right => Ok(()),
+            Token::Valid => Ok(()),
             Token::None => out.write_str(" token=none"),
             Token::Old => out.write_str(" token=old"),
         }
@@ -259,7 +259,7 @@ impl fmt::Display for Step {
             Step::RemoveKey { queue, key } => write!(out, "remove-key {} key=k{key}", queue_name(*queue)),
             Step::RemoveJobKey(job) => write!(out, "remove-job-key {job}"),
             Step::Owner { queue, key } => write!(out, "owner {} key=k{key}", queue_name(*queue)),
-            Step::Rate { .. } | Step::Most { .. } | Step::Pause(_) | Step::Resume(_) => self.fmt_held(out),
+            Step::Rate { .. } | Step::Concurrency { .. } | Step::Pause(_) | Step::Resume(_) => self.fmt_held(out),
             Step::Disconnect(conn) => write!(out, "disconnect conn={conn}"),
             Step::Pass(time) => write!(out, "pass {time}"),
             Step::Until { nth, offset } => write!(out, "until {nth} offset={offset}"),
@@ -275,11 +275,11 @@ impl fmt::Display for Step {
 
 impl Step {
     fn fmt_pull(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Step::Pull { queue, conn, lock, detach, wants } = self else { return Ok(()) };
+        let Step::Pull { queue, conn, lock, detach, group_options } = self else { return Ok(()) };
         write!(out, "pull {} conn={conn}", queue_name(*queue))?;
         option(out, "lock", *lock)?;
         flags(out, &[("detach", *detach)])?;
-        wants.iter().try_for_each(|wants| write!(out, "{wants}"))
+        group_options.iter().try_for_each(|options| write!(out, "{options}"))
     }
 }
 
@@ -336,7 +336,7 @@ pub fn parse(line: &str) -> Step {
         "remove-job-key" => Step::RemoveJobKey(words.number(1)),
         "owner" => Step::Owner { queue: queue(), key: words.key().expect("a key") },
         "rate" => Step::Rate { queue: queue(), max: words.option("max"), ttl: words.option("ttl") },
-        "most" => Step::Most { queue: queue(), max: words.option("max") },
+        "most" => Step::Concurrency { queue: queue(), max: words.option("max") },
         "pause" => Step::Pause(queue()),
         "resume" => Step::Resume(queue()),
         "disconnect" => Step::Disconnect(words.option("conn").expect("a connection")),
@@ -345,7 +345,7 @@ pub fn parse(line: &str) -> Step {
         "commit" => Step::Commit,
         "restart" => Step::Restart { down: words.option("down").unwrap_or(0) },
         "probe" => Step::Probe,
-        _ => parse_family(kind, rest, &words).unwrap_or_else(|| panic!("unknown step: {line}")),
+        _ => parse_flow(kind, rest, &words).unwrap_or_else(|| panic!("unknown step: {line}")),
     }
 }
 
@@ -355,12 +355,12 @@ fn parse_pull(words: &Words<'_>) -> Step {
         conn: words.option("conn").unwrap_or(1),
         lock: words.option("lock"),
         detach: words.flag("detach"),
-        wants: words.wants(),
+        group_options: words.parse_options(),
     }
 }
 
 /// Parses a flow, group or schedule step.
-fn parse_family(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
-    let tree = tree_steps::parse(kind, rest, words);
+fn parse_flow(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
+    let tree = flow_steps::parse(kind, rest, words);
     tree.or_else(|| group_steps::parse(kind, words)).or_else(|| schedule_steps::parse(kind, rest, words))
 }

@@ -1,11 +1,11 @@
 //! Runs the engine and the model through the same steps, and compares them after each step.
 
 use crate::commands::Step;
-use crate::naive::{Answer, Decided, Id, Model, State};
+use crate::flows::Parent;
+use crate::naive::{Decided, Id, Model, Response, State};
 use crate::rows::Rows;
 use crate::schedule_steps::name_text;
 use crate::translate::{KEY_TEXTS, QUEUE_TEXTS, code_of, same_decision};
-use crate::trees::Parent;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::{AddRecord, Effects, Output};
 use onceover_engine::api::reply::{JobCounts, Reply};
@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 const START: i64 = 1_000_000;
 
 /// The engine, the model, and the mapping between their identifiers.
-pub struct Stage {
+pub struct Harness {
     engine: Engine,
     pub model: Model,
     pub rows: Rows,
@@ -38,7 +38,7 @@ pub struct Stage {
 
 /// Runs all steps. An error gives the first step at which the engine and the model differ, and the difference.
 pub fn run(steps: &[Step]) -> Result<(), (usize, String)> {
-    let mut stage = Stage {
+    let mut harness = Harness {
         engine: Engine::new(EngineConfig::default(), 7),
         model: Model { retain: 1_000, ..Model::default() },
         rows: Rows::default(),
@@ -49,22 +49,22 @@ pub fn run(steps: &[Step]) -> Result<(), (usize, String)> {
         starts: 0,
         config: EngineConfig::default(),
     };
-    steps.iter().enumerate().try_for_each(|(at, step)| stage.step(step).map_err(|why| (at, why)))
+    steps.iter().enumerate().try_for_each(|(at, step)| harness.step(step).map_err(|reason| (at, reason)))
 }
 
 fn differ<T: std::fmt::Debug>(what: &str, engine: T, model: T) -> Result<(), String> {
     Err(format!("{what}: the engine says {engine:?}, the model {model:?}"))
 }
 
-impl Stage {
+impl Harness {
     fn step(&mut self, step: &Step) -> Result<(), String> {
         match *step {
             Step::Settings { retain, until_done } => self.settings(retain, until_done),
             Step::Pass(time) => self.now += time,
             Step::Until { nth, offset } => {
-                let moments = self.model.moments();
-                let moment = moments.get(usize::from(nth)).or(moments.last());
-                self.now = moment.map_or(self.now, |at| (at + offset).max(self.now));
+                let times = self.model.upcoming_deadlines();
+                let time = times.get(usize::from(nth)).or(times.last());
+                self.now = time.map_or(self.now, |at| (at + offset).max(self.now));
             }
             _ => {}
         }
@@ -87,8 +87,8 @@ impl Stage {
             Step::Restart { down } => *self = self.restarted(*down)?,
             Step::Probe => drop(self.restarted(0)?.restarted(0)?),
             _ => {
-                if let Some((conn, command, wanted)) = self.translate(step) {
-                    self.handle(conn, command, wanted, &mut effects)?;
+                if let Some((conn, command, expected)) = self.translate(step) {
+                    self.handle(conn, command, expected, &mut effects)?;
                 }
             }
         }
@@ -100,10 +100,10 @@ impl Stage {
     /// Runs everything that is due.
     fn begin(&mut self, effects: &mut Effects) -> Result<(), String> {
         if self.model.next_sweep.is_some_and(|at| at <= self.now) {
-            let place = |name: &str| QUEUE_TEXTS.iter().position(|text| **text == *name);
+            let position = |name: &str| QUEUE_TEXTS.iter().position(|text| **text == *name);
             let mut queues = self.engine.queues();
             queues.sort_by_key(|queue| queue.id);
-            self.model.sweep_order = queues.iter().filter_map(|queue| Some(place(&queue.name)? as u8)).collect();
+            self.model.sweep_order = queues.iter().filter_map(|queue| Some(position(&queue.name)? as u8)).collect();
         }
         self.engine.tick(Timestamp(self.now), effects);
         self.model.begin(self.now);
@@ -111,11 +111,11 @@ impl Stage {
     }
 
     fn settings(&mut self, retain: Option<u32>, until_done: bool) {
-        let most = retain.map_or(1_000, |most| most as usize);
+        let max = retain.map_or(1_000, |max| max as usize);
         let dedup_window = if until_done { DedupWindow::UntilDone } else { DedupWindow::Ttl };
-        self.config = EngineConfig { dedup_window, completed_max: most, failed_max: most, ..EngineConfig::default() };
+        self.config = EngineConfig { dedup_window, completed_max: max, failed_max: max, ..EngineConfig::default() };
         self.engine = Engine::new(self.config.clone(), 7);
-        self.model = Model { retain: most, until_done, ..Model::default() };
+        self.model = Model { retain: max, until_done, ..Model::default() };
     }
 
     fn commit(&mut self) -> Result<(), String> {
@@ -125,14 +125,14 @@ impl Stage {
     }
 
     /// Returns a restarted copy of the stage, after comparing its engine with its model.
-    fn restarted(&mut self, down: i64) -> Result<Stage, String> {
+    fn restarted(&mut self, down: i64) -> Result<Harness, String> {
         self.commit()?;
         let mut effects = Effects::default();
         let seed = self.starts + 100;
         let snapshot = self.rows.snapshot();
         let engine = Engine::restore(self.config.clone(), seed, snapshot, Timestamp(self.now + down), &mut effects);
-        let mut next = Stage {
-            engine: engine.map_err(|why| why.to_string())?,
+        let mut next = Harness {
+            engine: engine.map_err(|reason| reason.to_string())?,
             model: self.model.clone(),
             rows: self.rows.clone(),
             known: self.known.clone(),
@@ -147,13 +147,13 @@ impl Stage {
         next.model.begin(next.now);
         next.bind(&effects.adds)?;
         // A key that expired during the downtime must be free even before the first tick.
-        next.compare_keys().map_err(|why| format!("after a start: {why}"))?;
+        next.compare_keys().map_err(|reason| format!("after a start: {reason}"))?;
         next.begin(&mut effects)?;
-        next.compare().map_err(|why| format!("after a restart: {why}"))?;
+        next.compare().map_err(|reason| format!("after a restart: {reason}"))?;
         Ok(next)
     }
 
-    fn handle(&mut self, conn: u64, command: Command, wanted: Answer, effects: &mut Effects) -> Result<(), String> {
+    fn handle(&mut self, conn: u64, command: Command, expected: Response, effects: &mut Effects) -> Result<(), String> {
         let now = Timestamp(self.now);
         let dry = match &command {
             Command::Push { add, .. } => Some(self.engine.dry_run(now, add)),
@@ -173,27 +173,31 @@ impl Stage {
             Output::Reply { reply, .. } => Some(reply),
             Output::Event(_) | Output::RuleChanged(_) => None,
         });
-        self.same_answer(reply.ok_or("a command without an answer")?, &wanted)?;
+        self.same_response(reply.ok_or("a command without an answer")?, &expected)?;
         bound
     }
 
-    fn same_answer(&mut self, reply: &Reply, wanted: &Answer) -> Result<(), String> {
-        if let (Reply::Pulled { job: Some(job), .. }, Answer::Pulled(Some((wanted, locked)))) = (reply, wanted) {
-            let known = self.known[*wanted].1;
+    fn same_response(&mut self, reply: &Reply, expected: &Response) -> Result<(), String> {
+        if let (Reply::Pulled { job: Some(job), .. }, Response::Pulled(Some((expected, locked)))) = (reply, expected) {
+            let known = self.known[*expected].1;
             if job.record.job.key != known || job.token.is_some() != locked.is_some() {
                 return differ("pull", (job.record.job.key, job.token.is_some()), (known, locked.is_some()));
             }
             self.tokens.push(job.token.clone().unwrap_or_default());
-            return self.same_payload(&job.record.job, *wanted);
+            return self.same_payload(&job.record.job, *expected);
         }
-        if let (Reply::Rejected(why), Answer::No(refusal)) = (reply, wanted) {
-            let (why, refusal) = (why.to_string(), self.refusal_text(refusal));
-            return if refusal.is_empty() || why == refusal { Ok(()) } else { differ("refusal", why, refusal) };
+        if let (Reply::Rejected(reason), Response::Rejected(rejection)) = (reply, expected) {
+            let (reason, rejection) = (reason.to_string(), self.rejection_text(rejection));
+            return if rejection.is_empty() || reason == rejection {
+                Ok(())
+            } else {
+                differ("refusal", reason, rejection)
+            };
         }
-        match self.answer_of(reply) {
-            Some(answer) if answer == *wanted => Ok(()),
-            Some(answer) => differ("answer", answer, wanted.clone()),
-            None => Err(format!("answer: the engine says {reply:?}, the model {wanted:?}")),
+        match self.response_of(reply) {
+            Some(response) if response == *expected => Ok(()),
+            Some(response) => differ("answer", response, expected.clone()),
+            None => Err(format!("answer: the engine says {reply:?}, the model {expected:?}")),
         }
     }
 
@@ -216,9 +220,10 @@ impl Stage {
     fn bind(&mut self, adds: &[AddRecord]) -> Result<(), String> {
         let decided = &self.model.decided;
         for (record, decided) in adds.iter().zip(decided) {
-            if let Some(made) = decided.made.filter(|made| *made == self.known.len()) {
+            if let Some(created) = decided.created.filter(|created| *created == self.known.len()) {
                 let names = record.decision.job.clone().zip(record.decision.job_key);
-                self.known.push(names.ok_or_else(|| format!("no job for generation {made}: {:?}", record.decision))?);
+                self.known
+                    .push(names.ok_or_else(|| format!("no job for generation {created}: {:?}", record.decision))?);
             }
         }
         let engine: Vec<Decided> =
@@ -231,16 +236,16 @@ impl Stage {
         Ok(())
     }
 
-    fn decided(&self, record: &AddRecord, wanted: &Decided) -> Decided {
+    fn decided(&self, record: &AddRecord, expected: &Decided) -> Decided {
         let code = code_of(record.decision.code);
-        let id = record.decision.job.as_ref().map(|id| self.id_of(id).unwrap_or(Id::Made(usize::MAX)));
-        let made = wanted.made.filter(|made| record.decision.job_key == Some(self.known[*made].1));
-        Decided { code, id, made }
+        let id = record.decision.job.as_ref().map(|id| self.id_of(id).unwrap_or(Id::Generated(usize::MAX)));
+        let created = expected.created.filter(|created| record.decision.job_key == Some(self.known[*created].1));
+        Decided { code, id, created }
     }
 
     /// Compares all observable state, and checks the engine's invariants.
     fn compare(&mut self) -> Result<(), String> {
-        for (job, earliest, latest) in std::mem::take(&mut self.model.loose) {
+        for (job, earliest, latest) in std::mem::take(&mut self.model.jittered) {
             let Some(real) = self.engine.job_by_key(self.known[job].1) else { continue };
             if self.model.jobs[job].state == State::Queued && (earliest..=latest).contains(&real.run_at.0) {
                 self.model.jobs[job].run_at = real.run_at.0;
@@ -255,11 +260,11 @@ impl Stage {
 
     fn compare_schedules(&self) -> Result<(), String> {
         let real = self.engine.schedules().map(|it| (it.rule.name.to_string(), it.next_run.0, it.executions));
-        let mut wanted = self.model.schedules.clone();
-        wanted.sort_by_key(|it| it.rule.name);
-        let wanted = wanted.iter().map(|it| (name_text(it.rule.name).to_string(), it.next_run, it.executions));
-        let (real, wanted): (Vec<_>, Vec<_>) = (real.collect(), wanted.collect());
-        if real == wanted { Ok(()) } else { differ("schedules", real, wanted) }
+        let mut expected = self.model.schedules.clone();
+        expected.sort_by_key(|it| it.rule.name);
+        let expected = expected.iter().map(|it| (name_text(it.rule.name).to_string(), it.next_run, it.executions));
+        let (real, expected): (Vec<_>, Vec<_>) = (real.collect(), expected.collect());
+        if real == expected { Ok(()) } else { differ("schedules", real, expected) }
     }
 
     fn compare_keys(&self) -> Result<(), String> {
@@ -295,17 +300,17 @@ impl Stage {
             [sorted(real.depends_on().to_vec()), sorted(waits_for)],
         );
         let depends_on = [&job.depends_on, &job.unresolved].map(|ids| sorted(ids.iter().map(name).collect()));
-        let wanted = (parent, job.children.iter().map(name).collect(), depends_on);
-        if known == wanted { Ok(()) } else { differ(&format!("links of {}", real.id), known, wanted) }
+        let expected = (parent, job.children.iter().map(name).collect(), depends_on);
+        if known == expected { Ok(()) } else { differ(&format!("links of {}", real.id), known, expected) }
     }
 
     fn compare_jobs(&self) -> Result<(), String> {
         let now = Timestamp(self.now);
         let mut counts = [JobCounts::default(); 3];
         let mut there = 0;
-        for (job, (id, key)) in self.model.jobs.iter().zip(&self.known) {
+        for (job, (id, generation)) in self.model.jobs.iter().zip(&self.known) {
             let shown = job.shown(self.now);
-            let real = self.engine.job_by_key(*key);
+            let real = self.engine.job_by_key(*generation);
             let state = real.map(|job| job.state_name(now));
             if state != shown {
                 return differ(&format!("state of add {}'s job {id}", job.spec.step.label), state, shown);
@@ -314,35 +319,35 @@ impl Stage {
             there += 1;
             let queue = usize::from(job.spec.step.queue);
             count(&mut counts[queue], state, self.model.paused[queue]);
-            if self.engine.job_by_id(id).map(|job| job.key) != Some(*key) {
+            if self.engine.job_by_id(id).map(|job| job.key) != Some(*generation) {
                 return Err(format!("{id} does not lead to its job"));
             }
             let is_queued = job.state == State::Queued;
             let known = (real.attempts, real.stall_count, real.priority, real.run_at.0 * i64::from(is_queued));
-            let wanted = (job.attempts, job.stalls, job.priority, job.run_at * i64::from(is_queued));
-            if known != wanted {
-                return differ(&format!("attempts, stalls, priority, runAt of {id}"), known, wanted);
+            let expected = (job.attempts, job.stalls, job.priority, job.run_at * i64::from(is_queued));
+            if known != expected {
+                return differ(&format!("attempts, stalls, priority, runAt of {id}"), known, expected);
             }
             let failure = real.failure().map(|failure| (failure.next_retry_at, failure.expires_at));
             let dead = real.rare().and_then(|rare| rare.auto_retries).map_or(0, |retries| retries.count);
             let stamped =
-                (job.state == State::Failed).then(|| (job.retry_at.map(Timestamp), job.gone_at.map(Timestamp)));
+                (job.state == State::Failed).then(|| (job.retry_at.map(Timestamp), job.expires_at.map(Timestamp)));
             if (dead, failure) != (job.retried, stamped) {
                 return differ(&format!("retries by itself of {id}"), (dead, failure), (job.retried, stamped));
             }
             self.same_links(job, real)?;
             let stored = real.rare().is_some_and(|rare| rare.stored_next.is_some());
-            if stored != job.stored_next.is_some() {
+            if stored != job.deferred_add.is_some() {
                 return differ(&format!("what is stored with {id}"), stored, !stored);
             }
         }
         if self.engine.jobs_len() != there {
             return differ("number of jobs", self.engine.jobs_len(), there);
         }
-        for (name, wanted) in QUEUE_TEXTS.iter().zip(counts) {
+        for (name, expected) in QUEUE_TEXTS.iter().zip(counts) {
             let counts = self.engine.counts(Some(name));
-            if counts != wanted {
-                return differ(&format!("counts of {name}"), counts, wanted);
+            if counts != expected {
+                return differ(&format!("counts of {name}"), counts, expected);
             }
         }
         Ok(())

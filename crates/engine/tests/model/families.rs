@@ -2,12 +2,12 @@
 
 use crate::adding::AddStep;
 use crate::commands::Step;
+use crate::flow_steps::{FlowStep, POLICIES, ParentOf};
 use crate::generate::Generator;
 use crate::group_steps::GroupStep;
-use crate::groups::{Affinity, Wants, rate_of};
+use crate::groups::{Affinity, PullOptions, rate_of};
 use crate::schedule_steps::{SaveStep, ScheduleStep};
 use crate::schedules::{PATTERNS, Timing};
-use crate::tree_steps::{POLICIES, ParentOf, TreeStep};
 use onceover_engine::api::command::GroupAction;
 use onceover_engine::time::Millis;
 
@@ -33,17 +33,17 @@ impl Generator<'_> {
             }
             adds.push(add);
         }
-        Step::Tree(TreeStep::Flow(adds))
+        Step::Tree(FlowStep::Flow(adds))
     }
 
     pub fn tree(&mut self) -> Step {
         Step::Tree(match self.random.below(9) {
-            0..=2 => TreeStep::Adopt { child: self.job(), parent: self.job() },
-            3 | 4 => TreeStep::Detach(self.job()),
-            5 => TreeStep::DropUnprocessed(self.job()),
-            6 => TreeStep::Values(self.job()),
-            7 => TreeStep::Failed(self.job()),
-            _ => TreeStep::Ignored(self.job()),
+            0..=2 => FlowStep::Adopt { child: self.job(), parent: self.job() },
+            3 | 4 => FlowStep::Detach(self.job()),
+            5 => FlowStep::DropUnprocessed(self.job()),
+            6 => FlowStep::Values(self.job()),
+            7 => FlowStep::Failed(self.job()),
+            _ => FlowStep::Ignored(self.job()),
         })
     }
 
@@ -54,7 +54,7 @@ impl Generator<'_> {
             0..=2 => add.parent = Some(ParentOf::Pending),
             3..=5 => add.parent = Some(ParentOf::Joins(self.job())),
             6 => add.parent = Some(ParentOf::Bare(self.job())),
-            7 if self.random.chance(20) => add.parent = Some(ParentOf::Elsewhere(self.job())),
+            7 if self.random.chance(20) => add.parent = Some(ParentOf::OtherQueue(self.job())),
             _ => {
                 add.children.push(self.job());
                 add.children.push(self.job());
@@ -64,19 +64,19 @@ impl Generator<'_> {
     }
 
     /// Generates a pull's group options. Uses few distinct limits, because the engine caps their number.
-    pub fn wants(&mut self) -> Wants {
+    pub fn group_options(&mut self) -> PullOptions {
         let affinity = match self.random.below(10) {
             0 => Affinity::Ungrouped,
             1 => Affinity::Group(self.random.below(3) as u8),
             _ => Affinity::Any,
         };
-        let most = self.random.pick(&[None, Some(1), Some(2)]);
-        Wants { affinity, most, rate: self.random.pick(&[None, None, Some((1, 50)), Some((2, 30))]) }
+        let concurrency = self.random.pick(&[None, Some(1), Some(2)]);
+        PullOptions { affinity, concurrency, rate: self.random.pick(&[None, None, Some((1, 50)), Some((2, 30))]) }
     }
 
-    pub fn about_group(&mut self) -> Step {
+    pub fn group_action(&mut self) -> Step {
         let queue = self.queue();
-        let about = match self.random.below(16) {
+        let action = match self.random.below(16) {
             0 => return Step::Group(GroupStep::All(queue)),
             1 => GroupAction::JobsCount,
             2 => GroupAction::ActiveCount,
@@ -91,7 +91,7 @@ impl Generator<'_> {
             14 => self.random.pick(&[GroupAction::IsPaused, GroupAction::Concurrency]),
             _ => GroupAction::Hold(Millis(self.random.pick(&[10, 40, 6_000]))),
         };
-        Step::Group(GroupStep::Of { queue, group: self.random.below(3) as u8, about })
+        Step::Group(GroupStep::Of { queue, group: self.random.below(3) as u8, action })
     }
 
     pub fn schedule(&mut self) -> Step {
@@ -117,10 +117,10 @@ impl Generator<'_> {
             timing,
             limit: self.random.pick(&[None, Some(1), Some(3)]),
             immediately: self.random.chance(30),
-            makes_up: self.random.chance(40),
+            catches_up: self.random.chance(40),
             needs_worker: self.random.chance(10),
             prevents_overlap: self.random.chance(70),
-            takes_back: self.random.chance(30),
+            removes_queued_job: self.random.chance(30),
             add,
         })))
     }

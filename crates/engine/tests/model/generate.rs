@@ -1,7 +1,7 @@
 //! Generates random sequences from a seed. Each omits some kinds of steps, so that rare kinds occur together more often.
 
 use crate::adding::{AddStep, IdOf};
-use crate::commands::{ClaimOf, Step, Token, Worked, parse};
+use crate::commands::{ClaimOf, JobRef, Step, Token, parse};
 use onceover_engine::api::command::DlqPatch;
 use onceover_engine::model::job_state::CleanState;
 use onceover_engine::time::Millis;
@@ -41,7 +41,7 @@ const KINDS: [(Kind, u32, bool); 36] = [
     (Kind::Push, 26, true),
     (Kind::Bulk, 5, false),
     (Kind::Flow, 5, false),
-    (Kind::Tree, 9, false),
+    (Kind::FlowOp, 9, false),
     (Kind::Group, 9, false),
     (Kind::Schedule, 6, false),
     (Kind::Pull, 16, true),
@@ -81,7 +81,7 @@ enum Kind {
     Push,
     Bulk,
     Flow,
-    Tree,
+    FlowOp,
     Group,
     Schedule,
     Pull,
@@ -117,7 +117,7 @@ enum Kind {
 }
 
 /// A sequence's numbers of distinct queues, keys and IDs, and the probability of each option in percent.
-pub struct Habits {
+pub struct Probabilities {
     queues: u32,
     keys: u32,
     ids: u32,
@@ -138,7 +138,7 @@ pub struct Habits {
 }
 
 /// Prefixes that set up states that random steps rarely reach. They use the labels 1 to 3.
-const OPENINGS: [&str; 4] = [
+const PREFIXES: [&str; 4] = [
     // A key with a TTL whose owner was removed, while another job has the owner's ID.
     "push 1 a id=x0 key=k0 ttl=6000\npull a\nack t0\npush 2 a id=x0",
     // The same state, but the owner failed.
@@ -151,7 +151,7 @@ const OPENINGS: [&str; 4] = [
 
 pub struct Generator<'a> {
     pub random: &'a mut Random,
-    pub habits: Habits,
+    pub odds: Probabilities,
     kinds: Vec<(Kind, u32)>,
     pub labels: u32,
 }
@@ -164,7 +164,7 @@ pub fn sequence(random: &mut Random) -> Vec<Step> {
     let mut generator = Generator::new(random);
     let mut steps = vec![settings];
     if generator.random.chance(10) {
-        steps.extend(generator.random.pick(&OPENINGS).lines().map(parse));
+        steps.extend(generator.random.pick(&PREFIXES).lines().map(parse));
         generator.labels = 3;
     }
     steps.extend((0..length).map(|_| generator.step()));
@@ -173,7 +173,7 @@ pub fn sequence(random: &mut Random) -> Vec<Step> {
 
 impl<'a> Generator<'a> {
     fn new(random: &'a mut Random) -> Generator<'a> {
-        let habits = Habits {
+        let odds = Probabilities {
             queues: random.pick(&[1, 1, 2, 3]),
             keys: random.pick(&[1, 1, 2, 4]),
             ids: random.pick(&[1, 2, 4]),
@@ -199,7 +199,7 @@ impl<'a> Generator<'a> {
                 kinds.push((kind, weight));
             }
         }
-        Generator { random, habits, kinds, labels: 0 }
+        Generator { random, odds, kinds, labels: 0 }
     }
 
     fn step(&mut self) -> Step {
@@ -226,15 +226,15 @@ impl<'a> Generator<'a> {
                 Step::Bulk((0..length).map(|_| self.add(queue)).collect())
             }
             Kind::Flow => self.flow(),
-            Kind::Tree => self.tree(),
-            Kind::Group => self.about_group(),
+            Kind::FlowOp => self.tree(),
+            Kind::Group => self.group_action(),
             Kind::Schedule => self.schedule(),
             Kind::Pull => Step::Pull {
                 queue: self.queue(),
                 conn: 1 + self.random.below(2) as u8,
-                lock: self.percent(self.habits.lock).then(|| self.random.pick(&[500, 500, 4_000, 60_000])),
+                lock: self.percent(self.odds.lock).then(|| self.random.pick(&[500, 500, 4_000, 60_000])),
                 detach: self.random.chance(10),
-                wants: self.percent(self.habits.group).then(|| self.wants()),
+                group_options: self.percent(self.odds.group).then(|| self.group_options()),
             },
             Kind::Ack => Step::Ack { claim: self.claim(), remove: self.random.chance(10) },
             Kind::Fail => Step::Fail {
@@ -282,7 +282,7 @@ impl<'a> Generator<'a> {
     fn limit(&mut self) -> Step {
         if self.random.chance(50) {
             let max = self.random.pick(&[None, None, Some(0), Some(1), Some(2), Some(2)]);
-            return Step::Most { queue: self.queue(), max };
+            return Step::Concurrency { queue: self.queue(), max };
         }
         let max = self.random.pick(&[None, None, Some(0), Some(1), Some(2), Some(3)]);
         let ttl = self.random.pick(&[None, None, Some(30), Some(6_000)]).filter(|_| max.is_some());
@@ -328,43 +328,43 @@ impl<'a> Generator<'a> {
     pub fn add(&mut self, queue: u8) -> AddStep {
         self.labels += 1;
         let mut add = AddStep { label: self.labels, queue, attempts: 1 + self.random.below(3), ..AddStep::default() };
-        if self.percent(self.habits.key) {
+        if self.percent(self.odds.key) {
             add.key = Some(self.key());
-            add.ttl = self.percent(self.habits.ttl).then(|| self.random.pick(&[0, 10, 30, 50, 50, 6_000, 6_000]));
-            add.extend = self.percent(self.habits.extend);
-            add.replace = self.percent(self.habits.replace);
-            add.keep = self.percent(self.habits.keep);
+            add.ttl = self.percent(self.odds.ttl).then(|| self.random.pick(&[0, 10, 30, 50, 50, 6_000, 6_000]));
+            add.extend = self.percent(self.odds.extend);
+            add.replace = self.percent(self.odds.replace);
+            add.keep = self.percent(self.odds.keep);
         }
-        if self.percent(self.habits.id) {
-            let custom = IdOf::Custom(self.random.below(self.habits.ids) as u8);
+        if self.percent(self.odds.id) {
+            let custom = IdOf::Custom(self.random.below(self.odds.ids) as u8);
             add.id = Some(if self.random.chance(90) { custom } else { IdOf::Job(self.job()) });
         }
-        if self.percent(self.habits.after) && self.labels > 1 {
+        if self.percent(self.odds.after) && self.labels > 1 {
             add.after.push(self.job());
             if self.random.chance(30) {
                 add.after.push(self.job());
             }
         }
-        if self.percent(self.habits.delay) {
+        if self.percent(self.odds.delay) {
             add.delay = self.delay();
         }
-        add.forget_done = self.percent(self.habits.forget);
-        add.forget_failed = self.percent(self.habits.forget);
+        add.forget_done = self.percent(self.odds.forget);
+        add.forget_failed = self.percent(self.odds.forget);
         add.slow = self.random.chance(20);
         add.priority = if self.random.chance(20) { self.random.pick(&[-1, 1, 2]) } else { 0 };
-        add.job_ttl = self.percent(self.habits.rare).then(|| self.random.pick(&[0, 10, 40]));
-        if self.percent(self.habits.group) {
+        add.job_ttl = self.percent(self.odds.rare).then(|| self.random.pick(&[0, 10, 40]));
+        if self.percent(self.odds.group) {
             add.group = Some(self.random.below(3) as u8);
             add.group_max = self.random.chance(15).then(|| u64::from(1 + self.random.below(3)));
             add.priority = add.priority.max(0);
         }
-        if self.percent(self.habits.tree) && self.labels > 1 {
+        if self.percent(self.odds.tree) && self.labels > 1 {
             self.relate(&mut add);
         }
         if add.id.is_none() && add.after.is_empty() && add.parent.is_none() && add.children.is_empty() {
-            add.repeat = self.percent(self.habits.repeat).then(|| self.random.pick(&[1, 2]));
+            add.repeat = self.percent(self.odds.repeat).then(|| self.random.pick(&[1, 2]));
         }
-        add.timeout = self.percent(self.habits.rare).then(|| self.random.pick(&[0, 10, 40]));
+        add.timeout = self.percent(self.odds.rare).then(|| self.random.pick(&[0, 10, 40]));
         add
     }
 
@@ -373,11 +373,11 @@ impl<'a> Generator<'a> {
     }
 
     pub fn queue(&mut self) -> u8 {
-        self.random.below(self.habits.queues) as u8
+        self.random.below(self.odds.queues) as u8
     }
 
     fn key(&mut self) -> u8 {
-        self.random.below(self.habits.keys) as u8
+        self.random.below(self.odds.keys) as u8
     }
 
     fn delay(&mut self) -> i64 {
@@ -386,9 +386,9 @@ impl<'a> Generator<'a> {
 
     /// Picks a job's label, favoring recent jobs.
     pub fn job(&mut self) -> u32 {
-        let most = self.labels.max(1);
-        let back = self.random.below(most).min(self.random.below(most));
-        most - back
+        let max = self.labels.max(1);
+        let back = self.random.below(max).min(self.random.below(max));
+        max - back
     }
 
     fn maybe_job(&mut self) -> Option<u32> {
@@ -403,10 +403,10 @@ impl<'a> Generator<'a> {
         let token = match self.random.below(20) {
             0 => Token::None,
             1 => Token::Old,
-            _ => Token::Right,
+            _ => Token::Valid,
         };
         let back = self.random.pick(&[0, 0, 0, 1, 2]);
-        let job = if self.random.chance(70) { Worked::Taken(back) } else { Worked::Job(self.job()) };
+        let job = if self.random.chance(70) { JobRef::Taken(back) } else { JobRef::Job(self.job()) };
         ClaimOf { job, token }
     }
 }

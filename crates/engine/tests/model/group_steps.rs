@@ -2,12 +2,12 @@
 
 use crate::adding::{Words, option};
 use crate::commands::{Step, queue_name};
-use crate::drive::Stage;
-use crate::groups::{Affinity, Rate, Wants, rate_of};
-use crate::translate::{Asked, QUEUE_TEXTS};
+use crate::drive::Harness;
+use crate::groups::{Affinity, PullOptions, Rate, rate_of};
+use crate::translate::{Exchange, QUEUE_TEXTS};
 use onceover_engine::api::command::{Command, GroupAction, GroupCommand};
 use onceover_engine::model::job_spec::Group;
-use onceover_engine::model::settings::{Affinity as Meant, GroupLimits, GroupWants};
+use onceover_engine::model::settings::{Affinity as EngineAffinity, GroupLimits, GroupWants};
 use onceover_engine::time::Millis;
 use std::fmt;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub enum GroupStep {
     /// GetGroupsJobsCount.
     All(u8),
     /// Any other group command.
-    Of { queue: u8, group: u8, about: GroupAction },
+    Of { queue: u8, group: u8, action: GroupAction },
 }
 
 fn group_text(group: u8) -> Arc<str> {
@@ -32,14 +32,14 @@ fn pair(rate: Rate) -> String {
     format!("{}/{}", rate.0, rate.1)
 }
 
-impl fmt::Display for Wants {
+impl fmt::Display for PullOptions {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.affinity {
             Affinity::Any => out.write_str(" groups"),
             Affinity::Ungrouped => out.write_str(" ungrouped"),
             Affinity::Group(group) => write!(out, " group={group}"),
         }?;
-        option(out, "most", self.most)?;
+        option(out, "most", self.concurrency)?;
         option(out, "rate", self.rate.map(pair))
     }
 }
@@ -52,46 +52,46 @@ impl Words<'_> {
     }
 
     /// Parses a pull's group options.
-    pub fn wants(&self) -> Option<Wants> {
+    pub fn parse_options(&self) -> Option<PullOptions> {
         let affinity = match self.option("group") {
             Some(group) => Affinity::Group(group),
             None if self.flag("ungrouped") => Affinity::Ungrouped,
             None if self.flag("groups") => Affinity::Any,
             None => return None,
         };
-        Some(Wants { affinity, most: self.option("most"), rate: self.rate() })
+        Some(PullOptions { affinity, concurrency: self.option("most"), rate: self.rate() })
     }
 }
 
 /// Converts a pull's group options to the engine's type.
-pub fn wants_of(wants: Option<Wants>) -> Option<Arc<GroupWants>> {
-    let Wants { affinity, most, rate } = wants?;
+pub fn translate_options(options: Option<PullOptions>) -> Option<Arc<GroupWants>> {
+    let PullOptions { affinity, concurrency, rate } = options?;
     let affinity = match affinity {
-        Affinity::Any => Meant::Any,
-        Affinity::Ungrouped => Meant::Ungrouped,
-        Affinity::Group(group) => Meant::Group(group_text(group)),
+        Affinity::Any => EngineAffinity::Any,
+        Affinity::Ungrouped => EngineAffinity::Ungrouped,
+        Affinity::Group(group) => EngineAffinity::Group(group_text(group)),
     };
-    Some(Arc::new(GroupWants { affinity, limits: GroupLimits { concurrency: most, rate: rate.map(rate_of) } }))
+    Some(Arc::new(GroupWants { affinity, limits: GroupLimits { concurrency, rate: rate.map(rate_of) } }))
 }
 
 impl fmt::Display for GroupStep {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (queue, group, about) = match *self {
+        let (queue, group, action) = match *self {
             GroupStep::All(queue) => return write!(out, "group-jobs {}", queue_name(queue)),
-            GroupStep::Of { queue, group, about } => (queue, group, about),
+            GroupStep::Of { queue, group, action } => (queue, group, action),
         };
         write!(out, "group {} {group}", queue_name(queue))?;
-        match about {
+        match action {
             GroupAction::JobsCount => out.write_str(" count"),
             GroupAction::ActiveCount => out.write_str(" active"),
             GroupAction::SetRate(rate) => write!(out, " rate={}", pair((rate.max, rate.duration.0))),
             GroupAction::Rate => out.write_str(" get-rate"),
             GroupAction::RemoveRate => out.write_str(" no-rate"),
-            GroupAction::RateTtl(most) => {
+            GroupAction::RateTtl(max) => {
                 out.write_str(" ttl")?;
-                option(out, "jobs", most)
+                option(out, "jobs", max)
             }
-            GroupAction::SetConcurrency(most) => write!(out, " most={most}"),
+            GroupAction::SetConcurrency(max) => write!(out, " most={max}"),
             GroupAction::Concurrency => out.write_str(" get-most"),
             GroupAction::RemoveConcurrency => out.write_str(" no-most"),
             GroupAction::Pause => out.write_str(" pause"),
@@ -110,7 +110,7 @@ pub fn parse(kind: &str, words: &Words<'_>) -> Option<Step> {
     if kind != "group" {
         return None;
     }
-    let about = match words.words[3] {
+    let action = match words.words[3] {
         "count" => GroupAction::JobsCount,
         "active" => GroupAction::ActiveCount,
         "get-rate" => GroupAction::Rate,
@@ -123,24 +123,24 @@ pub fn parse(kind: &str, words: &Words<'_>) -> Option<Step> {
         "is-paused" => GroupAction::IsPaused,
         _ => match (words.rate(), words.option("most"), words.option("hold")) {
             (Some(rate), _, _) => GroupAction::SetRate(rate_of(rate)),
-            (None, Some(most), _) => GroupAction::SetConcurrency(most),
+            (None, Some(max), _) => GroupAction::SetConcurrency(max),
             (None, None, hold) => GroupAction::Hold(Millis(hold.expect("what about the group"))),
         },
     };
-    Some(Step::Group(GroupStep::Of { queue: words.queue(1), group: words.number(2), about }))
+    Some(Step::Group(GroupStep::Of { queue: words.queue(1), group: words.number(2), action }))
 }
 
-impl Stage {
+impl Harness {
     /// Translates a group step into an engine command and the model's response.
-    pub fn translate_group(&mut self, step: GroupStep) -> Asked {
+    pub fn translate_group(&mut self, step: GroupStep) -> Exchange {
         let text = |queue: u8| QUEUE_TEXTS[usize::from(queue)].clone();
-        let (request, answer) = match step {
+        let (request, response) = match step {
             GroupStep::All(queue) => (GroupCommand::JobsOfAll { queue: text(queue) }, self.model.in_groups(queue)),
-            GroupStep::Of { queue, group, about } => {
-                let request = GroupCommand::Of { queue: text(queue), group: group_text(group), about };
-                (request, self.model.about_group((queue, group), about))
+            GroupStep::Of { queue, group, action } => {
+                let request = GroupCommand::Of { queue: text(queue), group: group_text(group), about: action };
+                (request, self.model.apply_group_action((queue, group), action))
             }
         };
-        (1, Command::Group(request), answer)
+        (1, Command::Group(request), response)
     }
 }

@@ -3,8 +3,8 @@
 
 use crate::adding::option;
 use crate::commands::{Step, queue_name};
-use crate::marks::mark;
-use crate::naive::{Answer, Job, Model, State};
+use crate::coverage::cover;
+use crate::naive::{Job, Model, Response, State};
 use std::fmt;
 
 /// The duration of every rate, in ms.
@@ -41,7 +41,7 @@ impl Level {
 /// The limits of one queue.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Limits {
-    most: Option<u32>,
+    concurrency: Option<u32>,
     permanent: Option<Level>,
     temporary: Option<(Level, i64)>,
 }
@@ -52,7 +52,7 @@ impl Limits {
     }
 
     /// Returns the times at which a token becomes available or the temporary rate expires.
-    pub fn moments(&self) -> impl Iterator<Item = i64> {
+    pub fn deadlines(&self) -> impl Iterator<Item = i64> {
         let levels = [self.permanent, self.temporary.map(|(level, _)| level)];
         levels.into_iter().flatten().filter_map(|level| level.next_at()).chain(self.temporary.map(|(_, end)| end))
     }
@@ -60,24 +60,24 @@ impl Limits {
 
 impl Model {
     /// Returns whether the queue's limits allow a delivery.
-    pub fn lets_take(&self, queue: u8) -> bool {
+    pub fn allows_pull(&self, queue: u8) -> bool {
         let limits = &self.limits[usize::from(queue)];
         let is_active = |job: &&Job| job.spec.step.queue == queue && job.state == State::Active;
         let active = self.jobs.iter().filter(is_active).count();
-        if limits.most.is_some_and(|most| active >= most as usize) {
-            mark("limit", "no slot");
+        if limits.concurrency.is_some_and(|max| active >= max as usize) {
+            cover("limit", "no slot");
             return false;
         }
         let level = limits.temporary(self.now).or(limits.permanent);
         let has_token = level.is_none_or(|level| level.now(self.now) >= RATE_DURATION);
         if !has_token {
-            mark("limit", "no token");
+            cover("limit", "no token");
         }
         has_token
     }
 
     /// Takes a token for a delivered job.
-    pub fn pay(&mut self, queue: u8) {
+    pub fn take_token(&mut self, queue: u8) {
         let now = self.now;
         let limits = &mut self.limits[usize::from(queue)];
         limits.permanent.iter_mut().for_each(|level| level.take(now));
@@ -85,7 +85,7 @@ impl Model {
     }
 
     /// Handles RateLimit and RateLimitClear.
-    pub fn rate(&mut self, queue: u8, max: Option<u32>, ttl: Option<i64>) -> Answer {
+    pub fn rate(&mut self, queue: u8, max: Option<u32>, ttl: Option<i64>) -> Response {
         let now = self.now;
         let limits = &mut self.limits[usize::from(queue)];
         limits.temporary = match (max, ttl) {
@@ -101,13 +101,13 @@ impl Model {
             Some(_) => {}
             None => limits.permanent = None,
         }
-        Answer::Ok
+        Response::Ok
     }
 
     /// Handles SetConcurrency and ClearConcurrency.
-    pub fn most(&mut self, queue: u8, most: Option<u32>) -> Answer {
-        self.limits[usize::from(queue)].most = most;
-        Answer::Ok
+    pub fn set_concurrency(&mut self, queue: u8, max: Option<u32>) -> Response {
+        self.limits[usize::from(queue)].concurrency = max;
+        Response::Ok
     }
 
     /// Refills the buckets after a restart, minus the known recent starts. Call it before active jobs are requeued.
@@ -119,10 +119,10 @@ impl Model {
                 usize::from(job.spec.step.queue) == queue && has_run && now - job.started_at < RATE_DURATION
             };
             let started = self.jobs.iter().filter(is_late).count() as i64;
-            let anew = |level: Level| Level::new(level.max as u32, now, started);
+            let reset = |level: Level| Level::new(level.max as u32, now, started);
             let limits = &mut self.limits[queue];
-            limits.permanent = limits.permanent.map(anew);
-            limits.temporary = limits.temporary.filter(|(_, end)| now < *end).map(|(level, end)| (anew(level), end));
+            limits.permanent = limits.permanent.map(reset);
+            limits.temporary = limits.temporary.filter(|(_, end)| now < *end).map(|(level, end)| (reset(level), end));
         }
     }
 }
@@ -136,7 +136,7 @@ impl Step {
                 option(out, "max", *max)?;
                 option(out, "ttl", *ttl)
             }
-            Step::Most { queue, max } => {
+            Step::Concurrency { queue, max } => {
                 write!(out, "most {}", queue_name(*queue))?;
                 option(out, "max", *max)
             }

@@ -7,15 +7,17 @@
 mod adding;
 mod adds;
 mod commands;
+mod coverage;
 mod dead;
 mod drive;
 mod families;
+mod flow_steps;
+mod flows;
 mod generate;
 mod group_steps;
 mod groups;
 mod lifecycle;
 mod limits;
-mod marks;
 mod moves;
 mod naive;
 mod regressions;
@@ -24,17 +26,15 @@ mod schedule_steps;
 mod schedules;
 mod shrink;
 mod translate;
-mod tree_steps;
-mod trees;
 
 use commands::Step;
 use generate::Random;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Enough to find most bugs within seconds. `make simulate` runs `SEQUENCES_OF_ALL`.
+/// Enough to find most bugs within seconds. `make simulate` runs `FULL_COVERAGE_SEQUENCES`.
 const SEQUENCES: u64 = 3_000;
 /// A run of at least this many sequences must reach every coverage point.
-const SEQUENCES_OF_ALL: u64 = 100_000;
+const FULL_COVERAGE_SEQUENCES: u64 = 100_000;
 const SEED: u64 = 20_260_801;
 
 fn from_env(name: &str, default: u64) -> u64 {
@@ -43,7 +43,7 @@ fn from_env(name: &str, default: u64) -> u64 {
 }
 
 /// Returns the failing step and the difference, if the sequence fails. An engine panic counts as a failure.
-fn wrong(steps: &[Step]) -> Option<(usize, String)> {
+fn first_mismatch(steps: &[Step]) -> Option<(usize, String)> {
     match catch_unwind(AssertUnwindSafe(|| drive::run(steps))) {
         Ok(result) => result.err(),
         Err(panic) => {
@@ -57,32 +57,32 @@ fn wrong(steps: &[Step]) -> Option<(usize, String)> {
 /// Runs a sequence given as text, one step per line.
 fn check(text: &str) {
     let steps: Vec<Step> = text.lines().filter(|line| !line.trim().is_empty()).map(commands::parse).collect();
-    if let Some((at, why)) = wrong(&steps) {
-        panic!("step {} ({}): {why}", at + 1, steps[at]);
+    if let Some((at, reason)) = first_mismatch(&steps) {
+        panic!("step {} ({}): {reason}", at + 1, steps[at]);
     }
 }
 
 fn report(seed: u64, steps: Vec<Step>, at: usize) -> String {
     let steps = steps[..=at].to_vec();
-    let small = shrink::shrink(steps, &mut |steps| wrong(steps).is_some());
-    let why = wrong(&small).map_or_else(String::new, |(_, why)| why);
+    let small = shrink::shrink(steps, &mut |steps| first_mismatch(steps).is_some());
+    let reason = first_mismatch(&small).map_or_else(String::new, |(_, reason)| reason);
     let lines: Vec<String> = small.iter().map(|step| format!("        {step}")).collect();
-    format!("seed {seed}: {why}\n    check(\n        \"\n{}\n        \",\n    );\n", lines.join("\n"))
+    format!("seed {seed}: {reason}\n    check(\n        \"\n{}\n        \",\n    );\n", lines.join("\n"))
 }
 
 #[test]
-fn engine_and_contract_agree_on_random_sequences() {
+fn engine_and_model_agree_on_random_sequences() {
     let seed = from_env("ONCEOVER_MODEL_SEED", SEED);
     let sequences = from_env("ONCEOVER_MODEL_SEQUENCES", SEQUENCES);
     println!("model: {sequences} sequences from seed {seed}");
     for seed in seed..seed + sequences {
         let steps = generate::sequence(&mut Random::new(seed));
-        if let Some((at, _)) = wrong(&steps) {
+        if let Some((at, _)) = first_mismatch(&steps) {
             panic!("{}", report(seed, steps, at));
         }
     }
-    let missed = marks::missed();
-    assert!(sequences < SEQUENCES_OF_ALL || missed.is_empty(), "hardly any sequence came by {missed:?}");
+    let missed = coverage::missed();
+    assert!(sequences < FULL_COVERAGE_SEQUENCES || missed.is_empty(), "hardly any sequence came by {missed:?}");
 }
 
 #[test]

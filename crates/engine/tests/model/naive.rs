@@ -4,11 +4,11 @@
 //! `moves.rs`. The model was written from the contract, not from the engine, so any difference is a bug in one of them.
 
 use crate::adding::AddStep;
+use crate::flow_steps::Policy;
+use crate::flows::{FlowRejection, Outcome, Parent};
 use crate::groups::Group;
 use crate::limits::Limits;
 use crate::schedules::Schedule;
-use crate::tree_steps::Policy;
-use crate::trees::{End, Parent, TreeRefusal};
 use onceover_engine::api::command::DlqPatch;
 use onceover_engine::model::job_state::JobState;
 use std::collections::VecDeque;
@@ -21,9 +21,9 @@ pub type Generation = usize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Id {
     Custom(u8),
-    Made(Generation),
+    Generated(Generation),
     /// Supplied by the client for the flow job with this label.
-    Planned(u32),
+    Flow(u32),
 }
 
 /// An add with its references resolved.
@@ -38,7 +38,7 @@ pub struct Spec {
     pub named_queue: Option<u8>,
     pub children: Vec<Id>,
     /// The schedule that creates the job, and whether the job is dropped if its delivery is lost.
-    pub made_by: Option<(u8, bool)>,
+    pub schedule: Option<(u8, bool)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +64,7 @@ pub struct Job {
     pub started_at: i64,
     pub heartbeat_at: i64,
     /// When the job completed or failed permanently.
-    pub ended_at: i64,
+    pub finished_at: i64,
     pub attempts: u32,
     pub stalls: u32,
     /// The job's current parent, children and dependencies, including changes since the add.
@@ -74,21 +74,21 @@ pub struct Job {
     /// The dependencies that the job is still waiting for.
     pub unresolved: Vec<Id>,
     /// The child outcomes that the job can read, in order: ID, queue and outcome.
-    pub ends: Vec<(Id, u8, End)>,
+    pub outcomes: Vec<(Id, u8, Outcome)>,
     /// The job completed with a result, and no retry has cleared it.
     pub has_result: bool,
     /// The job is in its group's ready set.
-    pub lined: bool,
+    pub is_ready_in_group: bool,
     /// The job has finished and will be removed once its parent is linked.
-    pub leaves: bool,
+    pub remove_when_linked: bool,
     /// Parked by its worker.
     pub parked: bool,
     /// Automatic retries since the last manual one.
     pub retried: u32,
     /// A dead letter's automatic retry time and, below, its expiration time.
     pub retry_at: Option<i64>,
-    pub gone_at: Option<i64>,
-    pub stored_next: Option<Rc<Spec>>,
+    pub expires_at: Option<i64>,
+    pub deferred_add: Option<Rc<Spec>>,
     pub delivery: Option<Delivery>,
     /// The delivery whose lock was lost. Its result is still accepted.
     pub late: Option<usize>,
@@ -103,7 +103,7 @@ pub struct Delivery {
     pub conn: Option<u8>,
     pub lock: Option<Lock>,
     pub detached: bool,
-    pub silent_once: bool,
+    pub stall_candidate: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -138,7 +138,7 @@ pub enum Code {
     New,
     SameKey,
     SameJobId,
-    Elsewhere,
+    OtherQueue,
     Extended,
     NoTtl,
     Replaced,
@@ -155,23 +155,23 @@ pub enum Code {
 pub struct Decided {
     pub code: Code,
     pub id: Option<Id>,
-    pub made: Option<Generation>,
+    pub created: Option<Generation>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum Rejection {
     Extend,
     Replace(Id),
     Dependency(Id),
-    InBatch(usize, Box<Refusal>),
+    InBatch(usize, Box<Rejection>),
     Consumers(Id),
-    Circle,
+    Cycle,
     NotFound,
     NotInProcessing(Id),
     TokenRequired(Id),
     TokenInvalid(Id),
     Heartbeat,
-    NotActiveBut(&'static str),
+    WrongState(&'static str),
     NotActive,
     NotInQueue,
     CannotChangeDelay,
@@ -180,13 +180,13 @@ pub enum Refusal {
     NotDelayed,
     CannotCancel,
     NoSchedule,
-    Tree(TreeRefusal),
+    Flow(FlowRejection),
     /// A rejection whose message is not part of the contract.
     Some,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum Response {
     Ok,
     Added {
         id: Id,
@@ -212,7 +212,7 @@ pub enum Answer {
     Values(Vec<(u8, Id, Generation)>),
     Failures(Vec<(u8, Id)>),
     Detached(bool),
-    No(Refusal),
+    Rejected(Rejection),
 }
 
 /// The broker as the contract specifies it.
@@ -222,25 +222,25 @@ pub struct Model {
     pub jobs: Vec<Job>,
     pub entries: Vec<Entry>,
     /// Jobs that were removed on completion. They still satisfy a dependency.
-    pub done_and_gone: Vec<Id>,
+    pub completed_ids: Vec<Id>,
     /// Failures in this step.
     pub failed: VecDeque<Failed>,
     pub paused: [bool; 3],
     pub limits: [Limits; 3],
     pub schedules: Vec<Schedule>,
-    pub schedules_made: usize,
+    pub schedules_created: usize,
     pub groups: Vec<Group>,
     /// The groups that have a ready job, in round-robin order.
-    pub line: Vec<(u8, u8)>,
+    pub group_order: Vec<(u8, u8)>,
     /// Adds decided in this step.
     pub decided: Vec<Decided>,
     /// The job ID returned to each deduplicated add, by label.
-    pub answered: Vec<(u32, Id)>,
+    pub responses: Vec<(u32, Id)>,
     /// Locked deliveries in order: the job ID and the delivery number.
-    pub given: Vec<(Id, usize)>,
+    pub locked_deliveries: Vec<(Id, usize)>,
     pub deliveries: usize,
     /// Retries whose due time is known only within bounds, because of jitter.
-    pub loose: Vec<(Generation, i64, i64)>,
+    pub jittered: Vec<(Generation, i64, i64)>,
     pub next_sweep: Option<i64>,
     /// The order in which a sweep visits the queues. The contract leaves it to the engine.
     pub sweep_order: Vec<u8>,
@@ -255,7 +255,15 @@ pub struct Model {
 impl Spec {
     /// Creates an add that refers to no other job.
     pub fn plain(step: AddStep) -> Spec {
-        Spec { step, id: None, after: Vec::new(), parent: None, named_queue: None, children: Vec::new(), made_by: None }
+        Spec {
+            step,
+            id: None,
+            after: Vec::new(),
+            parent: None,
+            named_queue: None,
+            children: Vec::new(),
+            schedule: None,
+        }
     }
 }
 
@@ -289,8 +297,8 @@ impl Model {
 
     /// Returns the ID of the job that the add with this label created or returned.
     pub fn by_label(&self, label: u32) -> Option<Id> {
-        let made = self.jobs.iter().rfind(|job| job.spec.step.label == label).map(|job| job.id);
-        made.or_else(|| self.answered.iter().rfind(|(of, _)| *of == label).map(|(_, id)| *id))
+        let created = self.jobs.iter().rfind(|job| job.spec.step.label == label).map(|job| job.id);
+        created.or_else(|| self.responses.iter().rfind(|(of, _)| *of == label).map(|(_, id)| *id))
     }
 
     /// Returns an active job, counting `back` from the most recently pulled.

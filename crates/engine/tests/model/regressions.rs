@@ -3,7 +3,7 @@
 use crate::check;
 
 #[test]
-fn a_queue_that_is_swept_away_in_the_tick_that_woke_it_is_not_served() {
+fn a_queue_dropped_in_the_tick_that_woke_it_is_not_served() {
     check(
         "
         push 1 c jobttl=0 timeout=10
@@ -14,7 +14,7 @@ fn a_queue_that_is_swept_away_in_the_tick_that_woke_it_is_not_served() {
 }
 
 #[test]
-fn a_stored_add_may_replace_a_job_that_a_restart_has_yet_to_put_back() {
+fn a_deferred_add_may_replace_a_job_that_awaits_recovery() {
     check(
         "
         push 1 a key=k0 attempts=1
@@ -56,7 +56,7 @@ fn a_job_that_its_worker_parked_waits_for_none_of_its_dependencies() {
 }
 
 #[test]
-fn the_window_of_a_generation_that_is_gone_is_not_its_ids_next_one_s() {
+fn a_removed_generations_ttl_key_does_not_pass_to_a_job_with_its_id() {
     let reused = "
         push 1 a id=x0 key=k0 ttl=6000
         pull a
@@ -80,7 +80,7 @@ fn the_window_of_a_generation_that_is_gone_is_not_its_ids_next_one_s() {
 }
 
 #[test]
-fn a_stored_add_is_not_lost_when_its_id_has_consumers() {
+fn a_deferred_add_is_not_lost_when_its_id_has_dependents() {
     check(
         "
         push 1 b key=k0
@@ -116,7 +116,7 @@ fn a_completed_dependency_that_becomes_a_child_is_not_waited_for_again() {
 }
 
 #[test]
-fn a_batch_is_no_circle_through_a_parent_that_is_joined() {
+fn joining_a_parent_does_not_make_a_batch_cyclic() {
     check(
         "
         push 9 a id=x0
@@ -130,7 +130,7 @@ fn a_batch_is_no_circle_through_a_parent_that_is_joined() {
 }
 
 #[test]
-fn a_stored_add_joins_no_parent_that_it_would_wait_for() {
+fn a_deferred_add_joins_no_parent_that_it_would_wait_for() {
     check(
         "
         push 1 a

@@ -3,7 +3,7 @@
 use onceover_engine::Engine;
 use onceover_engine::model::ids::{EntryId, Generation};
 use onceover_engine::model::job::{Blob, StoredState};
-use onceover_engine::model::rows::{Change, EndRow, GroupRow, JobRow, KeyRow, Snapshot};
+use onceover_engine::model::rows::{Change, DependencyRow, GroupRow, JobRow, KeyRow, Snapshot};
 use onceover_engine::model::schedule::{Schedule, ScheduleId};
 use onceover_engine::model::settings::{GroupSettings, QueueSettings};
 use onceover_engine::model::webhook::Webhook;
@@ -23,7 +23,7 @@ pub struct Rows {
     reserved: u64,
     completed_ids: BTreeMap<Generation, Arc<str>>,
     schedules: BTreeMap<ScheduleId, Schedule>,
-    ends: BTreeMap<u64, EndRow>,
+    dependencies: BTreeMap<u64, DependencyRow>,
 }
 
 impl Rows {
@@ -34,7 +34,7 @@ impl Rows {
 
     fn apply(&mut self, change: Change<'_>) -> Result<(), String> {
         match change {
-            Change::PutJob { job, queue, fresh, data, result, .. } => {
+            Change::PutJob { job, queue, is_new, data, result, .. } => {
                 let row = JobRow { job: job.as_stored(), queue: Arc::from(queue) };
                 if data {
                     if job.data == Blob::OnDisk {
@@ -48,26 +48,26 @@ impl Rows {
                     Blob::OnDisk if result => return Err(format!("{}: a result that is not in memory", job.id)),
                     _ => {}
                 }
-                if self.jobs.insert(job.key, row).is_some() == fresh {
-                    return Err(format!("{}: fresh is {fresh}, the rows say otherwise", job.id));
+                if self.jobs.insert(job.key, row).is_some() == is_new {
+                    return Err(format!("{}: fresh is {is_new}, the rows say otherwise", job.id));
                 }
                 let twin = self.jobs.values().find(|row| row.job.id == job.id && row.job.key != job.key);
                 if let Some(twin) = twin {
                     return Err(format!("{} has two rows, {:?} and {:?}", job.id, twin.job.key, job.key));
                 }
             }
-            Change::DeleteJob { key, keep_result } => {
+            Change::DeleteJob { generation, keep_result } => {
                 if !keep_result {
-                    self.results.remove(&key);
+                    self.results.remove(&generation);
                 }
-                self.jobs.remove(&key);
-                self.data.remove(&key);
+                self.jobs.remove(&generation);
+                self.data.remove(&generation);
             }
             Change::PutKey { entry, queue, .. } => {
                 self.keys.insert(entry.entry, KeyRow { entry: entry.clone(), queue: Arc::from(queue) });
             }
             Change::DeleteKey(entry) => drop(self.keys.remove(&entry)),
-            Change::DateJob { .. } => {}
+            Change::SetCreatedAt { .. } => {}
             Change::DropDeliveredKey(_) | Change::PutDelivered { .. } | Change::DeleteDelivered(_) => {}
             Change::PutQueue { name, settings } => drop(self.queues.insert(name.to_owned(), settings.clone())),
             Change::DeleteQueue(name) => drop(self.queues.remove(name)),
@@ -78,16 +78,16 @@ impl Rows {
             Change::PutWebhook(webhook) => drop(self.webhooks.insert(webhook.id.clone(), webhook.clone())),
             Change::DeleteWebhook(id) => drop(self.webhooks.remove(id)),
             Change::Reserve(number) => self.reserved = number,
-            Change::PutEnd { job, dependency, end } => {
-                let row = EndRow { job, dependency: Arc::from(dependency), end: end.clone() };
-                self.ends.insert(end.number, row);
+            Change::PutDependency { job, dependency, record } => {
+                let row = DependencyRow { job, dependency: Arc::from(dependency), record: record.clone() };
+                self.dependencies.insert(record.number, row);
             }
-            Change::DeleteEnd(number) => drop(self.ends.remove(&number)),
-            Change::PutResult { key, result } => drop(self.results.insert(key, result.to_vec())),
-            Change::DeleteResult(key) => drop(self.results.remove(&key)),
+            Change::DeleteDependency(number) => drop(self.dependencies.remove(&number)),
+            Change::PutResult { generation, result } => drop(self.results.insert(generation, result.to_vec())),
+            Change::DeleteResult(generation) => drop(self.results.remove(&generation)),
             Change::PutCompletedId { n, id } => drop(self.completed_ids.insert(n, Arc::from(id))),
-            Change::PutSchedule { schedule, whole } => {
-                if self.schedules.insert(schedule.id, schedule.clone()).is_none() && !whole {
+            Change::PutSchedule { schedule, with_definition } => {
+                if self.schedules.insert(schedule.id, schedule.clone()).is_none() && !with_definition {
                     return Err(format!("{}: no row, and only a part was written", schedule.rule.name));
                 }
             }
@@ -98,8 +98,8 @@ impl Rows {
         Ok(())
     }
 
-    pub fn result(&self, key: Generation) -> Option<&[u8]> {
-        self.results.get(&key).map(|bytes| &bytes[..])
+    pub fn result(&self, generation: Generation) -> Option<&[u8]> {
+        self.results.get(&generation).map(|bytes| &bytes[..])
     }
 
     /// Loads the rows as a store would: only the payloads of unfinished jobs are in memory.
@@ -127,11 +127,11 @@ impl Rows {
                 .collect(),
             webhooks: self.webhooks.values().cloned().collect(),
             reserved: self.reserved,
-            ends: self.ends.values().cloned().collect(),
+            dependencies: self.dependencies.values().cloned().collect(),
             completed_ids: self.completed_ids.iter().map(|(n, id)| (*n, id.clone())).collect(),
             schedules: self.schedules.values().cloned().collect(),
             delivered_lists: Vec::new(),
-            ran_on: false,
+            is_reload: false,
         }
     }
 }

@@ -2,10 +2,10 @@
 
 use crate::adding::{AddStep, Words, flags, option};
 use crate::commands::Step;
-use crate::drive::Stage;
+use crate::drive::Harness;
 use crate::naive::Spec;
 use crate::schedules::{PATTERNS, Rule, Timing};
-use crate::translate::Asked;
+use crate::translate::Exchange;
 use onceover_engine::api::command::{Command, SaveSchedule, ScheduleCommand};
 use onceover_engine::model::schedule;
 use onceover_engine::time::Millis;
@@ -36,12 +36,12 @@ pub struct SaveStep {
     pub limit: Option<u64>,
     pub immediately: bool,
     /// Catch up on missed runs.
-    pub makes_up: bool,
+    pub catches_up: bool,
     pub needs_worker: bool,
     /// Jobs without a key get the schedule's own key.
     pub prevents_overlap: bool,
     /// `preventOverlap` was set explicitly, which removes a queued job from the previous definition.
-    pub takes_back: bool,
+    pub removes_queued_job: bool,
     pub add: AddStep,
 }
 
@@ -59,7 +59,8 @@ impl fmt::Display for ScheduleStep {
         }?;
         option(out, "limit", save.limit)?;
         let names = ["now", "makes-up", "needs-worker", "no-overlap", "back"];
-        let set = [save.immediately, save.makes_up, save.needs_worker, save.prevents_overlap, save.takes_back];
+        let set =
+            [save.immediately, save.catches_up, save.needs_worker, save.prevents_overlap, save.removes_queued_job];
         let all: Vec<(&str, bool)> = names.into_iter().zip(set).collect();
         flags(out, &all)?;
         write!(out, " | {}", save.add)
@@ -80,10 +81,10 @@ pub fn parse(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
                 timing: every.unwrap_or_else(|| Timing::Pattern(rule.option("pattern").expect("a timing"))),
                 limit: rule.option("limit"),
                 immediately: rule.flag("now"),
-                makes_up: rule.flag("makes-up"),
+                catches_up: rule.flag("makes-up"),
                 needs_worker: rule.flag("needs-worker"),
                 prevents_overlap: rule.flag("no-overlap"),
-                takes_back: rule.flag("back"),
+                removes_queued_job: rule.flag("back"),
                 add,
             }))
         }
@@ -95,10 +96,10 @@ pub fn name_text(name: u8) -> Arc<str> {
     Arc::from(format!("s{name}"))
 }
 
-impl Stage {
+impl Harness {
     /// Translates a schedule step into an engine command and the model's response.
-    pub fn translate_schedule(&mut self, step: &ScheduleStep) -> Asked {
-        let (request, answer) = match step {
+    pub fn translate_schedule(&mut self, step: &ScheduleStep) -> Exchange {
+        let (request, response) = match step {
             ScheduleStep::Delete(name) => {
                 (ScheduleCommand::Delete { name: name_text(*name) }, self.model.delete_schedule(*name))
             }
@@ -107,19 +108,19 @@ impl Stage {
             }
             ScheduleStep::Save(save) => {
                 let (request, rule) = self.save(save);
-                (request, self.model.save(rule, save.immediately, save.takes_back))
+                (request, self.model.save(rule, save.immediately, save.removes_queued_job))
             }
         };
-        (1, Command::Schedule(request), answer)
+        (1, Command::Schedule(request), response)
     }
 
     fn save(&self, save: &SaveStep) -> (ScheduleCommand, Rule) {
         let has_own_key = save.prevents_overlap && save.add.key.is_none();
         let own_key = OVERLAP_KEY + save.name;
         let step = AddStep { key: if has_own_key { Some(own_key) } else { save.add.key }, ..save.add.clone() };
-        let spec = Rc::new(Spec { made_by: Some((save.name, has_own_key)), ..Spec::plain(step) });
-        let SaveStep { timing, limit, needs_worker, immediately, takes_back, .. } = *save;
-        let (name, skips_missed) = (save.name, !save.makes_up);
+        let spec = Rc::new(Spec { schedule: Some((save.name, has_own_key)), ..Spec::plain(step) });
+        let SaveStep { timing, limit, needs_worker, immediately, removes_queued_job, .. } = *save;
+        let (name, skips_missed) = (save.name, !save.catches_up);
         let add = self.add(&spec);
         let rule = schedule::Rule {
             name: name_text(name),
@@ -138,7 +139,8 @@ impl Stage {
             spec: add.spec,
             dedup_key: add.dedup_key,
         };
-        let asked = SaveSchedule { rule: Arc::new(rule), data: add.data, immediately, takes_back };
-        (ScheduleCommand::Save(Box::new(asked)), Rule { name, timing, limit, skips_missed, needs_worker, spec })
+        let requested =
+            SaveSchedule { rule: Arc::new(rule), data: add.data, immediately, takes_back: removes_queued_job };
+        (ScheduleCommand::Save(Box::new(requested)), Rule { name, timing, limit, skips_missed, needs_worker, spec })
     }
 }

@@ -1,7 +1,7 @@
 //! Schedules in the naive model: run times, run counts, and runs skipped after a restart (docs/queues.md, "Schedules").
 
-use crate::marks::mark;
-use crate::naive::{Answer, Generation, Model, Refusal, Spec, State};
+use crate::coverage::cover;
+use crate::naive::{Generation, Model, Rejection, Response, Spec, State};
 use std::rc::Rc;
 
 /// When a schedule fires.
@@ -84,73 +84,73 @@ impl Model {
         self.schedules.iter().position(|schedule| schedule.rule.name == name)
     }
 
-    fn schedule_answer(&self, name: u8) -> Answer {
+    fn schedule_response(&self, name: u8) -> Response {
         let schedule = self.schedule(name).map(|at| &self.schedules[at]);
-        schedule.map_or(Answer::No(Refusal::NoSchedule), |it| Answer::Schedule(it.next_run, it.executions))
+        schedule.map_or(Response::Rejected(Rejection::NoSchedule), |it| Response::Schedule(it.next_run, it.executions))
     }
 
     /// Handles Cron.
-    pub fn save(&mut self, rule: Rule, immediately: bool, takes_back: bool) -> Answer {
+    pub fn save(&mut self, rule: Rule, immediately: bool, takes_back: bool) -> Response {
         let (name, now) = (rule.name, self.now);
         match self.schedule(name) {
             Some(at) => {
                 if takes_back {
-                    self.take_back(&rule);
+                    self.remove_outdated_job(&rule);
                 }
                 let same = self.schedules[at].rule.timing == rule.timing;
-                mark("schedule", if same { "saved again" } else { "changed" });
+                cover("schedule", if same { "saved again" } else { "changed" });
                 let schedule = &mut self.schedules[at];
                 schedule.next_run = if same { schedule.next_run } else { rule.timing.first(now) };
                 schedule.rule = rule;
             }
             None => {
                 let next_run = if immediately { now } else { rule.timing.first(now) };
-                self.schedules_made += 1;
-                self.schedules.push(Schedule { rule, next_run, executions: 0, number: self.schedules_made });
+                self.schedules_created += 1;
+                self.schedules.push(Schedule { rule, next_run, executions: 0, number: self.schedules_created });
             }
         }
-        let answer = self.schedule_answer(name);
-        mark("schedule", "saved");
-        answer
+        let response = self.schedule_response(name);
+        cover("schedule", "saved");
+        response
     }
 
     /// Removes the queued job that was created from the schedule's previous definition.
-    fn take_back(&mut self, rule: &Rule) {
+    fn remove_outdated_job(&mut self, rule: &Rule) {
         let step = &rule.spec.step;
         let Some(entry) = step.key.and_then(|key| self.valid(step.queue, key)) else { return };
         let owner = self.entries[entry].owner;
-        let made_by = self.jobs[owner].spec.made_by.map(|(name, _)| name);
-        if self.jobs[owner].state == State::Queued && made_by == Some(rule.name) {
-            mark("schedule", "takes its job back");
+        let source = self.jobs[owner].spec.schedule.map(|(name, _)| name);
+        if self.jobs[owner].state == State::Queued && source == Some(rule.name) {
+            cover("schedule", "takes its job back");
             self.remove_job(owner);
         }
     }
 
     /// Handles CronDelete.
-    pub fn delete_schedule(&mut self, name: u8) -> Answer {
+    pub fn delete_schedule(&mut self, name: u8) -> Response {
         match self.schedule(name) {
             Some(at) => {
                 self.schedules.remove(at);
-                Answer::Ok
+                Response::Ok
             }
-            None => Answer::No(Refusal::NoSchedule),
+            None => Response::Rejected(Rejection::NoSchedule),
         }
     }
 
     /// Handles the UI's Run now action.
-    pub fn run_now(&mut self, name: u8) -> Answer {
+    pub fn run_now(&mut self, name: u8) -> Response {
         let spec = self.schedule(name).map(|at| self.schedules[at].rule.spec.clone());
         if let Some(spec) = spec {
             self.fire(&spec);
         }
-        self.schedule_answer(name)
+        self.schedule_response(name)
     }
 
     fn fire(&mut self, spec: &Rc<Spec>) {
-        let made = self.jobs.len();
+        let created = self.jobs.len();
         // There is no client to respond to.
         let is_taken = self.admit_scheduled(spec);
-        mark("schedule", if self.jobs.len() > made { "makes a job" } else { is_taken });
+        cover("schedule", if self.jobs.len() > created { "makes a job" } else { is_taken });
     }
 
     /// Runs a schedule that is due.
@@ -159,13 +159,13 @@ impl Model {
         let at = self.schedules.iter().position(|schedule| schedule.number == number).expect("what is due is there");
         let schedule = &mut self.schedules[at];
         if schedule.is_exhausted() {
-            mark("schedule", "goes");
+            cover("schedule", "goes");
             self.schedules.remove(at);
             return;
         }
         schedule.next_run = schedule.rule.timing.after(schedule.next_run, now);
         if schedule.rule.needs_worker {
-            mark("schedule", "has no worker");
+            cover("schedule", "has no worker");
             return;
         }
         schedule.executions += 1;
@@ -179,7 +179,7 @@ impl Model {
         for schedule in &mut self.schedules {
             let skips = schedule.rule.skips_missed || schedule.rule.needs_worker;
             if schedule.next_run <= now && !schedule.is_exhausted() {
-                mark("schedule", if skips { "leaves out what was missed" } else { "makes up for what was missed" });
+                cover("schedule", if skips { "leaves out what was missed" } else { "makes up for what was missed" });
                 if skips {
                     schedule.next_run = schedule.rule.timing.after(schedule.next_run, now);
                 }
@@ -189,16 +189,16 @@ impl Model {
 
     /// Drops a job whose delivery was lost if its schedule will create another, then applies the job's deferred add.
     pub fn drop_lost(&mut self, at: Generation) -> bool {
-        let name = self.jobs[at].spec.made_by.filter(|(_, drops)| *drops).map(|(name, _)| name);
+        let name = self.jobs[at].spec.schedule.filter(|(_, drops)| *drops).map(|(name, _)| name);
         let makes_another = name.and_then(|name| self.schedule(name)).map(|at| !self.schedules[at].is_exhausted());
         if makes_another != Some(true) {
             return false;
         }
-        mark("schedule", "drops a job whose delivery was lost");
-        let stored = self.jobs[at].stored_next.take();
+        cover("schedule", "drops a job whose delivery was lost");
+        let stored = self.jobs[at].deferred_add.take();
         self.remove_job(at);
         if let Some(stored) = stored {
-            self.follow(&stored);
+            self.admit_deferred(&stored);
         }
         true
     }

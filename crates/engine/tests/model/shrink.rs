@@ -2,8 +2,8 @@
 
 use crate::adding::AddStep;
 use crate::commands::Step;
+use crate::flow_steps::{FlowStep, Policy};
 use crate::schedule_steps::{SaveStep, ScheduleStep};
-use crate::tree_steps::{Policy, TreeStep};
 
 /// Maximum number of candidates to try before settling for the smallest so far.
 const TRIES_MAX: usize = 20_000;
@@ -51,13 +51,13 @@ fn simpler(step: &Step) -> Vec<Step> {
             let single = adds.iter().cloned().map(Step::Push);
             single.chain(simpler_batches(adds).into_iter().map(Step::Bulk)).collect()
         }
-        Step::Tree(TreeStep::Flow(adds)) => {
-            simpler_batches(adds).into_iter().map(|adds| Step::Tree(TreeStep::Flow(adds))).collect()
+        Step::Tree(FlowStep::Flow(adds)) => {
+            simpler_batches(adds).into_iter().map(|adds| Step::Tree(FlowStep::Flow(adds))).collect()
         }
-        Step::Pull { queue, conn, lock, detach, wants } if lock.is_some() || wants.is_some() => {
+        Step::Pull { queue, conn, lock, detach, group_options } if lock.is_some() || group_options.is_some() => {
             let (queue, conn, detach) = (*queue, *conn, *detach);
-            let unlocked = Step::Pull { queue, conn, lock: None, detach, wants: *wants };
-            let plain = Step::Pull { queue, conn, lock: *lock, detach, wants: None };
+            let unlocked = Step::Pull { queue, conn, lock: None, detach, group_options: *group_options };
+            let plain = Step::Pull { queue, conn, lock: *lock, detach, group_options: None };
             [unlocked, plain].into_iter().filter(|simpler| simpler != step).collect()
         }
         Step::Schedule(ScheduleStep::Save(save)) => {

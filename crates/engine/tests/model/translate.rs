@@ -2,12 +2,12 @@
 //! into the model's types.
 
 use crate::adding::{AddStep, IdOf};
-use crate::commands::{ClaimOf, IDS, KEYS, QUEUES, REPEAT_EVERY, Step, Token, Worked};
-use crate::drive::Stage;
+use crate::commands::{ClaimOf, IDS, JobRef, KEYS, QUEUES, REPEAT_EVERY, Step, Token};
+use crate::drive::Harness;
+use crate::flow_steps::{self, ParentOf};
+use crate::flows::Parent;
 use crate::limits::RATE_DURATION;
-use crate::naive::{Answer, Code, Id, Refusal, Spec, State};
-use crate::tree_steps::{self, ParentOf};
-use crate::trees::Parent;
+use crate::naive::{Code, Id, Rejection, Response, Spec, State};
 use crate::{group_steps, schedule_steps};
 use onceover_engine::api::command::{
     ChunkedCommand, DeadLetterCommand, JobCommand, KeyCommand, LimitCommand, Query, QueueCommand, *,
@@ -35,7 +35,7 @@ pub static KEY_TEXTS: LazyLock<Vec<Arc<str>>> = LazyLock::new(|| KEYS.iter().map
 static ID_TEXTS: LazyLock<Vec<JobId>> = LazyLock::new(|| IDS.iter().map(|id| JobId::parse(id)).collect());
 
 /// A connection ID, a command and the model's response.
-pub type Asked = (u64, Command, Answer);
+pub type Exchange = (u64, Command, Response);
 
 fn queue_text(queue: u8) -> Arc<str> {
     QUEUE_TEXTS[usize::from(queue)].clone()
@@ -51,7 +51,7 @@ pub fn code_of(code: DecisionCode) -> Code {
         | DecisionCode::CreatedMarked => Code::New,
         DecisionCode::ExistingKey | DecisionCode::ExistingHash => Code::SameKey,
         DecisionCode::ExistingJobId => Code::SameJobId,
-        DecisionCode::ExistingElsewhere => Code::Elsewhere,
+        DecisionCode::ExistingElsewhere => Code::OtherQueue,
         DecisionCode::Extended => Code::Extended,
         DecisionCode::ExtendedNoTtl => Code::NoTtl,
         DecisionCode::Replaced => Code::Replaced,
@@ -79,12 +79,12 @@ pub fn same_decision(dry: &AddRecord, real: &AddRecord) -> Result<(), String> {
     if *dry == real { Ok(()) } else { Err(format!("a dry run says {dry:?}, the add does {real:?}")) }
 }
 
-impl Stage {
+impl Harness {
     pub fn job_id(&self, id: Id) -> JobId {
         match id {
             Id::Custom(at) => ID_TEXTS[usize::from(at)].clone(),
-            Id::Made(generation) => self.known[generation].0.clone(),
-            Id::Planned(label) => JobId::parse(&format!("t{label}")),
+            Id::Generated(generation) => self.known[generation].0.clone(),
+            Id::Flow(label) => JobId::parse(&format!("t{label}")),
         }
     }
 
@@ -116,7 +116,7 @@ impl Stage {
         let children = resolved(&add.children);
         let after = resolved(&[&add.children[..], &add.after].concat());
         let (parent, named_queue) = self.parent_of(add);
-        Rc::new(Spec { step: add.clone(), id, after, parent, named_queue, children, made_by: None })
+        Rc::new(Spec { step: add.clone(), id, after, parent, named_queue, children, schedule: None })
     }
 
     /// Returns an add's parent, and the parent queue that its payload names.
@@ -130,7 +130,7 @@ impl Stage {
             Some(ParentOf::Pending) => (Some(Parent::Pending), Some(add.queue)),
             Some(ParentOf::Bare(label)) => (of(label).map(|(id, _)| Parent::Of(id)), None),
             Some(ParentOf::Joins(label)) => of(label).map(|(id, home)| (Parent::Of(id), home)).unzip(),
-            Some(ParentOf::Elsewhere(label)) => of(label).map(|(id, home)| (Parent::Of(id), (home + 1) % 3)).unzip(),
+            Some(ParentOf::OtherQueue(label)) => of(label).map(|(id, home)| (Parent::Of(id), (home + 1) % 3)).unzip(),
         }
     }
 
@@ -152,15 +152,15 @@ impl Stage {
                 depends_on: spec.after.iter().map(|id| self.job_id(*id)).collect(),
                 ttl: step.job_ttl.map(Millis),
                 timeout: step.timeout.map(Millis),
-                schedule: spec.made_by.map(|(name, _)| schedule_steps::name_text(name)),
-                drop_if_lost: spec.made_by.is_some_and(|(_, drops)| drops),
+                schedule: spec.schedule.map(|(name, _)| schedule_steps::name_text(name)),
+                drop_if_lost: spec.schedule.is_some_and(|(_, drops)| drops),
                 group: group_steps::group_of(step.group, step.group_max),
                 repeat: step
                     .repeat
                     .map(|limit| Repeat { limit: Some(limit), ..Repeat::new(Timing::Every(Millis(REPEAT_EVERY))) }),
                 ..RareOptions::default()
             };
-            tree_steps::options_of(self, spec, &mut options);
+            flow_steps::options_of(self, spec, &mut options);
             (options != RareOptions::default()).then(|| Box::new(options))
         };
         let backoff = Backoff {
@@ -190,22 +190,23 @@ impl Stage {
     /// Resolves a claim's job and token for both the model and the engine.
     fn claim(&self, claim: ClaimOf) -> Option<(Id, Option<usize>, Claim)> {
         let id = match claim.job {
-            Worked::Job(label) => self.model.by_label(label)?,
-            Worked::Taken(back) => self.model.taken(back)?,
+            JobRef::Job(label) => self.model.by_label(label)?,
+            JobRef::Taken(back) => self.model.taken(back)?,
         };
-        let mut given = self.model.given.iter().rev().filter(|(of, _)| *of == id).map(|(_, number)| *number);
+        let mut numbers =
+            self.model.locked_deliveries.iter().rev().filter(|(of, _)| *of == id).map(|(_, number)| *number);
         let token = match claim.token {
-            Token::Right => given.next(),
+            Token::Valid => numbers.next(),
             Token::None => None,
-            Token::Old => Some(given.nth(1).unwrap_or(NO_TOKEN)),
+            Token::Old => Some(numbers.nth(1).unwrap_or(NO_TOKEN)),
         };
         let text = token.map(|number| self.tokens.get(number).cloned().unwrap_or_else(|| "never given".to_owned()));
         Some((id, token, Claim { id: self.job_id(id), token: text }))
     }
 
     /// Translates a step into an engine command and the model's response. Returns `None` if the step's job does not exist.
-    pub fn translate(&mut self, step: &Step) -> Option<Asked> {
-        let asked = match step {
+    pub fn translate(&mut self, step: &Step) -> Option<Exchange> {
+        let exchange = match step {
             Step::Push(add) => {
                 let spec = self.spec(add);
                 let add = self.add(&spec);
@@ -216,7 +217,7 @@ impl Stage {
                 let adds = specs.iter().map(|spec| self.add(spec)).collect();
                 (1, Command::PushBulk { adds }, self.model.bulk(&specs))
             }
-            Step::Pull { queue, conn, lock, detach, wants } => {
+            Step::Pull { queue, conn, lock, detach, group_options } => {
                 let pull = Pull {
                     queue: queue_text(*queue),
                     count: 1,
@@ -225,10 +226,10 @@ impl Stage {
                     owner: lock.map(|_| Arc::from("w")),
                     lock_ttl: Millis(lock.unwrap_or(30_000)),
                     detach: *detach,
-                    group: group_steps::wants_of(*wants),
+                    group: group_steps::translate_options(*group_options),
                 };
                 let conn_id = self.conns[usize::from(*conn)];
-                (conn_id, Command::Pull(pull), self.model.pull(*queue, *conn, *lock, *detach, *wants))
+                (conn_id, Command::Pull(pull), self.model.pull(*queue, *conn, *lock, *detach, *group_options))
             }
             Step::Ack { claim, remove } => {
                 let (id, token, Claim { id: name, token: text }) = self.claim(*claim)?;
@@ -251,16 +252,16 @@ impl Stage {
                 };
                 (1, Command::Fail(fail), self.model.fail(id, token, *unrecoverable, *remove))
             }
-            Step::Tree(step) => return self.translate_tree(step),
+            Step::Tree(step) => return self.translate_flow(step),
             Step::Schedule(step) => self.translate_schedule(step),
             Step::Group(step) => self.translate_group(*step),
             _ => return self.translate_move(step),
         };
-        Some(asked)
+        Some(exchange)
     }
 
-    fn translate_move(&mut self, step: &Step) -> Option<Asked> {
-        let (command, answer) = match step {
+    fn translate_move(&mut self, step: &Step) -> Option<Exchange> {
+        let (command, response) = match step {
             Step::Heartbeat(claim) => {
                 let (id, token, claim) = self.claim(*claim)?;
                 (Command::JobHeartbeat(Renewal { claim, duration: None }), self.model.heartbeat(id, token))
@@ -324,13 +325,13 @@ impl Stage {
             }
             _ => return self.translate_queue(step),
         };
-        Some((1, command, answer))
+        Some((1, command, response))
     }
 
-    fn translate_queue(&mut self, step: &Step) -> Option<Asked> {
+    fn translate_queue(&mut self, step: &Step) -> Option<Exchange> {
         let key_text = |key: &u8| KEY_TEXTS[usize::from(*key)].clone();
         let count_of = |count: &Option<u32>| count.map(|count| count as usize);
-        let (command, answer) = match step {
+        let (command, response) = match step {
             Step::Drain(at) => {
                 (Command::Chunked(ChunkedCommand::Drain { queue: queue_text(*at) }), self.model.drain(*at))
             }
@@ -346,15 +347,15 @@ impl Stage {
             }
             Step::RetryDlq { queue: at, job, count } => {
                 let id = job.map(|label| self.model.by_label(label).ok_or(())).transpose().ok()?;
-                let (queue, name, most) = (queue_text(*at), id.map(|id| self.job_id(id)), count_of(count));
-                let command = Command::Chunked(ChunkedCommand::RetryDlq { queue, id: name, count: most, filter: None });
+                let (queue, name, max) = (queue_text(*at), id.map(|id| self.job_id(id)), count_of(count));
+                let command = Command::Chunked(ChunkedCommand::RetryDlq { queue, id: name, count: max, filter: None });
                 (command, self.model.retry_all(*at, State::Failed, id, *count))
             }
             Step::RetryCompleted { queue: at, job, count } => {
                 let id = job.map(|label| self.model.by_label(label).ok_or(())).transpose().ok()?;
-                let (queue, name, most) = (queue_text(*at), id.map(|id| self.job_id(id)), count_of(count));
+                let (queue, name, max) = (queue_text(*at), id.map(|id| self.job_id(id)), count_of(count));
                 let command =
-                    Command::Chunked(ChunkedCommand::RetryCompleted { queue, id: name, count: most, until: None });
+                    Command::Chunked(ChunkedCommand::RetryCompleted { queue, id: name, count: max, until: None });
                 (command, self.model.retry_all(*at, State::Completed, id, *count))
             }
             Step::PurgeDlq(at) => {
@@ -385,19 +386,19 @@ impl Stage {
             }
             Step::Pause(at) => {
                 self.model.paused[usize::from(*at)] = true;
-                (Command::Queue(QueueCommand::Pause { queue: queue_text(*at) }), Answer::Ok)
+                (Command::Queue(QueueCommand::Pause { queue: queue_text(*at) }), Response::Ok)
             }
             Step::Resume(at) => {
                 self.model.paused[usize::from(*at)] = false;
-                (Command::Queue(QueueCommand::Resume { queue: queue_text(*at) }), Answer::Ok)
+                (Command::Queue(QueueCommand::Resume { queue: queue_text(*at) }), Response::Ok)
             }
             _ => return self.translate_limit(step),
         };
-        Some((1, command, answer))
+        Some((1, command, response))
     }
 
-    fn translate_limit(&mut self, step: &Step) -> Option<Asked> {
-        let (command, answer) = match step {
+    fn translate_limit(&mut self, step: &Step) -> Option<Exchange> {
+        let (command, response) = match step {
             Step::Rate { queue: at, max, ttl } => {
                 let queue = queue_text(*at);
                 let request = match max {
@@ -409,25 +410,25 @@ impl Stage {
                 };
                 (Command::Limit(request), self.model.rate(*at, *max, *ttl))
             }
-            Step::Most { queue: at, max } => {
+            Step::Concurrency { queue: at, max } => {
                 let queue = queue_text(*at);
                 let request = match max {
                     None => LimitCommand::ClearConcurrency { queue },
                     Some(max) => LimitCommand::SetConcurrency { queue, limit: u64::from(*max) },
                 };
-                (Command::Limit(request), self.model.most(*at, *max))
+                (Command::Limit(request), self.model.set_concurrency(*at, *max))
             }
             _ => return None,
         };
-        Some((1, command, answer))
+        Some((1, command, response))
     }
 
     /// Converts a reply to the model's type. Returns `None` for replies that no step produces.
-    pub fn answer_of(&self, reply: &Reply) -> Option<Answer> {
+    pub fn response_of(&self, reply: &Reply) -> Option<Response> {
         let id_of = |id: &JobId| self.id_of(id);
         Some(match reply {
-            Reply::Ok => Answer::Ok,
-            Reply::Added(added) => Answer::Added {
+            Reply::Ok => Response::Ok,
+            Reply::Added(added) => Response::Added {
                 id: id_of(&added.id)?,
                 duplicate: added.duplicate,
                 replaced: match &added.replaced {
@@ -436,57 +437,57 @@ impl Stage {
                 },
             },
             Reply::AddedBulk(added) => {
-                Answer::AddedBulk(added.iter().map(|added| id_of(&added.id)).collect::<Option<_>>()?)
+                Response::AddedBulk(added.iter().map(|added| id_of(&added.id)).collect::<Option<_>>()?)
             }
-            Reply::Pulled { job: None, .. } => Answer::Pulled(None),
-            Reply::AlreadyFinalized => Answer::Finalized,
-            Reply::DataOk => Answer::DataOk,
-            Reply::Count(count) => Answer::Count(*count),
-            Reply::KeysRemoved(count) => Answer::KeysRemoved(*count),
-            Reply::Removed(removed) => Answer::Removed(*removed),
-            Reply::KeyOwner(None) => Answer::Owner(None),
-            Reply::KeyOwner(Some(id)) => Answer::Owner(Some(id_of(id)?)),
-            Reply::Cleaned(ids) => Answer::Cleaned(ids.iter().map(id_of).collect::<Option<_>>()?),
-            Reply::Moved => Answer::Moved,
+            Reply::Pulled { job: None, .. } => Response::Pulled(None),
+            Reply::AlreadyFinalized => Response::Finalized,
+            Reply::DataOk => Response::DataOk,
+            Reply::Count(count) => Response::Count(*count),
+            Reply::KeysRemoved(count) => Response::KeysRemoved(*count),
+            Reply::Removed(removed) => Response::Removed(*removed),
+            Reply::KeyOwner(None) => Response::Owner(None),
+            Reply::KeyOwner(Some(id)) => Response::Owner(Some(id_of(id)?)),
+            Reply::Cleaned(ids) => Response::Cleaned(ids.iter().map(id_of).collect::<Option<_>>()?),
+            Reply::Moved => Response::Moved,
             Reply::Schedule(onceover_engine::api::reply::ScheduleReply::One(it)) => {
-                Answer::Schedule(it.next_run.0, it.executions)
+                Response::Schedule(it.next_run.0, it.executions)
             }
-            Reply::Group(answer) => Answer::Group(*answer),
-            Reply::Flow(answer) => return self.tree_answer(answer),
+            Reply::Group(response) => Response::Group(*response),
+            Reply::Flow(response) => return self.flow_response(response),
             _ => return None,
         })
     }
 
     /// Returns the expected error message, or an empty string if any message is acceptable.
-    pub fn refusal_text(&self, refusal: &Refusal) -> String {
+    pub fn rejection_text(&self, rejection: &Rejection) -> String {
         let name = |id: &Id| self.job_id(*id);
-        match refusal {
-            Refusal::Extend => "Duplicate unique_key (extended TTL)".to_owned(),
-            Refusal::Replace(id) => {
+        match rejection {
+            Rejection::Extend => "Duplicate unique_key (extended TTL)".to_owned(),
+            Rejection::Replace(id) => {
                 format!("Cannot replace deduplicated job {} because live jobs depend on it", name(id))
             }
-            Refusal::Dependency(id) => format!("Dependency job not found: {}", name(id)),
-            Refusal::InBatch(at, why) => format!("jobs[{at}]: {}", self.refusal_text(why)),
-            Refusal::Consumers(id) => {
+            Rejection::Dependency(id) => format!("Dependency job not found: {}", name(id)),
+            Rejection::InBatch(at, reason) => format!("jobs[{at}]: {}", self.rejection_text(reason)),
+            Rejection::Consumers(id) => {
                 format!("Custom ID {} still has unresolved dependency consumers", name(id))
             }
-            Refusal::Circle => "flow contains a dependency cycle".to_owned(),
-            Refusal::NotFound => "Job not found".to_owned(),
-            Refusal::NotInProcessing(id) => format!("Job not found or not in processing state: {}", name(id)),
-            Refusal::TokenRequired(id) => format!("Lock token required for job {}", name(id)),
-            Refusal::TokenInvalid(id) => format!("Invalid or expired lock token for job {}", name(id)),
-            Refusal::Heartbeat => "Job not found or not active (or invalid token)".to_owned(),
-            Refusal::NotActiveBut(state) => format!("Job is not active (current state: {state})"),
-            Refusal::NotActive => "Job is not active".to_owned(),
-            Refusal::NotInQueue => "Job not found or not in queue".to_owned(),
-            Refusal::CannotChangeDelay => "Job not found or cannot change delay".to_owned(),
-            Refusal::CannotMoveToWait(state) => format!("Cannot move job from state '{state}' to waiting"),
-            Refusal::NotInDlq => "Failed job not in DLQ".to_owned(),
-            Refusal::NotDelayed => "Job not found or not delayed".to_owned(),
-            Refusal::CannotCancel => "Job not found or cannot be cancelled".to_owned(),
-            Refusal::NoSchedule => "Cron job not found".to_owned(),
-            Refusal::Tree(refusal) => self.tree_refusal(refusal),
-            Refusal::Some => String::new(),
+            Rejection::Cycle => "flow contains a dependency cycle".to_owned(),
+            Rejection::NotFound => "Job not found".to_owned(),
+            Rejection::NotInProcessing(id) => format!("Job not found or not in processing state: {}", name(id)),
+            Rejection::TokenRequired(id) => format!("Lock token required for job {}", name(id)),
+            Rejection::TokenInvalid(id) => format!("Invalid or expired lock token for job {}", name(id)),
+            Rejection::Heartbeat => "Job not found or not active (or invalid token)".to_owned(),
+            Rejection::WrongState(state) => format!("Job is not active (current state: {state})"),
+            Rejection::NotActive => "Job is not active".to_owned(),
+            Rejection::NotInQueue => "Job not found or not in queue".to_owned(),
+            Rejection::CannotChangeDelay => "Job not found or cannot change delay".to_owned(),
+            Rejection::CannotMoveToWait(state) => format!("Cannot move job from state '{state}' to waiting"),
+            Rejection::NotInDlq => "Failed job not in DLQ".to_owned(),
+            Rejection::NotDelayed => "Job not found or not delayed".to_owned(),
+            Rejection::CannotCancel => "Job not found or cannot be cancelled".to_owned(),
+            Rejection::NoSchedule => "Cron job not found".to_owned(),
+            Rejection::Flow(rejection) => self.flow_rejection(rejection),
+            Rejection::Some => String::new(),
         }
     }
 }

@@ -85,7 +85,7 @@ impl Samples {
 }
 
 fn first_start(period: Period, now: i64) -> i64 {
-    period.step_of(Timestamp(now)).0 - (period.kept() - 1) * period.step.0
+    period.step_of(Timestamp(now)).0 - (period.retention() - 1) * period.step.0
 }
 
 fn period_of(step: i64) -> Period {
@@ -136,7 +136,7 @@ pub(super) fn save(conn: &Connection, server: i64, samples: &Samples) -> Result<
     let mut select = conn.prepare("SELECT * FROM samples WHERE server = ?1 AND step_ms = ?2 AND slot = ?3")?;
     let mut write = conn.prepare("REPLACE INTO samples VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")?;
     for (&(step, start), interval) in &samples.intervals {
-        let slot = start.div_euclid(step).rem_euclid(period_of(step).kept());
+        let slot = start.div_euclid(step).rem_euclid(period_of(step).retention());
         free.execute([server, step, slot, start])?;
         let stored: Interval = select.query_map([server, step, slot], sample)?.collect::<Result<_>>()?;
         let mut merged = stored.clone();

@@ -203,7 +203,7 @@ impl Writer<'_> {
         }
         let fresh = fresh.is_some();
         // Only a new job can omit its state row. A job rarely returns to its initial state, so its row is then updated instead of deleted.
-        if state && !(fresh && job.is_as_added()) {
+        if state && !(fresh && job.is_unchanged_since_add()) {
             self.put_state(job.key, &State::of(job))?;
         }
         if data && !fresh {

@@ -222,7 +222,7 @@ pub(super) fn repeat(out: &mut BytesMut, repeat: &Repeat) {
 
 fn timeline(out: &mut BytesMut, job: &Job) {
     write::array(out, 1 + job.extra.timeline.len());
-    timeline_entry(out, &job.admission());
+    timeline_entry(out, &job.creation_entry());
     job.extra.timeline.iter().for_each(|entry| timeline_entry(out, entry));
 }
 

@@ -4,7 +4,7 @@
 use bytes::BytesMut;
 use onceover_engine::api::effects::{Effects, Output};
 use onceover_engine::model::ids::{ConnId, Origin};
-use onceover_engine::model::rows::{Change, EndRow, GroupRow, JobRow, KeyRow, Snapshot};
+use onceover_engine::model::rows::{Change, DependencyRow, GroupRow, JobRow, KeyRow, Snapshot};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_engine::{Engine, EngineConfig};
 use onceover_wire::decode;
@@ -187,7 +187,7 @@ impl Bench {
     /// Corrects a clock that has been ahead by `by` ms since it showed `since`.
     pub fn set_right(&mut self, since: i64, by: i64) -> &mut Bench {
         self.now -= by;
-        self.engine.set_right(Timestamp(self.now), Timestamp(since), Millis(by));
+        self.engine.correct_clock(Timestamp(self.now), Timestamp(since), Millis(by));
         self.at(self.now - START)
     }
 
@@ -245,13 +245,13 @@ fn write(rows: &mut Snapshot, engine: &Engine) {
                 rows.jobs.retain(|row| row.job.key != job.key);
                 rows.jobs.push(JobRow { job: job.as_stored(), queue: Arc::from(queue) });
             }
-            Change::DeleteJob { key, keep_result: _ } => rows.jobs.retain(|row| row.job.key != key),
+            Change::DeleteJob { generation, keep_result: _ } => rows.jobs.retain(|row| row.job.key != generation),
             Change::PutKey { entry, queue, .. } => {
                 rows.keys.retain(|row| row.entry.entry != entry.entry);
                 rows.keys.push(KeyRow { entry: entry.clone(), queue: Arc::from(queue) });
             }
             // The job's row, which is stored whole here, already has this change.
-            Change::DateJob { .. } => {}
+            Change::SetCreatedAt { .. } => {}
             Change::DropDeliveredKey(_) | Change::PutDelivered { .. } | Change::DeleteDelivered(_) => {}
             Change::DeleteKey(entry) => rows.keys.retain(|row| row.entry.entry != entry),
             Change::PutQueue { name, settings } => {
@@ -276,12 +276,12 @@ fn write(rows: &mut Snapshot, engine: &Engine) {
                 rows.schedules.push(schedule.clone());
             }
             Change::DeleteSchedule(id) => rows.schedules.retain(|row| row.id != id),
-            Change::PutEnd { job, dependency, end } => {
-                let row = EndRow { job, dependency: Arc::from(dependency), end: end.clone() };
-                rows.ends.retain(|other| other.end.number != row.end.number);
-                rows.ends.push(row);
+            Change::PutDependency { job, dependency, record } => {
+                let row = DependencyRow { job, dependency: Arc::from(dependency), record: record.clone() };
+                rows.dependencies.retain(|other| other.record.number != row.record.number);
+                rows.dependencies.push(row);
             }
-            Change::DeleteEnd(number) => rows.ends.retain(|row| row.end.number != number),
+            Change::DeleteDependency(number) => rows.dependencies.retain(|row| row.record.number != number),
             // Results are not kept here.
             Change::PutResult { .. } | Change::DeleteResult(_) => {}
         }

@@ -60,14 +60,14 @@ pub struct DlqPatch {
 
 impl DlqPatch {
     /// Returns the fields that are set, under their `SetDlqConfig` names.
-    pub(crate) fn given(&self) -> Vec<(&'static str, Option<Field>)> {
-        let mut given = Vec::new();
-        given.extend(self.auto_retry.map(|value| ("autoRetry", Some(value.into()))));
-        given.extend(self.auto_retry_interval.map(|value| ("autoRetryInterval", Some(value.into()))));
-        given.extend(self.max_auto_retries.map(|value| ("maxAutoRetries", Some(u64::from(value).into()))));
-        given.extend(self.max_age.map(|value| ("maxAge", value.map(Field::from))));
-        given.extend(self.max_entries.map(|value| ("maxEntries", Some(u64::from(value).into()))));
-        given
+    pub(crate) fn notice_fields(&self) -> Vec<(&'static str, Option<Field>)> {
+        let mut fields = Vec::new();
+        fields.extend(self.auto_retry.map(|value| ("autoRetry", Some(value.into()))));
+        fields.extend(self.auto_retry_interval.map(|value| ("autoRetryInterval", Some(value.into()))));
+        fields.extend(self.max_auto_retries.map(|value| ("maxAutoRetries", Some(u64::from(value).into()))));
+        fields.extend(self.max_age.map(|value| ("maxAge", value.map(Field::from))));
+        fields.extend(self.max_entries.map(|value| ("maxEntries", Some(u64::from(value).into()))));
+        fields
     }
 
     pub(crate) fn apply(self, to: DlqConfig) -> DlqConfig {

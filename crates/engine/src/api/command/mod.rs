@@ -123,7 +123,7 @@ pub enum Command {
 pub enum Batch<'a> {
     Adds(&'a [Add]),
     /// The jobs of a flow.
-    Planned(&'a [Planned]),
+    Flow(&'a [Planned]),
     Acks(&'a [Ack]),
     Renewals(&'a [Renewal]),
     /// The number of jobs requested.
@@ -143,7 +143,7 @@ impl Command {
                 Command::PushBulk { adds } => Batch::Adds(adds),
                 _ => Batch::None,
             },
-            Command::Flow(FlowCommand::Push(jobs)) => Batch::Planned(jobs),
+            Command::Flow(FlowCommand::Push(jobs)) => Batch::Flow(jobs),
             Command::AckBulk { acks } => Batch::Acks(acks),
             Command::JobHeartbeatBulk { renewals } | Command::ExtendLocks { renewals } => Batch::Renewals(renewals),
             Command::Pull(pull) => Batch::Pull(pull.count),
@@ -176,7 +176,7 @@ impl Command {
     pub fn adds(&self) -> impl Iterator<Item = &Add> {
         let (adds, planned): (&[Add], &[Planned]) = match self.batch() {
             Batch::Adds(adds) => (adds, &[]),
-            Batch::Planned(jobs) => (&[], jobs),
+            Batch::Flow(jobs) => (&[], jobs),
             Batch::Acks(_) | Batch::Renewals(_) | Batch::Pull(_) | Batch::None => (&[], &[]),
         };
         adds.iter().chain(planned.iter().map(|job| &job.add))
@@ -194,7 +194,7 @@ impl Command {
 
     /// Returns whether the command requests new jobs.
     pub fn is_add(&self) -> bool {
-        matches!(self.batch(), Batch::Adds(_) | Batch::Planned(_))
+        matches!(self.batch(), Batch::Adds(_) | Batch::Flow(_))
     }
 
     /// Returns whether the command may run in chunks, interleaved with other commands. If so, it responds after the last chunk.

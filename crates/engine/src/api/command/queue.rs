@@ -31,12 +31,12 @@ pub struct StallPatch {
 
 impl StallPatch {
     /// Returns the fields that are set, under their `SetStallConfig` names.
-    pub(crate) fn given(&self) -> Vec<(&'static str, Option<Field>)> {
-        let mut given = Vec::new();
-        given.extend(self.enabled.map(|value| ("enabled", Some(value.into()))));
-        given.extend(self.stall_interval.map(|value| ("stallInterval", Some(value.into()))));
-        given.extend(self.max_stalls.map(|value| ("maxStalls", Some(u64::from(value).into()))));
-        given.extend(self.grace_period.map(|value| ("gracePeriod", Some(value.into()))));
-        given
+    pub(crate) fn notice_fields(&self) -> Vec<(&'static str, Option<Field>)> {
+        let mut fields = Vec::new();
+        fields.extend(self.enabled.map(|value| ("enabled", Some(value.into()))));
+        fields.extend(self.stall_interval.map(|value| ("stallInterval", Some(value.into()))));
+        fields.extend(self.max_stalls.map(|value| ("maxStalls", Some(u64::from(value).into()))));
+        fields.extend(self.grace_period.map(|value| ("gracePeriod", Some(value.into()))));
+        fields
     }
 }

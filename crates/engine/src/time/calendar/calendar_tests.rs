@@ -4,7 +4,7 @@ use super::{Pattern, Zone, Zones};
 use crate::time::Timestamp;
 use chrono::DateTime;
 
-fn moment(text: &str) -> Timestamp {
+fn timestamp(text: &str) -> Timestamp {
     Timestamp(DateTime::parse_from_rfc3339(text).unwrap().timestamp_millis())
 }
 
@@ -12,7 +12,7 @@ fn moment(text: &str) -> Timestamp {
 fn next(text: &str, zone: &str, from: &str, count: usize) -> Vec<String> {
     let zones = Zones::default();
     let (pattern, rules) = (Pattern::parse(text, Some(zone)).unwrap(), zones.find(zone).unwrap());
-    let mut at = moment(from);
+    let mut at = timestamp(from);
     let mut found = Vec::new();
     for _ in 0..count {
         at = pattern.next(at, &zones).unwrap();
@@ -23,7 +23,7 @@ fn next(text: &str, zone: &str, from: &str, count: usize) -> Vec<String> {
 }
 
 #[test]
-fn texts_that_are_no_patterns() {
+fn invalid_patterns_are_rejected() {
     let fields = "Cron expression must have 5 fields, or 6 fields with leading seconds";
     let never = "Cron expression has no future occurrences";
     let cases = [
@@ -60,8 +60,8 @@ fn texts_that_are_no_patterns() {
         ("0 0 30 2 *", never),
         ("0 0 31 2,4,6,9,11 *", never),
     ];
-    for (text, why) in cases {
-        assert_eq!(Pattern::parse(text, None).unwrap_err().to_string(), why, "{text}");
+    for (text, reason) in cases {
+        assert_eq!(Pattern::parse(text, None).unwrap_err().to_string(), reason, "{text}");
     }
     let long = "0,".repeat(600);
     assert_eq!(
@@ -112,7 +112,7 @@ fn day_of_month_and_day_of_week_are_either_unless_one_is_a_star() {
 }
 
 #[test]
-fn the_first_time_that_does_not_exist_comes_later_by_as_much_as_the_clock_went_ahead() {
+fn a_skipped_local_time_is_shifted_by_the_dst_gap() {
     let berlin = |text, count| next(text, "Europe/Berlin", "2026-03-28T22:00:00Z", count);
     assert_eq!(berlin("30 2 * * *", 2), ["29 03:30 +02:00", "30 02:30 +02:00"]);
     assert_eq!(berlin("30 2,3 * * *", 3), ["29 03:30 +02:00", "30 02:30 +02:00", "30 03:30 +02:00"], "one of the two");
@@ -135,7 +135,7 @@ fn the_first_time_that_does_not_exist_comes_later_by_as_much_as_the_clock_went_a
 }
 
 #[test]
-fn a_time_that_exists_twice_comes_once_unless_an_interval_is_meant() {
+fn a_repeated_local_time_runs_once_except_for_intervals() {
     let berlin = |text, count| next(text, "Europe/Berlin", "2026-10-24T23:30:00Z", count);
     assert_eq!(berlin("30 2 * * *", 2), ["25 02:30 +02:00", "26 02:30 +01:00"]);
     assert_eq!(berlin("*/30 2 * * *", 3), ["25 02:00 +02:00", "25 02:30 +02:00", "26 02:00 +01:00"]);
@@ -153,7 +153,7 @@ fn a_time_that_exists_twice_comes_once_unless_an_interval_is_meant() {
 
 /// A query between a clock change and the shifted run of a skipped time must return the same result as a query before the change.
 #[test]
-fn the_next_moment_does_not_depend_on_when_one_looks() {
+fn the_next_occurrence_does_not_depend_on_the_query_time() {
     for (text, zone, change) in [
         ("30 2 * * *", "Europe/Berlin", "2026-03-29T01:00:00Z"),
         ("*/10 2 * * *", "Europe/Berlin", "2026-03-29T01:00:00Z"),
@@ -162,7 +162,7 @@ fn the_next_moment_does_not_depend_on_when_one_looks() {
         ("30 1 * * *", "America/New_York", "2026-11-01T06:00:00Z"),
     ] {
         let (pattern, zones) = (Pattern::parse(text, Some(zone)).unwrap(), Zones::default());
-        let mut at = Timestamp(moment(change).0 - 3_600_000);
+        let mut at = Timestamp(timestamp(change).0 - 3_600_000);
         let mut next = pattern.next(at, &zones).unwrap();
         for _ in 0..180 {
             at = Timestamp(at.0 + 60_000);
@@ -181,14 +181,14 @@ fn nine_in_vancouver_is_nine() {
 }
 
 #[test]
-fn rules_are_given_and_the_first_that_know_a_zone_count() {
+fn the_first_database_that_has_a_zone_is_used() {
     // The rules of a zone file with the single offset UTC+5, as `zic` writes them.
     let moved = Zone::new("here", jiff::tz::TimeZone::posix("<+05>-5").unwrap());
     let zones =
         Zones::new(moved, "of a test", vec![jiff::tz::TimeZoneDatabase::none(), Zones::default().named[0].clone()]);
-    let morning = |zone| Pattern::parse("0 9 * * *", zone).unwrap().next(moment("2026-12-21T00:00:00Z"), &zones);
-    assert_eq!(morning(None), Some(moment("2026-12-21T04:00:00Z")));
-    assert_eq!(morning(Some("Asia/Tokyo")), Some(moment("2026-12-22T00:00:00Z")));
+    let morning = |zone| Pattern::parse("0 9 * * *", zone).unwrap().next(timestamp("2026-12-21T00:00:00Z"), &zones);
+    assert_eq!(morning(None), Some(timestamp("2026-12-21T04:00:00Z")));
+    assert_eq!(morning(Some("Asia/Tokyo")), Some(timestamp("2026-12-22T00:00:00Z")));
     assert_eq!(morning(Some("Known/Elsewhere")), morning(None), "of a file from another machine");
 }
 
@@ -208,7 +208,7 @@ fn values_are_expanded() {
 #[test]
 fn the_calendar_ends() {
     let pattern = Pattern::parse("* * * * *", None).unwrap();
-    assert_eq!(pattern.next(moment("5200-01-01T00:00:00Z"), &Zones::default()), None);
+    assert_eq!(pattern.next(timestamp("5200-01-01T00:00:00Z"), &Zones::default()), None);
     assert_eq!(pattern.next(Timestamp(i64::MAX), &Zones::default()), None);
     assert_eq!(pattern.next(Timestamp(-1), &Zones::default()), Some(Timestamp(0)));
 }

@@ -3,7 +3,7 @@
 //! Lists, ranges, steps and names follow the observed behavior of bunqueue 2.9.5: `5/10` means every tenth value from 5 to the field's
 //! maximum, but is rejected for seconds. Extensions from other cron dialects (`L`, `W`, `#`, `?`, years, `@reboot`) are rejected.
 
-use super::{BadPattern, shortened};
+use super::{InvalidPattern, truncated};
 
 const MONTHS: &[&str] = &[
     "january",
@@ -87,18 +87,22 @@ pub struct FieldValues {
 }
 
 /// Expands a shortcut such as `@daily`. Returns any other text unchanged.
-fn meaning(text: &str) -> &str {
+fn expand_shortcut(text: &str) -> &str {
     let known = SHORTCUTS.iter().find(|(name, _)| name.eq_ignore_ascii_case(text.trim()));
     known.map_or(text, |(_, meaning)| meaning)
 }
 
 /// Parses an expression with five or six fields, or a shortcut.
-pub(super) fn read(text: &str) -> Result<Fields, BadPattern> {
-    let parts: Vec<&str> = meaning(text).split_whitespace().collect();
+pub(super) fn parse(text: &str) -> Result<Fields, InvalidPattern> {
+    let parts: Vec<&str> = expand_shortcut(text).split_whitespace().collect();
     let (seconds, rest) = match parts.len() {
         5 => (Field { values: 1, star: false }, &parts[..]),
         6 => (field(parts[0], &SECONDS)?, &parts[1..]),
-        _ => return Err(BadPattern("Cron expression must have 5 fields, or 6 fields with leading seconds".to_owned())),
+        _ => {
+            return Err(InvalidPattern(
+                "Cron expression must have 5 fields, or 6 fields with leading seconds".to_owned(),
+            ));
+        }
     };
     let [minute, hour, day, month, weekday] = &KINDS;
     Ok(Fields {
@@ -113,7 +117,7 @@ pub(super) fn read(text: &str) -> Result<Fields, BadPattern> {
 
 impl Fields {
     /// Returns whether no date in any year matches, as with February 30.
-    pub(super) fn never(&self) -> bool {
+    pub(super) fn never_matches(&self) -> bool {
         let first_day = self.days.values.trailing_zeros();
         let is_long_enough = |(at, days): (usize, &u32)| self.months.values >> (at + 1) & 1 == 1 && *days >= first_day;
         self.weekdays.star && !MONTH_DAYS.iter().enumerate().any(is_long_enough)
@@ -144,14 +148,14 @@ impl Fields {
     }
 
     /// Returns the equivalent cron expression that uses only `*` and lists of numbers.
-    pub(super) fn normal(&self) -> String {
+    pub(super) fn normalized(&self) -> String {
         let Fields { seconds, minutes, hours, days, months, weekdays } = self;
-        [seconds, minutes, hours, days, months, weekdays].map(Field::normal).join(" ")
+        [seconds, minutes, hours, days, months, weekdays].map(Field::normalized).join(" ")
     }
 }
 
 impl Field {
-    fn normal(&self) -> String {
+    fn normalized(&self) -> String {
         if self.star {
             return "*".to_owned();
         }
@@ -167,7 +171,7 @@ fn all(kind: &Kind) -> u64 {
     (kind.min..=kind.max).fold(0, |values, value| values | 1 << value)
 }
 
-fn field(text: &str, kind: &Kind) -> Result<Field, BadPattern> {
+fn field(text: &str, kind: &Kind) -> Result<Field, InvalidPattern> {
     let mut field = Field { values: 0, star: text == "*" };
     for item in text.split(',') {
         let (range, step) = match item.split_once('/') {
@@ -176,7 +180,7 @@ fn field(text: &str, kind: &Kind) -> Result<Field, BadPattern> {
                 Some(
                     number(step)
                         .filter(|step| *step > 0)
-                        .ok_or_else(|| bad(text, kind, "a step must be a number of at least 1"))?,
+                        .ok_or_else(|| invalid(text, kind, "a step must be a number of at least 1"))?,
                 ),
             ),
             None => (item, None),
@@ -189,14 +193,14 @@ fn field(text: &str, kind: &Kind) -> Result<Field, BadPattern> {
             let first = value(range, text, kind)?;
             match step {
                 Some(_) if kind.name == SECONDS.name => {
-                    return Err(bad(text, kind, "steps require a wildcard or range"));
+                    return Err(invalid(text, kind, "steps require a wildcard or range"));
                 }
                 Some(_) => (first, kind.max),
                 None => (first, first),
             }
         };
         if first > last {
-            return Err(bad(text, kind, "range start must not exceed range end"));
+            return Err(invalid(text, kind, "range start must not exceed range end"));
         }
         for value in (first..=last).step_by(step.unwrap_or(1) as usize) {
             field.values |= 1 << value;
@@ -215,15 +219,15 @@ fn number(text: &str) -> Option<u32> {
     is_number.then(|| text.parse().unwrap_or(u32::MAX))
 }
 
-fn value(text: &str, field: &str, kind: &Kind) -> Result<u32, BadPattern> {
+fn value(text: &str, field: &str, kind: &Kind) -> Result<u32, InvalidPattern> {
     let names =
         kind.names.iter().position(|name| name.eq_ignore_ascii_case(text) || name[..3].eq_ignore_ascii_case(text));
     let found = names.map(|at| at as u32 + kind.min).or_else(|| number(text));
     found
         .filter(|found| (kind.min..=kind.max).contains(found))
-        .ok_or_else(|| bad(field, kind, &format!("values must be between {} and {}", kind.min, kind.max)))
+        .ok_or_else(|| invalid(field, kind, &format!("values must be between {} and {}", kind.min, kind.max)))
 }
 
-fn bad(text: &str, kind: &Kind, why: &str) -> BadPattern {
-    BadPattern(format!("Invalid cron {} field \"{}\": {why}", kind.name, shortened(text)))
+fn invalid(text: &str, kind: &Kind, reason: &str) -> InvalidPattern {
+    InvalidPattern(format!("Invalid cron {} field \"{}\": {reason}", kind.name, truncated(text)))
 }

@@ -51,9 +51,9 @@ struct Search {
 
 /// Why a pattern is invalid. `Display` produces the message for clients, without its prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BadPattern(String);
+pub struct InvalidPattern(String);
 
-impl fmt::Display for BadPattern {
+impl fmt::Display for InvalidPattern {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&self.0)
     }
@@ -65,16 +65,16 @@ impl Pattern {
     ///
     /// # Errors
     /// Returns an error if the expression is invalid or can never match.
-    pub fn parse(text: &str, zone: Option<&str>) -> Result<Pattern, BadPattern> {
+    pub fn parse(text: &str, zone: Option<&str>) -> Result<Pattern, InvalidPattern> {
         if text.len() > TEXT_MAX {
-            return Err(BadPattern(format!("Cron expression must have at most {TEXT_MAX} characters")));
+            return Err(InvalidPattern(format!("Cron expression must have at most {TEXT_MAX} characters")));
         }
-        let fields = fields::read(text)?;
-        if fields.never() {
-            return Err(BadPattern("Cron expression has no future occurrences".to_owned()));
+        let fields = fields::parse(text)?;
+        if fields.never_matches() {
+            return Err(InvalidPattern("Cron expression has no future occurrences".to_owned()));
         }
         let parser = CronParser::builder().seconds(Seconds::Required).year(Year::Disallowed).build();
-        let cron = parser.parse(&fields.normal()).map_err(|why| BadPattern(why.to_string()))?;
+        let cron = parser.parse(&fields.normalized()).map_err(|reason| InvalidPattern(reason.to_string()))?;
         let search = Arc::new(Search { cron, fields, interval: fields.interval(), frequencies: fields.frequencies() });
         Ok(Pattern { text: Arc::from(text), zone: zone.map(Arc::from), search })
     }
@@ -93,7 +93,7 @@ impl Pattern {
     ///
     /// # Errors
     /// Returns an error if the zone is unknown.
-    pub fn check(&self, zones: &Zones) -> Result<(), BadPattern> {
+    pub fn check(&self, zones: &Zones) -> Result<(), InvalidPattern> {
         self.zone.as_ref().map_or(Ok(()), |name| zones.check(name))
     }
 
@@ -132,8 +132,8 @@ impl Pattern {
         for _ in 0..STEPS_MAX {
             let Ok(next) = self.search.cron.find_next_occurrence(&time, false) else { break };
             time = next;
-            let (moments, is_last) = self.moments(zone, time, after, &first_after_gap);
-            best = moments.into_iter().flatten().chain(best).min();
+            let (times, is_last) = self.instants(zone, time, after, &first_after_gap);
+            best = times.into_iter().flatten().chain(best).min();
             if is_last {
                 break;
             }
@@ -142,7 +142,7 @@ impl Pattern {
     }
 
     /// Returns the instants after `after` that a local time maps to, and whether all later local times map to later instants.
-    fn moments(
+    fn instants(
         &self,
         zone: &TimeZone,
         time: NaiveDateTime,
@@ -179,7 +179,7 @@ fn change_before(zone: &TimeZone, at: i64) -> i64 {
 }
 
 /// Truncates client input for use in an error message.
-fn shortened(text: &str) -> String {
+fn truncated(text: &str) -> String {
     text.chars().take(80).collect()
 }
 

@@ -1,6 +1,6 @@
 //! Time zones and their rules. The caller passes the rules in, because the engine reads no files and no clock.
 
-use super::{BadPattern, shortened};
+use super::{InvalidPattern, truncated};
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 use std::fmt;
 use std::sync::Arc;
@@ -56,10 +56,10 @@ impl Zones {
     ///
     /// # Errors
     /// Returns an error if the zone is unknown.
-    pub fn check(&self, name: &str) -> Result<(), BadPattern> {
+    pub fn check(&self, name: &str) -> Result<(), InvalidPattern> {
         match self.find(name) {
             Some(_) => Ok(()),
-            None => Err(BadPattern(format!("unknown time zone '{}'", shortened(name)))),
+            None => Err(InvalidPattern(format!("unknown time zone '{}'", truncated(name)))),
         }
     }
 }

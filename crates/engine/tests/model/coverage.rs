@@ -9,7 +9,7 @@ pub const STRATEGIES: [&str; 5] = ["default", "extend", "replace", "keep", "keep
 pub const OWNERS: [&str; 10] =
     ["queued", "retrying", "blocked", "parked", "active", "completed", "failed", "gone", "tied", "id reused"];
 /// The other coverage points, by subject.
-const PLACES: [(&str, &str); 74] = [
+const COVERAGE_POINTS: [(&str, &str); 74] = [
     ("bulk", "accepted prefix"),
     ("bulk", "refused as a whole"),
     ("dependencies", "in a circle"),
@@ -89,18 +89,18 @@ const PLACES: [(&str, &str); 74] = [
 const TIMES_MIN: u64 = 3;
 
 thread_local! {
-    static MARKS: RefCell<BTreeMap<(&'static str, &'static str), u64>> = const { RefCell::new(BTreeMap::new()) };
+    static HITS: RefCell<BTreeMap<(&'static str, &'static str), u64>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Records a hit on a coverage point.
-pub fn mark(subject: &'static str, place: &'static str) {
-    MARKS.with_borrow_mut(|marks| *marks.entry((subject, place)).or_default() += 1);
+pub fn cover(subject: &'static str, point: &'static str) {
+    HITS.with_borrow_mut(|hits| *hits.entry((subject, point)).or_default() += 1);
 }
 
 /// Returns the coverage points that this thread hit fewer than `TIMES_MIN` times.
 pub fn missed() -> Vec<(&'static str, &'static str)> {
-    let marks = MARKS.take();
-    let met = STRATEGIES.iter().flat_map(|strategy| OWNERS.iter().map(|owner| (*strategy, *owner)));
-    let all = met.chain(PLACES);
-    all.filter(|place| marks.get(place).is_none_or(|times| *times < TIMES_MIN)).collect()
+    let hits = HITS.take();
+    let pairs = STRATEGIES.iter().flat_map(|strategy| OWNERS.iter().map(|owner| (*strategy, *owner)));
+    let all = pairs.chain(COVERAGE_POINTS);
+    all.filter(|point| hits.get(point).is_none_or(|times| *times < TIMES_MIN)).collect()
 }

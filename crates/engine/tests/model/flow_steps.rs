@@ -2,10 +2,10 @@
 
 use crate::adding::{AddStep, Words};
 use crate::commands::Step;
-use crate::drive::Stage;
-use crate::naive::{Answer, Id, Spec};
-use crate::translate::{Asked, QUEUE_TEXTS};
-use crate::trees::{End, Parent, TreeRefusal};
+use crate::drive::Harness;
+use crate::flows::{FlowRejection, Outcome, Parent};
+use crate::naive::{Id, Response, Spec};
+use crate::translate::{Exchange, QUEUE_TEXTS};
 use onceover_engine::api::command::{Command, FlowCommand, Planned};
 use onceover_engine::api::reply::{ChildFailure, ChildValue};
 use onceover_engine::model::ids::JobId;
@@ -23,7 +23,7 @@ pub enum Policy {
     Fail,
     Continue,
     Ignore,
-    Forget,
+    Remove,
 }
 
 pub const POLICIES: [(Policy, &str); 5] = [
@@ -31,7 +31,7 @@ pub const POLICIES: [(Policy, &str); 5] = [
     (Policy::Fail, "fail"),
     (Policy::Continue, "continue"),
     (Policy::Ignore, "ignore"),
-    (Policy::Forget, "forget"),
+    (Policy::Remove, "forget"),
 ];
 
 /// The parent that an add names, by label.
@@ -44,7 +44,7 @@ pub enum ParentOf {
     /// The add names this parent, but its payload does not.
     Bare(u32),
     /// The payload names the wrong queue for the parent.
-    Elsewhere(u32),
+    OtherQueue(u32),
 }
 
 impl fmt::Display for ParentOf {
@@ -53,13 +53,13 @@ impl fmt::Display for ParentOf {
             ParentOf::Pending => out.write_str(" pending"),
             ParentOf::Joins(label) => write!(out, " joins={label}"),
             ParentOf::Bare(label) => write!(out, " bare={label}"),
-            ParentOf::Elsewhere(label) => write!(out, " elsewhere={label}"),
+            ParentOf::OtherQueue(label) => write!(out, " elsewhere={label}"),
         }
     }
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum TreeStep {
+pub enum FlowStep {
     /// PUSHF. Every parent is one of these adds.
     Flow(Vec<AddStep>),
     /// UpdateParent.
@@ -76,19 +76,19 @@ pub enum TreeStep {
     Ignored(u32),
 }
 
-impl fmt::Display for TreeStep {
+impl fmt::Display for FlowStep {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            TreeStep::Flow(adds) => {
+            FlowStep::Flow(adds) => {
                 let adds: Vec<String> = adds.iter().map(AddStep::to_string).collect();
                 write!(out, "flow {}", adds.join(" | "))
             }
-            TreeStep::Adopt { child, parent } => write!(out, "adopt {child} by={parent}"),
-            TreeStep::Detach(child) => write!(out, "detach {child}"),
-            TreeStep::DropUnprocessed(parent) => write!(out, "drop-unprocessed {parent}"),
-            TreeStep::Values(parent) => write!(out, "values {parent}"),
-            TreeStep::Failed(parent) => write!(out, "failed-children {parent}"),
-            TreeStep::Ignored(parent) => write!(out, "ignored-children {parent}"),
+            FlowStep::Adopt { child, parent } => write!(out, "adopt {child} by={parent}"),
+            FlowStep::Detach(child) => write!(out, "detach {child}"),
+            FlowStep::DropUnprocessed(parent) => write!(out, "drop-unprocessed {parent}"),
+            FlowStep::Values(parent) => write!(out, "values {parent}"),
+            FlowStep::Failed(parent) => write!(out, "failed-children {parent}"),
+            FlowStep::Ignored(parent) => write!(out, "ignored-children {parent}"),
         }
     }
 }
@@ -96,37 +96,37 @@ impl fmt::Display for TreeStep {
 /// Parses a flow step. Returns `None` for any other kind of step.
 pub fn parse(kind: &str, rest: &str, words: &Words<'_>) -> Option<Step> {
     Some(Step::Tree(match kind {
-        "flow" => TreeStep::Flow(rest.split('|').map(|add| Words::new(add).add()).collect()),
-        "adopt" => TreeStep::Adopt { child: words.number(1), parent: words.option("by").expect("a parent") },
-        "detach" => TreeStep::Detach(words.number(1)),
-        "drop-unprocessed" => TreeStep::DropUnprocessed(words.number(1)),
-        "values" => TreeStep::Values(words.number(1)),
-        "failed-children" => TreeStep::Failed(words.number(1)),
-        "ignored-children" => TreeStep::Ignored(words.number(1)),
+        "flow" => FlowStep::Flow(rest.split('|').map(|add| Words::new(add).add()).collect()),
+        "adopt" => FlowStep::Adopt { child: words.number(1), parent: words.option("by").expect("a parent") },
+        "detach" => FlowStep::Detach(words.number(1)),
+        "drop-unprocessed" => FlowStep::DropUnprocessed(words.number(1)),
+        "values" => FlowStep::Values(words.number(1)),
+        "failed-children" => FlowStep::Failed(words.number(1)),
+        "ignored-children" => FlowStep::Ignored(words.number(1)),
         _ => return None,
     }))
 }
 
 /// Copies a spec's parent, children and failure policy into the engine's options.
-pub fn options_of(stage: &Stage, spec: &Spec, options: &mut RareOptions) {
+pub fn options_of(harness: &Harness, spec: &Spec, options: &mut RareOptions) {
     options.parent_id = spec.parent.map(|parent| match parent {
         Parent::Pending => JobId::parse(PARENT_PENDING),
-        Parent::Of(id) => stage.job_id(id),
+        Parent::Of(id) => harness.job_id(id),
     });
     options.parent_queue = spec.named_queue.map(|queue| QUEUE_TEXTS[usize::from(queue)].clone());
-    options.children_ids = spec.children.iter().map(|id| stage.job_id(*id)).collect();
+    options.children_ids = spec.children.iter().map(|id| harness.job_id(*id)).collect();
     match spec.step.policy {
         Policy::Keep => {}
         Policy::Fail => options.fail_parent_on_failure = true,
         Policy::Continue => options.continue_parent_on_failure = true,
         Policy::Ignore => options.ignore_dependency_on_failure = true,
-        Policy::Forget => options.remove_dependency_on_failure = true,
+        Policy::Remove => options.remove_dependency_on_failure = true,
     }
 }
 
 /// Builds a flow's specs. Labels are resolved within the flow first, so that most flows are valid.
-fn flow_specs(stage: &Stage, adds: &[AddStep]) -> Vec<Rc<Spec>> {
-    let id_of = |add: &AddStep| stage.spec(add).id.unwrap_or(Id::Planned(add.label));
+fn flow_specs(harness: &Harness, adds: &[AddStep]) -> Vec<Rc<Spec>> {
+    let id_of = |add: &AddStep| harness.spec(add).id.unwrap_or(Id::Flow(add.label));
     let by_label = |label: u32| adds.iter().find(|add| add.label == label).map(id_of);
     let parent_of = |add: &AddStep| match add.parent {
         Some(ParentOf::Joins(label)) if label != add.label => adds.iter().find(|other| other.label == label),
@@ -136,7 +136,7 @@ fn flow_specs(stage: &Stage, adds: &[AddStep]) -> Vec<Rc<Spec>> {
         let is_child = |other: &&AddStep| parent_of(other).is_some_and(|parent| parent.label == add.label);
         let children: Vec<Id> = adds.iter().filter(is_child).map(id_of).collect();
         let mut after = children.clone();
-        for id in add.after.iter().filter_map(|label| by_label(*label).or_else(|| stage.model.by_label(*label))) {
+        for id in add.after.iter().filter_map(|label| by_label(*label).or_else(|| harness.model.by_label(*label))) {
             if id != id_of(add) && !after.contains(&id) {
                 after.push(id);
             }
@@ -149,18 +149,18 @@ fn flow_specs(stage: &Stage, adds: &[AddStep]) -> Vec<Rc<Spec>> {
             parent: parent.map(|parent| Parent::Of(id_of(parent))),
             named_queue: parent.map(|parent| parent.queue),
             children,
-            made_by: None,
+            schedule: None,
         })
     };
     adds.iter().map(spec).collect()
 }
 
-impl Stage {
+impl Harness {
     /// Translates a flow step into an engine command and the model's response.
-    pub fn translate_tree(&mut self, step: &TreeStep) -> Option<Asked> {
-        let id = |stage: &Stage, label: u32| stage.model.by_label(label).map(|id| (id, stage.job_id(id)));
-        let (request, answer) = match step {
-            TreeStep::Flow(adds) => {
+    pub fn translate_flow(&mut self, step: &FlowStep) -> Option<Exchange> {
+        let id = |harness: &Harness, label: u32| harness.model.by_label(label).map(|id| (id, harness.job_id(id)));
+        let (request, response) = match step {
+            FlowStep::Flow(adds) => {
                 let specs = flow_specs(self, adds);
                 let mut ids: Vec<_> = specs.iter().filter_map(|spec| spec.id).collect();
                 ids.sort_by_key(|id| self.job_id(*id));
@@ -175,84 +175,84 @@ impl Stage {
                 };
                 (FlowCommand::Push(specs.iter().map(planned).collect()), self.model.flow(&specs))
             }
-            TreeStep::Adopt { child, parent } => {
+            FlowStep::Adopt { child, parent } => {
                 let (of, name) = id(self, *child)?;
                 let (by, parent) = id(self, *parent)?;
                 (FlowCommand::UpdateParent { child: name, parent }, self.model.adopt(of, by))
             }
-            TreeStep::Detach(child) => {
+            FlowStep::Detach(child) => {
                 let (of, name) = id(self, *child)?;
                 (FlowCommand::RemoveChildDependency(name), self.model.detach_child(of))
             }
-            TreeStep::DropUnprocessed(parent) => {
+            FlowStep::DropUnprocessed(parent) => {
                 let (of, name) = id(self, *parent)?;
                 (FlowCommand::RemoveUnprocessedChildren(name), self.model.drop_unprocessed(of))
             }
-            TreeStep::Values(parent) => {
+            FlowStep::Values(parent) => {
                 let (of, name) = id(self, *parent)?;
                 (FlowCommand::ChildrenValues(name), self.model.values(of))
             }
-            TreeStep::Failed(parent) => {
+            FlowStep::Failed(parent) => {
                 let (of, name) = id(self, *parent)?;
-                (FlowCommand::FailedChildren(name), self.model.failures(of, End::Continued))
+                (FlowCommand::FailedChildren(name), self.model.failures(of, Outcome::Continued))
             }
-            TreeStep::Ignored(parent) => {
+            FlowStep::Ignored(parent) => {
                 let (of, name) = id(self, *parent)?;
-                (FlowCommand::IgnoredChildren(name), self.model.failures(of, End::Ignored))
+                (FlowCommand::IgnoredChildren(name), self.model.failures(of, Outcome::Ignored))
             }
         };
-        Some((1, Command::Flow(request), answer))
+        Some((1, Command::Flow(request), response))
     }
 
     /// Converts a flow reply to the model's type.
-    pub fn tree_answer(&self, answer: &onceover_engine::api::reply::FlowReply) -> Option<Answer> {
-        use onceover_engine::api::reply::FlowReply as Told;
-        let place = |queue: &str| QUEUE_TEXTS.iter().position(|text| **text == *queue).map(|at| at as u8);
-        Some(match answer {
-            Told::Pushed(records) => {
-                Answer::Pushed(records.iter().map(|record| self.id_of(&record.job.id)).collect::<Option<_>>()?)
+    pub fn flow_response(&self, response: &onceover_engine::api::reply::FlowReply) -> Option<Response> {
+        use onceover_engine::api::reply::FlowReply as EngineReply;
+        let position = |queue: &str| QUEUE_TEXTS.iter().position(|text| **text == *queue).map(|at| at as u8);
+        Some(match response {
+            EngineReply::Pushed(records) => {
+                Response::Pushed(records.iter().map(|record| self.id_of(&record.job.id)).collect::<Option<_>>()?)
             }
-            Told::Values(values) => {
-                let value = |ChildValue { queue, id, key, value }: &ChildValue| {
-                    let at = self.known.iter().position(|(_, known)| known == key)?;
-                    let wanted = self.model.jobs[at].spec.step.label.to_le_bytes();
+            EngineReply::Values(values) => {
+                let value = |ChildValue { queue, id, key: generation, value }: &ChildValue| {
+                    let at = self.known.iter().position(|(_, known)| known == generation)?;
+                    let expected = self.model.jobs[at].spec.step.label.to_le_bytes();
                     let is_same = match value {
-                        Blob::InMemory(bytes) => **bytes == wanted,
-                        Blob::OnDisk => self.rows.result(*key) == Some(&wanted[..]),
+                        Blob::InMemory(bytes) => **bytes == expected,
+                        Blob::OnDisk => self.rows.result(*generation) == Some(&expected[..]),
                         Blob::Absent => false,
                     };
-                    is_same.then_some((place(queue)?, self.id_of(id)?, at))
+                    is_same.then_some((position(queue)?, self.id_of(id)?, at))
                 };
-                Answer::Values(values.iter().map(value).collect::<Option<_>>()?)
+                Response::Values(values.iter().map(value).collect::<Option<_>>()?)
             }
-            Told::Failures(failures) => {
-                let failure = |failed: &ChildFailure| Some((place(&failed.queue)?, self.id_of(&failed.id)?));
-                Answer::Failures(failures.iter().map(failure).collect::<Option<_>>()?)
+            EngineReply::Failures(failures) => {
+                let failure = |failed: &ChildFailure| Some((position(&failed.queue)?, self.id_of(&failed.id)?));
+                Response::Failures(failures.iter().map(failure).collect::<Option<_>>()?)
             }
-            Told::Detached(detached) => Answer::Detached(*detached),
+            EngineReply::Detached(detached) => Response::Detached(*detached),
         })
     }
 
     /// Returns the error message that clients see for a flow rejection.
-    pub fn tree_refusal(&self, refusal: &TreeRefusal) -> String {
+    pub fn flow_rejection(&self, rejection: &FlowRejection) -> String {
         let name = |id: &Id| self.job_id(*id);
         let queue = |queue: &u8| QUEUE_TEXTS[usize::from(*queue)].clone();
-        match refusal {
-            TreeRefusal::Exists(id) => format!("Flow job {} already exists", name(id)),
-            TreeRefusal::DependencyNotFound(id) => format!("flow dependency not found: {}", name(id)),
-            TreeRefusal::OwnParent => "A job cannot be its own parent".to_owned(),
-            TreeRefusal::ParentNotFound(id) => format!("Parent job not found: {}", name(id)),
-            TreeRefusal::NotLinkable(id) => format!("Parent job {} is not linkable", name(id)),
-            TreeRefusal::Elsewhere(id, home, named) => {
+        match rejection {
+            FlowRejection::Exists(id) => format!("Flow job {} already exists", name(id)),
+            FlowRejection::DependencyNotFound(id) => format!("flow dependency not found: {}", name(id)),
+            FlowRejection::OwnParent => "A job cannot be its own parent".to_owned(),
+            FlowRejection::ParentNotFound(id) => format!("Parent job not found: {}", name(id)),
+            FlowRejection::NotLinkable(id) => format!("Parent job {} is not linkable", name(id)),
+            FlowRejection::OtherQueue(id, home, named) => {
                 format!("Parent job {} belongs to queue {}, not {}", name(id), queue(home), queue(named))
             }
-            TreeRefusal::OwnFlowParent => "A flow job cannot be its own parent".to_owned(),
-            TreeRefusal::UnknownChild(id) => format!("Child job not found: {}", name(id)),
-            TreeRefusal::HasParent(id, parent) => {
+            FlowRejection::OwnFlowParent => "A flow job cannot be its own parent".to_owned(),
+            FlowRejection::UnknownChild(id) => format!("Child job not found: {}", name(id)),
+            FlowRejection::HasParent(id, parent) => {
                 format!("Child job {} already belongs to parent {}", name(id), name(parent))
             }
-            TreeRefusal::UnknownJob(id) => format!("Job not found: {}", name(id)),
-            TreeRefusal::NoParent(id) => format!("Job {} has no parent", name(id)),
+            FlowRejection::UnknownJob(id) => format!("Job not found: {}", name(id)),
+            FlowRejection::NoParent(id) => format!("Job {} has no parent", name(id)),
         }
     }
 }

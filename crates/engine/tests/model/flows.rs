@@ -1,11 +1,11 @@
 //! Flows in the naive model: parent-child links and the effects of a child finishing (docs/queues.md, "Flows").
 //!
-//! A parent's `unresolved` lists what it is waiting for. Its `ends` lists the outcomes of children that it no longer waits for.
+//! A parent's `unresolved` lists what it is waiting for. Its `outcomes` lists the outcomes of children that it no longer waits for.
 
-use crate::marks::mark;
-use crate::naive::{Answer, Decided, Generation, Id, Job, Model, Refusal, Spec, State};
+use crate::coverage::cover;
+use crate::flow_steps::Policy;
 use crate::naive::{Code, Failed};
-use crate::tree_steps::Policy;
+use crate::naive::{Decided, Generation, Id, Job, Model, Rejection, Response, Spec, State};
 use std::rc::Rc;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub enum Parent {
 
 /// A child's outcome, as its parent can read it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum End {
+pub enum Outcome {
     /// This generation's result.
     Value(Generation),
     /// A failure that let the parent run immediately.
@@ -28,14 +28,14 @@ pub enum End {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TreeRefusal {
+pub enum FlowRejection {
     Exists(Id),
     DependencyNotFound(Id),
     OwnParent,
     ParentNotFound(Id),
     NotLinkable(Id),
     /// The parent, its actual queue, and the queue that the add named.
-    Elsewhere(Id, u8, u8),
+    OtherQueue(Id, u8, u8),
     OwnFlowParent,
     UnknownChild(Id),
     HasParent(Id, Id),
@@ -48,13 +48,13 @@ impl Job {
         self.has_result && matches!(self.state, State::Completed | State::Gone)
     }
 
-    fn note_end(&mut self, id: Id, queue: u8, end: End) {
-        self.forget_end(id);
-        self.ends.push((id, queue, end));
+    fn record_outcome(&mut self, id: Id, queue: u8, outcome: Outcome) {
+        self.remove_outcome(id);
+        self.outcomes.push((id, queue, outcome));
     }
 
-    fn forget_end(&mut self, id: Id) {
-        self.ends.retain(|(of, _, _)| *of != id);
+    fn remove_outcome(&mut self, id: Id) {
+        self.outcomes.retain(|(of, _, _)| *of != id);
     }
 }
 
@@ -64,12 +64,12 @@ impl Model {
     }
 
     /// Returns whether the job is still waiting for this ID.
-    fn is_open(&self, at: Generation, id: Id) -> bool {
+    fn is_waiting_for(&self, at: Generation, id: Id) -> bool {
         self.jobs[at].state == State::Blocked && self.jobs[at].unresolved.contains(&id)
     }
 
     /// Unblocks the job.
-    fn let_go(&mut self, at: Generation) {
+    fn unblock(&mut self, at: Generation) {
         let job = &mut self.jobs[at];
         job.state = State::Queued;
         job.unresolved.clear();
@@ -81,7 +81,7 @@ impl Model {
     fn stop_waiting(&mut self, at: Generation, id: Id) {
         self.jobs[at].unresolved.retain(|other| *other != id);
         if self.jobs[at].unresolved.is_empty() {
-            self.let_go(at);
+            self.unblock(at);
         }
     }
 
@@ -94,88 +94,88 @@ impl Model {
     }
 
     /// Returns whether the add depends on this job or joins it as a child.
-    pub fn is_tied_to(spec: &Spec, id: Id) -> bool {
+    pub fn is_linked_to(spec: &Spec, id: Id) -> bool {
         spec.after.contains(&id) || Model::joined(spec).is_some_and(|(parent, _)| parent == id)
     }
 
-    fn linkable(&self, id: Id) -> Result<Generation, TreeRefusal> {
-        let at = self.by_id(id).ok_or(TreeRefusal::ParentNotFound(id))?;
+    fn linkable(&self, id: Id) -> Result<Generation, FlowRejection> {
+        let at = self.by_id(id).ok_or(FlowRejection::ParentNotFound(id))?;
         match self.jobs[at].state {
             State::Queued | State::Blocked => Ok(at),
-            _ => Err(TreeRefusal::NotLinkable(id)),
+            _ => Err(FlowRejection::NotLinkable(id)),
         }
     }
 
     /// Checks that the add can join the parent that it names.
-    pub fn check_parent(&self, spec: &Spec) -> Result<(), Refusal> {
+    pub fn check_parent(&self, spec: &Spec) -> Result<(), Rejection> {
         let Some((parent, named)) = Model::joined(spec) else { return Ok(()) };
         if spec.id == Some(parent) {
-            return Err(Refusal::Tree(TreeRefusal::OwnParent));
+            return Err(Rejection::Flow(FlowRejection::OwnParent));
         }
-        let at = self.linkable(parent).map_err(Refusal::Tree)?;
+        let at = self.linkable(parent).map_err(Rejection::Flow)?;
         if self.queue_of(at) != named {
-            return Err(Refusal::Tree(TreeRefusal::Elsewhere(parent, self.queue_of(at), named)));
+            return Err(Rejection::Flow(FlowRejection::OtherQueue(parent, self.queue_of(at), named)));
         }
         let waiting = self.waiting_on(parent);
         if spec.after.iter().any(|id| *id == parent || waiting.contains(id)) {
-            mark("tree", "joined in a circle");
-            return Err(Refusal::Circle);
+            cover("tree", "joined in a circle");
+            return Err(Rejection::Cycle);
         }
         Ok(())
     }
 
     /// Gives a new job the results of its children that have already completed.
-    pub fn see_children(&mut self, made: Generation) {
-        for child in self.jobs[made].children.clone() {
+    pub fn retain_child_results(&mut self, created: Generation) {
+        for child in self.jobs[created].children.clone() {
             let done = self.by_id(child).filter(|at| self.jobs[*at].state == State::Completed);
             if let Some(at) = done.filter(|at| self.jobs[*at].has_result) {
                 let queue = self.queue_of(at);
-                self.jobs[made].note_end(child, queue, End::Value(at));
+                self.jobs[created].record_outcome(child, queue, Outcome::Value(at));
             }
         }
     }
 
     /// Links a new job to its children that have a forward reference, and to its own parent.
-    pub fn take_place(&mut self, made: Generation) {
-        let spec = self.jobs[made].spec.clone();
+    pub fn link_new_job(&mut self, created: Generation) {
+        let spec = self.jobs[created].spec.clone();
         for child in &spec.children {
             let pending = self.by_id(*child).filter(|at| self.jobs[*at].parent == Some(Parent::Pending));
             if let Some(child) = pending {
-                mark("tree", "forward reference resolved by the parent's add");
-                self.name_parent(child, made);
+                cover("tree", "forward reference resolved by the parent's add");
+                self.resolve_parent(child, created);
             }
         }
         let parent = Model::joined(&spec).and_then(|(parent, _)| self.linkable(parent).ok());
-        let waits_for = |parent: &Generation| self.waiting_on(self.jobs[*parent].id).contains(&self.jobs[made].id);
-        if let Some(parent) = parent.filter(|parent| *parent != made && !waits_for(parent)) {
-            self.link(made, parent);
+        let waits_for = |parent: &Generation| self.waiting_on(self.jobs[*parent].id).contains(&self.jobs[created].id);
+        if let Some(parent) = parent.filter(|parent| *parent != created && !waits_for(parent)) {
+            self.link(created, parent);
         }
     }
 
-    fn name_parent(&mut self, child: Generation, parent: Generation) {
+    fn resolve_parent(&mut self, child: Generation, parent: Generation) {
         self.jobs[child].parent = Some(Parent::Of(self.jobs[parent].id));
-        self.notify_of_past(child, parent);
+        self.apply_earlier_outcome(child, parent);
     }
 
     /// Applies the outcome of a child that finished before it was linked, as if it had been linked at the time.
-    fn notify_of_past(&mut self, child: Generation, parent: Generation) {
-        let Job { id, state, leaves, .. } = self.jobs[child];
+    fn apply_earlier_outcome(&mut self, child: Generation, parent: Generation) {
+        let Job { id, state, remove_when_linked, .. } = self.jobs[child];
         match state {
             State::Completed => {
-                let is_told = self.jobs[parent].ends.iter().any(|(of, _, _)| *of == id);
-                if self.jobs[child].has_result && !is_told && self.jobs[parent].state != State::Completed {
+                let has_outcome = self.jobs[parent].outcomes.iter().any(|(of, _, _)| *of == id);
+                if self.jobs[child].has_result && !has_outcome && self.jobs[parent].state != State::Completed {
                     let queue = self.queue_of(child);
-                    self.jobs[parent].note_end(id, queue, End::Value(child));
+                    self.jobs[parent].record_outcome(id, queue, Outcome::Value(child));
                 }
-                if leaves {
-                    mark("tree", "a completed child leaves when its parent is named");
+                if remove_when_linked {
+                    cover("tree", "a completed child leaves when its parent is named");
                     self.jobs[child].state = State::Gone;
-                    self.done_and_gone.push(id);
+                    self.completed_ids.push(id);
                 }
             }
             State::Failed => {
                 self.will_report_to_parent(child);
-                if leaves {
+                if remove_when_linked {
                     self.jobs[child].state = State::Gone;
                 }
             }
@@ -185,10 +185,10 @@ impl Model {
 
     /// Makes a queued or blocked parent wait for one more child.
     fn link(&mut self, child: Generation, parent: Generation) {
-        mark("tree", "joined");
+        cover("tree", "joined");
         let Job { id, state, .. } = self.jobs[child];
         let job = &mut self.jobs[parent];
-        job.forget_end(id);
+        job.remove_outcome(id);
         if !job.children.contains(&id) {
             job.children.push(id);
         }
@@ -203,9 +203,9 @@ impl Model {
         job.state = if job.unresolved.is_empty() { State::Queued } else { State::Blocked };
         self.touch(parent);
         if self.jobs[child].parent == Some(Parent::Of(self.jobs[parent].id)) {
-            self.notify_of_past(child, parent);
+            self.apply_earlier_outcome(child, parent);
         } else {
-            self.name_parent(child, parent);
+            self.resolve_parent(child, parent);
         }
     }
 
@@ -227,31 +227,31 @@ impl Model {
             };
             let waits = |at: &Generation| matches!(self.jobs[*at].state, State::Queued | State::Blocked);
             let Some(at) = self.by_id(parent).filter(of).filter(waits) else { continue };
-            let is_open = self.is_open(at, child);
+            let is_open = self.is_waiting_for(at, child);
             match policy {
-                Policy::Keep => mark("failed child", "keeps its parent waiting"),
+                Policy::Keep => cover("failed child", "keeps its parent waiting"),
                 Policy::Fail => {
-                    mark("failed child", "fails its parent");
+                    cover("failed child", "fails its parent");
                     let remove = self.jobs[at].spec.step.forget_failed;
-                    self.ended(at, State::Failed, remove);
+                    self.finished(at, State::Failed, remove);
                 }
                 Policy::Continue => {
-                    mark("failed child", "lets its parent run at once");
-                    self.jobs[at].note_end(child, queue, End::Continued);
+                    cover("failed child", "lets its parent run at once");
+                    self.jobs[at].record_outcome(child, queue, Outcome::Continued);
                     if self.jobs[at].state == State::Blocked {
                         self.jobs[at].run_at = self.now;
-                        self.let_go(at);
+                        self.unblock(at);
                     }
                 }
                 Policy::Ignore => {
-                    mark("failed child", "is ignored");
-                    self.jobs[at].note_end(child, queue, End::Ignored);
+                    cover("failed child", "is ignored");
+                    self.jobs[at].record_outcome(child, queue, Outcome::Ignored);
                     if is_open {
                         self.stop_waiting(at, child);
                     }
                 }
-                Policy::Forget => {
-                    mark("failed child", "is forgotten");
+                Policy::Remove => {
+                    cover("failed child", "is forgotten");
                     if is_open {
                         self.stop_waiting(at, child);
                     }
@@ -268,54 +268,54 @@ impl Model {
             Some(Parent::Of(parent)) => self.by_id(parent).filter(|at| self.jobs[*at].is_live()),
             Some(Parent::Pending) | None => None,
         };
-        let own = own.filter(|at| self.jobs[*at].children.contains(&id) && !self.is_open(*at, id));
+        let own = own.filter(|at| self.jobs[*at].children.contains(&id) && !self.is_waiting_for(*at, id));
         if let Some(own) = own.filter(|_| has_result) {
-            mark("tree", "a result for a parent that does not wait");
-            self.jobs[own].note_end(id, queue, End::Value(completed));
+            cover("tree", "a result for a parent that does not wait");
+            self.jobs[own].record_outcome(id, queue, Outcome::Value(completed));
         }
         for at in 0..self.jobs.len() {
-            if !self.is_open(at, id) {
+            if !self.is_waiting_for(at, id) {
                 continue;
             }
             let is_child = parent == Some(Parent::Of(self.jobs[at].id)) || self.jobs[at].children.contains(&id);
             if is_child && has_result {
-                self.jobs[at].note_end(id, queue, End::Value(completed));
+                self.jobs[at].record_outcome(id, queue, Outcome::Value(completed));
             }
             self.stop_waiting(at, id);
         }
-        self.jobs[completed].ends.clear();
+        self.jobs[completed].outcomes.clear();
     }
 
     /// Returns whether a blocked job needs this job's result.
     pub fn is_needed(&self, at: Generation) -> bool {
         let blocked = self.jobs.iter().filter(|job| job.state == State::Blocked);
-        blocked.flat_map(|job| &job.ends).any(|(_, _, end)| *end == End::Value(at))
+        blocked.flat_map(|job| &job.outcomes).any(|(_, _, outcome)| *outcome == Outcome::Value(at))
     }
 
     /// Returns the `ids` of unfinished jobs that do not wait for this job, and clears their recorded outcomes.
-    pub fn live_ones(&mut self, at: Generation, ids: Vec<Id>) -> Vec<Id> {
+    pub fn unfinished_dependencies(&mut self, at: Generation, ids: Vec<Id>) -> Vec<Id> {
         let waiting = self.waiting_on(self.jobs[at].id);
         let is_live = |id: &Id| self.by_id(*id).is_some_and(|at| self.jobs[at].is_live());
         let ids: Vec<Id> = ids.into_iter().filter(|id| is_live(id) && !waiting.contains(id)).collect();
-        ids.iter().for_each(|id| self.jobs[at].forget_end(*id));
+        ids.iter().for_each(|id| self.jobs[at].remove_outcome(*id));
         ids
     }
 
     /// Handles PUSHF, which creates all jobs or none.
-    pub fn flow(&mut self, specs: &[Rc<Spec>]) -> Answer {
-        let refused = |model: &mut Model, why| {
-            mark("flow", "refused");
-            model.decided.push(Decided { code: Code::Invalid, id: None, made: None });
-            Answer::No(why)
+    pub fn flow(&mut self, specs: &[Rc<Spec>]) -> Response {
+        let rejected = |model: &mut Model, reason| {
+            cover("flow", "refused");
+            model.decided.push(Decided { code: Code::Invalid, id: None, created: None });
+            Response::Rejected(reason)
         };
         let in_flow = |id: &Id| specs.iter().any(|spec| spec.id == Some(*id));
         if let Some(id) = specs.iter().flat_map(|spec| &spec.after).find(|id| !in_flow(id)) {
-            return refused(self, Refusal::Tree(TreeRefusal::DependencyNotFound(*id)));
+            return rejected(self, Rejection::Flow(FlowRejection::DependencyNotFound(*id)));
         }
         let ids: Vec<Id> = specs.iter().filter_map(|spec| spec.id).collect();
-        let is_taken = |id: &&Id| self.by_id(**id).is_some() || self.done_and_gone.contains(id) || self.waits_for(**id);
+        let is_taken = |id: &&Id| self.by_id(**id).is_some() || self.completed_ids.contains(id) || self.waits_for(**id);
         if let Some(id) = ids.iter().find(is_taken) {
-            return refused(self, Refusal::Tree(TreeRefusal::Exists(*id)));
+            return rejected(self, Rejection::Flow(FlowRejection::Exists(*id)));
         }
         let mut left: Vec<&Rc<Spec>> = specs.iter().collect();
         while let Some(at) =
@@ -324,79 +324,79 @@ impl Model {
             left.remove(at);
         }
         if !left.is_empty() {
-            return refused(self, Refusal::Circle);
+            return rejected(self, Rejection::Cycle);
         }
-        if let Err(why) = self.have_room(specs) {
-            return refused(self, why);
+        if let Err(reason) = self.check_group_sizes(specs) {
+            return rejected(self, reason);
         }
-        mark("flow", "made");
+        cover("flow", "made");
         for spec in specs {
-            let made = self.insert(spec);
-            self.decided.push(Decided { code: Code::New, id: spec.id, made: Some(made) });
+            let created = self.insert(spec);
+            self.decided.push(Decided { code: Code::New, id: spec.id, created: Some(created) });
         }
-        Answer::Pushed(ids)
+        Response::Pushed(ids)
     }
 
     /// Handles UpdateParent.
-    pub fn adopt(&mut self, child: Id, parent: Id) -> Answer {
+    pub fn adopt(&mut self, child: Id, parent: Id) -> Response {
         match self.try_adopt(child, parent) {
-            Ok(()) => Answer::Ok,
-            Err(why) => Answer::No(why),
+            Ok(()) => Response::Ok,
+            Err(reason) => Response::Rejected(reason),
         }
     }
 
-    fn try_adopt(&mut self, child: Id, parent: Id) -> Result<(), Refusal> {
+    fn try_adopt(&mut self, child: Id, parent: Id) -> Result<(), Rejection> {
         if child == parent {
-            return Err(Refusal::Tree(TreeRefusal::OwnFlowParent));
+            return Err(Rejection::Flow(FlowRejection::OwnFlowParent));
         }
         let of = self.by_id(parent);
         let is_listed = of.is_some_and(|of| self.jobs[of].children.contains(&child));
         let Some(at) = self.by_id(child) else {
-            let has_heard = of.is_some_and(|of| is_listed && !self.is_open(of, child));
-            return if has_heard { Ok(()) } else { Err(Refusal::Tree(TreeRefusal::UnknownChild(child))) };
+            let has_outcome = of.is_some_and(|of| is_listed && !self.is_waiting_for(of, child));
+            return if has_outcome { Ok(()) } else { Err(Rejection::Flow(FlowRejection::UnknownChild(child))) };
         };
-        let of = of.ok_or(Refusal::Tree(TreeRefusal::ParentNotFound(parent)))?;
+        let of = of.ok_or(Rejection::Flow(FlowRejection::ParentNotFound(parent)))?;
         match self.jobs[at].parent {
             Some(Parent::Of(other)) if other != parent => {
-                return Err(Refusal::Tree(TreeRefusal::HasParent(child, other)));
+                return Err(Rejection::Flow(FlowRejection::HasParent(child, other)));
             }
             Some(Parent::Of(_)) if is_listed => return Ok(()),
             Some(_) | None => {}
         }
         if is_listed {
-            mark("tree", "forward reference resolved");
-            self.name_parent(at, of);
+            cover("tree", "forward reference resolved");
+            self.resolve_parent(at, of);
             return Ok(());
         }
-        self.linkable(parent).map_err(Refusal::Tree)?;
+        self.linkable(parent).map_err(Rejection::Flow)?;
         if self.waiting_on(parent).contains(&child) {
-            return Err(Refusal::Circle);
+            return Err(Rejection::Cycle);
         }
         self.link(at, of);
         Ok(())
     }
 
     /// Handles RemoveChildDependency.
-    pub fn detach_child(&mut self, id: Id) -> Answer {
+    pub fn detach_child(&mut self, id: Id) -> Response {
         let Some(at) = self.by_id(id) else {
-            let waiting: Vec<Generation> = (0..self.jobs.len()).filter(|at| self.is_open(*at, id)).collect();
+            let waiting: Vec<Generation> = (0..self.jobs.len()).filter(|at| self.is_waiting_for(*at, id)).collect();
             if waiting.is_empty() {
-                return Answer::No(Refusal::Tree(TreeRefusal::UnknownJob(id)));
+                return Response::Rejected(Rejection::Flow(FlowRejection::UnknownJob(id)));
             }
-            mark("tree", "a child that is gone is detached");
+            cover("tree", "a child that is gone is detached");
             waiting.into_iter().for_each(|parent| self.detach(parent, &[id]));
-            return Answer::Detached(true);
+            return Response::Detached(true);
         };
         let Some(Parent::Of(parent)) = self.jobs[at].parent else {
-            return Answer::No(Refusal::Tree(TreeRefusal::NoParent(id)));
+            return Response::Rejected(Rejection::Flow(FlowRejection::NoParent(id)));
         };
-        let Some(parent) = self.by_id(parent).filter(|parent| self.is_open(*parent, id)) else {
-            return Answer::Detached(false);
+        let Some(parent) = self.by_id(parent).filter(|parent| self.is_waiting_for(*parent, id)) else {
+            return Response::Detached(false);
         };
-        mark("tree", "detached");
+        cover("tree", "detached");
         self.jobs[at].parent = None;
         self.detach(parent, &[id]);
-        Answer::Detached(true)
+        Response::Detached(true)
     }
 
     fn detach(&mut self, parent: Generation, ids: &[Id]) {
@@ -405,15 +405,15 @@ impl Model {
         job.children.retain(|id| !ids.contains(id));
         job.depends_on.retain(|id| !ids.contains(id));
         job.unresolved.retain(|id| !ids.contains(id));
-        ids.iter().for_each(|id| job.forget_end(*id));
+        ids.iter().for_each(|id| job.remove_outcome(*id));
         if waited && job.unresolved.is_empty() && job.state == State::Blocked {
-            self.let_go(parent);
+            self.unblock(parent);
         }
     }
 
     /// Handles RemoveUnprocessedChildren.
-    pub fn drop_unprocessed(&mut self, id: Id) -> Answer {
-        let Some(parent) = self.by_id(id) else { return Answer::Ok };
+    pub fn drop_unprocessed(&mut self, id: Id) -> Response {
+        let Some(parent) = self.by_id(id) else { return Response::Ok };
         let mut gone = Vec::new();
         for child in self.jobs[parent].children.clone() {
             match self.by_id(child) {
@@ -421,24 +421,24 @@ impl Model {
                     self.remove_job(at);
                     gone.push(child);
                 }
-                None if self.is_open(parent, child) => gone.push(child),
+                None if self.is_waiting_for(parent, child) => gone.push(child),
                 Some(_) | None => {}
             }
         }
         if self.jobs[parent].state != State::Gone && !gone.is_empty() {
-            mark("tree", "unprocessed children removed");
+            cover("tree", "unprocessed children removed");
             self.detach(parent, &gone);
         }
-        Answer::Ok
+        Response::Ok
     }
 
     /// Handles GetChildrenValues. Returns the children that have a result, in their declared order.
-    pub fn values(&self, id: Id) -> Answer {
-        let Some(parent) = self.by_id(id) else { return Answer::Values(Vec::new()) };
+    pub fn values(&self, id: Id) -> Response {
+        let Some(parent) = self.by_id(id) else { return Response::Values(Vec::new()) };
         let job = &self.jobs[parent];
         let value = |child: &Id| {
-            let known = job.ends.iter().find_map(|(of, queue, end)| match end {
-                End::Value(at) if of == child => Some((*queue, *at)),
+            let known = job.outcomes.iter().find_map(|(of, queue, outcome)| match outcome {
+                Outcome::Value(at) if of == child => Some((*queue, *at)),
                 _ => None,
             });
             let (queue, at) = known.or_else(|| self.by_id(*child).map(|at| (self.queue_of(at), at)))?;
@@ -446,14 +446,20 @@ impl Model {
         };
         let values: Vec<_> = job.children.iter().filter_map(value).collect();
         if values.iter().any(|(_, _, at)| self.jobs[*at].state == State::Gone) {
-            mark("tree", "a result of a child that is gone");
+            cover("tree", "a result of a child that is gone");
         }
-        Answer::Values(values)
+        Response::Values(values)
     }
 
     /// Handles GetFailedChildrenValues and GetIgnoredChildrenFailures. Returns the children in the order in which they failed.
-    pub fn failures(&self, id: Id, wanted: End) -> Answer {
-        let ends = self.by_id(id).map_or(&[][..], |at| &self.jobs[at].ends);
-        Answer::Failures(ends.iter().filter(|(_, _, end)| *end == wanted).map(|(id, queue, _)| (*queue, *id)).collect())
+    pub fn failures(&self, id: Id, expected: Outcome) -> Response {
+        let outcomes = self.by_id(id).map_or(&[][..], |at| &self.jobs[at].outcomes);
+        Response::Failures(
+            outcomes
+                .iter()
+                .filter(|(_, _, outcome)| *outcome == expected)
+                .map(|(id, queue, _)| (*queue, *id))
+                .collect(),
+        )
     }
 }

@@ -9,24 +9,24 @@ use std::sync::Arc;
 
 /// A key that would be held.
 #[derive(Clone, Debug)]
-pub(crate) struct Mark {
+pub(crate) struct DryRunKey {
     pub(crate) owner: Generation,
     pub(crate) owner_id: JobId,
     /// The expiration time, or `None` to hold the key until its owner finishes.
-    pub(crate) end: Option<Timestamp>,
+    pub(crate) expires_at: Option<Timestamp>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Marks {
-    by_key: HashMap<(QueueId, Arc<str>), Mark, SeededHasher>,
+pub(crate) struct DryRunKeys {
+    by_key: HashMap<(QueueId, Arc<str>), DryRunKey, SeededHasher>,
 }
 
-impl Marks {
-    pub(crate) fn new(keyed: &SeededHasher) -> Marks {
-        Marks { by_key: HashMap::with_hasher(keyed.clone()) }
+impl DryRunKeys {
+    pub(crate) fn new(keyed: &SeededHasher) -> DryRunKeys {
+        DryRunKeys { by_key: HashMap::with_hasher(keyed.clone()) }
     }
 
-    pub(crate) fn get(&self, key: &(QueueId, Arc<str>)) -> Option<&Mark> {
+    pub(crate) fn get(&self, key: &(QueueId, Arc<str>)) -> Option<&DryRunKey> {
         self.by_key.get(key)
     }
 
@@ -34,11 +34,11 @@ impl Marks {
         self.by_key.len()
     }
 
-    pub(crate) fn set(&mut self, key: (QueueId, Arc<str>), mark: Mark) {
-        self.by_key.insert(key, mark);
+    pub(crate) fn set(&mut self, key: (QueueId, Arc<str>), entry: DryRunKey) {
+        self.by_key.insert(key, entry);
     }
 
-    pub(crate) fn forget(&mut self, queue: QueueId) {
+    pub(crate) fn remove_queue(&mut self, queue: QueueId) {
         self.by_key.retain(|(of, _), _| *of != queue);
     }
 
