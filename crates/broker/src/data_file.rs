@@ -9,7 +9,7 @@ use crate::core::message::{Message, Opening, Switch};
 use crate::core::{AnyCore, Core};
 use crate::handle::BrokerHandle;
 use onceover_engine::EngineConfig;
-use onceover_store::{Access, Draft, Reserve, SqliteStore, StoreError};
+use onceover_store::{Access, SpaceReservation, SqliteStore, StoreError, TempDatabase};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use tokio::sync::{MutexGuard, oneshot};
@@ -122,13 +122,13 @@ fn prepare(
     file: &Path,
     engine: EngineConfig,
     time: TimeSource,
-) -> Result<(Reserve, Draft), StartError> {
+) -> Result<(SpaceReservation, TempDatabase), StartError> {
     let prepare = || {
-        let reserve = Reserve::beside(file)?;
+        let reserve = SpaceReservation::beside(file)?;
         let draft = match backup {
             Some(backup) => checked_draft(backup, file, engine, time)?,
             None => {
-                let draft = Draft::empty(file);
+                let draft = TempDatabase::empty(file);
                 open_file(draft.path(), engine, time)?.close()?;
                 draft
             }
@@ -148,7 +148,7 @@ fn prepare(
 /// the database.
 fn exchange(
     file: &Path,
-    next: Draft,
+    next: TempDatabase,
     engine: &EngineConfig,
     time: TimeSource,
 ) -> Result<(AnyCore, Outcome), CoreFailure> {
@@ -159,7 +159,7 @@ fn exchange(
     match open_file(file, engine.clone(), time) {
         Ok(core) => Ok((core, Ok(previous))),
         Err(error) => {
-            onceover_store::put_back(&previous, file).map_err(CoreFailure::Store)?;
+            onceover_store::undo_replace(&previous, file).map_err(CoreFailure::Store)?;
             Ok((reopen(file, engine, time)?, Err(StartError::from(error).into())))
         }
     }
@@ -189,9 +189,14 @@ pub fn restore_offline(backup: &Path, file: &Path, config: &BrokerConfig) -> Res
 }
 
 /// Copies a backup, and loads the copy to check that its rows are consistent.
-fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig, time: TimeSource) -> Result<Draft, StartError> {
+fn checked_draft(
+    backup: &Path,
+    file: &Path,
+    engine: EngineConfig,
+    time: TimeSource,
+) -> Result<TempDatabase, StartError> {
     let check = || {
-        let draft = Draft::of(backup, file)?;
+        let draft = TempDatabase::from_backup(backup, file)?;
         open_file(draft.path(), engine, time)?.close()?;
         Ok(draft)
     };
@@ -203,11 +208,11 @@ fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig, time: TimeSou
 fn blame_backup(error: StartError, backup: &Path) -> StartError {
     let program = onceover_store::program();
     let (cause, advice) = match error {
-        StartError::Data(StoreError::Corrupt { what, .. } | StoreError::Torn { what, .. })
+        StartError::Data(StoreError::Corrupt { what, .. } | StoreError::Inconsistent { what, .. })
         | StartError::Rows(CoreFailure::Rows { message: what }) => {
             (format!("the backup is corrupt ({what})"), "Choose another backup.".to_owned())
         }
-        StartError::Data(StoreError::NotOurs { what, .. }) => {
+        StartError::Data(StoreError::ForeignFile { what, .. }) => {
             (what, format!("Choose a file that was created by `{program} backup`."))
         }
         StartError::Data(StoreError::ForeignBunqueue { .. }) => {

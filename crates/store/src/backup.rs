@@ -3,13 +3,13 @@
 //! A backup is made through an SQLite connection, so it includes the WAL and a broker can keep running. It gets its final name only when it
 //! is complete. A replaced database is kept in the same folder.
 
-use crate::connect::{BUSY_WAIT, create_folder, open_existing, sync_folder};
+use crate::connect::{BUSY_TIMEOUT, create_folder, open_existing, sync_folder};
 use crate::error::StoreError;
-use crate::identify::{Found, identify, is_in_log_mode, open_alone};
-use crate::lock_file::{FileLock, beside, private};
+use crate::identify::{FileKind, identify, is_wal_mode, open_alone};
+use crate::lock_file::{FileLock, beside, owner_only_options};
 use crate::schema::{self, APPLICATION_ID};
-use crate::seal::{Log, log_of};
-use crate::{rights, space};
+use crate::seal::{WalStatus, wal_status};
+use crate::{permissions, space};
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 use std::fs;
@@ -17,10 +17,10 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 /// The suffixes of a database and its WAL.
-const FILE_AND_LOG: [&str; 2] = ["", "-wal"];
+const DATABASE_SUFFIXES: [&str; 2] = ["", "-wal"];
 
 /// Separates a backup's name from the process ID in the name of its unfinished copy.
-const PART: &str = ".part-";
+const PARTIAL_INFIX: &str = ".part-";
 /// Several times the space that the WAL and its index need when a database is opened.
 const RESERVE_BYTES: usize = 256 * 1024;
 
@@ -30,14 +30,14 @@ const RESERVE_BYTES: usize = 256 * 1024;
 /// `Exists` if `target` already exists. No error leaves a new file at `target`.
 pub fn back_up(file: &Path, target: &Path) -> Result<(), StoreError> {
     if is_in_use(file) {
-        return copy_whole(&open_to_copy(file)?, file, target);
+        return back_up_connection(&open_live(file)?, file, target);
     }
-    if !file.exists() || identify(file)? == Found::Nothing {
+    if !file.exists() || identify(file)? == FileKind::Empty {
         return Err(StoreError::Missing { file: file.to_owned() });
     }
     let _lock = FileLock::take(file)?;
-    rights::give_to(rights::owner(file), &[&beside(file, ".lock")]);
-    copy_whole(&open_at_rest(file)?, file, target)
+    permissions::set_owner(permissions::owner(file), &[&beside(file, ".lock")]);
+    back_up_connection(&open_offline(file)?, file, target)
 }
 
 /// Returns whether a broker is using the database.
@@ -47,21 +47,21 @@ pub fn is_in_use(file: &Path) -> bool {
 }
 
 /// Backs up the database through an existing connection.
-pub(crate) fn copy_whole(conn: &Connection, file: &Path, target: &Path) -> Result<(), StoreError> {
+pub(crate) fn back_up_connection(conn: &Connection, file: &Path, target: &Path) -> Result<(), StoreError> {
     let exists = || StoreError::Exists { file: target.to_owned() };
-    remove_abandoned_parts(target);
+    remove_partial_backups(target);
     if fs::symlink_metadata(target).is_ok() {
         return Err(exists());
     }
-    let part = beside(target, &format!("{PART}{}", std::process::id()));
+    let partial = beside(target, &format!("{PARTIAL_INFIX}{}", std::process::id()));
     // Signals to other backups that this one is running. If the folder does not support locks, they remove nothing.
-    let _lock = match FileLock::take(&part) {
+    let _lock = match FileLock::take(&partial) {
         Err(StoreError::InUse { .. }) => return Err(exists()),
         taken => taken.ok(),
     };
-    let draft = Draft(part);
-    draft.fill(conn, file)?;
-    match name_once(&draft.0, target) {
+    let temp = TempDatabase(partial);
+    temp.copy_from(conn, file)?;
+    match link_new(&temp.0, target) {
         Err(cause) if cause.kind() == io::ErrorKind::AlreadyExists => Err(exists()),
         named => named.and_then(|()| sync_folder(target)).map_err(|cause| StoreError::from_io("write", target, cause)),
     }
@@ -69,7 +69,7 @@ pub(crate) fn copy_whole(conn: &Connection, file: &Path, target: &Path) -> Resul
 
 /// Removes the files that killed backups left in the folder of `target`. The name alone is not enough, because `split` produces such names
 /// too: the file must also have a journal or an unlocked lock file.
-fn remove_abandoned_parts(target: &Path) {
+fn remove_partial_backups(target: &Path) {
     let Some(Ok(entries)) = target.parent().map(|folder| fs::read_dir(Path::new(".").join(folder))) else { return };
     for entry in entries.flatten() {
         let name = entry.file_name();
@@ -77,70 +77,71 @@ fn remove_abandoned_parts(target: &Path) {
         else {
             continue;
         };
-        let part = target.with_file_name(name);
+        let partial = target.with_file_name(name);
         // A broker may have used a database with such a name. An unfinished copy is never in WAL mode.
-        if name.rsplit_once(PART).is_some_and(|(_, process)| process.parse::<u32>().is_ok())
-            && let Ok(_lock) = FileLock::take(&part)
-            && !is_in_log_mode(&part)
+        if name.rsplit_once(PARTIAL_INFIX).is_some_and(|(_, process)| process.parse::<u32>().is_ok())
+            && let Ok(_lock) = FileLock::take(&partial)
+            && !is_wal_mode(&partial)
         {
-            drop(Draft(part));
+            drop(TempDatabase(partial));
         }
     }
 }
 
 /// Disk space that is set aside while a broker closes its database, so that it can open one afterward. Dropping it frees the space.
 #[derive(Debug)]
-pub struct Reserve {
-    _file: Draft,
+pub struct SpaceReservation {
+    _file: TempDatabase,
 }
 
-impl Reserve {
+impl SpaceReservation {
     /// Reserves the space next to the database `file`.
     ///
     /// # Errors
     /// The disk is full, or the folder cannot be written.
-    pub fn beside(file: &Path) -> Result<Reserve, StoreError> {
-        let (draft, failed) = (Draft::beside(file, ".reserve"), |cause| StoreError::from_io("replace", file, cause));
+    pub fn beside(file: &Path) -> Result<SpaceReservation, StoreError> {
+        let (temp, failed) =
+            (TempDatabase::with_suffix(file, ".reserve"), |cause| StoreError::from_io("replace", file, cause));
         create_folder(file).map_err(failed)?;
-        let mut out = private().write(true).create_new(true).open(&draft.0).map_err(failed)?;
+        let mut out = owner_only_options().write(true).create_new(true).open(&temp.0).map_err(failed)?;
         out.write_all(&vec![1; RESERVE_BYTES]).and_then(|()| out.sync_all()).map_err(failed)?;
-        Ok(Reserve { _file: draft })
+        Ok(SpaceReservation { _file: temp })
     }
 }
 
 /// A temporary database next to the data file. It is deleted on drop unless it has replaced the data file.
 #[derive(Debug)]
-pub struct Draft(PathBuf);
+pub struct TempDatabase(PathBuf);
 
-impl Draft {
+impl TempDatabase {
     /// Copies `backup`, without modifying it, for an [`exchange`] with `file`.
     ///
     /// # Errors
     /// `backup` is missing, or cannot be used as a data file.
-    pub fn of(backup: &Path, file: &Path) -> Result<Draft, StoreError> {
+    pub fn from_backup(backup: &Path, file: &Path) -> Result<TempDatabase, StoreError> {
         if is_same(backup, file) {
-            return Err(StoreError::Itself { file: file.to_owned() });
+            return Err(StoreError::SameFile { file: file.to_owned() });
         }
-        if identify(backup)? == Found::Nothing {
+        if identify(backup)? == FileKind::Empty {
             return Err(StoreError::Missing { file: backup.to_owned() });
         }
         create_folder(file).map_err(|cause| StoreError::from_io("create the folder for", file, cause))?;
-        let draft = Draft::beside(file, ".restored");
-        draft.fill(&open_at_rest(backup)?, backup)?;
-        Ok(draft)
+        let temp = TempDatabase::with_suffix(file, ".restored");
+        temp.copy_from(&open_offline(backup)?, backup)?;
+        Ok(temp)
     }
 
     /// Returns a draft for an empty database that will replace `file`. Opening it creates the database.
     #[must_use]
-    pub fn empty(file: &Path) -> Draft {
-        Draft::beside(file, ".empty")
+    pub fn empty(file: &Path) -> TempDatabase {
+        TempDatabase::with_suffix(file, ".empty")
     }
 
     /// Picks the draft's path and removes any files of an earlier draft. Does not create the file.
-    pub(crate) fn beside(file: &Path, suffix: &str) -> Draft {
-        let draft = Draft(beside(file, suffix));
-        draft.remove();
-        draft
+    pub(crate) fn with_suffix(file: &Path, suffix: &str) -> TempDatabase {
+        let temp = TempDatabase(beside(file, suffix));
+        temp.remove();
+        temp
     }
 
     pub fn path(&self) -> &Path {
@@ -148,11 +149,11 @@ impl Draft {
     }
 
     /// Copies the database into the draft and syncs it to disk.
-    pub(crate) fn fill(&self, conn: &Connection, source: &Path) -> Result<(), StoreError> {
+    pub(crate) fn copy_from(&self, conn: &Connection, source: &Path) -> Result<(), StoreError> {
         let failed = |cause| StoreError::from_io("write", &self.0, cause);
         // SQLite takes the name as text, so a lossy conversion would write to a different file.
         let name = self.0.to_str().ok_or_else(|| failed(io::Error::other("its name is not valid UTF-8")))?;
-        let copy = private().write(true).create_new(true).open(&self.0).map_err(failed)?;
+        let copy = owner_only_options().write(true).create_new(true).open(&self.0).map_err(failed)?;
         conn.execute("VACUUM INTO ?1", [name]).map_err(|cause| {
             match StoreError::from_sqlite("write", &self.0, cause) {
                 StoreError::Corrupt { what, .. } => {
@@ -172,7 +173,7 @@ impl Draft {
     }
 }
 
-impl Drop for Draft {
+impl Drop for TempDatabase {
     fn drop(&mut self) {
         self.remove();
     }
@@ -183,16 +184,16 @@ impl Drop for Draft {
 ///
 /// # Errors
 /// The old database is still at `file`.
-pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, StoreError> {
+pub fn exchange(file: &Path, next: Option<TempDatabase>) -> Result<Option<PathBuf>, StoreError> {
     let failed = |cause| StoreError::from_io("move aside", file, cause);
     if next.is_none() && !file.exists() {
         return Ok(None);
     }
     let _lock = FileLock::take(file)?;
-    let (kept, owner) = (free_name(file), rights::owner(file));
+    let (kept, owner) = (unused_kept_path(file), permissions::owner(file));
     let replace = || {
-        for suffix in FILE_AND_LOG {
-            name_too(&beside(file, suffix), &beside(&kept, suffix))?;
+        for suffix in DATABASE_SUFFIXES {
+            link_or_rename(&beside(file, suffix), &beside(&kept, suffix))?;
         }
         match &next {
             Some(next) => fs::rename(&next.0, file)?,
@@ -202,7 +203,7 @@ pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, Sto
         for suffix in ["-wal", "-shm"] {
             remove(&beside(file, suffix))?;
         }
-        rights::give_to(owner, &[file, &beside(file, ".lock")]);
+        permissions::set_owner(owner, &[file, &beside(file, ".lock")]);
         sync_folder(file)
     };
     if let Err(cause) = replace() {
@@ -217,7 +218,7 @@ pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, Sto
 ///
 /// # Errors
 /// The database is still at `kept`.
-pub fn put_back(kept: &Path, file: &Path) -> Result<(), StoreError> {
+pub fn undo_replace(kept: &Path, file: &Path) -> Result<(), StoreError> {
     let failed = |cause| StoreError::from_io("move back", file, cause);
     let _lock = FileLock::take(file)?;
     for suffix in ["-wal", "-shm"] {
@@ -239,30 +240,30 @@ fn rename_back(kept: &Path, file: &Path) -> io::Result<()> {
 }
 
 /// Opens a database that no broker has open. Checks that the WAL belongs to the database before SQLite can replay it.
-fn open_at_rest(file: &Path) -> Result<Connection, StoreError> {
-    let is_alone = !beside(file, "-wal").exists() || log_of(file) == Log::Strange;
+fn open_offline(file: &Path) -> Result<Connection, StoreError> {
+    let is_alone = !beside(file, "-wal").exists() || wal_status(file) == WalStatus::Foreign;
     let conn = if is_alone { open_alone(file) } else { open_existing(file) };
-    accepted(conn.map_err(|cause| StoreError::from_sqlite("copy", file, cause))?, file)
+    validate(conn.map_err(|cause| StoreError::from_sqlite("copy", file, cause))?, file)
 }
 
 /// Opens a database that a broker has open.
-fn open_to_copy(file: &Path) -> Result<Connection, StoreError> {
-    accepted(open_existing(file).map_err(|cause| StoreError::from_sqlite("copy", file, cause))?, file)
+fn open_live(file: &Path) -> Result<Connection, StoreError> {
+    validate(open_existing(file).map_err(|cause| StoreError::from_sqlite("copy", file, cause))?, file)
 }
 
 /// Checks that this is a supported Onceover database, and configures the connection so that it writes nothing to it.
-fn accepted(conn: Connection, file: &Path) -> Result<Connection, StoreError> {
+fn validate(conn: Connection, file: &Path) -> Result<Connection, StoreError> {
     let failed = |cause| StoreError::from_sqlite("copy", file, cause);
     conn.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(failed)?;
-    conn.busy_timeout(BUSY_WAIT).map_err(failed)?;
-    let mark: u32 = conn.pragma_query_value(None, "application_id", |row| row.get(0)).map_err(failed)?;
-    if mark != APPLICATION_ID {
-        return Err(StoreError::NotOurs {
+    conn.busy_timeout(BUSY_TIMEOUT).map_err(failed)?;
+    let application_id: u32 = conn.pragma_query_value(None, "application_id", |row| row.get(0)).map_err(failed)?;
+    if application_id != APPLICATION_ID {
+        return Err(StoreError::ForeignFile {
             file: file.to_owned(),
             what: "it was created by another program".to_owned(),
         });
     }
-    schema::accept(schema::format(&conn, file)?, file)?;
+    schema::check_supported(schema::format(&conn, file)?, file)?;
     space::prepare_copies(&conn).map_err(failed)?;
     Ok(conn)
 }
@@ -282,18 +283,18 @@ pub fn is_same(one: &Path, other: &Path) -> bool {
     }
 }
 
-/// Gives `draft` the name `target`, failing if that name exists.
-fn name_once(draft: &Path, target: &Path) -> io::Result<()> {
-    match fs::hard_link(draft, target) {
+/// Gives `temp` the name `target`, failing if that name exists.
+fn link_new(temp: &Path, target: &Path) -> io::Result<()> {
+    match fs::hard_link(temp, target) {
         Err(cause) if cause.kind() == io::ErrorKind::AlreadyExists => Err(cause),
         // Some file systems do not support hard links.
-        Err(_) if fs::symlink_metadata(target).is_err() => fs::rename(draft, target),
+        Err(_) if fs::symlink_metadata(target).is_err() => fs::rename(temp, target),
         named => named,
     }
 }
 
 /// Hard-links `file` to `name`, so that the original path stays valid. Falls back to a rename, and ignores a missing file.
-fn name_too(file: &Path, name: &Path) -> io::Result<()> {
+fn link_or_rename(file: &Path, name: &Path) -> io::Result<()> {
     match fs::hard_link(file, name).or_else(|_| fs::rename(file, name)) {
         Err(cause) if cause.kind() != io::ErrorKind::NotFound => Err(cause),
         Ok(()) | Err(_) => Ok(()),
@@ -312,10 +313,10 @@ pub fn remove(path: &Path) -> io::Result<()> {
 }
 
 /// Returns the first unused name among `<file>.kept`, `.kept2`, `.kept3` and so on.
-pub(crate) fn free_name(file: &Path) -> PathBuf {
+pub(crate) fn unused_kept_path(file: &Path) -> PathBuf {
     let first = std::iter::once(beside(file, ".kept"));
     let more = (2..).map(|number: u32| beside(file, &format!(".kept{number}")));
-    let is_free = |path: &PathBuf| FILE_AND_LOG.iter().all(|suffix| !beside(path, suffix).exists());
+    let is_free = |path: &PathBuf| DATABASE_SUFFIXES.iter().all(|suffix| !beside(path, suffix).exists());
     first.chain(more).find(is_free).expect("names are without end")
 }
 

@@ -1,13 +1,13 @@
 //! Tests that a backup is either complete or absent, and that an exchange can be undone.
 
 use super::*;
-use crate::samples::{Folder, fresh, plain_job};
+use crate::fixtures::{TempDir, insert_job, plain_job};
 use crate::{RowSink, SqliteStore, Storage};
 
 fn add(store: &mut SqliteStore, keys: std::ops::Range<u64>) {
     for key in keys {
         let job = plain_job(key);
-        store.commit_rows(false, &mut |sink: &mut RowSink<'_>| sink(fresh(&job))).unwrap();
+        store.commit_rows(false, &mut |sink: &mut RowSink<'_>| sink(insert_job(&job))).unwrap();
     }
 }
 
@@ -20,8 +20,8 @@ fn expect_jobs(file: &Path, keys: std::ops::Range<u64>) {
 }
 
 #[test]
-fn a_copy_is_whole_and_in_one_piece() {
-    let folder = Folder::new();
+fn a_backup_is_complete_and_a_single_file() {
+    let folder = TempDir::new();
     let target = folder.path().join("copy");
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, 1..20);
@@ -35,8 +35,8 @@ fn a_copy_is_whole_and_in_one_piece() {
 }
 
 #[test]
-fn a_copy_that_fails_leaves_nothing() {
-    let folder = Folder::new();
+fn a_failed_backup_leaves_no_file() {
+    let folder = TempDir::new();
     let target = folder.path().join("missing/copy");
     let missing = back_up(&folder.file(), &target);
     assert!(matches!(missing, Err(StoreError::Missing { .. })), "{missing:?}");
@@ -48,22 +48,22 @@ fn a_copy_that_fails_leaves_nothing() {
 }
 
 #[test]
-fn an_exchange_keeps_what_was_there_with_its_log() {
-    let folder = Folder::new();
+fn replacing_keeps_the_old_database_and_its_wal() {
+    let folder = TempDir::new();
     let (file, backup) = (folder.file(), folder.path().join("backup"));
     let mut store = SqliteStore::open(&file).unwrap();
     add(&mut store, 1..10);
     back_up(&file, &backup).unwrap();
     add(&mut store, 10..20);
-    let crashed = Folder::new();
+    let crashed = TempDir::new();
     for suffix in ["", "-wal"] {
         fs::copy(beside(&file, suffix), beside(&crashed.file(), suffix)).unwrap();
     }
     let file = crashed.file();
-    let kept = exchange(&file, Some(Draft::of(&backup, &file).unwrap())).unwrap().unwrap();
+    let kept = exchange(&file, Some(TempDatabase::from_backup(&backup, &file).unwrap())).unwrap().unwrap();
     assert_eq!(kept, beside(&file, ".kept"));
     expect_jobs(&file, 1..10);
-    put_back(&kept, &file).unwrap();
+    undo_replace(&kept, &file).unwrap();
     expect_jobs(&file, 1..20);
     assert_eq!(exchange(&file, None).unwrap(), Some(kept.clone()));
     assert_eq!(exchange(&file, None).unwrap(), None);
@@ -73,19 +73,19 @@ fn an_exchange_keeps_what_was_there_with_its_log() {
 }
 
 #[test]
-fn nothing_is_exchanged_under_a_broker() {
-    let folder = Folder::new();
+fn a_database_in_use_is_not_replaced() {
+    let folder = TempDir::new();
     let store = SqliteStore::open(&folder.file()).unwrap();
     assert!(is_in_use(&folder.file()));
     assert!(matches!(exchange(&folder.file(), None), Err(StoreError::InUse { .. })));
-    assert!(matches!(Draft::of(&folder.file(), &folder.file()), Err(StoreError::Itself { .. })));
+    assert!(matches!(TempDatabase::from_backup(&folder.file(), &folder.file()), Err(StoreError::SameFile { .. })));
     drop(store);
     assert!(!is_in_use(&folder.file()));
 }
 
 #[test]
-fn a_backup_removes_only_abandoned_parts() {
-    let (folder, backups) = (Folder::new(), Folder::new());
+fn a_backup_removes_only_abandoned_partial_files() {
+    let (folder, backups) = (TempDir::new(), TempDir::new());
     let store = SqliteStore::open(&folder.file()).unwrap();
     let abandoned = ["a.db.part-7", "a.db.part-7-journal", "b.db.part-8", "b.db.part-8.lock", "b.db.part-9.lock"];
     let others = ["a.db.part-00", "a.db.part-x", "a.db.part-x.lock", "running.db.part-6", "running.db.part-6.lock"];
@@ -100,14 +100,14 @@ fn a_backup_removes_only_abandoned_parts() {
 }
 
 #[test]
-fn an_exchange_that_fails_keeps_the_database_and_leaves_nothing() {
-    let folder = Folder::new();
+fn a_failed_replace_keeps_the_database_and_leaves_no_file() {
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, 1..10);
     Box::new(store).close().unwrap();
     let before = folder.names();
     // The draft was never created, so it cannot be renamed.
-    assert!(exchange(&folder.file(), Some(Draft::empty(&folder.file()))).is_err());
+    assert!(exchange(&folder.file(), Some(TempDatabase::empty(&folder.file()))).is_err());
     assert_eq!(folder.names(), before);
     expect_jobs(&folder.file(), 1..10);
 }

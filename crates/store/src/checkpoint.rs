@@ -5,7 +5,7 @@
 //! few pages written in the meantime and restarts the WAL, because only the writer can update the counters that distinguish the file from
 //! older copies (see [`crate::seal`]).
 
-use crate::seal::{announce, seal, settle};
+use crate::seal::{mark_complete, mark_incomplete, restart_wal};
 use rusqlite::Connection;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
@@ -15,24 +15,24 @@ use std::thread::{self, JoinHandle};
 /// mostly repeats the same pages.
 const CHECKPOINT_AFTER_PAGES: i32 = 4_096;
 /// The most pages that a commit normally checkpoints itself (1 MiB). Writing them takes no longer than the two syncs.
-const LEFT_PAGES_MAX: i32 = 256;
+const INLINE_PAGES_MAX: i32 = 256;
 /// The most passes that the thread makes to catch up with new pages.
 const ROUNDS_MAX: usize = 8;
 /// At this WAL size (64 MiB) the thread is not keeping up, so a commit runs the checkpoint however long it takes.
-const LOG_PAGES_MAX: i32 = 16_384;
+const WAL_PAGES_MAX: i32 = 16_384;
 
 /// Decides when the WAL is checkpointed, and on which thread.
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
-    by: By,
+    runner: Runner,
     /// The WAL size in pages, as of the last commit.
-    log: Arc<AtomicI32>,
+    wal: Arc<AtomicI32>,
     /// The WAL size in pages at which the next checkpoint starts.
     due_at: i32,
 }
 
 #[derive(Debug)]
-enum By {
+enum Runner {
     /// Idle. Holds the connection for the next checkpoint thread.
     Thread(Connection),
     /// The thread is running. It returns the number of checkpointed pages, or `None` on failure.
@@ -48,77 +48,78 @@ impl Checkpoints {
     /// # Errors
     /// SQLite is out of memory.
     pub(crate) fn new(conn: &mut Connection, own: Option<Connection>) -> rusqlite::Result<Checkpoints> {
-        let log = Arc::<AtomicI32>::default();
-        let counted = Arc::clone(&log);
+        let wal = Arc::<AtomicI32>::default();
+        let counted = Arc::clone(&wal);
         // Replaces SQLite's default hook, which runs automatic checkpoints.
         conn.wal_hook(Some(move |_: &mut _, pages| {
             counted.store(pages, Ordering::Relaxed);
             Ok(())
         }))?;
-        Ok(Checkpoints { by: own.map_or(By::Commits, By::Thread), log, due_at: CHECKPOINT_AFTER_PAGES })
+        Ok(Checkpoints { runner: own.map_or(Runner::Commits, Runner::Thread), wal, due_at: CHECKPOINT_AFTER_PAGES })
     }
 
     /// Checkpoints the WAL that an earlier process left behind.
-    pub(crate) fn begin_log(&mut self, conn: &Connection) {
-        self.checkpoint_here(conn, 0);
+    pub(crate) fn restart_wal(&mut self, conn: &Connection) {
+        self.checkpoint_inline(conn, 0);
     }
 
     /// Requests a checkpoint regardless of the WAL size, so that the file shrinks.
-    pub(crate) fn hurry(&mut self) {
+    pub(crate) fn request(&mut self) {
         self.due_at = 0;
     }
 
     /// Starts a checkpoint that is due, or finishes one. Call it after each commit on `conn`, and periodically. Pages that cannot be
     /// checkpointed stay safely in the WAL and are retried later.
-    pub(crate) fn look(&mut self, conn: &Connection) {
-        let pages = self.log.load(Ordering::Relaxed);
+    pub(crate) fn poll(&mut self, conn: &Connection) {
+        let pages = self.wal.load(Ordering::Relaxed);
         if pages < CHECKPOINT_AFTER_PAGES && self.due_at > CHECKPOINT_AFTER_PAGES {
             // The WAL has restarted.
             self.due_at = CHECKPOINT_AFTER_PAGES;
         }
-        self.by = match std::mem::replace(&mut self.by, By::Commits) {
-            By::Busy(thread) if !thread.is_finished() && pages < LOG_PAGES_MAX => By::Busy(thread),
-            By::Busy(thread) => {
+        self.runner = match std::mem::replace(&mut self.runner, Runner::Commits) {
+            Runner::Busy(thread) if !thread.is_finished() && pages < WAL_PAGES_MAX => Runner::Busy(thread),
+            Runner::Busy(thread) => {
                 let (own, merged) = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
                 match merged {
-                    Some(merged) if pages - merged > LEFT_PAGES_MAX && pages < LOG_PAGES_MAX => begin(own),
+                    Some(merged) if pages - merged > INLINE_PAGES_MAX && pages < WAL_PAGES_MAX => begin(own),
                     Some(_) => {
-                        self.checkpoint_here(conn, pages);
-                        By::Thread(own)
+                        self.checkpoint_inline(conn, pages);
+                        Runner::Thread(own)
                     }
                     None => {
-                        tell(settle(conn));
+                        log_error(mark_complete(conn));
                         self.due_at = pages + CHECKPOINT_AFTER_PAGES;
-                        By::Thread(own)
+                        Runner::Thread(own)
                     }
                 }
             }
-            By::Thread(own) if pages >= self.due_at => {
-                tell(announce(conn));
+            Runner::Thread(own) if pages >= self.due_at => {
+                log_error(mark_incomplete(conn));
                 begin(own)
             }
-            By::Commits if pages >= self.due_at => {
-                self.checkpoint_here(conn, pages);
-                By::Commits
+            Runner::Commits if pages >= self.due_at => {
+                self.checkpoint_inline(conn, pages);
+                Runner::Commits
             }
             at_rest => at_rest,
         };
     }
 
     /// Checkpoints on the current thread. The WAL keeps growing if a reader is still using it or the disk is full.
-    fn checkpoint_here(&mut self, conn: &Connection, pages: i32) {
-        let begun = seal(conn, |conn| checkpoint(conn).is_some_and(|(pages, merged)| pages == merged));
-        self.due_at = if matches!(begun, Ok(true)) { CHECKPOINT_AFTER_PAGES } else { pages + CHECKPOINT_AFTER_PAGES };
-        if begun.is_err() {
+    fn checkpoint_inline(&mut self, conn: &Connection, pages: i32) {
+        let restarted = restart_wal(conn, |conn| checkpoint(conn).is_some_and(|(pages, merged)| pages == merged));
+        self.due_at =
+            if matches!(restarted, Ok(true)) { CHECKPOINT_AFTER_PAGES } else { pages + CHECKPOINT_AFTER_PAGES };
+        if restarted.is_err() {
             // On a full disk, a checkpoint may free space in the WAL.
             checkpoint(conn);
         }
-        tell(begun);
+        log_error(restarted);
     }
 }
 
 /// Logs an error. No data is lost, because pages that were not checkpointed stay in the WAL.
-fn tell<T>(result: rusqlite::Result<T>) {
+fn log_error<T>(result: rusqlite::Result<T>) {
     if let Err(error) = result {
         tracing::debug!(%error, "cannot restart the write-ahead log");
     }
@@ -127,16 +128,16 @@ fn tell<T>(result: rusqlite::Result<T>) {
 /// Joins the thread, so that its connection closes before the others.
 impl Drop for Checkpoints {
     fn drop(&mut self) {
-        if let By::Busy(thread) = std::mem::replace(&mut self.by, By::Commits) {
+        if let Runner::Busy(thread) = std::mem::replace(&mut self.runner, Runner::Commits) {
             // A panic in the thread changed nothing, and there is no caller to report it to.
             if let Ok((own, _)) = thread.join() {
-                tell(settle(&own));
+                log_error(mark_complete(&own));
             }
         }
     }
 }
 
-fn begin(own: Connection) -> By {
+fn begin(own: Connection) -> Runner {
     let work = move || {
         let mut merged = None;
         for _ in 0..ROUNDS_MAX {
@@ -149,7 +150,7 @@ fn begin(own: Connection) -> By {
         (own, merged)
     };
     // If the thread cannot be spawned, its connection is dropped and commits take over.
-    thread::Builder::new().name("onceover-merge".to_owned()).spawn(work).map_or(By::Commits, By::Busy)
+    thread::Builder::new().name("onceover-merge".to_owned()).spawn(work).map_or(Runner::Commits, Runner::Busy)
 }
 
 /// Runs a checkpoint without waiting for readers. Returns the number of pages in the WAL and the number checkpointed, or `None` on failure,

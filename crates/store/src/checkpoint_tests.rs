@@ -1,7 +1,7 @@
 //! Tests when the WAL restarts: with and without a thread, and while a reader is using it.
 
 use super::*;
-use crate::samples::Folder;
+use crate::fixtures::TempDir;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -22,13 +22,13 @@ fn open(file: &Path) -> Connection {
 
 fn write(conn: &Connection, checkpoints: &mut Checkpoints) {
     conn.execute("INSERT INTO rows VALUES (zeroblob(4096 * ?1))", [ROW_PAGES]).unwrap();
-    checkpoints.look(conn);
+    checkpoints.poll(conn);
 }
 
 /// Waits for the checkpoint thread to finish.
 fn wait(checkpoints: &Checkpoints) {
     let began = Instant::now();
-    while let By::Busy(thread) = &checkpoints.by {
+    while let Runner::Busy(thread) = &checkpoints.runner {
         if thread.is_finished() {
             return;
         }
@@ -42,27 +42,27 @@ fn rows(conn: &Connection) -> i32 {
 }
 
 fn pages(checkpoints: &Checkpoints) -> i32 {
-    checkpoints.log.load(Ordering::Relaxed)
+    checkpoints.wal.load(Ordering::Relaxed)
 }
 
 #[test]
-fn the_thread_merges_all_of_the_log_and_the_next_commit_begins_it_anew() {
-    let folder = Folder::new();
+fn the_thread_checkpoints_the_wal_and_the_next_commit_restarts_it() {
+    let folder = TempDir::new();
     let mut conn = open(&folder.file());
     let mut checkpoints = Checkpoints::new(&mut conn, Some(open(&folder.file()))).unwrap();
     for _ in 0..4 {
-        assert!(matches!(checkpoints.by, By::Thread(_)), "{} pages are not yet too many", pages(&checkpoints));
+        assert!(matches!(checkpoints.runner, Runner::Thread(_)), "{} pages are not yet too many", pages(&checkpoints));
         write(&conn, &mut checkpoints);
     }
     assert!(
-        matches!(checkpoints.by, By::Busy(_)) && pages(&checkpoints) >= CHECKPOINT_AFTER_PAGES,
+        matches!(checkpoints.runner, Runner::Busy(_)) && pages(&checkpoints) >= CHECKPOINT_AFTER_PAGES,
         "{}",
         pages(&checkpoints)
     );
     wait(&checkpoints);
     write(&conn, &mut checkpoints);
     assert!(
-        matches!(checkpoints.by, By::Thread(_)) && pages(&checkpoints) <= ROW_PAGES + MORE,
+        matches!(checkpoints.runner, Runner::Thread(_)) && pages(&checkpoints) <= ROW_PAGES + MORE,
         "{}",
         pages(&checkpoints)
     );
@@ -70,24 +70,24 @@ fn the_thread_merges_all_of_the_log_and_the_next_commit_begins_it_anew() {
 }
 
 #[test]
-fn the_log_stays_bounded_however_fast_commits_come() {
+fn the_wal_stays_bounded_at_any_commit_rate() {
     for with_thread in [true, false] {
-        let folder = Folder::new();
+        let folder = TempDir::new();
         let mut conn = open(&folder.file());
         let mut checkpoints = Checkpoints::new(&mut conn, with_thread.then(|| open(&folder.file()))).unwrap();
-        let most = if with_thread { LOG_PAGES_MAX } else { CHECKPOINT_AFTER_PAGES };
+        let max = if with_thread { WAL_PAGES_MAX } else { CHECKPOINT_AFTER_PAGES };
         for _ in 0..40 {
             write(&conn, &mut checkpoints);
-            assert!(pages(&checkpoints) < most + ROW_PAGES + MORE, "{} pages", pages(&checkpoints));
+            assert!(pages(&checkpoints) < max + ROW_PAGES + MORE, "{} pages", pages(&checkpoints));
         }
         assert_eq!(rows(&conn), 40);
     }
 }
 
 #[test]
-fn a_little_that_is_left_is_merged_by_a_commit_and_much_by_the_thread() {
-    for (left, by_commit) in [(LEFT_PAGES_MAX - 1, true), (LEFT_PAGES_MAX + 1, false)] {
-        let folder = Folder::new();
+fn small_remainders_are_checkpointed_inline_and_large_ones_by_the_thread() {
+    for (left, by_commit) in [(INLINE_PAGES_MAX - 1, true), (INLINE_PAGES_MAX + 1, false)] {
+        let folder = TempDir::new();
         let mut conn = open(&folder.file());
         let own = open(&folder.file());
         let mut checkpoints = Checkpoints::new(&mut conn, None).unwrap();
@@ -95,11 +95,11 @@ fn a_little_that_is_left_is_merged_by_a_commit_and_much_by_the_thread() {
         for _ in 0..5 {
             conn.execute("INSERT INTO rows VALUES (zeroblob(4096 * ?1))", [ROW_PAGES]).unwrap();
         }
-        (checkpoints.by, checkpoints.due_at) =
-            (By::Busy(done(own, pages(&checkpoints) - left)), CHECKPOINT_AFTER_PAGES);
+        (checkpoints.runner, checkpoints.due_at) =
+            (Runner::Busy(done(own, pages(&checkpoints) - left)), CHECKPOINT_AFTER_PAGES);
         wait(&checkpoints);
-        checkpoints.look(&conn);
-        assert_eq!(matches!(checkpoints.by, By::Thread(_)), by_commit, "{left} pages are left");
+        checkpoints.poll(&conn);
+        assert_eq!(matches!(checkpoints.runner, Runner::Thread(_)), by_commit, "{left} pages are left");
     }
 }
 
@@ -109,8 +109,8 @@ fn done(own: Connection, merged: i32) -> JoinHandle<(Connection, Option<i32>)> {
 }
 
 #[test]
-fn a_log_that_cannot_begin_anew_is_merged_again_only_once_it_has_grown() {
-    let folder = Folder::new();
+fn a_wal_that_cannot_restart_is_checkpointed_again_only_after_it_grows() {
+    let folder = TempDir::new();
     let mut conn = open(&folder.file());
     let reader = open(&folder.file());
     reader.execute_batch("BEGIN").unwrap();

@@ -1,10 +1,10 @@
 //! Creates the database file and opens connections to it.
 
-use crate::backup::Draft;
+use crate::backup::TempDatabase;
 use crate::checkpoint::Checkpoints;
 use crate::error::StoreError;
-use crate::lock_file::private;
-use crate::place::Place;
+use crate::file_watch::FileWatch;
+use crate::lock_file::owner_only_options;
 use crate::volume::Access;
 use crate::{schema, space};
 use rusqlite::config::DbConfig;
@@ -15,16 +15,16 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// How long a commit waits for another program's lock. Readers never block a commit.
-pub(crate) const BUSY_WAIT: Duration = Duration::from_secs(5);
+pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Larger than the number of distinct statements.
-pub(crate) const STATEMENTS_KEPT_MAX: usize = 64;
+pub(crate) const STATEMENT_CACHE_SIZE: usize = 64;
 
 /// The size of the page cache.
 const CACHE_KIB: i64 = 16 * 1024;
 
 /// The size to which the WAL file is truncated after a checkpoint, if a burst or a slow reader made it larger.
-const LOG_KEPT_BYTES_MAX: i64 = 64 * 1024 * 1024;
+const WAL_SIZE_LIMIT: i64 = 64 * 1024 * 1024;
 
 /// Returns the absolute path and resolves a symlink, so that both paths to a database use the same lock file.
 ///
@@ -49,25 +49,25 @@ pub(crate) fn create_folder(file: &Path) -> io::Result<()> {
 /// Creates the database under a temporary name and then renames it. The file at `file` therefore always has Onceover's application ID, and
 /// cannot be mistaken for another program's after a crash.
 pub(crate) fn create(file: &Path) -> Result<(), StoreError> {
-    let draft = Draft::beside(file, ".new");
+    let temp = TempDatabase::with_suffix(file, ".new");
     let failed = |cause| StoreError::from_io("create", file, cause);
-    let made = private().write(true).create_new(true).open(draft.path()).map_err(failed)?;
-    fill(draft.path())?;
-    made.sync_all().map_err(failed)?;
-    drop(made);
-    fs::rename(draft.path(), file).map_err(failed)?;
+    let created = owner_only_options().write(true).create_new(true).open(temp.path()).map_err(failed)?;
+    fill(temp.path())?;
+    created.sync_all().map_err(failed)?;
+    drop(created);
+    fs::rename(temp.path(), file).map_err(failed)?;
     sync_folder(file).map_err(failed)?;
     tracing::info!(file = %file.display(), "created");
     Ok(())
 }
 
-fn fill(draft: &Path) -> Result<(), StoreError> {
-    let failed = |cause| StoreError::from_sqlite("create", draft, cause);
-    let mut conn = open_existing(draft).map_err(failed)?;
+fn fill(temp: &Path) -> Result<(), StoreError> {
+    let failed = |cause| StoreError::from_sqlite("create", temp, cause);
+    let mut conn = open_existing(temp).map_err(failed)?;
     // An incomplete draft never needs to be recovered.
     set(&conn, "journal_mode", "OFF").map_err(failed)?;
     space::prepare_new(&conn).map_err(failed)?;
-    schema::migrate(&mut conn, 0, draft)?;
+    schema::migrate(&mut conn, 0, temp)?;
     conn.close().map_err(|(_, cause)| failed(cause))
 }
 
@@ -81,16 +81,19 @@ pub(crate) fn sync_folder(file: &Path) -> io::Result<()> {
 }
 
 /// Opens a connection, sets up checkpoints, and records the identity of the opened files.
-pub(crate) fn connect_in_place(file: &Path, access: Access) -> Result<(Connection, Checkpoints, Place), StoreError> {
+pub(crate) fn connect_and_watch(
+    file: &Path,
+    access: Access,
+) -> Result<(Connection, Checkpoints, FileWatch), StoreError> {
     let failed = |cause| StoreError::from_sqlite("open", file, cause);
     let mut conn = connect(file, access)?;
     // The first read makes SQLite create the WAL index next to the file.
     schema::format(&conn, file)?;
     let own = if access == Access::Shared { connect_for_checkpoints(file) } else { None };
     let mut checkpoints = Checkpoints::new(&mut conn, own).map_err(failed)?;
-    checkpoints.begin_log(&conn);
-    let place = Place::note(file).map_err(|cause| StoreError::from_io("open", file, cause))?;
-    Ok((conn, checkpoints, place))
+    checkpoints.restart_wal(&conn);
+    let watch = FileWatch::new(file).map_err(|cause| StoreError::from_io("open", file, cause))?;
+    Ok((conn, checkpoints, watch))
 }
 
 /// Returns `None` on failure, in which case commits run the checkpoints.
@@ -109,25 +112,25 @@ fn connect(file: &Path, access: Access) -> Result<Connection, StoreError> {
     if conn.is_readonly(rusqlite::MAIN_DB).map_err(failed)? {
         return Err(StoreError::ReadOnly { operation: "open", file: file.to_owned() });
     }
-    conn.busy_timeout(BUSY_WAIT).map_err(failed)?;
+    conn.busy_timeout(BUSY_TIMEOUT).map_err(failed)?;
     if access == Access::Exclusive {
         // Must be set before the first WAL access, so that the WAL needs no shared memory.
         set(&conn, "locking_mode", "EXCLUSIVE").map_err(failed)?;
     }
     // The header in the main file may be older than the WAL, so check the format again.
     let format = schema::format(&conn, file)?;
-    if let Err(newer) = schema::accept(format, file) {
+    if let Err(newer) = schema::check_supported(format, file) {
         // Do not checkpoint the WAL of an unknown version when this connection closes.
         conn.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(failed)?;
         return Err(newer);
     }
-    use_log(&conn, file)?;
+    enable_wal(&conn, file)?;
     for (name, value) in [("temp_store", "MEMORY"), ("synchronous", "NORMAL")] {
         set(&conn, name, value).map_err(failed)?;
     }
     set(&conn, "cache_size", -CACHE_KIB).map_err(failed)?;
-    set(&conn, "journal_size_limit", LOG_KEPT_BYTES_MAX).map_err(failed)?;
-    conn.set_prepared_statement_cache_capacity(STATEMENTS_KEPT_MAX);
+    set(&conn, "journal_size_limit", WAL_SIZE_LIMIT).map_err(failed)?;
+    conn.set_prepared_statement_cache_capacity(STATEMENT_CACHE_SIZE);
     schema::migrate(&mut conn, format, file)?;
     if let Err(error) = space::prepare_old(&conn) {
         tracing::warn!(%error, "cannot enable auto-vacuum; the database will not shrink");
@@ -150,7 +153,7 @@ fn set(conn: &Connection, name: &str, value: impl rusqlite::ToSql) -> rusqlite::
 }
 
 /// Enables WAL mode or fails. Where WAL is unsupported, SQLite just returns the old mode, which would be a hundred times slower.
-fn use_log(conn: &Connection, file: &Path) -> Result<(), StoreError> {
+fn enable_wal(conn: &Connection, file: &Path) -> Result<(), StoreError> {
     let mode: String = conn
         .pragma_update_and_check(None, "journal_mode", "WAL", |row| row.get(0))
         .map_err(|cause| StoreError::from_sqlite("open", file, cause))?;

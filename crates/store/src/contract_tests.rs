@@ -1,9 +1,9 @@
 //! Tests the `Storage` contract against every implementation.
 
-use crate::samples::{
-    Folder, again, bytes, fresh, full_job, full_key, full_schedule, plain_job, plain_key, put_key, settings,
+use crate::fixtures::{
+    TempDir, bytes, full_job, full_key, full_schedule, insert_job, plain_job, plain_key, put_key, settings, update_job,
 };
-use crate::{PIECE_BYTES, SimDisk, SqliteStore, Storage, StoreError, Stored};
+use crate::{BlobKind, PIECE_BYTES, SimDisk, SqliteStore, Storage, StoreError};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::Effects;
 use onceover_engine::model::ids::{EntryId, Generation, Origin, QueueId};
@@ -17,7 +17,7 @@ use onceover_engine::time::{Millis, Timestamp};
 use onceover_engine::{Engine, EngineConfig};
 
 fn on_each_store(test: fn(&mut dyn Storage)) {
-    let folder = Folder::new();
+    let folder = TempDir::new();
     test(&mut SqliteStore::open(&folder.file()).unwrap());
     test(&mut SimDisk::default().open().unwrap());
 }
@@ -58,24 +58,24 @@ fn a_new_store_is_empty() {
 }
 
 #[test]
-fn every_kind_of_row_comes_back() {
+fn every_row_type_round_trips() {
     on_each_store(|store| {
         let (plain, full) = (plain_job(3), full_job(4));
         let (plain_entry, full_entry, queue) = (plain_key(5, 3), full_key(6, 4), settings());
         let schedule = full_schedule(9);
-        let ends = ends();
+        let records = dependency_records();
         let rows = vec![
             Change::Reserve(1_007),
-            fresh(&full),
-            fresh(&plain),
+            insert_job(&full),
+            insert_job(&plain),
             put_key(&plain_entry),
             put_key(&full_entry),
             Change::PutQueue { name: "mail", settings: &queue },
             Change::PutCompletedId { n: Generation(2), id: "gone 2" },
             Change::PutCompletedId { n: Generation(1), id: "gone 1" },
             Change::PutSchedule { schedule: &schedule, with_definition: true },
-            Change::PutDependency { job: Generation(3), dependency: "a", record: &ends[1] },
-            Change::PutDependency { job: Generation(3), dependency: "b", record: &ends[0] },
+            Change::PutDependency { job: Generation(3), dependency: "a", record: &records[1] },
+            Change::PutDependency { job: Generation(3), dependency: "b", record: &records[0] },
         ];
         commit(store, rows).unwrap();
 
@@ -90,9 +90,9 @@ fn every_kind_of_row_comes_back() {
         let keys: Vec<_> = found.keys.iter().map(|row| (&row.entry, &*row.queue)).collect();
         assert_eq!(keys, [(&plain_entry, "mail"), (&full_entry, "mail")]);
         assert_eq!(found.queues, [("mail".into(), queue)]);
-        let found_ends: Vec<_> =
+        let loaded_records: Vec<_> =
             found.dependencies.iter().map(|row| (row.job, &*row.dependency, &row.record)).collect();
-        assert_eq!(found_ends, [(Generation(3), "b", &ends[0]), (Generation(3), "a", &ends[1])]);
+        assert_eq!(loaded_records, [(Generation(3), "b", &records[0]), (Generation(3), "a", &records[1])]);
         assert_eq!(found.completed_ids, [(Generation(1), "gone 1".into()), (Generation(2), "gone 2".into())]);
         assert_eq!(found.schedules, [schedule]);
         assert_eq!(store.payload(Generation(4)).unwrap(), Some(bytes("\0\u{1}")));
@@ -103,7 +103,7 @@ fn every_kind_of_row_comes_back() {
 }
 
 /// Returns one `DependencyRecord` of each kind, in ascending order.
-fn ends() -> Vec<DependencyRecord> {
+fn dependency_records() -> Vec<DependencyRecord> {
     let kinds = [
         Ending::Completed,
         Ending::Value(Generation(9)),
@@ -116,27 +116,27 @@ fn ends() -> Vec<DependencyRecord> {
 }
 
 #[test]
-fn every_ending_comes_back_until_it_is_deleted() {
+fn dependency_outcomes_round_trip_until_deleted() {
     on_each_store(|store| {
-        let ends = ends();
+        let records = dependency_records();
         let put = |record| Change::PutDependency { job: Generation(3), dependency: "order 7\0", record };
-        commit(store, ends.iter().map(put).collect()).unwrap();
-        assert_eq!(loaded(store).dependencies.into_iter().map(|row| row.record).collect::<Vec<_>>(), ends);
-        commit(store, ends.iter().skip(1).map(|end| Change::DeleteDependency(end.number)).collect()).unwrap();
+        commit(store, records.iter().map(put).collect()).unwrap();
+        assert_eq!(loaded(store).dependencies.into_iter().map(|row| row.record).collect::<Vec<_>>(), records);
+        commit(store, records.iter().skip(1).map(|end| Change::DeleteDependency(end.number)).collect()).unwrap();
         let found = loaded(store).dependencies;
         assert_eq!(
             found.iter().map(|row| (&*row.dependency, &row.record)).collect::<Vec<_>>(),
-            [("order 7\0", &ends[0])]
+            [("order 7\0", &records[0])]
         );
     });
 }
 
 #[test]
-fn a_result_stays_without_its_job_until_it_is_deleted_itself() {
+fn a_result_outlives_its_job_until_deleted() {
     on_each_store(|store| {
         let mut job = plain_job(1);
         job.result = Blob::InMemory(bytes("kept"));
-        commit(store, vec![fresh(&job)]).unwrap();
+        commit(store, vec![insert_job(&job)]).unwrap();
         commit(store, vec![Change::DeleteJob { generation: Generation(1), keep_result: true }]).unwrap();
         assert_eq!(loaded(store).jobs.len(), 0);
         assert_eq!(store.result(Generation(1)).unwrap(), Some(bytes("kept")));
@@ -153,10 +153,10 @@ fn a_result_stays_without_its_job_until_it_is_deleted_itself() {
 }
 
 #[test]
-fn a_later_row_replaces_what_can_change() {
+fn a_later_write_replaces_mutable_columns() {
     on_each_store(|store| {
         let mut job = plain_job(1);
-        commit(store, vec![fresh(&job)]).unwrap();
+        commit(store, vec![insert_job(&job)]).unwrap();
         let Job { id, spec, dedup_key, has_custom_id, created_at, .. } = job;
         job = Job { id, spec, dedup_key, has_custom_id, created_at, ..full_job(1) };
         job.delivery = Some(Box::new(Delivery {
@@ -170,23 +170,23 @@ fn a_later_row_replaces_what_can_change() {
             list: None,
         }));
         job.state = StoredState::Active;
-        commit(store, vec![again(&job, true, true)]).unwrap();
+        commit(store, vec![update_job(&job, true, true)]).unwrap();
         assert_same(&loaded(store).jobs[0].job, &Job { result: Blob::OnDisk, ..stored(&job) });
         assert_eq!(store.payload(Generation(1)).unwrap(), Some(bytes("\0\u{1}")));
 
         job.extra = plain_job(1).extra;
         (job.data, job.result) = (Blob::Absent, Blob::Absent);
-        commit(store, vec![again(&job, true, true)]).unwrap();
+        commit(store, vec![update_job(&job, true, true)]).unwrap();
         assert_same(&loaded(store).jobs[0].job, &stored(&job));
         assert_eq!(store.payload(Generation(1)).unwrap(), None);
     });
 }
 
 #[test]
-fn a_job_can_be_dated_anew() {
+fn the_creation_time_can_be_updated() {
     on_each_store(|store| {
         let job = plain_job(3);
-        commit(store, vec![fresh(&job)]).unwrap();
+        commit(store, vec![insert_job(&job)]).unwrap();
         let created_at = Timestamp(job.created_at.0 - 7);
         commit(store, vec![Change::SetCreatedAt { generation: job.key, created_at }]).unwrap();
         assert_eq!(loaded(store).jobs[0].job.created_at, created_at);
@@ -195,57 +195,57 @@ fn a_job_can_be_dated_anew() {
 }
 
 #[test]
-fn bytes_that_are_not_said_to_have_changed_stay() {
+fn blobs_not_marked_as_changed_are_kept() {
     on_each_store(|store| {
         let mut job = plain_job(1);
-        commit(store, vec![fresh(&job)]).unwrap();
+        commit(store, vec![insert_job(&job)]).unwrap();
         (job.state, job.data) = (StoredState::Completed, Blob::OnDisk);
         job.result = Blob::InMemory(bytes("done"));
-        commit(store, vec![again(&job, false, true)]).unwrap();
+        commit(store, vec![update_job(&job, false, true)]).unwrap();
         assert_eq!(store.payload(Generation(1)).unwrap(), Some(bytes("payload")));
         assert_eq!(store.result(Generation(1)).unwrap(), Some(bytes("done")));
         let found = loaded(store);
         assert_eq!((&found.jobs[0].job.data, &found.jobs[0].job.result), (&Blob::OnDisk, &Blob::OnDisk));
 
         job.state = StoredState::Queued;
-        commit(store, vec![again(&job, false, false)]).unwrap();
+        commit(store, vec![update_job(&job, false, false)]).unwrap();
         assert_eq!(loaded(store).jobs[0].job.data, Blob::InMemory(bytes("payload")), "a live job may be delivered");
     });
 }
 
 #[test]
-fn payloads_and_results_of_several_jobs_come_in_order() {
+fn payloads_and_results_are_read_in_request_order() {
     on_each_store(|store| {
         let (mut done, mut bare) = (plain_job(2), plain_job(3));
         (done.data, done.result) = (Blob::InMemory(bytes("in")), Blob::InMemory(bytes("out")));
         bare.data = Blob::Absent;
-        commit(store, vec![fresh(&done), fresh(&bare)]).unwrap();
-        let wanted = [
-            (Stored::Result, Generation(2)),
-            (Stored::Payload, Generation(3)),
-            (Stored::Payload, Generation(2)),
-            (Stored::Payload, Generation(4)),
+        commit(store, vec![insert_job(&done), insert_job(&bare)]).unwrap();
+        let expected = [
+            (BlobKind::Result, Generation(2)),
+            (BlobKind::Payload, Generation(3)),
+            (BlobKind::Payload, Generation(2)),
+            (BlobKind::Payload, Generation(4)),
         ];
-        let read = |store: &dyn Storage, most: usize| {
+        let read = |store: &dyn Storage, max: usize| {
             let mut found = Vec::new();
             let take = &mut |one| {
                 found.push(one);
-                found.len() < most
+                found.len() < max
             };
-            store.read(&wanted, take).unwrap();
+            store.read(&expected, take).unwrap();
             found
         };
         let all = [Some(bytes("out")), None, Some(bytes("in")), None];
         assert_eq!(read(store, 9), all);
         assert_eq!(read(store, 2), all[..2]);
         // The next turn is stored whether or not the read consumed all rows.
-        commit(store, vec![fresh(&plain_job(5))]).unwrap();
+        commit(store, vec![insert_job(&plain_job(5))]).unwrap();
         assert_eq!(read(store, 9), all);
     });
 }
 
 #[test]
-fn the_steps_of_a_life_come_back_whether_or_not_the_moments_tell_them() {
+fn timelines_round_trip_whether_stored_or_derived() {
     on_each_store(|store| {
         let step = |state, at| TimelineEntry::new(state, Timestamp(at));
         let lives: [(Option<i64>, Option<i64>, &[TimelineEntry]); 6] = [
@@ -263,7 +263,7 @@ fn the_steps_of_a_life_come_back_whether_or_not_the_moments_tell_them() {
             job.extra.timeline.extend(steps.iter().cloned());
             jobs.push(job);
         }
-        commit(store, jobs.iter().map(fresh).collect()).unwrap();
+        commit(store, jobs.iter().map(insert_job).collect()).unwrap();
         let found = loaded(store).jobs;
         assert_eq!(found.len(), jobs.len());
         found.iter().zip(&jobs).for_each(|(row, job)| assert_same(&row.job, &stored(job)));
@@ -275,7 +275,7 @@ fn deleted_rows_are_gone() {
     on_each_store(|store| {
         let (job, entry, queue, schedule) = (full_job(1), full_key(2, 1), settings(), full_schedule(3));
         let rows = vec![
-            fresh(&job),
+            insert_job(&job),
             put_key(&entry),
             Change::PutQueue { name: "mail", settings: &queue },
             Change::PutCompletedId { n: Generation(7), id: "gone" },
@@ -303,7 +303,7 @@ fn deleted_rows_are_gone() {
 }
 
 #[test]
-fn a_firing_leaves_the_rule_of_its_schedule_alone() {
+fn a_run_does_not_rewrite_the_schedule_definition() {
     on_each_store(|store| {
         let mut schedule = full_schedule(1);
         commit(store, vec![Change::PutSchedule { schedule: &schedule, with_definition: true }]).unwrap();
@@ -320,7 +320,7 @@ fn a_firing_leaves_the_rule_of_its_schedule_alone() {
 }
 
 #[test]
-fn an_entry_is_written_as_it_stands() {
+fn a_key_entry_is_written_in_its_current_state() {
     on_each_store(|store| {
         let mut entry = full_key(1, 5);
         commit(store, vec![put_key(&entry)]).unwrap();
@@ -336,21 +336,21 @@ fn an_entry_is_written_as_it_stands() {
 }
 
 #[test]
-fn a_payload_is_staged_piece_by_piece_before_its_job() {
+fn a_payload_is_staged_in_chunks_before_its_job() {
     on_each_store(|store| {
         let data: Payload = vec![7; 2 * PIECE_BYTES + 1].into();
         assert!(store.stage(&vec![7; PIECE_BYTES].into()).unwrap(), "it is short");
         let staged: Vec<bool> = (0..4).map(|_| store.stage(&data).unwrap()).collect();
         assert_eq!(staged, [false, false, true, true]);
         let job = Job { data: Blob::InMemory(data.clone()), ..plain_job(1) };
-        commit(store, vec![fresh(&job)]).unwrap();
+        commit(store, vec![insert_job(&job)]).unwrap();
         assert_eq!(store.payload(Generation(1)).unwrap(), Some(data));
         assert_same(&loaded(store).jobs[0].job, &stored(&job));
     });
 }
 
 #[test]
-fn what_is_staged_is_forgotten_by_a_load() {
+fn a_load_discards_staged_payloads() {
     on_each_store(|store| {
         let data: Payload = vec![7; 2 * PIECE_BYTES + 1].into();
         assert!(!store.stage(&data).unwrap());
@@ -364,21 +364,21 @@ fn what_is_staged_is_forgotten_by_a_load() {
 fn a_failed_commit_stores_nothing_of_its_turn() {
     on_each_store(|store| {
         let (kept, new, missing) = (plain_job(1), plain_job(2), full_schedule(3));
-        commit(store, vec![fresh(&kept)]).unwrap();
+        commit(store, vec![insert_job(&kept)]).unwrap();
         let before = text(&loaded(store));
         let changes = vec![
             Change::DeleteJob { generation: Generation(1), keep_result: false },
-            fresh(&new),
+            insert_job(&new),
             Change::PutSchedule { schedule: &missing, with_definition: false },
         ];
-        let refused = commit(store, changes).unwrap_err();
-        assert!(refused.to_string().contains("table schedules, row 3"), "{refused}");
+        let rejected = commit(store, changes).unwrap_err();
+        assert!(rejected.to_string().contains("table schedules, row 3"), "{rejected}");
         assert_eq!(text(&loaded(store)), before);
         assert!(
-            matches!(commit(store, vec![fresh(&kept)]), Err(StoreError::Corrupt { .. })),
+            matches!(commit(store, vec![insert_job(&kept)]), Err(StoreError::Corrupt { .. })),
             "the row is there already"
         );
-        commit(store, vec![fresh(&new)]).unwrap();
+        commit(store, vec![insert_job(&new)]).unwrap();
         assert_eq!(loaded(store).jobs.len(), 2);
     });
 }
@@ -388,7 +388,7 @@ fn a_source_that_fails_stores_nothing() {
     on_each_store(|store| {
         let job = plain_job(1);
         let failed = store.commit_rows(true, &mut |sink| {
-            sink(fresh(&job))?;
+            sink(insert_job(&job))?;
             Err(StoreError::Full { operation: "write to", file: "there".into() })
         });
         assert!(matches!(failed, Err(StoreError::Full { .. })));
@@ -397,7 +397,7 @@ fn a_source_that_fails_stores_nothing() {
 }
 
 #[test]
-fn what_changed_in_an_engine_is_written_once() {
+fn engine_changes_are_written_once() {
     let disk = SimDisk::default();
     let mut store = disk.open().unwrap();
     let mut engine = Engine::new(EngineConfig::default(), 1);
@@ -419,10 +419,10 @@ fn what_changed_in_an_engine_is_written_once() {
 }
 
 #[test]
-fn jobs_come_back_in_the_order_of_their_generations() {
+fn jobs_load_in_generation_order() {
     on_each_store(|store| {
         for key in [300, 2, 70_000, 1] {
-            commit(store, vec![fresh(&plain_job(key))]).unwrap();
+            commit(store, vec![insert_job(&plain_job(key))]).unwrap();
         }
         let order: Vec<u64> = loaded(store).jobs.iter().map(|row| row.job.key.0).collect();
         assert_eq!(order, [1, 2, 300, 70_000]);

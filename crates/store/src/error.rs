@@ -65,7 +65,7 @@ pub enum StoreError {
          reset`. Both commands keep the old file. Use `{program} backup FILE` to make complete copies.",
         file = .file.display(), program = program()
     )]
-    Torn {
+    Inconsistent {
         file: PathBuf,
         /// The first problem found.
         what: String,
@@ -97,13 +97,13 @@ pub enum StoreError {
     },
     /// The backup to restore is the current database.
     #[error("{file} is the current database. Specify a backup file instead.", file = .file.display())]
-    Itself {
+    SameFile {
         /// The database, not the path given for the backup.
         file: PathBuf,
     },
     /// Another program wrote the file.
     #[error("cannot open {file}: {what}. Choose another file or data folder. The file was not changed.", file = .file.display())]
-    NotOurs {
+    ForeignFile {
         file: PathBuf,
         /// Describes what was found instead.
         what: String,
@@ -117,7 +117,7 @@ pub enum StoreError {
     ForeignBunqueue { file: PathBuf },
     /// The open database is no longer at its path, and any file there must not be modified.
     #[error("cannot {operation} {file}: {what}", file = .file.display())]
-    Displaced {
+    FileMoved {
         operation: &'static str,
         file: PathBuf,
         /// Describes what happened and how to fix it.

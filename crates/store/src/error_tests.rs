@@ -12,14 +12,14 @@ fn kind(error: &StoreError) -> &'static str {
         StoreError::InUse { .. } => "in use",
         StoreError::Corrupt { .. } => "corrupt",
         StoreError::NewerSchema { .. } => "newer",
-        StoreError::NotOurs { .. } => "not ours",
+        StoreError::ForeignFile { .. } => "not ours",
         StoreError::ForeignBunqueue { .. } => "bunqueue",
         StoreError::ReadOnly { .. } => "read only",
-        StoreError::Displaced { .. } => "displaced",
-        StoreError::Torn { .. } => "torn",
+        StoreError::FileMoved { .. } => "displaced",
+        StoreError::Inconsistent { .. } => "torn",
         StoreError::Exists { .. } => "exists",
         StoreError::Missing { .. } => "missing",
-        StoreError::Itself { .. } => "itself",
+        StoreError::SameFile { .. } => "itself",
         StoreError::Io { .. } => "io",
     }
 }
@@ -60,7 +60,7 @@ fn system_failures_by_cause() {
 }
 
 #[test]
-fn the_texts_name_operation_file_and_remedy() {
+fn messages_name_the_operation_file_and_remedy() {
     let (operation, file) = ("write to", || "/data/a.db".into());
     let check = |error: StoreError, expected: &str| assert_eq!(error.to_string(), expected);
     check(

@@ -21,31 +21,31 @@ const APPLICATION_AT: usize = 68;
 const BUNQUEUE_TABLES: [&str; 3] = ["jobs", "migrations", "job_results"];
 
 /// How much of another program's write-ahead log is searched. Tables are created first, so they appear near the start.
-const LOG_BYTES_READ_MAX: u64 = 4 * 1024 * 1024;
+const WAL_READ_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
 /// The contents of a usable path.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Found {
+pub(crate) enum FileKind {
     /// A missing or empty file.
-    Nothing,
+    Empty,
     /// An Onceover database in a supported format.
-    Ours,
+    Onceover,
 }
 
 /// Identifies `file`, or returns an error that explains why it cannot be used.
-pub(crate) fn identify(file: &Path) -> Result<Found, StoreError> {
+pub(crate) fn identify(file: &Path) -> Result<FileKind, StoreError> {
     // Check this before reading the header, because a broker that is starting writes its database first and its WAL second. In the other
     // order we could read an empty file, then find the new WAL and mistake it for a leftover.
-    let leftovers = refuse_leftovers(file);
+    let leftovers = reject_leftovers(file);
     let header = match read_header(file) {
         Ok(header) => header,
         Err(cause) if cause.kind() == io::ErrorKind::NotFound => Vec::new(),
         Err(cause) => return Err(StoreError::from_io("open", file, cause)),
     };
     if header.is_empty() {
-        return leftovers.map(|()| Found::Nothing);
+        return leftovers.map(|()| FileKind::Empty);
     }
-    let not_ours = |what: &str| Err(StoreError::NotOurs { file: file.to_owned(), what: what.to_owned() });
+    let not_ours = |what: &str| Err(StoreError::ForeignFile { file: file.to_owned(), what: what.to_owned() });
     if header.len() < HEADER_BYTES || !header.starts_with(MAGIC) {
         return not_ours("it is not an SQLite database");
     }
@@ -55,12 +55,12 @@ pub(crate) fn identify(file: &Path) -> Result<Found, StoreError> {
         }
         return not_ours("it is another program's SQLite database");
     }
-    schema::accept(number_at(&header, FORMAT_AT), file)?;
-    Ok(Found::Ours)
+    schema::check_supported(number_at(&header, FORMAT_AT), file)?;
+    Ok(FileKind::Onceover)
 }
 
 /// Returns whether the file's header indicates WAL mode.
-pub(crate) fn is_in_log_mode(file: &Path) -> bool {
+pub(crate) fn is_wal_mode(file: &Path) -> bool {
     read_header(file).is_ok_and(|header| header.get(WRITE_MODE_AT) == Some(&2))
 }
 
@@ -80,8 +80,8 @@ fn number_at(header: &[u8], at: usize) -> u32 {
 }
 
 /// Rejects a WAL or journal next to a missing or empty database, because SQLite would replay it into the new database. If a `.lock` file
-/// exists, the log is Onceover's and `set_log_aside` moves it later. Otherwise its owner is unknown.
-fn refuse_leftovers(file: &Path) -> Result<(), StoreError> {
+/// exists, the log is Onceover's and `set_wal_aside` moves it later. Otherwise its owner is unknown.
+fn reject_leftovers(file: &Path) -> Result<(), StoreError> {
     if beside(file, ".lock").exists() {
         return Ok(());
     }
@@ -92,7 +92,7 @@ fn refuse_leftovers(file: &Path) -> Result<(), StoreError> {
                 "it is missing or empty, but {} from an earlier database is in the same folder",
                 leftover.display()
             );
-            return Err(StoreError::NotOurs { file: file.to_owned(), what });
+            return Err(StoreError::ForeignFile { file: file.to_owned(), what });
         }
     }
     Ok(())
@@ -101,7 +101,7 @@ fn refuse_leftovers(file: &Path) -> Result<(), StoreError> {
 /// Looks for bunqueue's tables in the file, and in its WAL in case bunqueue was killed or is still running.
 fn is_bunqueue(file: &Path) -> bool {
     table_names(file).is_ok_and(|names| BUNQUEUE_TABLES.iter().all(|table| names.iter().any(|name| name == table)))
-        || log_makes_tables(&beside(file, "-wal")).unwrap_or(false)
+        || wal_creates_tables(&beside(file, "-wal")).unwrap_or(false)
 }
 
 /// Opens the file read-only, ignoring its WAL. The file must not be open elsewhere in this process: closing this connection would release
@@ -119,9 +119,9 @@ fn table_names(file: &Path) -> Result<Vec<String>, rusqlite::Error> {
     names.query_map([], |row| row.get(0))?.collect()
 }
 
-fn log_makes_tables(log: &Path) -> io::Result<bool> {
+fn wal_creates_tables(wal: &Path) -> io::Result<bool> {
     let mut bytes = Vec::new();
-    File::open(log)?.take(LOG_BYTES_READ_MAX).read_to_end(&mut bytes)?;
+    File::open(wal)?.take(WAL_READ_BYTES_MAX).read_to_end(&mut bytes)?;
     Ok(BUNQUEUE_TABLES.iter().all(|table| {
         let statement = format!("CREATE TABLE {table}");
         let ends = |window: &[u8]| matches!(window.last(), Some(b' ' | b'('));

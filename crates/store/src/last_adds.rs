@@ -27,21 +27,21 @@ pub(crate) fn take(conn: &mut Connection) -> rusqlite::Result<Vec<String>> {
 
 #[cfg(test)]
 mod last_adds_tests {
-    use crate::samples::Folder;
+    use crate::fixtures::TempDir;
     use crate::{SqliteStore, Storage};
 
     #[test]
-    fn texts_are_there_at_the_next_start_and_once_only() {
-        let folder = Folder::new();
+    fn saved_adds_are_returned_once_at_the_next_start() {
+        let folder = TempDir::new();
         let open = || Box::new(SqliteStore::open(&folder.file()).unwrap());
         let mut store = open();
-        assert_eq!(store.take_adds().unwrap(), [""; 0]);
-        store.keep_adds(&["old".to_owned()]).unwrap();
+        assert_eq!(store.take_add_log().unwrap(), [""; 0]);
+        store.save_add_log(&["old".to_owned()]).unwrap();
         let texts = ["{\"a\": 1}", "注文"].map(str::to_owned);
-        store.keep_adds(&texts).unwrap();
+        store.save_add_log(&texts).unwrap();
         store.close().unwrap();
         let mut store = open();
-        assert_eq!(store.take_adds().unwrap(), texts);
-        assert_eq!(store.take_adds().unwrap(), [""; 0]);
+        assert_eq!(store.take_add_log().unwrap(), texts);
+        assert_eq!(store.take_add_log().unwrap(), [""; 0]);
     }
 }

@@ -13,6 +13,7 @@ mod backup_path;
 mod checkpoint;
 mod connect;
 mod error;
+mod file_watch;
 mod identify;
 mod import_log;
 mod keyspace;
@@ -20,11 +21,10 @@ mod last_adds;
 mod load;
 mod lock_file;
 mod memory;
+mod permissions;
 mod pieces;
-mod place;
 mod records;
 mod rescue;
-mod rights;
 mod schema;
 mod seal;
 mod set_aside;
@@ -39,20 +39,20 @@ mod sim_store;
 #[cfg(test)]
 mod contract_tests;
 #[cfg(test)]
-mod samples;
+mod delivered_list_tests;
 #[cfg(test)]
-mod taken_key_tests;
+mod fixtures;
 #[cfg(test)]
-mod taken_list_tests;
+mod inline_key_tests;
 
-pub use backup::{Draft, Reserve, back_up, exchange, is_in_use, is_same, put_back, remove};
+pub use backup::{SpaceReservation, TempDatabase, back_up, exchange, is_in_use, is_same, remove, undo_replace};
 pub use backup_path::{BackupPathError, check_backup_source, check_backup_target};
 pub use connect::real_path;
 pub use error::{StoreError, program};
 pub use identify::{HEADER_BYTES, MAGIC, file_uri, open_alone};
 pub use lock_file::beside;
 pub use memory::{MEMORY_PATH, MemoryStore};
-pub use records::Record;
+pub use records::HistoryChange;
 pub use schema::NEWEST as DATA_FORMAT;
 pub use sqlite::SqliteStore;
 pub use volume::Access;
@@ -83,16 +83,16 @@ pub const PIECE_BYTES: usize = 128 * 1024;
 
 /// The outcome of an incremental load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Loaded {
+pub enum LoadOutcome {
     /// All rows were loaded.
-    Whole,
+    Complete,
     /// Unreadable rows were set aside, with related rows that may already have been returned. The caller must load again.
     SetAside,
 }
 
 /// A kind of blob that is stored for a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stored {
+pub enum BlobKind {
     Payload,
     Result,
 }
@@ -111,9 +111,9 @@ pub trait Storage: Send {
     ///
     /// # Errors
     /// Same as `load`.
-    fn load_parts(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<Loaded, StoreError> {
+    fn load_batches(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<LoadOutcome, StoreError> {
         take(self.load()?);
-        Ok(Loaded::Whole)
+        Ok(LoadOutcome::Complete)
     }
 
     /// Acquires the write lock until the next commit or load. Call this before changing the engine, so that there is nothing to undo if the
@@ -151,12 +151,12 @@ pub trait Storage: Send {
     ///
     /// # Errors
     /// The file is no longer at its path, so a commit would fail.
-    fn look(&mut self) -> Result<(), StoreError> {
+    fn maintain(&mut self) -> Result<(), StoreError> {
         Ok(())
     }
 
-    /// Returns how soon to call `look` again, if it has incremental work in progress.
-    fn look_again_in(&self) -> Option<Duration> {
+    /// Returns how soon to call `maintain` again, if it has incremental work in progress.
+    fn next_maintenance_in(&self) -> Option<Duration> {
         None
     }
 
@@ -183,7 +183,7 @@ pub trait Storage: Send {
     }
 
     /// Returns the warnings for the user about nonfatal file problems since the last call.
-    fn take_remarks(&mut self) -> Vec<String> {
+    fn take_warnings(&mut self) -> Vec<String> {
         Vec::new()
     }
 
@@ -206,13 +206,13 @@ pub trait Storage: Send {
     /// The file cannot be read.
     fn read(
         &self,
-        wanted: &[(Stored, Generation)],
+        blobs: &[(BlobKind, Generation)],
         take: &mut dyn FnMut(Option<Payload>) -> bool,
     ) -> Result<(), StoreError> {
-        for (what, job) in wanted {
+        for (what, job) in blobs {
             let found = match what {
-                Stored::Payload => self.payload(*job),
-                Stored::Result => self.result(*job),
+                BlobKind::Payload => self.payload(*job),
+                BlobKind::Result => self.result(*job),
             };
             if !take(found?) {
                 break;
@@ -225,15 +225,15 @@ pub trait Storage: Send {
     ///
     /// # Errors
     /// The file cannot be written.
-    fn keep_adds(&mut self, _texts: &[String]) -> Result<(), StoreError> {
+    fn save_add_log(&mut self, _texts: &[String]) -> Result<(), StoreError> {
         Ok(())
     }
 
-    /// Removes the entries that `keep_adds` saved, and returns them in order.
+    /// Removes the entries that `save_add_log` saved, and returns them in order.
     ///
     /// # Errors
     /// The file cannot be read or written.
-    fn take_adds(&mut self) -> Result<Vec<String>, StoreError> {
+    fn take_add_log(&mut self) -> Result<Vec<String>, StoreError> {
         Ok(Vec::new())
     }
 
@@ -241,7 +241,7 @@ pub trait Storage: Send {
     ///
     /// # Errors
     /// The file cannot be written. Nothing has changed.
-    fn record(&mut self, _record: Record<'_>) -> Result<(), StoreError> {
+    fn record(&mut self, _record: HistoryChange<'_>) -> Result<(), StoreError> {
         Ok(())
     }
 
@@ -249,7 +249,7 @@ pub trait Storage: Send {
     ///
     /// # Errors
     /// The file cannot be read.
-    fn read_history(&self, _queue: &str, _curve: &mut Curve) -> Result<(), StoreError> {
+    fn read_history(&self, _queue: &str, _series: &mut Curve) -> Result<(), StoreError> {
         Ok(())
     }
 
@@ -265,7 +265,7 @@ pub trait Storage: Send {
     ///
     /// # Errors
     /// The file cannot be read.
-    fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
+    fn muted_alerts(&self) -> Result<Vec<String>, StoreError> {
         Ok(Vec::new())
     }
 
@@ -317,8 +317,8 @@ impl Storage for Box<dyn Storage> {
         (**self).load()
     }
 
-    fn load_parts(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<Loaded, StoreError> {
-        (**self).load_parts(take)
+    fn load_batches(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<LoadOutcome, StoreError> {
+        (**self).load_batches(take)
     }
 
     fn begin(&mut self) -> Result<(), StoreError> {
@@ -337,12 +337,12 @@ impl Storage for Box<dyn Storage> {
         (**self).stage(payload)
     }
 
-    fn look(&mut self) -> Result<(), StoreError> {
-        (**self).look()
+    fn maintain(&mut self) -> Result<(), StoreError> {
+        (**self).maintain()
     }
 
-    fn look_again_in(&self) -> Option<Duration> {
-        (**self).look_again_in()
+    fn next_maintenance_in(&self) -> Option<Duration> {
+        (**self).next_maintenance_in()
     }
 
     fn file(&self) -> Option<&Path> {
@@ -357,8 +357,8 @@ impl Storage for Box<dyn Storage> {
         (**self).try_write()
     }
 
-    fn take_remarks(&mut self) -> Vec<String> {
-        (**self).take_remarks()
+    fn take_warnings(&mut self) -> Vec<String> {
+        (**self).take_warnings()
     }
 
     fn payload(&self, job: Generation) -> Result<Option<Payload>, StoreError> {
@@ -371,34 +371,34 @@ impl Storage for Box<dyn Storage> {
 
     fn read(
         &self,
-        wanted: &[(Stored, Generation)],
+        blobs: &[(BlobKind, Generation)],
         take: &mut dyn FnMut(Option<Payload>) -> bool,
     ) -> Result<(), StoreError> {
-        (**self).read(wanted, take)
+        (**self).read(blobs, take)
     }
 
-    fn keep_adds(&mut self, texts: &[String]) -> Result<(), StoreError> {
-        (**self).keep_adds(texts)
+    fn save_add_log(&mut self, texts: &[String]) -> Result<(), StoreError> {
+        (**self).save_add_log(texts)
     }
 
-    fn take_adds(&mut self) -> Result<Vec<String>, StoreError> {
-        (**self).take_adds()
+    fn take_add_log(&mut self) -> Result<Vec<String>, StoreError> {
+        (**self).take_add_log()
     }
 
-    fn record(&mut self, record: Record<'_>) -> Result<(), StoreError> {
+    fn record(&mut self, record: HistoryChange<'_>) -> Result<(), StoreError> {
         (**self).record(record)
     }
 
-    fn read_history(&self, queue: &str, curve: &mut Curve) -> Result<(), StoreError> {
-        (**self).read_history(queue, curve)
+    fn read_history(&self, queue: &str, series: &mut Curve) -> Result<(), StoreError> {
+        (**self).read_history(queue, series)
     }
 
     fn recorded_queues(&self, from: Timestamp, to: Timestamp) -> Result<BTreeSet<String>, StoreError> {
         (**self).recorded_queues(from, to)
     }
 
-    fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
-        (**self).muted_alarms()
+    fn muted_alerts(&self) -> Result<Vec<String>, StoreError> {
+        (**self).muted_alerts()
     }
 
     fn import_log(&self, kind: ImportKind, name: Option<&str>) -> Result<Vec<ImportLogEntry>, StoreError> {

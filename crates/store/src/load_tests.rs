@@ -1,25 +1,25 @@
 //! Tests that an unreadable row is set aside, and reported with its name and problem.
 
-use crate::samples::{Folder, fresh, full_job, full_key, put_key, settings};
+use crate::fixtures::{TempDir, full_job, full_key, insert_job, put_key, settings};
 use crate::{SqliteStore, Storage, StoreError};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::rows::Change;
 use rusqlite::Connection;
 
 /// Creates a store with one row of each kind, then runs the SQL in `damage` on its file.
-fn damaged(folder: &Folder, damage: &str) -> SqliteStore {
+fn damaged(folder: &TempDir, damage: &str) -> SqliteStore {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     let (job, entry, queue) = (full_job(7), full_key(8, 7), settings());
     let rows = |sink: &mut crate::RowSink<'_>| {
         sink(Change::Reserve(9))?;
-        sink(fresh(&job))?;
+        sink(insert_job(&job))?;
         sink(put_key(&entry))?;
         sink(Change::PutQueue { name: "mail", settings: &queue })?;
         sink(Change::PutCompletedId { n: Generation(3), id: "gone" })
     };
     store.commit_rows(false, &mut { rows }).unwrap();
     store.load().unwrap();
-    assert!(store.take_remarks().is_empty());
+    assert!(store.take_warnings().is_empty());
     Connection::open(folder.file()).unwrap().execute_batch(damage).unwrap();
     store
 }
@@ -31,23 +31,23 @@ fn sizes(store: &mut SqliteStore) -> [usize; 4] {
 }
 
 /// Returns the warning about the damaged row, and asserts that the next start does not repeat it.
-fn fault_after(damage: &str) -> String {
-    let folder = Folder::new();
+fn error_after(damage: &str) -> String {
+    let folder = TempDir::new();
     let mut store = damaged(&folder, damage);
     let left: usize = sizes(&mut store).iter().sum();
-    let remarks = store.take_remarks();
-    assert!(remarks.len() == 1 && left <= 3, "{remarks:?}, {left} rows");
+    let warnings = store.take_warnings();
+    assert!(warnings.len() == 1 && left <= 3, "{warnings:?}, {left} rows");
     drop(store);
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     assert_eq!(sizes(&mut store).iter().sum::<usize>(), left);
-    assert!(store.take_remarks().is_empty());
-    let parts = remarks[0].split_once("set_aside table: ").expect("the table is named");
+    assert!(store.take_warnings().is_empty());
+    let parts = warnings[0].split_once("set_aside table: ").expect("the table is named");
     parts.1.to_owned()
 }
 
 #[track_caller]
 fn check(damage: &str, expected: &str) {
-    let what = fault_after(damage);
+    let what = error_after(damage);
     assert!(what.starts_with(expected), "{what}");
 }
 
@@ -88,16 +88,16 @@ fn damaged_rows_of_the_other_tables() {
 }
 
 #[test]
-fn without_its_numbers_a_file_is_refused() {
-    let folder = Folder::new();
-    let refused = damaged(&folder, "UPDATE meta SET value = -1").load().unwrap_err();
+fn a_database_without_its_id_reservation_is_rejected() {
+    let folder = TempDir::new();
+    let rejected = damaged(&folder, "UPDATE meta SET value = -1").load().unwrap_err();
     let expected = "table meta, row numbers_reserved_below: column value: -1 is negative";
-    assert!(refused.to_string().contains(expected), "{refused}");
+    assert!(rejected.to_string().contains(expected), "{rejected}");
 }
 
 #[test]
-fn what_is_set_aside_can_be_put_back() {
-    let folder = Folder::new();
+fn rows_set_aside_can_be_restored() {
+    let folder = TempDir::new();
     let rows = "SELECT quote(spec) || quote(extra) || quote(id) || quote(payload) FROM jobs JOIN job_states USING (generation)";
     let read = |query: &str| -> Vec<String> {
         let tool = Connection::open(folder.file()).unwrap();
@@ -121,8 +121,8 @@ fn what_is_set_aside_can_be_put_back() {
 }
 
 #[test]
-fn a_key_with_a_window_outlives_its_unreadable_owner() {
-    let folder = Folder::new();
+fn a_key_with_a_ttl_outlives_its_unreadable_owner() {
+    let folder = TempDir::new();
     let mut store =
         damaged(&folder, "UPDATE job_states SET state = 'done'; UPDATE dedup_keys SET expires_at_ms = 1 << 50");
     assert_eq!(sizes(&mut store), [0, 1, 1, 1]);
@@ -130,13 +130,13 @@ fn a_key_with_a_window_outlives_its_unreadable_owner() {
 
 #[test]
 fn many_unreadable_rows_are_a_damaged_file() {
-    let folder = Folder::new();
+    let folder = TempDir::new();
     let copies = "WITH RECURSIVE n(x) AS (SELECT 100 UNION ALL SELECT x + 1 FROM n WHERE x < 200)
         INSERT INTO completed_ids SELECT x, x'ff' FROM n";
     let mut store = damaged(&folder, copies);
-    let refused = store.load().unwrap_err();
-    assert!(matches!(refused, StoreError::Corrupt { .. }), "{refused}");
-    assert!(refused.to_string().contains("row 100: column id: ") && refused.to_string().contains("(and 100 more)"));
+    let rejected = store.load().unwrap_err();
+    assert!(matches!(rejected, StoreError::Corrupt { .. }), "{rejected}");
+    assert!(rejected.to_string().contains("row 100: column id: ") && rejected.to_string().contains("(and 100 more)"));
     let tool = Connection::open(folder.file()).unwrap();
     let set_aside: i64 = tool.query_row("SELECT count(*) FROM set_aside", [], |row| row.get(0)).unwrap();
     assert_eq!(set_aside, 0);

@@ -11,14 +11,14 @@ use std::thread;
 use std::time::Duration;
 
 /// The number of retries, and the delay between them, for a lock that another process may only be probing.
-const LOOKED_AT_MAX: usize = 5;
-const LOOK_TAKES: Duration = Duration::from_millis(10);
+const LOCK_RETRIES: usize = 5;
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// An exclusive lock that is released on drop.
 #[derive(Debug)]
 pub(crate) struct FileLock {
     /// The lock lasts as long as this file is open.
-    held: File,
+    handle: File,
     path: PathBuf,
 }
 
@@ -27,12 +27,13 @@ impl FileLock {
     pub(crate) fn take(database: &Path) -> Result<FileLock, StoreError> {
         let path = beside(database, ".lock");
         let failed = |cause| StoreError::from_io("lock", &path, cause);
-        let mut file = private().read(true).write(true).create(true).truncate(false).open(&path).map_err(failed)?;
+        let mut file =
+            owner_only_options().read(true).write(true).create(true).truncate(false).open(&path).map_err(failed)?;
         match try_lock(&file) {
             Ok(()) => {
                 // The process ID is only a hint, and a full disk must not prevent a broker from locking its database again.
                 let _ = write_holder(&mut file);
-                Ok(FileLock { held: file, path })
+                Ok(FileLock { handle: file, path })
             }
             Err(TryLockError::WouldBlock) => {
                 let process = read_holder(&mut file);
@@ -54,11 +55,11 @@ impl FileLock {
         {
             use std::os::unix::fs::MetadataExt;
             let number = |found: std::fs::Metadata| (found.dev(), found.ino());
-            self.held.metadata().ok().map(number) == self.path.metadata().ok().map(number)
+            self.handle.metadata().ok().map(number) == self.path.metadata().ok().map(number)
         }
         #[cfg(not(unix))]
         {
-            self.held.metadata().is_ok() && self.path.exists()
+            self.handle.metadata().is_ok() && self.path.exists()
         }
     }
 }
@@ -66,15 +67,15 @@ impl FileLock {
 impl Drop for FileLock {
     fn drop(&mut self) {
         // Closing is not enough: a child process that another thread is starting shares the open file until it calls exec.
-        let _ = self.held.unlock();
+        let _ = self.handle.unlock();
     }
 }
 
 /// Retries briefly, because [`FileLock::is_held`] may be probing the lock.
 fn try_lock(file: &File) -> Result<(), TryLockError> {
-    for _ in 0..LOOKED_AT_MAX {
+    for _ in 0..LOCK_RETRIES {
         match file.try_lock() {
-            Err(TryLockError::WouldBlock) => thread::sleep(LOOK_TAKES),
+            Err(TryLockError::WouldBlock) => thread::sleep(LOCK_RETRY_DELAY),
             locked => return locked,
         }
     }
@@ -102,7 +103,7 @@ pub fn beside(database: &Path, suffix: &str) -> PathBuf {
 }
 
 /// Returns options that create files which only the current user can read, to keep payloads private.
-pub(crate) fn private() -> OpenOptions {
+pub(crate) fn owner_only_options() -> OpenOptions {
     let mut options = OpenOptions::new();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);

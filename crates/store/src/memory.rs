@@ -1,9 +1,9 @@
 //! The storage of an ephemeral broker: an in-memory SQLite database with the same tables as a file.
 
-use crate::connect::STATEMENTS_KEPT_MAX;
+use crate::connect::STATEMENT_CACHE_SIZE;
 use crate::error::StoreError;
-use crate::pieces::{Pieces, blob_of};
-use crate::records::{self, Record};
+use crate::pieces::{ChunkStore, blob_of};
+use crate::records::{self, HistoryChange};
 use crate::sqlite::{PAYLOAD, RESULT};
 use crate::writer::{Scratch, Writer, row_id};
 use crate::{RowSource, Storage, backup, import_log, keyspace, load, schema, space};
@@ -29,7 +29,7 @@ pub const MEMORY_PATH: &str = ":memory:";
 pub struct MemoryStore {
     conn: Connection,
     scratch: Scratch,
-    pieces: Pieces,
+    chunks: ChunkStore,
 }
 
 impl MemoryStore {
@@ -39,9 +39,9 @@ impl MemoryStore {
     pub fn new() -> Result<MemoryStore, StoreError> {
         let create = || {
             let mut conn = open()?;
-            conn.set_prepared_statement_cache_capacity(STATEMENTS_KEPT_MAX);
+            conn.set_prepared_statement_cache_capacity(STATEMENT_CACHE_SIZE);
             copy_empty_database(&mut conn)?;
-            Ok(MemoryStore { conn, scratch: Scratch::default(), pieces: Pieces::default() })
+            Ok(MemoryStore { conn, scratch: Scratch::default(), chunks: ChunkStore::default() })
         };
         create().map_err(failed("create"))
     }
@@ -88,13 +88,13 @@ impl Storage for MemoryStore {
     fn load(&mut self) -> Result<Snapshot, StoreError> {
         let mut all = Snapshot::default();
         // No other program can write to this database, so there are no damaged rows to set aside.
-        load::load(&mut self.conn, path(), &mut self.pieces, &mut |part| all.append(part))?;
+        load::load(&mut self.conn, path(), &mut self.chunks, &mut |batch| all.append(batch))?;
         Ok(all)
     }
 
     fn commit_rows(&mut self, _durable: bool, rows: &mut RowSource<'_>) -> Result<(), StoreError> {
         let transaction = self.conn.unchecked_transaction().map_err(failed(WRITE))?;
-        let mut writer = Writer::new(&self.conn, path(), &mut self.scratch, &mut self.pieces);
+        let mut writer = Writer::new(&self.conn, path(), &mut self.scratch, &mut self.chunks);
         rows(&mut |change| writer.write(&change))?;
         drop(writer);
         transaction.commit().map_err(failed(WRITE))
@@ -107,7 +107,7 @@ impl Storage for MemoryStore {
 
     fn back_up(&self, target: &Path) -> Result<(), StoreError> {
         space::prepare_copies(&self.conn).map_err(failed(READ))?;
-        backup::copy_whole(&self.conn, path(), target)
+        backup::back_up_connection(&self.conn, path(), target)
     }
 
     fn payload(&self, job: Generation) -> Result<Option<Payload>, StoreError> {
@@ -118,20 +118,20 @@ impl Storage for MemoryStore {
         self.blob(RESULT, job)
     }
 
-    fn record(&mut self, record: Record<'_>) -> Result<(), StoreError> {
+    fn record(&mut self, record: HistoryChange<'_>) -> Result<(), StoreError> {
         records::write(&self.conn, record).map_err(failed(WRITE))
     }
 
-    fn read_history(&self, queue: &str, curve: &mut Curve) -> Result<(), StoreError> {
-        records::read(&self.conn, queue, curve).map_err(failed(READ))
+    fn read_history(&self, queue: &str, series: &mut Curve) -> Result<(), StoreError> {
+        records::read(&self.conn, queue, series).map_err(failed(READ))
     }
 
     fn recorded_queues(&self, from: Timestamp, to: Timestamp) -> Result<BTreeSet<String>, StoreError> {
         records::queues(&self.conn, from, to).map_err(failed(READ))
     }
 
-    fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
-        records::muted_alarms(&self.conn).map_err(failed(READ))
+    fn muted_alerts(&self) -> Result<Vec<String>, StoreError> {
+        records::muted_alerts(&self.conn).map_err(failed(READ))
     }
 
     fn import_log(&self, kind: ImportKind, name: Option<&str>) -> Result<Vec<ImportLogEntry>, StoreError> {

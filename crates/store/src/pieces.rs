@@ -14,20 +14,20 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::sync::{Arc, Weak};
 
-const PUT_PIECE: &str = "INSERT INTO pieces (number, place, length, bytes) VALUES (?1, ?2, ?3, ?4)";
-const READ_PIECES: &str = "SELECT length, bytes FROM pieces WHERE number = ?1 ORDER BY place";
-const DELETE_PIECE: &str = "
+const PUT_CHUNK: &str = "INSERT INTO pieces (number, place, length, bytes) VALUES (?1, ?2, ?3, ?4)";
+const READ_CHUNKS: &str = "SELECT length, bytes FROM pieces WHERE number = ?1 ORDER BY place";
+const DELETE_CHUNK: &str = "
 DELETE FROM pieces WHERE number = ?1 AND place = (SELECT max(place) FROM pieces WHERE number = ?1)";
 
 /// Tracks chunked payloads. Every load rebuilds it, which discards the state of a failed commit.
 #[derive(Debug, Default)]
-pub(crate) struct Pieces {
+pub(crate) struct ChunkStore {
     /// The last payload number assigned.
     last: i64,
     /// Payloads that no row refers to yet.
     staged: Vec<Staged>,
     /// Payload numbers by job.
-    of: HashMap<Generation, i64>,
+    by_job: HashMap<Generation, i64>,
     /// The numbers of payloads to delete.
     garbage: Vec<i64>,
 }
@@ -42,20 +42,20 @@ struct Staged {
 }
 
 impl Staged {
-    fn is(&self, payload: &Payload) -> bool {
-        is(&self.payload, payload)
+    fn is_same_payload(&self, payload: &Payload) -> bool {
+        is_same_payload(&self.payload, payload)
     }
 }
 
 /// Compares payloads by address, not by content.
-pub(crate) fn is(known: &Weak<[u8]>, payload: &Payload) -> bool {
+pub(crate) fn is_same_payload(known: &Weak<[u8]>, payload: &Payload) -> bool {
     std::ptr::addr_eq(known.as_ptr(), Arc::as_ptr(payload))
 }
 
-impl Pieces {
+impl ChunkStore {
     /// Writes the next chunk, if any. Returns whether the whole payload has been written.
     pub(crate) fn stage(&mut self, conn: &Connection, payload: &Payload) -> rusqlite::Result<bool> {
-        let at = self.staged.iter().position(|staged| staged.is(payload)).unwrap_or_else(|| {
+        let at = self.staged.iter().position(|staged| staged.is_same_payload(payload)).unwrap_or_else(|| {
             self.last += 1;
             self.staged.push(Staged { payload: Arc::downgrade(payload), number: self.last, written: 0 });
             self.staged.len() - 1
@@ -65,10 +65,10 @@ impl Pieces {
         if rest.is_empty() {
             return Ok(true);
         }
-        let piece = &rest[..rest.len().min(PIECE_BYTES)];
-        let values = params![*number, (*written / PIECE_BYTES) as i64, payload.len() as i64, piece];
-        conn.prepare_cached(PUT_PIECE)?.execute(values)?;
-        *written += piece.len();
+        let chunk = &rest[..rest.len().min(PIECE_BYTES)];
+        let values = params![*number, (*written / PIECE_BYTES) as i64, payload.len() as i64, chunk];
+        conn.prepare_cached(PUT_CHUNK)?.execute(values)?;
+        *written += chunk.len();
         Ok(*written == payload.len())
     }
 
@@ -78,11 +78,11 @@ impl Pieces {
             Blob::InMemory(payload) => payload,
             Blob::Absent | Blob::OnDisk => return ToSqlOutput::Owned(Value::Null),
         };
-        let is_whole = |staged: &Staged| staged.is(payload) && staged.written == payload.len();
-        match self.staged.iter().position(is_whole) {
+        let is_complete = |staged: &Staged| staged.is_same_payload(payload) && staged.written == payload.len();
+        match self.staged.iter().position(is_complete) {
             Some(at) => {
                 let number = self.staged.swap_remove(at).number;
-                self.of.insert(job, number);
+                self.by_job.insert(job, number);
                 ToSqlOutput::Owned(Value::Integer(number))
             }
             None => ToSqlOutput::Borrowed(ValueRef::Blob(payload)),
@@ -90,9 +90,9 @@ impl Pieces {
     }
 
     /// Marks a job's chunks for deletion, after the job was deleted or its payload changed.
-    pub(crate) fn leave(&mut self, job: Generation) {
-        if !self.of.is_empty() {
-            self.garbage.extend(self.of.remove(&job));
+    pub(crate) fn release(&mut self, job: Generation) {
+        if !self.by_job.is_empty() {
+            self.garbage.extend(self.by_job.remove(&job));
         }
     }
 
@@ -103,7 +103,7 @@ impl Pieces {
             self.garbage.extend(dropped.map(|staged| staged.number));
         }
         if let Some(number) = self.garbage.last()
-            && conn.prepare_cached(DELETE_PIECE)?.execute([number])? == 0
+            && conn.prepare_cached(DELETE_CHUNK)?.execute([number])? == 0
         {
             self.garbage.pop();
         }
@@ -114,18 +114,18 @@ impl Pieces {
     /// a number that is no longer in the table.
     pub(crate) fn begin_load(&mut self) {
         let anywhere = RandomState::new().build_hasher().finish() >> 2;
-        *self = Pieces { last: anywhere.cast_signed(), ..Pieces::default() };
+        *self = ChunkStore { last: anywhere.cast_signed(), ..ChunkStore::default() };
     }
 
     /// Records that a loaded job refers to a chunked payload.
-    pub(crate) fn refers(&mut self, job: Generation, number: i64) {
-        self.of.insert(job, number);
+    pub(crate) fn add_reference(&mut self, job: Generation, number: i64) {
+        self.by_job.insert(job, number);
     }
 
     /// Marks the payloads that no loaded job refers to for deletion.
     pub(crate) fn end_load(&mut self, conn: &Connection) -> rusqlite::Result<()> {
         let mut numbers = conn.prepare("SELECT DISTINCT number FROM pieces")?;
-        let needed: HashSet<i64> = self.of.values().copied().collect();
+        let needed: HashSet<i64> = self.by_job.values().copied().collect();
         for number in numbers.query_map([], |row| row.get(0))? {
             let number = number?;
             self.garbage.extend((!needed.contains(&number)).then_some(number));
@@ -135,7 +135,7 @@ impl Pieces {
 }
 
 pub(crate) fn read(conn: &Connection, number: i64) -> rusqlite::Result<Payload> {
-    let mut statement = conn.prepare_cached(READ_PIECES)?;
+    let mut statement = conn.prepare_cached(READ_CHUNKS)?;
     let mut rows = statement.query([number])?;
     let (mut bytes, mut length) = (Vec::new(), 0);
     while let Some(row) = rows.next()? {
@@ -143,8 +143,8 @@ pub(crate) fn read(conn: &Connection, number: i64) -> rusqlite::Result<Payload> 
         bytes.extend_from_slice(row.get_ref(1)?.as_blob()?);
     }
     if bytes.is_empty() || i64::try_from(bytes.len()) != Ok(length) {
-        let why = format!("table pieces has {} of the {length} bytes of payload {number}", bytes.len());
-        return Err(rusqlite::Error::FromSqlConversionFailure(1, Type::Blob, why.into()));
+        let reason = format!("table pieces has {} of the {length} bytes of payload {number}", bytes.len());
+        return Err(rusqlite::Error::FromSqlConversionFailure(1, Type::Blob, reason.into()));
     }
     Ok(bytes.into())
 }

@@ -14,30 +14,30 @@ const WRITE: &str = "REPLACE INTO history VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8
 const QUEUES: &str = "SELECT queue FROM history WHERE step_ms = ?1 AND slot = ?2 AND at_ms = ?3 AND queue != ''";
 const COUNT: &str = "SELECT count(*) FROM history WHERE step_ms = ?1 AND slot = ?2 AND queue != ''";
 const FREE_SLOT: &str = "DELETE FROM history WHERE step_ms = ?1 AND slot = ?2 AND at_ms != ?3";
-const TAKE_LATER: &str = "DELETE FROM history WHERE step_ms = ?1 AND at_ms > ?2 RETURNING *";
+const DELETE_AFTER: &str = "DELETE FROM history WHERE step_ms = ?1 AND at_ms > ?2 RETURNING *";
 
 /// A change to the history or the muted alerts.
 #[derive(Clone, Copy, Debug)]
-pub enum Record<'a> {
+pub enum HistoryChange<'a> {
     /// Counts to add to the history.
-    Counted(&'a [QueueSample]),
+    Counts(&'a [QueueSample]),
     /// The clock was set back to `now`. Later history entries are shifted back with it.
-    SetBack { now: Timestamp, by: Millis },
+    ClockSetBack { now: Timestamp, by: Millis },
     /// Mutes or unmutes the alerts with this cause.
     Muted { cause: &'a str, muted: bool },
 }
 
 /// Applies a change in its own transaction.
-pub(crate) fn write(conn: &Connection, record: Record<'_>) -> Result<()> {
+pub(crate) fn write(conn: &Connection, record: HistoryChange<'_>) -> Result<()> {
     let all = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
     match record {
-        Record::Counted(counted) => {
+        HistoryChange::Counts(counted) => {
             counted.iter().try_for_each(|one| Period::ALL.into_iter().try_for_each(|period| add(conn, period, one)))?;
         }
-        Record::SetBack { now, by } => {
+        HistoryChange::ClockSetBack { now, by } => {
             Period::ALL.into_iter().try_for_each(|period| set_back(conn, period, now, by))?
         }
-        Record::Muted { cause, muted } => {
+        HistoryChange::Muted { cause, muted } => {
             let change = if muted {
                 "REPLACE INTO muted_alarms VALUES (?1)"
             } else {
@@ -50,10 +50,10 @@ pub(crate) fn write(conn: &Connection, record: Record<'_>) -> Result<()> {
 }
 
 /// Fills a chart with a queue's history.
-pub(crate) fn read(conn: &Connection, queue: &str, curve: &mut Curve) -> Result<()> {
+pub(crate) fn read(conn: &Connection, queue: &str, series: &mut Curve) -> Result<()> {
     let all = conn.unchecked_transaction()?;
-    for step in 0..curve.tallies.len() {
-        curve.tallies[step] = stored(conn, curve.period, curve.moment(step), queue)?.unwrap_or_default();
+    for step in 0..series.tallies.len() {
+        series.tallies[step] = read_tally(conn, series.period, series.moment(step), queue)?.unwrap_or_default();
     }
     all.commit()
 }
@@ -63,30 +63,30 @@ pub(crate) fn queues(conn: &Connection, from: Timestamp, to: Timestamp) -> Resul
     let (period, mut found) = (Period::MONTH, BTreeSet::new());
     let mut select = conn.prepare_cached(QUEUES)?;
     for at in (period.step_of(from).0..=to.0).step_by(period.step.0 as usize) {
-        for queue in select.query_map(place(period, Timestamp(at)), |row| row.get(0))? {
+        for queue in select.query_map(interval_key(period, Timestamp(at)), |row| row.get(0))? {
             found.insert(queue?);
         }
     }
     Ok(found)
 }
 
-pub(crate) fn muted_alarms(conn: &Connection) -> Result<Vec<String>> {
+pub(crate) fn muted_alerts(conn: &Connection) -> Result<Vec<String>> {
     conn.prepare_cached("SELECT cause FROM muted_alarms")?.query_map([], |row| row.get(0))?.collect()
 }
 
 /// Returns the length, ring slot and start of the interval that contains `at`.
-fn place(period: Period, at: Timestamp) -> [i64; 3] {
+fn interval_key(period: Period, at: Timestamp) -> [i64; 3] {
     [period.step.0, at.0.div_euclid(period.step.0).rem_euclid(period.retention()), period.step_of(at).0]
 }
 
-fn stored(conn: &Connection, period: Period, at: Timestamp, queue: &str) -> Result<Option<Tally>> {
-    let [step, slot, at] = place(period, at);
+fn read_tally(conn: &Connection, period: Period, at: Timestamp, queue: &str) -> Result<Option<Tally>> {
+    let [step, slot, at] = interval_key(period, at);
     conn.prepare_cached(READ)?.query_row((step, slot, at, queue), |row| Ok(tally(row))).optional()
 }
 
 fn add(conn: &Connection, period: Period, more: &QueueSample) -> Result<()> {
-    let ([step, slot, at], queue) = (place(period, more.at), &*more.queue);
-    let before = stored(conn, period, more.at, queue)?;
+    let ([step, slot, at], queue) = (interval_key(period, more.at), &*more.queue);
+    let before = read_tally(conn, period, more.at, queue)?;
     if before.is_none() {
         conn.prepare_cached(FREE_SLOT)?.execute([step, slot, at])?;
         let queues: i64 = conn.prepare_cached(COUNT)?.query_row([step, slot], |row| row.get(0))?;
@@ -96,11 +96,24 @@ fn add(conn: &Connection, period: Period, more: &QueueSample) -> Result<()> {
     }
     let mut sum = before.unwrap_or_default();
     sum.add(&more.tally);
-    let [created, absorbed, replaced, rejected, completed, failed] =
+    let [created, deduplicated, replaced, rejected, completed, failed] =
         [sum.created, sum.absorbed, sum.replaced, sum.rejected, sum.completed, sum.failed].map(u64::cast_signed);
     let (oldest, waited, ran) = (sum.oldest_wait.0, sum.waited.to_bytes(), sum.ran.to_bytes());
-    let row =
-        params![step, slot, queue, at, created, absorbed, replaced, rejected, completed, failed, oldest, waited, ran];
+    let row = params![
+        step,
+        slot,
+        queue,
+        at,
+        created,
+        deduplicated,
+        replaced,
+        rejected,
+        completed,
+        failed,
+        oldest,
+        waited,
+        ran
+    ];
     conn.prepare_cached(WRITE)?.execute(row).map(drop)
 }
 
@@ -110,7 +123,7 @@ fn set_back(conn: &Connection, period: Period, now: Timestamp, by: Millis) -> Re
         Ok(QueueSample { at, queue: row.get("queue")?, tally: tally(row) })
     };
     let mut later: Vec<QueueSample> =
-        conn.prepare(TAKE_LATER)?.query_map([period.step.0, now.0], earlier)?.collect::<Result<_>>()?;
+        conn.prepare(DELETE_AFTER)?.query_map([period.step.0, now.0], earlier)?.collect::<Result<_>>()?;
     later.sort_by_key(|one| one.at);
     later.iter().try_for_each(|one| add(conn, period, one))
 }
@@ -135,7 +148,7 @@ fn tally(row: &Row<'_>) -> Tally {
 #[cfg(test)]
 mod records_tests {
     use super::*;
-    use crate::samples::Folder;
+    use crate::fixtures::TempDir;
     use crate::{SqliteStore, Storage};
 
     const MINUTE: i64 = 60_000;
@@ -143,19 +156,23 @@ mod records_tests {
     fn count(store: &mut SqliteStore, minute: i64, queue: &str) {
         let tally = Tally { created: 1, ..Tally::default() };
         store
-            .record(Record::Counted(&[QueueSample { at: Timestamp(minute * MINUTE), queue: queue.into(), tally }]))
+            .record(HistoryChange::Counts(&[QueueSample {
+                at: Timestamp(minute * MINUTE),
+                queue: queue.into(),
+                tally,
+            }]))
             .unwrap();
     }
 
     fn created(store: &SqliteStore, period: Period, minute: i64, queue: &str) -> u64 {
-        let mut curve = Curve::new(period, Timestamp(minute * MINUTE));
-        store.read_history(queue, &mut curve).unwrap();
-        curve.tallies.iter().map(|tally| tally.created).sum()
+        let mut series = Curve::new(period, Timestamp(minute * MINUTE));
+        store.read_history(queue, &mut series).unwrap();
+        series.tallies.iter().map(|tally| tally.created).sum()
     }
 
     #[test]
-    fn new_steps_take_the_place_of_old_ones_and_longer_steps_keep_their_sum() {
-        let folder = Folder::new();
+    fn new_intervals_replace_old_ones_and_longer_intervals_keep_their_sum() {
+        let folder = TempDir::new();
         let mut store = SqliteStore::open(&folder.file()).unwrap();
         count(&mut store, 0, "gone");
         (0..300).for_each(|minute| count(&mut store, minute, "q"));
@@ -165,8 +182,8 @@ mod records_tests {
     }
 
     #[test]
-    fn queues_beyond_the_bound_have_no_row_but_all_together_have() {
-        let folder = Folder::new();
+    fn queues_over_the_limit_count_only_in_the_total() {
+        let folder = TempDir::new();
         let mut store = SqliteStore::open(&folder.file()).unwrap();
         (0..HISTORY_QUEUES_MAX).for_each(|queue| count(&mut store, 0, &queue.to_string()));
         let later = ["0", "late", ALL_QUEUES];

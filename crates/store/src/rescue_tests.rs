@@ -1,7 +1,7 @@
 //! Tests deleting, renaming and replacing the file while the store is open.
 
+use crate::fixtures::{TempDir, insert_job, plain_job};
 use crate::lock_file::beside;
-use crate::samples::{Folder, fresh, plain_job};
 use crate::{RowSink, SqliteStore, Storage, StoreError};
 use std::fs;
 use std::path::Path;
@@ -9,22 +9,22 @@ use std::time::Duration;
 
 fn add(store: &mut SqliteStore, key: u64) -> Result<(), StoreError> {
     let job = plain_job(key);
-    store.commit_rows(false, &mut |sink: &mut RowSink<'_>| sink(fresh(&job)))
+    store.commit_rows(false, &mut |sink: &mut RowSink<'_>| sink(insert_job(&job)))
 }
 
-/// Returns a store with two jobs. The second is committed after `harm` and before the next periodic path check.
-fn harmed(folder: &Folder, harm: impl Fn(&Path)) -> SqliteStore {
+/// Returns a store with two jobs. The second is committed after `damage` and before the next periodic path check.
+fn damaged_store(folder: &TempDir, damage: impl Fn(&Path)) -> SqliteStore {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
-    store.place.look_every = Duration::MAX;
+    store.watch.check_interval = Duration::MAX;
     add(&mut store, 1).unwrap();
-    harm(&folder.file());
+    damage(&folder.file());
     add(&mut store, 2).unwrap();
-    store.place.look_now().unwrap();
+    store.watch.check_now().unwrap();
     store
 }
 
 /// Returns a store with two jobs, whose file has been replaced by another.
-fn replaced(folder: &Folder) -> SqliteStore {
+fn replaced(folder: &TempDir) -> SqliteStore {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, 1).unwrap();
     add(&mut store, 2).unwrap();
@@ -46,19 +46,19 @@ fn delete_all(file: &Path) {
 }
 
 #[test]
-fn a_deleted_file_is_written_anew() {
+fn a_deleted_database_is_recreated() {
     let alone = |file: &Path| fs::remove_file(file).unwrap();
-    let harms: [fn(&Path); 2] = [alone, delete_all];
-    for harm in harms {
-        let folder = Folder::new();
-        let mut store = harmed(&folder, harm);
+    let damages: [fn(&Path); 2] = [alone, delete_all];
+    for damage in damages {
+        let folder = TempDir::new();
+        let mut store = damaged_store(&folder, damage);
         add(&mut store, 3).unwrap();
-        let remarks = store.take_remarks();
-        assert!(remarks.len() == 1 && remarks[0].contains("recreated"), "{remarks:?}");
+        let warnings = store.take_warnings();
+        assert!(warnings.len() == 1 && warnings[0].contains("recreated"), "{warnings:?}");
         assert!(matches!(SqliteStore::open(&folder.file()), Err(StoreError::InUse { .. })));
         add(&mut store, 4).unwrap();
         // Copy the files as a killed process would leave them.
-        let copy = Folder::new();
+        let copy = TempDir::new();
         for suffix in ["", "-wal"] {
             fs::copy(beside(&folder.file(), suffix), beside(&copy.file(), suffix)).unwrap();
         }
@@ -69,23 +69,23 @@ fn a_deleted_file_is_written_anew() {
 }
 
 #[test]
-fn a_file_that_was_deleted_at_the_end_is_written_anew() {
-    let folder = Folder::new();
-    Box::new(harmed(&folder, delete_all)).close().unwrap();
+fn a_deleted_database_is_recreated_on_close() {
+    let folder = TempDir::new();
+    Box::new(damaged_store(&folder, delete_all)).close().unwrap();
     expect_jobs(&folder.file(), 2);
 }
 
 #[test]
-fn a_deleted_log_is_begun_anew() {
+fn a_deleted_wal_is_recreated() {
     for suffix in ["-wal", "-shm"] {
-        let folder = Folder::new();
-        let mut store = harmed(&folder, |file| fs::remove_file(beside(file, suffix)).unwrap());
+        let folder = TempDir::new();
+        let mut store = damaged_store(&folder, |file| fs::remove_file(beside(file, suffix)).unwrap());
         add(&mut store, 3).unwrap();
-        assert_eq!(store.take_remarks().len(), 1);
+        assert_eq!(store.take_warnings().len(), 1);
         // Check this first, because copying the file in this process releases the lock.
         assert!(beside(&folder.file(), "-shm").exists());
-        assert!(!can_lock_all_of_it(&folder.file()), "the lock that keeps others from removing the log is gone");
-        let copy = Folder::new();
+        assert!(!can_lock_exclusively(&folder.file()), "the lock that keeps others from removing the log is gone");
+        let copy = TempDir::new();
         for suffix in ["", "-wal"] {
             fs::copy(beside(&folder.file(), suffix), beside(&copy.file(), suffix)).unwrap();
         }
@@ -94,7 +94,7 @@ fn a_deleted_log_is_begun_anew() {
 }
 
 /// Returns whether another process could take SQLite's exclusive lock, as the last reader does to delete the WAL.
-fn can_lock_all_of_it(file: &Path) -> bool {
+fn can_lock_exclusively(file: &Path) -> bool {
     let script =
         "import fcntl, sys; fcntl.lockf(open(sys.argv[1], 'r+b'), fcntl.LOCK_EX | fcntl.LOCK_NB, 510, 0x40000002)";
     std::process::Command::new("python3").args(["-c", script]).arg(file).output().unwrap().status.success()
@@ -102,13 +102,13 @@ fn can_lock_all_of_it(file: &Path) -> bool {
 
 #[test]
 fn a_renamed_file_is_waited_for() {
-    let folder = Folder::new();
+    let folder = TempDir::new();
     let away = folder.path().join("away");
-    let mut store = harmed(&folder, |file| fs::rename(file, &away).unwrap());
-    let refused = add(&mut store, 3).unwrap_err();
-    assert!(matches!(&refused, StoreError::Displaced { .. }), "{refused}");
-    assert!(refused.to_string().contains("moved or renamed"), "{refused}");
-    assert!(store.try_write().is_err() && store.look().is_err());
+    let mut store = damaged_store(&folder, |file| fs::rename(file, &away).unwrap());
+    let rejected = add(&mut store, 3).unwrap_err();
+    assert!(matches!(&rejected, StoreError::FileMoved { .. }), "{rejected}");
+    assert!(rejected.to_string().contains("moved or renamed"), "{rejected}");
+    assert!(store.try_write().is_err() && store.maintain().is_err());
     assert_eq!(store.load().unwrap().jobs.len(), 2, "what is committed can be read all the same");
     fs::rename(&away, folder.file()).unwrap();
     store.try_write().unwrap();
@@ -118,27 +118,27 @@ fn a_renamed_file_is_waited_for() {
 }
 
 #[test]
-fn a_renamed_file_has_everything_at_the_end() {
-    let folder = Folder::new();
+fn a_renamed_database_is_complete_after_close() {
+    let folder = TempDir::new();
     let away = folder.path().join("away");
-    Box::new(harmed(&folder, |file| fs::rename(file, &away).unwrap())).close().unwrap();
+    Box::new(damaged_store(&folder, |file| fs::rename(file, &away).unwrap())).close().unwrap();
     expect_jobs(&away, 2);
 }
 
 #[test]
-fn another_file_in_its_place_is_never_touched() {
-    let folder = Folder::new();
+fn a_replacement_file_is_never_modified() {
+    let folder = TempDir::new();
     let mut store = replaced(&folder);
-    let refused = add(&mut store, 3).unwrap_err();
-    assert!(refused.to_string().contains("replaced by another file"), "{refused}");
+    let rejected = add(&mut store, 3).unwrap_err();
+    assert!(rejected.to_string().contains("replaced by another file"), "{rejected}");
     Box::new(store).close().unwrap();
     assert_eq!(fs::read(folder.file()).unwrap(), b"another");
     expect_jobs(&beside(&folder.file(), ".kept"), 2);
 }
 
 #[test]
-fn another_file_that_is_moved_away_makes_room() {
-    let folder = Folder::new();
+fn the_database_is_recreated_once_a_replacement_is_moved_away() {
+    let folder = TempDir::new();
     let mut store = replaced(&folder);
     add(&mut store, 3).unwrap_err();
     fs::rename(folder.file(), folder.path().join("other")).unwrap();

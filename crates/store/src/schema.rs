@@ -14,10 +14,10 @@ use std::path::Path;
 pub(crate) const APPLICATION_ID: u32 = 0x4f6e_6365;
 
 /// The newest format version that this program supports.
-pub const NEWEST: u32 = STEPS.len() as u32;
+pub const NEWEST: u32 = MIGRATIONS.len() as u32;
 
 /// Step n migrates format n - 1 to format n.
-const STEPS: &[&str] = &[
+const MIGRATIONS: &[&str] = &[
     FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
     FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17, FORMAT_18,
 ];
@@ -398,7 +398,7 @@ pub(crate) fn format(conn: &Connection, file: &Path) -> Result<u32, StoreError> 
 }
 
 /// Rejects a format that is newer than this program supports.
-pub(crate) fn accept(found: u32, file: &Path) -> Result<(), StoreError> {
+pub(crate) fn check_supported(found: u32, file: &Path) -> Result<(), StoreError> {
     if found <= NEWEST {
         return Ok(());
     }
@@ -407,8 +407,8 @@ pub(crate) fn accept(found: u32, file: &Path) -> Result<(), StoreError> {
 
 /// Migrates the file from format `from` to the newest one, with one transaction per step.
 pub(crate) fn migrate(conn: &mut Connection, from: u32, file: &Path) -> Result<(), StoreError> {
-    for (done, step) in STEPS.iter().enumerate().skip(from as usize) {
-        take_step(conn, step, done as u32 + 1).map_err(|cause| StoreError::from_sqlite("upgrade", file, cause))?;
+    for (done, step) in MIGRATIONS.iter().enumerate().skip(from as usize) {
+        run_migration(conn, step, done as u32 + 1).map_err(|cause| StoreError::from_sqlite("upgrade", file, cause))?;
     }
     match from {
         0 => tracing::info!(file = %file.display(), "created"),
@@ -420,10 +420,10 @@ pub(crate) fn migrate(conn: &mut Connection, from: u32, file: &Path) -> Result<(
 
 /// Creates the current schema in an empty database, without logging.
 pub(crate) fn create(conn: &mut Connection) -> Result<(), rusqlite::Error> {
-    (1..).zip(STEPS).try_for_each(|(format, step)| take_step(conn, step, format))
+    (1..).zip(MIGRATIONS).try_for_each(|(format, step)| run_migration(conn, step, format))
 }
 
-fn take_step(conn: &mut Connection, step: &str, format: u32) -> Result<(), rusqlite::Error> {
+fn run_migration(conn: &mut Connection, step: &str, format: u32) -> Result<(), rusqlite::Error> {
     let step_taken = conn.transaction()?;
     step_taken.execute_batch(step)?;
     step_taken.pragma_update(None, "application_id", APPLICATION_ID)?;

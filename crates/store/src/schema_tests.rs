@@ -1,7 +1,7 @@
 //! Tests migrations from earlier formats.
 
 use super::*;
-use crate::samples::Folder;
+use crate::fixtures::TempDir;
 use crate::{PIECE_BYTES, SqliteStore, Storage};
 use onceover_engine::model::ids::{EntryId, Generation, JobId};
 use onceover_engine::model::job::{Blob, Extra, StoredState};
@@ -10,18 +10,18 @@ use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 /// Creates an empty database in the given format.
-fn file_of(folder: &Folder, format: usize) -> Connection {
+fn file_of(folder: &TempDir, format: usize) -> Connection {
     let mut conn = Connection::open(folder.file()).unwrap();
     conn.pragma_update(None, "journal_mode", "wal").unwrap();
-    for (done, step) in STEPS[..format].iter().enumerate() {
-        take_step(&mut conn, step, done as u32 + 1).unwrap();
+    for (done, step) in MIGRATIONS[..format].iter().enumerate() {
+        run_migration(&mut conn, step, done as u32 + 1).unwrap();
     }
     conn
 }
 
 #[test]
-fn keys_and_job_ids_leave_the_request() {
-    let folder = Folder::new();
+fn migration_moves_keys_and_job_ids_out_of_the_spec() {
+    let folder = TempDir::new();
     let conn = file_of(&folder, 2);
     let dedup =
         r#"{"key":"k\"\u0000\u00e9","from_hash":false,"ttl":60000,"extend":true,"replace":false,"keep_last":false}"#;
@@ -36,11 +36,11 @@ fn keys_and_job_ids_leave_the_request() {
 
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     let jobs: Vec<_> = store.load().unwrap().jobs.into_iter().map(|row| row.job).collect();
-    let asked = DedupRequest { ttl: Some(Millis(60_000)), extend: true, ..DedupRequest::default() };
+    let requested = DedupRequest { ttl: Some(Millis(60_000)), extend: true, ..DedupRequest::default() };
     let key: Arc<str> = Arc::from("k\"\0\u{e9}");
     assert_eq!((jobs[0].has_custom_id, jobs[1].has_custom_id), (true, false));
     assert_eq!((jobs[0].dedup_key.as_deref(), jobs[1].dedup_key.as_deref()), (Some(&*key), None));
-    assert_eq!((&jobs[0].spec.dedup, jobs[0].spec.priority), (&asked, 2));
+    assert_eq!((&jobs[0].spec.dedup, jobs[0].spec.priority), (&requested, 2));
     assert_eq!(jobs[1].spec.dedup, DedupRequest::default());
     let next = jobs[1].rare().unwrap().stored_next.as_deref().unwrap();
     let data = Some([1].into());
@@ -48,12 +48,12 @@ fn keys_and_job_ids_leave_the_request() {
         *next,
         Add { custom_id: Some(JobId::parse("7")), dedup_key: Some(key), data, ..Add::new(next.spec.clone()) }
     );
-    assert_eq!((&next.spec.dedup, next.spec.priority), (&asked, 2));
+    assert_eq!((&next.spec.dedup, next.spec.priority), (&requested, 2));
 }
 
 #[test]
-fn jobs_are_taken_apart_into_what_was_asked_for_and_what_became_of_it() {
-    let folder = Folder::new();
+fn migration_splits_jobs_into_spec_and_state() {
+    let folder = TempDir::new();
     let conn = file_of(&folder, 8);
     let spec = r#"{"queue":"mail","name":"n","max_attempts":3,"priority":2,"delay":100}"#;
     let insert =
@@ -93,8 +93,8 @@ fn jobs_are_taken_apart_into_what_was_asked_for_and_what_became_of_it() {
 }
 
 #[test]
-fn keys_with_rows_of_their_own_keep_them() {
-    let folder = Folder::new();
+fn migration_keeps_existing_key_rows() {
+    let folder = TempDir::new();
     let conn = file_of(&folder, 10);
     let spec = r#"{"queue":"mail","name":"n","max_attempts":3}"#;
     conn.execute("INSERT INTO jobs VALUES (1, 'a', 5, 0, ?1, 0, 'k', NULL)", [spec]).unwrap();
@@ -109,8 +109,8 @@ fn keys_with_rows_of_their_own_keep_them() {
 }
 
 #[test]
-fn payloads_in_rows_stay_there_however_long() {
-    let folder = Folder::new();
+fn migration_keeps_inline_payloads_at_any_size() {
+    let folder = TempDir::new();
     let conn = file_of(&folder, 12);
     let long = vec![7; 3 * PIECE_BYTES];
     let insert = "

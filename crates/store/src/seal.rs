@@ -6,9 +6,9 @@
 //! value records the file's counter when the WAL started: a file with a smaller counter is a different database or an older copy.
 
 use crate::backup::remove;
-use crate::connect::{BUSY_WAIT, open_existing};
+use crate::connect::{BUSY_TIMEOUT, open_existing};
 use crate::error::StoreError;
-use crate::identify::{is_in_log_mode, open_alone};
+use crate::identify::{is_wal_mode, open_alone};
 use crate::lock_file::beside;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, params};
@@ -23,110 +23,114 @@ const WRITE: &str = "REPLACE INTO meta (name, value) VALUES ('log_begun_at', ?1)
 
 /// The two counters of a database. Both are 0 until they are first written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Numbers {
-    log_begun_at: i64,
+struct WalCounters {
+    wal_started_at: i64,
     now: i64,
 }
 
-impl Numbers {
-    fn read(conn: &Connection) -> rusqlite::Result<Numbers> {
-        conn.query_row(READ, [], |row| Ok(Numbers { log_begun_at: row.get(0)?, now: row.get(1)? }))
+impl WalCounters {
+    fn read(conn: &Connection) -> rusqlite::Result<WalCounters> {
+        conn.query_row(READ, [], |row| Ok(WalCounters { wal_started_at: row.get(0)?, now: row.get(1)? }))
     }
 
     fn write(self, conn: &Connection) -> rusqlite::Result<()> {
-        conn.prepare_cached(WRITE)?.execute(params![self.log_begun_at, self.now]).map(drop)
+        conn.prepare_cached(WRITE)?.execute(params![self.wal_started_at, self.now]).map(drop)
     }
 
     /// Advances to the next odd value. The first value is random, so that the counters of two databases do not overlap.
-    fn unmerged(self) -> Numbers {
+    fn next_incomplete(self) -> WalCounters {
         let now = if self.now == 0 { (RandomState::new().hash_one(0) >> 2).cast_signed() } else { self.now + 1 };
-        Numbers { now: now | 1, ..self }
+        WalCounters { now: now | 1, ..self }
     }
 }
 
 /// Marks the file as incomplete before a checkpoint, so that a copy made during the checkpoint can be detected.
-pub(crate) fn announce(conn: &Connection) -> rusqlite::Result<()> {
-    at_once(conn, || Numbers::read(conn)?.unmerged().write(conn))
+pub(crate) fn mark_incomplete(conn: &Connection) -> rusqlite::Result<()> {
+    without_waiting(conn, || WalCounters::read(conn)?.next_incomplete().write(conn))
 }
 
 /// Checkpoints the WAL and starts a new one. Returns false if a reader is still using the WAL, which then continues.
-pub(crate) fn seal(conn: &Connection, merge: impl FnOnce(&Connection) -> bool) -> rusqlite::Result<bool> {
-    at_once(conn, || {
-        let unmerged = Numbers::read(conn)?.unmerged();
+pub(crate) fn restart_wal(conn: &Connection, merge: impl FnOnce(&Connection) -> bool) -> rusqlite::Result<bool> {
+    without_waiting(conn, || {
+        let unmerged = WalCounters::read(conn)?.next_incomplete();
         unmerged.write(conn)?;
         // There is no other writer, so the checkpointed file matches exactly this counter value.
         let is_merged = merge(conn);
-        let log_begun_at = if is_merged { unmerged.now } else { unmerged.log_begun_at };
-        Numbers { log_begun_at, now: unmerged.now + 1 }.write(conn)?;
+        let wal_started_at = if is_merged { unmerged.now } else { unmerged.wal_started_at };
+        WalCounters { wal_started_at, now: unmerged.now + 1 }.write(conn)?;
         Ok(is_merged)
     })
 }
 
 /// Makes the counter even, so that the file counts as complete once the WAL is checkpointed.
-pub(crate) fn settle(conn: &Connection) -> rusqlite::Result<()> {
-    let Numbers { log_begun_at, now } = Numbers::read(conn)?;
-    if now % 2 == 1 { at_once(conn, || Numbers { log_begun_at, now: now + 1 }.write(conn)) } else { Ok(()) }
+pub(crate) fn mark_complete(conn: &Connection) -> rusqlite::Result<()> {
+    let WalCounters { wal_started_at, now } = WalCounters::read(conn)?;
+    if now % 2 == 1 {
+        without_waiting(conn, || WalCounters { wal_started_at, now: now + 1 }.write(conn))
+    } else {
+        Ok(())
+    }
 }
 
 /// Runs `work` without a busy timeout, so that clients do not have to wait for another program's lock.
-pub(crate) fn at_once<T>(conn: &Connection, work: impl FnOnce() -> rusqlite::Result<T>) -> rusqlite::Result<T> {
+pub(crate) fn without_waiting<T>(conn: &Connection, work: impl FnOnce() -> rusqlite::Result<T>) -> rusqlite::Result<T> {
     conn.busy_timeout(Duration::ZERO)?;
     let done = work();
-    conn.busy_timeout(BUSY_WAIT)?;
+    conn.busy_timeout(BUSY_TIMEOUT)?;
     done
 }
 
 /// The status of the WAL next to a database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Log {
+pub(crate) enum WalStatus {
     /// The WAL matches, or there is no WAL and the database is complete.
-    Fits,
+    Matches,
     /// The WAL belongs to another database, or to this one at another time.
-    Strange,
+    Foreign,
     /// There is no WAL, and the database is incomplete.
     Missing,
 }
 
 /// Checks the WAL of a database that is not open in this process. Changes neither file.
-pub(crate) fn log_of(file: &Path) -> Log {
-    let alone = open_alone(file).and_then(|conn| Numbers::read(&conn));
+pub(crate) fn wal_status(file: &Path) -> WalStatus {
+    let alone = open_alone(file).and_then(|conn| WalCounters::read(&conn));
     let has_log = beside(file, "-wal").metadata().is_ok_and(|found| found.len() > 0);
     match alone {
         // The file is damaged, perhaps because it was copied during a write.
-        Err(_) if !has_log && is_in_log_mode(file) => Log::Missing,
-        Err(_) => Log::Fits,
-        Ok(alone) if !has_log && alone.now % 2 == 1 => Log::Missing,
-        Ok(_) if !has_log => Log::Fits,
+        Err(_) if !has_log && is_wal_mode(file) => WalStatus::Missing,
+        Err(_) => WalStatus::Matches,
+        Ok(alone) if !has_log && alone.now % 2 == 1 => WalStatus::Missing,
+        Ok(_) if !has_log => WalStatus::Matches,
         // Backups use rollback journal mode and the broker writes only in WAL mode, so this WAL cannot belong to the file.
-        Ok(_) if !is_in_log_mode(file) => Log::Strange,
-        Ok(alone) => match with_log(file).and_then(|conn| Numbers::read(&conn)) {
+        Ok(_) if !is_wal_mode(file) => WalStatus::Foreign,
+        Ok(alone) => match open_with_wal(file).and_then(|conn| WalCounters::read(&conn)) {
             // Equal numbers prove nothing: a log of a file with another page layout may not have replaced the page that holds them.
-            Ok(both) if both == alone && is_damaged_by_log(file) => Log::Strange,
-            Ok(both) if (both.log_begun_at..=both.now).contains(&alone.now) => Log::Fits,
-            Ok(_) => Log::Strange,
+            Ok(both) if both == alone && is_damaged_by_wal(file) => WalStatus::Foreign,
+            Ok(both) if (both.wal_started_at..=both.now).contains(&alone.now) => WalStatus::Matches,
+            Ok(_) => WalStatus::Foreign,
             // The same read succeeded without the WAL, so the WAL's pages belong to another database.
             Err(cause) => match cause.sqlite_error_code() {
-                Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::Unknown) => Log::Strange,
-                _ => Log::Fits,
+                Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::Unknown) => WalStatus::Foreign,
+                _ => WalStatus::Matches,
             },
         },
     }
 }
 
 /// Returns whether the database is intact without its log, and damaged with it. This reads the whole file.
-fn is_damaged_by_log(file: &Path) -> bool {
-    let is_damaged = match with_log(file).and_then(quick_check) {
+fn is_damaged_by_wal(file: &Path) -> bool {
+    let is_damaged = match open_with_wal(file).and_then(quick_check) {
         Ok(verdict) => verdict != "ok",
         Err(cause) => cause.sqlite_error_code() == Some(ErrorCode::DatabaseCorrupt),
     };
-    is_damaged && refuse_torn(file).is_ok()
+    is_damaged && check_integrity(file).is_ok()
 }
 
 fn quick_check(conn: Connection) -> rusqlite::Result<String> {
     conn.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))
 }
 
-fn with_log(file: &Path) -> rusqlite::Result<Connection> {
+fn open_with_wal(file: &Path) -> rusqlite::Result<Connection> {
     let conn = open_existing(file)?;
     // Exclusive mode avoids creating shared memory.
     conn.pragma_update_and_check(None, "locking_mode", "EXCLUSIVE", |_| Ok(()))?;
@@ -136,7 +140,7 @@ fn with_log(file: &Path) -> rusqlite::Result<Connection> {
 }
 
 /// Renames a leftover WAL or journal so that SQLite does not replay it. Returns its new path.
-pub(crate) fn set_log_aside(file: &Path) -> Result<Option<PathBuf>, StoreError> {
+pub(crate) fn set_wal_aside(file: &Path) -> Result<Option<PathBuf>, StoreError> {
     let failed = |cause| StoreError::from_io("move aside the write-ahead log of", file, cause);
     let mut moved = None;
     for suffix in ["-wal", "-journal"] {
@@ -156,12 +160,12 @@ pub(crate) fn set_log_aside(file: &Path) -> Result<Option<PathBuf>, StoreError> 
 }
 
 /// Rejects a copy whose pages are from different points in time.
-pub(crate) fn refuse_torn(file: &Path) -> Result<(), StoreError> {
+pub(crate) fn check_integrity(file: &Path) -> Result<(), StoreError> {
     match open_alone(file).and_then(quick_check) {
         Ok(verdict) if verdict == "ok" => Ok(()),
-        Ok(what) => Err(StoreError::Torn { file: file.to_owned(), what }),
+        Ok(what) => Err(StoreError::Inconsistent { file: file.to_owned(), what }),
         Err(cause) => match StoreError::from_sqlite("open", file, cause) {
-            StoreError::Corrupt { what, .. } => Err(StoreError::Torn { file: file.to_owned(), what }),
+            StoreError::Corrupt { what, .. } => Err(StoreError::Inconsistent { file: file.to_owned(), what }),
             other => Err(other),
         },
     }

@@ -1,17 +1,17 @@
 //! Tests that a database's own WAL is distinguished from other WALs.
 
 use super::*;
-use crate::samples::{Folder, fresh, plain_job};
+use crate::fixtures::{TempDir, insert_job, plain_job};
 use crate::{RowSink, SqliteStore, Storage};
 
 fn add(store: &mut SqliteStore, key: u64) {
     let job = plain_job(key);
-    store.commit_rows(false, &mut |sink: &mut RowSink<'_>| sink(fresh(&job))).unwrap();
+    store.commit_rows(false, &mut |sink: &mut RowSink<'_>| sink(insert_job(&job))).unwrap();
 }
 
 /// Copies the database as a killed process would leave it.
-fn crashed(store: &SqliteStore) -> Folder {
-    let folder = Folder::new();
+fn crashed(store: &SqliteStore) -> TempDir {
+    let folder = TempDir::new();
     for suffix in ["", "-wal"] {
         fs::copy(beside(store.file(), suffix), beside(&folder.file(), suffix)).unwrap();
     }
@@ -19,32 +19,32 @@ fn crashed(store: &SqliteStore) -> Folder {
 }
 
 #[test]
-fn its_own_log_fits_at_every_moment() {
-    let folder = Folder::new();
+fn a_databases_own_wal_always_matches() {
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     for key in 1..20 {
         add(&mut store, key);
-        assert_eq!(log_of(&crashed(&store).file()), Log::Fits);
+        assert_eq!(wal_status(&crashed(&store).file()), WalStatus::Matches);
         if key % 3 == 0 {
-            announce(&store.conn).unwrap();
-            assert_eq!(log_of(&crashed(&store).file()), Log::Fits);
+            mark_incomplete(&store.conn).unwrap();
+            assert_eq!(wal_status(&crashed(&store).file()), WalStatus::Matches);
         }
         if key % 4 == 0 {
             // Runs between the last commit of one WAL and the first commit of the next.
             let merge = |conn: &Connection| {
-                assert_eq!(log_of(&crashed(&store).file()), Log::Fits);
+                assert_eq!(wal_status(&crashed(&store).file()), WalStatus::Matches);
                 let merged = crate::checkpoint::checkpoint(conn).is_some_and(|(pages, merged)| pages == merged);
-                assert_eq!(log_of(&crashed(&store).file()), Log::Fits);
+                assert_eq!(wal_status(&crashed(&store).file()), WalStatus::Matches);
                 merged
             };
-            assert!(seal(&store.conn, merge).unwrap());
+            assert!(restart_wal(&store.conn, merge).unwrap());
         }
     }
 }
 
 #[test]
-fn the_log_of_a_later_time_is_strange_and_a_missing_one_is_missed() {
-    let folder = Folder::new();
+fn a_later_wal_is_foreign_and_a_missing_one_is_detected() {
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, 1);
     let copy = folder.path().join("copy");
@@ -55,32 +55,36 @@ fn the_log_of_a_later_time_is_strange_and_a_missing_one_is_missed() {
         .run_to_completion(100, Duration::ZERO, None)
         .unwrap();
     target.close().unwrap();
-    assert_eq!(log_of(&copy), Log::Fits, "a whole copy needs no log");
+    assert_eq!(wal_status(&copy), WalStatus::Matches, "a whole copy needs no log");
     add(&mut store, 2);
-    seal(&store.conn, |conn| crate::checkpoint::checkpoint(conn).is_some()).unwrap();
+    restart_wal(&store.conn, |conn| crate::checkpoint::checkpoint(conn).is_some()).unwrap();
     add(&mut store, 3);
     let later = crashed(&store);
     fs::copy(&copy, later.file()).unwrap();
-    assert_eq!(log_of(&later.file()), Log::Strange);
+    assert_eq!(wal_status(&later.file()), WalStatus::Foreign);
     let alone = crashed(&store);
     fs::remove_file(beside(&alone.file(), "-wal")).unwrap();
-    assert_eq!(log_of(&alone.file()), Log::Missing);
+    assert_eq!(wal_status(&alone.file()), WalStatus::Missing);
     Box::new(store).close().unwrap();
-    assert_eq!(log_of(&folder.file()), Log::Fits);
+    assert_eq!(wal_status(&folder.file()), WalStatus::Matches);
 }
 
 #[test]
-fn a_foreign_log_is_detected_even_if_it_leaves_the_numbers_unchanged() {
-    let (own, other) = (Folder::new(), Folder::new());
+fn a_foreign_wal_is_detected_even_with_unchanged_counters() {
+    let (own, other) = (TempDir::new(), TempDir::new());
     Box::new(SqliteStore::open(&own.file()).unwrap()).close().unwrap();
     fs::copy(own.file(), other.file()).unwrap();
     let log_after = |sql: &str| {
         let conn = Connection::open(other.file()).unwrap();
         conn.execute_batch(sql).unwrap();
         fs::copy(beside(&other.file(), "-wal"), beside(&own.file(), "-wal")).unwrap();
-        log_of(&own.file())
+        wal_status(&own.file())
     };
-    assert_eq!(log_after("INSERT INTO meta VALUES ('note', 1)"), Log::Fits, "another program wrote to this database");
+    assert_eq!(
+        log_after("INSERT INTO meta VALUES ('note', 1)"),
+        WalStatus::Matches,
+        "another program wrote to this database"
+    );
     // In the other database, the page of one table belongs to a table with other columns.
     let other_layout = "PRAGMA writable_schema = ON;
         UPDATE sqlite_schema SET sql = 'CREATE TABLE redis_keys (text)' WHERE name = 'redis_keys';
@@ -88,16 +92,16 @@ fn a_foreign_log_is_detected_even_if_it_leaves_the_numbers_unchanged() {
         PRAGMA writable_schema = RESET;
         PRAGMA wal_checkpoint(TRUNCATE);
         INSERT INTO redis_keys VALUES ('text')";
-    assert_eq!(log_after(other_layout), Log::Strange);
+    assert_eq!(log_after(other_layout), WalStatus::Foreign);
 }
 
 #[test]
-fn a_store_that_is_dropped_while_its_log_is_merged_leaves_a_whole_file() {
-    let folder = Folder::new();
+fn dropping_the_store_during_a_checkpoint_leaves_a_complete_database() {
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, 1);
-    store.checkpoints.hurry();
-    store.look().unwrap();
+    store.checkpoints.request();
+    store.maintain().unwrap();
     drop(store);
-    assert_eq!(log_of(&folder.file()), Log::Fits);
+    assert_eq!(wal_status(&folder.file()), WalStatus::Matches);
 }

@@ -4,7 +4,7 @@
 //! tokens, and does not load the payloads of finished jobs.
 
 use crate::error::StoreError;
-use crate::pieces::is;
+use crate::pieces::is_same_payload;
 use crate::{PIECE_BYTES, RowSource, Storage};
 use onceover_engine::model::ids::{EntryId, Generation, QueueId};
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
@@ -46,7 +46,7 @@ pub struct SimDisk {
 struct Disk {
     rows: Rows,
     /// The rows as of the last durable commit.
-    rows_on_platter: Rows,
+    durable_rows: Rows,
     in_use: bool,
     commit_failure: Option<CommitFailure>,
     load_fails: bool,
@@ -64,7 +64,7 @@ struct Rows {
     queues: BTreeMap<Arc<str>, QueueSettings>,
     groups: BTreeMap<(Arc<str>, Arc<str>), GroupSettings>,
     webhooks: BTreeMap<Arc<str>, Webhook>,
-    ends: BTreeMap<u64, Arc<DependencyRow>>,
+    dependencies: BTreeMap<u64, Arc<DependencyRow>>,
     completed_ids: BTreeMap<Generation, Arc<str>>,
     schedules: BTreeMap<ScheduleId, Arc<Schedule>>,
     import_log: BTreeSet<ImportLogEntry>,
@@ -82,7 +82,7 @@ impl SimDisk {
             return Err(StoreError::InUse { file: name(), lock: name(), process: None });
         }
         drop(disk);
-        Ok(SimStore { disk: self.clone(), staged: Vec::new(), has_begun: false })
+        Ok(SimStore { disk: self.clone(), staged: Vec::new(), in_transaction: false })
     }
 
     pub fn fail_next_commit(&self, how: CommitFailure) {
@@ -106,7 +106,7 @@ impl SimDisk {
     /// Discards everything committed after the last durable commit. Open stores are not notified.
     pub fn cut_power(&self) {
         let mut disk = self.lock();
-        disk.rows = disk.rows_on_platter.clone();
+        disk.rows = disk.durable_rows.clone();
     }
 
     /// Returns the commits stored since the disk was created.
@@ -125,7 +125,7 @@ pub struct SimStore {
     /// Large payloads, with the number of bytes staged for each.
     staged: Vec<(Weak<[u8]>, usize)>,
     /// Whether this store holds the write lock, which lasts until the next commit.
-    has_begun: bool,
+    in_transaction: bool,
 }
 
 impl Drop for SimStore {
@@ -139,15 +139,15 @@ impl Drop for SimStore {
 
 impl Storage for SimStore {
     fn begin(&mut self) -> Result<(), StoreError> {
-        if !self.has_begun && self.disk.lock().is_busy {
+        if !self.in_transaction && self.disk.lock().is_busy {
             return Err(StoreError::Busy { operation: "write to", file: name() });
         }
-        self.has_begun = true;
+        self.in_transaction = true;
         Ok(())
     }
 
     fn load(&mut self) -> Result<Snapshot, StoreError> {
-        self.has_begun = false;
+        self.in_transaction = false;
         self.staged.clear();
         let mut disk = self.disk.lock();
         if std::mem::take(&mut disk.load_fails) {
@@ -165,7 +165,7 @@ impl Storage for SimStore {
             return Err(StoreError::Full { operation: "write to", file: name() });
         }
         self.staged.retain(|(staged, _)| staged.strong_count() > 0);
-        let at = self.staged.iter().position(|(staged, _)| is(staged, payload)).unwrap_or_else(|| {
+        let at = self.staged.iter().position(|(staged, _)| is_same_payload(staged, payload)).unwrap_or_else(|| {
             self.staged.push((Arc::downgrade(payload), 0));
             self.staged.len() - 1
         });
@@ -176,30 +176,30 @@ impl Storage for SimStore {
 
     fn commit_rows(&mut self, durable: bool, rows: &mut RowSource<'_>) -> Result<(), StoreError> {
         self.begin()?;
-        self.has_begun = false;
+        self.in_transaction = false;
         let (mut next, failure) = {
             let disk = self.disk.lock();
             (disk.rows.clone(), disk.commit_failure)
         };
         let mut written = 0;
-        let given = rows(&mut |change| {
+        let result = rows(&mut |change| {
             if failure == Some(CommitFailure::Torn(written)) {
                 return Err(StoreError::Full { operation: "write to", file: name() });
             }
             written += 1;
             next.apply(&change)
         });
-        if given.is_ok() && written == 0 && !durable {
+        if result.is_ok() && written == 0 && !durable {
             return Ok(());
         }
         self.disk.fail_no_commit();
-        given?;
+        result?;
         if matches!(failure, Some(CommitFailure::Refused | CommitFailure::Torn(_))) {
             return Err(StoreError::Full { operation: "write to", file: name() });
         }
         let mut disk = self.disk.lock();
         if durable {
-            disk.rows_on_platter = next.clone();
+            disk.durable_rows = next.clone();
             disk.commits.durable += 1;
         }
         disk.rows = next;
@@ -221,8 +221,8 @@ impl Storage for SimStore {
     }
 
     fn import_log(&self, kind: ImportKind, name: Option<&str>) -> Result<Vec<ImportLogEntry>, StoreError> {
-        let is_wanted = |entry: &&ImportLogEntry| entry.kind == kind && name.is_none_or(|name| *name == *entry.name);
-        Ok(self.disk.lock().rows.import_log.iter().filter(is_wanted).cloned().collect())
+        let matches = |entry: &&ImportLogEntry| entry.kind == kind && name.is_none_or(|name| *name == *entry.name);
+        Ok(self.disk.lock().rows.import_log.iter().filter(matches).cloned().collect())
     }
 
     fn file_bytes(&self) -> u64 {
@@ -261,12 +261,12 @@ impl Rows {
                 }
             }
             Change::PutResult { generation, result } => drop(self.results.insert(generation, result.clone())),
-            Change::DeleteResult(key) => drop(self.results.remove(&key)),
+            Change::DeleteResult(generation) => drop(self.results.remove(&generation)),
             Change::PutDependency { job, dependency, record } => {
                 let row = DependencyRow { job, dependency: Arc::from(dependency), record: record.clone() };
-                self.ends.insert(record.number, Arc::new(row));
+                self.dependencies.insert(record.number, Arc::new(row));
             }
-            Change::DeleteDependency(number) => drop(self.ends.remove(&number)),
+            Change::DeleteDependency(number) => drop(self.dependencies.remove(&number)),
             Change::PutKey { entry, queue, covered_by_job: _ } => {
                 let mut row = KeyRow { entry: entry.clone(), queue: Arc::from(queue) };
                 row.entry.queue = QueueId(0);
@@ -296,11 +296,11 @@ impl Rows {
         Ok(())
     }
 
-    fn put_job(&mut self, job: &Job, queue: &str, fresh: bool) -> Result<(), StoreError> {
+    fn put_job(&mut self, job: &Job, queue: &str, is_new: bool) -> Result<(), StoreError> {
         let mut kept = Job { queue: QueueId(0), ready: false, ..job.as_stored() };
         (kept.data, kept.result) = (Blob::Absent, Blob::Absent);
         let mut queue = Arc::from(queue);
-        match (self.jobs.get(&job.key), fresh) {
+        match (self.jobs.get(&job.key), is_new) {
             (None, true) => {}
             (Some(row), false) => {
                 queue = row.queue.clone();
@@ -309,7 +309,7 @@ impl Rows {
             }
             (None, false) | (Some(_), true) => {
                 let what =
-                    format!("table jobs, row {}: it is {}there already", job.key.0, if fresh { "" } else { "not " });
+                    format!("table jobs, row {}: it is {}there already", job.key.0, if is_new { "" } else { "not " });
                 return Err(StoreError::Corrupt { operation: "write to", file: name(), what });
             }
         }
@@ -317,9 +317,9 @@ impl Rows {
         Ok(())
     }
 
-    fn put_schedule(&mut self, schedule: &Schedule, whole: bool) -> Result<(), StoreError> {
+    fn put_schedule(&mut self, schedule: &Schedule, with_definition: bool) -> Result<(), StoreError> {
         let mut kept = schedule.clone();
-        if !whole {
+        if !with_definition {
             let Some(row) = self.schedules.get(&schedule.id) else {
                 let what = format!("table schedules, row {}: it is not there", schedule.id.0);
                 return Err(StoreError::Corrupt { operation: "write to", file: name(), what });
@@ -333,13 +333,13 @@ impl Rows {
     fn snapshot(&self) -> Snapshot {
         let with_blobs = |row: &Arc<JobRow>| {
             let mut row = JobRow::clone(row);
-            let key = row.job.key;
-            row.job.data = match self.payloads.get(&key) {
+            let generation = row.job.key;
+            row.job.data = match self.payloads.get(&generation) {
                 Some(bytes) if row.job.is_live() || row.job.repeats() => Blob::InMemory(bytes.clone()),
                 Some(_) => Blob::OnDisk,
                 None => Blob::Absent,
             };
-            if self.results.contains_key(&key) {
+            if self.results.contains_key(&generation) {
                 row.job.result = Blob::OnDisk;
             }
             row
@@ -351,7 +351,7 @@ impl Rows {
             groups: self.groups.iter().map(group_row).collect(),
             webhooks: self.webhooks.values().cloned().collect(),
             reserved: self.reserved,
-            dependencies: self.ends.values().map(|row| DependencyRow::clone(row)).collect(),
+            dependencies: self.dependencies.values().map(|row| DependencyRow::clone(row)).collect(),
             completed_ids: self.completed_ids.iter().map(|(n, id)| (*n, id.clone())).collect(),
             schedules: self.schedules.values().map(|row| Schedule::clone(row)).collect(),
             delivered_lists: Vec::new(),
@@ -364,10 +364,10 @@ fn group_row(((queue, group), settings): (&(Arc<str>, Arc<str>), &GroupSettings)
     GroupRow { queue: queue.clone(), group: group.clone(), settings: *settings }
 }
 
-fn put_blob(blobs: &mut BTreeMap<Generation, Payload>, key: Generation, blob: &Blob) {
+fn put_blob(blobs: &mut BTreeMap<Generation, Payload>, generation: Generation, blob: &Blob) {
     match blob {
-        Blob::InMemory(bytes) => drop(blobs.insert(key, bytes.clone())),
-        Blob::Absent => drop(blobs.remove(&key)),
+        Blob::InMemory(bytes) => drop(blobs.insert(generation, bytes.clone())),
+        Blob::Absent => drop(blobs.remove(&generation)),
         Blob::OnDisk => debug_assert!(false, "bytes that are only in the file are never given to be written"),
     }
 }

@@ -1,11 +1,11 @@
 //! Tests failure injection.
 
 use super::{CommitCount, CommitFailure, SimDisk, SimStore};
-use crate::samples::{fresh, plain_job};
+use crate::fixtures::{insert_job, plain_job};
 use crate::{Storage, StoreError};
 
 fn add(store: &mut SimStore, key: u64, durable: bool) -> Result<(), StoreError> {
-    store.commit_rows(durable, &mut |sink| sink(fresh(&plain_job(key))))
+    store.commit_rows(durable, &mut |sink| sink(insert_job(&plain_job(key))))
 }
 
 fn jobs(store: &mut SimStore) -> usize {
@@ -46,7 +46,7 @@ fn the_next_load_fails_once() {
 }
 
 #[test]
-fn a_power_cut_takes_what_was_not_durable() {
+fn a_power_cut_loses_non_durable_commits() {
     let disk = SimDisk::default();
     let mut store = disk.open().unwrap();
     for (key, durable) in [(1, false), (2, true), (3, false)] {

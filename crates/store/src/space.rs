@@ -13,24 +13,24 @@ const INCREMENTAL: i64 = 2;
 /// Pages moved per step (512 KiB), which takes a few milliseconds.
 const STEP_PAGES: i64 = 128;
 
-pub(crate) const STEP_EVERY: Duration = Duration::from_millis(50);
+pub(crate) const STEP_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The free pages to keep: 1 MiB, plus one for every `USED_FOR_ONE_KEPT` pages in use.
-const KEPT_PAGES: i64 = 256;
-const USED_FOR_ONE_KEPT: i64 = 4;
+/// The free pages to keep: 1 MiB, plus one for every `USED_PAGES_PER_FREE` pages in use.
+const FREE_PAGES_MIN: i64 = 256;
+const USED_PAGES_PER_FREE: i64 = 4;
 
 /// Up to this many used pages (32 MiB), rewriting a file takes less time than the rest of startup.
 const REWRITTEN_PAGES_MAX: i64 = 8_192;
 
 /// The result of one vacuum step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Space {
+pub(crate) enum VacuumStep {
     /// There was nothing to reclaim.
-    Kept,
+    Idle,
     /// Some space was reclaimed, and more remains.
-    Giving,
+    InProgress,
     /// The remaining space was reclaimed.
-    Given,
+    Done,
 }
 
 /// Enables incremental vacuum. Must run before the first table is created.
@@ -56,16 +56,16 @@ pub(crate) fn prepare_old(conn: &Connection) -> rusqlite::Result<()> {
 }
 
 /// Runs one incremental vacuum step.
-pub(crate) fn give_back(conn: &Connection) -> rusqlite::Result<Space> {
+pub(crate) fn vacuum_step(conn: &Connection) -> rusqlite::Result<VacuumStep> {
     let (used, free) = pages(conn)?;
-    let more = free - (KEPT_PAGES + used / USED_FOR_ONE_KEPT);
+    let more = free - (FREE_PAGES_MIN + used / USED_PAGES_PER_FREE);
     if more <= 0 || conn.pragma_query_value(None, "auto_vacuum", |row| row.get::<_, i64>(0))? != INCREMENTAL {
-        return Ok(Space::Kept);
+        return Ok(VacuumStep::Idle);
     }
     let mut step = conn.prepare_cached("PRAGMA incremental_vacuum(128)")?;
     let mut moved = step.query([])?;
     while moved.next()?.is_some() {}
-    Ok(if more > STEP_PAGES { Space::Giving } else { Space::Given })
+    Ok(if more > STEP_PAGES { VacuumStep::InProgress } else { VacuumStep::Done })
 }
 
 /// Returns the numbers of used and free pages.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::connect::open_existing;
-use crate::samples::Folder;
+use crate::fixtures::TempDir;
 use crate::{SqliteStore, Storage};
 
 const ROWS: i64 = 2_000;
@@ -18,29 +18,29 @@ fn fill_and_empty(conn: &Connection) {
 }
 
 #[test]
-fn a_step_moves_a_bounded_number_of_pages_until_little_is_free() {
-    let folder = Folder::new();
+fn a_vacuum_step_moves_a_bounded_number_of_pages() {
+    let folder = TempDir::new();
     let store = SqliteStore::open(&folder.file()).unwrap();
     fill_and_empty(&store.conn);
     let mut steps = 0;
     loop {
         let (used, free) = pages(&store.conn).unwrap();
-        let step = give_back(&store.conn).unwrap();
+        let step = vacuum_step(&store.conn).unwrap();
         let (used_after, free_after) = pages(&store.conn).unwrap();
         assert!(free - free_after <= STEP_PAGES + 2 && used_after <= used, "{free} {free_after} {used} {used_after}");
         match step {
-            Space::Kept => break,
-            Space::Giving | Space::Given => steps += 1,
+            VacuumStep::Idle => break,
+            VacuumStep::InProgress | VacuumStep::Done => steps += 1,
         }
     }
     assert!((ROWS / STEP_PAGES - 2..ROWS / STEP_PAGES + 2).contains(&steps), "{steps} steps");
     let (used, free) = pages(&store.conn).unwrap();
-    assert!(free <= KEPT_PAGES + used / USED_FOR_ONE_KEPT, "{free} of {used}");
+    assert!(free <= FREE_PAGES_MIN + used / USED_PAGES_PER_FREE, "{free} of {used}");
 }
 
 #[test]
-fn an_old_file_with_little_in_it_gets_smaller_at_the_next_start() {
-    let folder = Folder::new();
+fn a_mostly_empty_old_database_shrinks_at_the_next_start() {
+    let folder = TempDir::new();
     Box::new(SqliteStore::open(&folder.file()).unwrap()).close().unwrap();
     let old = open_existing(&folder.file()).unwrap();
     old.execute_batch("PRAGMA journal_mode = DELETE; PRAGMA auto_vacuum = NONE; VACUUM").unwrap();

@@ -4,19 +4,21 @@
 //! is sent, so it survives a killed process. A `durable` commit is also synced to disk.
 
 use crate::checkpoint::Checkpoints;
-use crate::connect::{connect_in_place, create, create_folder, real_path};
+use crate::connect::{connect_and_watch, create, create_folder, real_path};
 use crate::error::{StoreError, program};
-use crate::identify::{Found, identify};
+use crate::file_watch::FileWatch;
+use crate::identify::{FileKind, identify};
 use crate::lock_file::{FileLock, beside};
-use crate::pieces::{Pieces, blob_of};
-use crate::place::Place;
-use crate::records::{self, Record};
-use crate::seal::{Log, at_once, log_of, refuse_torn, set_log_aside};
+use crate::pieces::{ChunkStore, blob_of};
+use crate::records::{self, HistoryChange};
+use crate::seal::{WalStatus, check_integrity, set_wal_aside, wal_status, without_waiting};
 use crate::set_aside::set_aside;
-use crate::space::{self, STEP_EVERY, Space};
+use crate::space::{self, STEP_INTERVAL, VacuumStep};
 use crate::volume::{self, Access};
 use crate::writer::{Scratch, Writer, row_id};
-use crate::{Loaded, PIECE_BYTES, RowSource, Storage, Stored, backup, import_log, keyspace, last_adds, load, rights};
+use crate::{
+    BlobKind, LoadOutcome, PIECE_BYTES, RowSource, Storage, backup, import_log, keyspace, last_adds, load, permissions,
+};
 use onceover_engine::model::history::Curve;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
@@ -33,14 +35,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 /// The most batches that the reader thread can queue during a load.
-const PARTS_AHEAD_MAX: usize = 4;
+const QUEUED_BATCHES_MAX: usize = 4;
 
 const BEGIN: &str = "BEGIN IMMEDIATE";
 pub(crate) const PAYLOAD: &str = "SELECT payload FROM jobs WHERE generation = ?1 AND payload IS NOT NULL";
 pub(crate) const RESULT: &str = "SELECT result FROM results WHERE generation = ?1";
 
 /// The row is never read. `REPLACE` forces SQLite to write a page.
-const MARK: &str = "REPLACE INTO meta (name, value) VALUES ('last_try', unixepoch())";
+const WRITE_PROBE: &str = "REPLACE INTO meta (name, value) VALUES ('last_try', unixepoch())";
 
 /// A database file, open and locked against other brokers.
 #[derive(Debug)]
@@ -48,16 +50,16 @@ pub struct SqliteStore {
     /// Field order matters: connections must be dropped before the file handle and the lock.
     pub(crate) checkpoints: Checkpoints,
     pub(crate) conn: Connection,
-    pub(crate) place: Place,
+    pub(crate) watch: FileWatch,
     pub(crate) file: PathBuf,
     access: Access,
     /// The time of the last vacuum step, if there is more space to reclaim.
-    gave_space_at: Option<Instant>,
+    last_vacuum_at: Option<Instant>,
     /// The WAL, for syncing durable commits. SQLite takes no locks on this file, so a second handle is safe.
-    log: File,
+    wal: File,
     scratch: Scratch,
-    pieces: Pieces,
-    pub(crate) remarks: Vec<String>,
+    chunks: ChunkStore,
+    pub(crate) warnings: Vec<String>,
     pub(crate) lock: FileLock,
 }
 
@@ -65,7 +67,7 @@ impl SqliteStore {
     /// Opens `file`. If it is missing, creates it and its folder, readable only by the current user.
     ///
     /// # Errors
-    /// `InUse`, `NotOurs`, `ForeignBunqueue`, `NewerSchema` and `ReadOnly` leave the file unchanged.
+    /// `InUse`, `ForeignFile`, `ForeignBunqueue`, `NewerSchema` and `ReadOnly` leave the file unchanged.
     pub fn open(file: &Path) -> Result<SqliteStore, StoreError> {
         SqliteStore::open_as(file, volume::access)
     }
@@ -80,24 +82,24 @@ impl SqliteStore {
         identify(&file)?;
         create_folder(&file).map_err(|cause| StoreError::from_io("create the folder for", &file, cause))?;
         let (access, lock) = (access(&file), FileLock::take(&file)?);
-        let remarks = prepare(&file)?;
-        let (conn, checkpoints, place) = connect_in_place(&file, access)?;
-        let (log, scratch, pieces) = (open_log(&file)?, Scratch::default(), Pieces::default());
-        let (remarks_before, gave_space_at) = (Vec::new(), None);
+        let warnings = prepare(&file)?;
+        let (conn, checkpoints, watch) = connect_and_watch(&file, access)?;
+        let (wal, scratch, chunks) = (open_wal(&file)?, Scratch::default(), ChunkStore::default());
+        let (warnings_before, last_vacuum_at) = (Vec::new(), None);
         let mut store = SqliteStore {
             checkpoints,
             conn,
-            place,
+            watch,
             file,
             access,
-            gave_space_at,
-            log,
+            last_vacuum_at,
+            wal,
             scratch,
-            pieces,
-            remarks: remarks_before,
+            chunks,
+            warnings: warnings_before,
             lock,
         };
-        remarks.iter().for_each(|remark| store.remark(remark));
+        warnings.iter().for_each(|warning| store.warn(warning));
         Ok(store)
     }
 
@@ -108,41 +110,41 @@ impl SqliteStore {
 
     /// Connects to the file that is now at the database's path.
     pub(crate) fn reconnect(&mut self) -> Result<(), StoreError> {
-        let (conn, checkpoints, place) = connect_in_place(&self.file, self.access)?;
-        (self.checkpoints, self.conn, self.place, self.log) = (checkpoints, conn, place, open_log(&self.file)?);
+        let (conn, checkpoints, watch) = connect_and_watch(&self.file, self.access)?;
+        (self.checkpoints, self.conn, self.watch, self.wal) = (checkpoints, conn, watch, open_wal(&self.file)?);
         Ok(())
     }
 
     /// Runs a vacuum step if one is due. Checks for free space once a second.
-    pub(crate) fn give_back_space(&mut self) {
-        let is_due = self.gave_space_at.is_some_and(|at| at.elapsed() >= STEP_EVERY);
-        if !is_due && !self.place.was_looked_up() {
+    pub(crate) fn reclaim_space(&mut self) {
+        let is_due = self.last_vacuum_at.is_some_and(|at| at.elapsed() >= STEP_INTERVAL);
+        if !is_due && !self.watch.was_refreshed() {
             return;
         }
-        self.gave_space_at = None;
-        match at_once(&self.conn, || space::give_back(&self.conn)) {
-            Ok(Space::Kept) => {}
-            Ok(Space::Giving) => self.gave_space_at = Some(Instant::now()),
-            Ok(Space::Given) => self.checkpoints.hurry(),
+        self.last_vacuum_at = None;
+        match without_waiting(&self.conn, || space::vacuum_step(&self.conn)) {
+            Ok(VacuumStep::Idle) => {}
+            Ok(VacuumStep::InProgress) => self.last_vacuum_at = Some(Instant::now()),
+            Ok(VacuumStep::Done) => self.checkpoints.request(),
             // If the file is not writable, the next commit reports it.
             Err(error) => tracing::debug!(%error, "cannot reclaim free space in the database"),
         }
     }
 
     /// Begins the transaction for the next commit, unless one is open.
-    fn take(&mut self, begin: impl FnOnce(&Connection) -> rusqlite::Result<()>) -> Result<(), StoreError> {
+    fn begin_write(&mut self, begin: impl FnOnce(&Connection) -> rusqlite::Result<()>) -> Result<(), StoreError> {
         if !self.conn.is_autocommit() {
             return Ok(());
         }
-        self.keep_in_place()?;
+        self.ensure_file()?;
         begin(&self.conn).map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
     }
 
     /// Rolls back the open transaction, if any.
-    fn abandon(&self) -> Result<(), StoreError> {
+    fn rollback(&self) -> Result<(), StoreError> {
         // SQLite rolls back automatically after some errors.
         if !self.conn.is_autocommit() {
-            run(&self.conn, "ROLLBACK").map_err(self.unread())?;
+            run(&self.conn, "ROLLBACK").map_err(self.read_error())?;
         }
         Ok(())
     }
@@ -150,10 +152,10 @@ impl SqliteStore {
     fn blob(&self, query: &str, job: Generation) -> Result<Option<Payload>, StoreError> {
         let found = self.conn.prepare_cached(query);
         let found = found.and_then(|mut statement| blob_of(&self.conn, &mut statement, row_id(job.0)));
-        found.map_err(self.unread())
+        found.map_err(self.read_error())
     }
 
-    fn unread(&self) -> impl Fn(rusqlite::Error) -> StoreError {
+    fn read_error(&self) -> impl Fn(rusqlite::Error) -> StoreError {
         |cause| StoreError::from_sqlite("read from", &self.file, cause)
     }
 }
@@ -161,53 +163,53 @@ impl SqliteStore {
 impl Storage for SqliteStore {
     fn load(&mut self) -> Result<Snapshot, StoreError> {
         let mut all = Snapshot::default();
-        if self.load_parts(&mut |part| all.append(part))? == Loaded::SetAside {
+        if self.load_batches(&mut |batch| all.append(batch))? == LoadOutcome::SetAside {
             all = Snapshot::default();
-            self.load_parts(&mut |part| all.append(part))?;
+            self.load_batches(&mut |batch| all.append(batch))?;
         }
         Ok(all)
     }
 
     /// Reads and decodes rows on a separate thread while `take` processes earlier batches.
-    fn load_parts(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<Loaded, StoreError> {
-        self.abandon()?;
-        let SqliteStore { conn, file, pieces, .. } = self;
+    fn load_batches(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<LoadOutcome, StoreError> {
+        self.rollback()?;
+        let SqliteStore { conn, file, chunks, .. } = self;
         let faults = thread::scope(|scope| {
-            let (parts, read) = mpsc::sync_channel(PARTS_AHEAD_MAX);
+            let (batches, read) = mpsc::sync_channel(QUEUED_BATCHES_MAX);
             // A send fails only if the receiving thread is unwinding.
-            let reader = scope.spawn(move || load::load(conn, file, pieces, &mut |part| drop(parts.send(part))));
+            let reader = scope.spawn(move || load::load(conn, file, chunks, &mut |batch| drop(batches.send(batch))));
             read.into_iter().for_each(take);
             reader.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
         })?;
         if faults.is_empty() {
-            return Ok(Loaded::Whole);
+            return Ok(LoadOutcome::Complete);
         }
-        let remark = set_aside(&mut self.conn, &self.file, &faults)?;
-        self.remarks.push(remark);
-        Ok(Loaded::SetAside)
+        let warning = set_aside(&mut self.conn, &self.file, &faults)?;
+        self.warnings.push(warning);
+        Ok(LoadOutcome::SetAside)
     }
 
     fn begin(&mut self) -> Result<(), StoreError> {
-        self.take(|conn| at_once(conn, || run(conn, BEGIN)))
+        self.begin_write(|conn| without_waiting(conn, || run(conn, BEGIN)))
     }
 
     fn commit_rows(&mut self, durable: bool, rows: &mut RowSource<'_>) -> Result<(), StoreError> {
-        self.take(|conn| run(conn, BEGIN))?;
-        let SqliteStore { conn, checkpoints, file, log, scratch, pieces, .. } = self;
+        self.begin_write(|conn| run(conn, BEGIN))?;
+        let SqliteStore { conn, checkpoints, file, wal, scratch, chunks, .. } = self;
         let failed = |cause| StoreError::from_sqlite("write to", file, cause);
         let mut write = || {
-            let mut writer = Writer::new(conn, file, scratch, pieces);
+            let mut writer = Writer::new(conn, file, scratch, chunks);
             rows(&mut |change| writer.write(&change))?;
             drop(writer);
-            pieces.sweep(conn).and_then(|()| run(conn, "COMMIT")).map_err(failed)?;
+            chunks.sweep(conn).and_then(|()| run(conn, "COMMIT")).map_err(failed)?;
             // Equivalent to `PRAGMA synchronous=FULL`. That must be set before the transaction begins, but whether the commit is durable is
             // known only now.
-            if durable { log.sync_data().map_err(|cause| StoreError::from_io("write to", file, cause)) } else { Ok(()) }
+            if durable { wal.sync_data().map_err(|cause| StoreError::from_io("write to", file, cause)) } else { Ok(()) }
         };
         match write() {
-            Ok(()) => checkpoints.look(conn),
+            Ok(()) => checkpoints.poll(conn),
             Err(error) => {
-                self.abandon()?;
+                self.rollback()?;
                 return Err(error);
             }
         }
@@ -218,19 +220,19 @@ impl Storage for SqliteStore {
         if payload.len() <= PIECE_BYTES {
             return Ok(true);
         }
-        self.take(|conn| run(conn, BEGIN))?;
-        let staged = self.pieces.stage(&self.conn, payload);
+        self.begin_write(|conn| run(conn, BEGIN))?;
+        let staged = self.chunks.stage(&self.conn, payload);
         staged.map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
     }
 
-    fn look(&mut self) -> Result<(), StoreError> {
-        self.keep_in_place()?;
-        self.checkpoints.look(&self.conn);
+    fn maintain(&mut self) -> Result<(), StoreError> {
+        self.ensure_file()?;
+        self.checkpoints.poll(&self.conn);
         Ok(())
     }
 
-    fn look_again_in(&self) -> Option<Duration> {
-        self.gave_space_at.map(|_| STEP_EVERY)
+    fn next_maintenance_in(&self) -> Option<Duration> {
+        self.last_vacuum_at.map(|_| STEP_INTERVAL)
     }
 
     fn file(&self) -> Option<&Path> {
@@ -238,17 +240,17 @@ impl Storage for SqliteStore {
     }
 
     fn back_up(&self, target: &Path) -> Result<(), StoreError> {
-        backup::copy_whole(&self.conn, &self.file, target)
+        backup::back_up_connection(&self.conn, &self.file, target)
     }
 
     fn try_write(&mut self) -> Result<(), StoreError> {
-        self.keep_in_place()?;
-        let written = self.conn.execute(MARK, []);
+        self.ensure_file()?;
+        let written = self.conn.execute(WRITE_PROBE, []);
         written.map(drop).map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
     }
 
-    fn take_remarks(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.remarks)
+    fn take_warnings(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.warnings)
     }
 
     fn payload(&self, job: Generation) -> Result<Option<Payload>, StoreError> {
@@ -262,16 +264,16 @@ impl Storage for SqliteStore {
     /// Uses one transaction, because beginning and ending one costs as much as finding a row.
     fn read(
         &self,
-        wanted: &[(Stored, Generation)],
+        blobs: &[(BlobKind, Generation)],
         take: &mut dyn FnMut(Option<Payload>) -> bool,
     ) -> Result<(), StoreError> {
         let mut all = || {
             let reading = self.conn.unchecked_transaction()?;
             let (mut payload, mut result) = (self.conn.prepare_cached(PAYLOAD)?, self.conn.prepare_cached(RESULT)?);
-            for (what, job) in wanted {
+            for (what, job) in blobs {
                 let statement = match what {
-                    Stored::Payload => &mut payload,
-                    Stored::Result => &mut result,
+                    BlobKind::Payload => &mut payload,
+                    BlobKind::Result => &mut result,
                 };
                 if !take(blob_of(&self.conn, statement, row_id(job.0))?) {
                     break;
@@ -279,56 +281,56 @@ impl Storage for SqliteStore {
             }
             reading.commit()
         };
-        all().map_err(self.unread())
+        all().map_err(self.read_error())
     }
 
-    fn keep_adds(&mut self, texts: &[String]) -> Result<(), StoreError> {
-        self.keep_in_place()?;
+    fn save_add_log(&mut self, texts: &[String]) -> Result<(), StoreError> {
+        self.ensure_file()?;
         last_adds::write(&mut self.conn, texts).map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
     }
 
-    fn take_adds(&mut self) -> Result<Vec<String>, StoreError> {
+    fn take_add_log(&mut self) -> Result<Vec<String>, StoreError> {
         last_adds::take(&mut self.conn).map_err(|cause| StoreError::from_sqlite("read from", &self.file, cause))
     }
 
-    fn record(&mut self, record: Record<'_>) -> Result<(), StoreError> {
-        self.keep_in_place()?;
-        let written = at_once(&self.conn, || records::write(&self.conn, record));
+    fn record(&mut self, record: HistoryChange<'_>) -> Result<(), StoreError> {
+        self.ensure_file()?;
+        let written = without_waiting(&self.conn, || records::write(&self.conn, record));
         written.map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
     }
 
-    fn read_history(&self, queue: &str, curve: &mut Curve) -> Result<(), StoreError> {
-        records::read(&self.conn, queue, curve).map_err(self.unread())
+    fn read_history(&self, queue: &str, series: &mut Curve) -> Result<(), StoreError> {
+        records::read(&self.conn, queue, series).map_err(self.read_error())
     }
 
     fn recorded_queues(&self, from: Timestamp, to: Timestamp) -> Result<BTreeSet<String>, StoreError> {
-        records::queues(&self.conn, from, to).map_err(self.unread())
+        records::queues(&self.conn, from, to).map_err(self.read_error())
     }
 
-    fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
-        records::muted_alarms(&self.conn).map_err(self.unread())
+    fn muted_alerts(&self) -> Result<Vec<String>, StoreError> {
+        records::muted_alerts(&self.conn).map_err(self.read_error())
     }
 
     fn import_log(&self, kind: ImportKind, name: Option<&str>) -> Result<Vec<ImportLogEntry>, StoreError> {
-        import_log::entries(&self.conn, kind, name).map_err(self.unread())
+        import_log::entries(&self.conn, kind, name).map_err(self.read_error())
     }
 
     fn import_log_start(&self) -> Result<Generation, StoreError> {
-        import_log::start(&self.conn).map_err(self.unread())
+        import_log::start(&self.conn).map_err(self.read_error())
     }
 
     fn load_keyspace(&self) -> Result<Vec<Change>, StoreError> {
-        keyspace::read(&self.conn).map_err(self.unread())
+        keyspace::read(&self.conn).map_err(self.read_error())
     }
 
     fn commit_keyspace(&mut self, changes: &[Change]) -> Result<(), StoreError> {
         self.begin()?;
         if let Err(cause) = keyspace::write(&self.conn, changes).and_then(|()| run(&self.conn, "COMMIT")) {
             let error = StoreError::from_sqlite("write to", &self.file, cause);
-            self.abandon()?;
+            self.rollback()?;
             return Err(error);
         }
-        self.checkpoints.look(&self.conn);
+        self.checkpoints.poll(&self.conn);
         Ok(())
     }
 
@@ -338,8 +340,8 @@ impl Storage for SqliteStore {
     }
 
     fn close(mut self: Box<Self>) -> Result<(), StoreError> {
-        self.leave_in_place()?;
-        let SqliteStore { checkpoints, conn, place: _place, file, lock: _lock, .. } = *self;
+        self.save_before_close()?;
+        let SqliteStore { checkpoints, conn, watch: _watch, file, lock: _lock, .. } = *self;
         let failed = |cause| StoreError::from_sqlite("close", &file, cause);
         drop(checkpoints);
         // SQLite checkpoints the log when the last connection closes, but keeps quiet when that fails.
@@ -349,7 +351,7 @@ impl Storage for SqliteStore {
 }
 
 /// Opens the WAL, which a connection must already have created.
-fn open_log(file: &Path) -> Result<File, StoreError> {
+fn open_wal(file: &Path) -> Result<File, StoreError> {
     File::options().write(true).open(beside(file, "-wal")).map_err(|cause| StoreError::from_io("open", file, cause))
 }
 
@@ -361,40 +363,40 @@ fn run(conn: &Connection, statement: &str) -> rusqlite::Result<()> {
 /// Creates the database if it is missing, and handles external changes since the last run. Runs before the first connection. Returns
 /// warnings for the user.
 fn prepare(file: &Path) -> Result<Vec<String>, StoreError> {
-    let mut remarks = Vec::new();
+    let mut warnings = Vec::new();
     // Check again, because another broker may have changed the file before the lock was acquired.
-    if identify(file)? == Found::Nothing {
-        if let Some(kept) = set_log_aside(file)? {
+    if identify(file)? == FileKind::Empty {
+        if let Some(kept) = set_wal_aside(file)? {
             let kept = kept.display();
-            remarks.push(format!(
+            warnings.push(format!(
                 "The database was missing, so a new one was created. The write-ahead log of the old database was \
                      moved to {kept}."
             ));
         }
         create(file)?;
     }
-    remarks.extend(rights::withdraw(file));
-    match log_of(file) {
-        Log::Fits => {}
-        Log::Strange => {
-            let kept = set_log_aside(file)?.unwrap_or_default();
-            remarks.push(format!(
+    warnings.extend(permissions::restrict(file));
+    match wal_status(file) {
+        WalStatus::Matches => {}
+        WalStatus::Foreign => {
+            let kept = set_wal_aside(file)?.unwrap_or_default();
+            warnings.push(format!(
                 "The database file was replaced, but the write-ahead log of the previous database was left behind. \
                  That log, which contains the previous database's last changes, was moved to {}. The new database was \
                  not changed.",
                 kept.display()
             ));
         }
-        Log::Missing => {
-            refuse_torn(file)?;
-            remarks.push(format!(
+        WalStatus::Missing => {
+            check_integrity(file)?;
+            warnings.push(format!(
                 "The database was copied without its -wal file while a broker was running, so the most recent jobs \
                  may be missing. Use `{} backup FILE` to make complete copies.",
                 program()
             ));
         }
     }
-    Ok(remarks)
+    Ok(warnings)
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 use super::SqliteStore;
 use crate::connect::create;
 use crate::error::StoreError;
+use crate::fixtures::{TempDir, bytes, insert_job, plain_job};
 use crate::lock_file::beside;
-use crate::samples::{Folder, bytes, fresh, plain_job};
 use crate::schema::{APPLICATION_ID, NEWEST};
 use crate::{Access, RowSink, Storage};
 use onceover_engine::model::ids::Generation;
@@ -20,12 +20,12 @@ fn pragma<T: rusqlite::types::FromSql>(store: &SqliteStore, name: &str) -> T {
 }
 
 fn add(store: &mut SqliteStore, job: &Job, durable: bool) -> Result<(), StoreError> {
-    store.commit_rows(durable, &mut |sink: &mut RowSink<'_>| sink(fresh(job)))
+    store.commit_rows(durable, &mut |sink: &mut RowSink<'_>| sink(insert_job(job)))
 }
 
 #[test]
-fn a_new_file_is_marked_and_private() {
-    let folder = Folder::new();
+fn a_new_database_has_the_application_id_and_is_private() {
+    let folder = TempDir::new();
     let file = folder.path().join("data/of/mine/onceover.db");
     let store = SqliteStore::open(&file).unwrap();
     assert_eq!(store.file(), file);
@@ -42,7 +42,7 @@ fn a_new_file_is_marked_and_private() {
 
 #[test]
 fn closing_leaves_one_file_and_the_lock_file() {
-    let folder = Folder::new();
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, &plain_job(1), false).unwrap();
     assert_eq!(folder.names().len(), 4, "with -wal and -shm: {:?}", folder.names());
@@ -53,8 +53,8 @@ fn closing_leaves_one_file_and_the_lock_file() {
 }
 
 #[test]
-fn a_draft_of_a_crash_is_replaced() {
-    let folder = Folder::new();
+fn a_temporary_database_left_by_a_crash_is_replaced() {
+    let folder = TempDir::new();
     fs::write(beside(&folder.file(), ".new"), "half a database").unwrap();
     create(&folder.file()).unwrap();
     assert_eq!(folder.names(), ["queue é#1.db"]);
@@ -62,23 +62,23 @@ fn a_draft_of_a_crash_is_replaced() {
 
 #[test]
 fn only_durable_commits_wait_for_the_disk() {
-    let folder = Folder::new();
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     assert_eq!(pragma::<i64>(&store, "synchronous"), 1, "commits do not wait by themselves");
-    let log = store.log.metadata().unwrap();
+    let log = store.wal.metadata().unwrap();
     assert_eq!(log.len(), beside(&folder.file(), "-wal").metadata().unwrap().len());
     add(&mut store, &plain_job(1), true).unwrap();
-    assert!(store.log.metadata().unwrap().len() > log.len(), "what is waited for is the log that SQLite writes");
+    assert!(store.wal.metadata().unwrap().len() > log.len(), "what is waited for is the log that SQLite writes");
     // Syncing a pipe always fails.
     let (_reader, writer) = std::io::pipe().unwrap();
-    store.log = std::os::fd::OwnedFd::from(writer).into();
+    store.wal = std::os::fd::OwnedFd::from(writer).into();
     add(&mut store, &plain_job(2), false).unwrap();
     assert!(matches!(add(&mut store, &plain_job(3), true), Err(StoreError::Io { .. })));
 }
 
 #[test]
-fn a_file_that_another_program_writes_to_is_not_waited_for_unless_it_has_to_be_written() {
-    let folder = Folder::new();
+fn another_programs_write_lock_blocks_only_required_writes() {
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     let tool = Connection::open(folder.file()).unwrap();
     tool.execute_batch("BEGIN IMMEDIATE; UPDATE meta SET value = value").unwrap();
@@ -96,23 +96,23 @@ fn a_file_that_another_program_writes_to_is_not_waited_for_unless_it_has_to_be_w
 }
 
 #[test]
-fn a_second_store_is_refused_until_the_first_ends() {
-    let folder = Folder::new();
+fn a_second_store_is_rejected_until_the_first_closes() {
+    let folder = TempDir::new();
     let first = SqliteStore::open(&folder.file()).unwrap();
-    let refused = SqliteStore::open(&folder.file()).unwrap_err();
+    let rejected = SqliteStore::open(&folder.file()).unwrap_err();
     let lock = beside(&folder.file(), ".lock");
-    assert!(matches!(&refused, StoreError::InUse { lock: named, .. } if *named == lock));
-    assert!(refused.to_string().contains(&*lock.to_string_lossy()), "{refused}");
+    assert!(matches!(&rejected, StoreError::InUse { lock: named, .. } if *named == lock));
+    assert!(rejected.to_string().contains(&*lock.to_string_lossy()), "{rejected}");
     #[cfg(unix)]
-    assert!(refused.to_string().contains(&format!("(process {})", std::process::id())), "{refused}");
+    assert!(rejected.to_string().contains(&format!("(process {})", std::process::id())), "{rejected}");
     drop(first);
     SqliteStore::open(&folder.file()).unwrap();
 }
 
 #[cfg(unix)]
 #[test]
-fn a_link_to_the_file_is_the_file() {
-    let folder = Folder::new();
+fn a_link_counts_as_the_same_database() {
+    let folder = TempDir::new();
     let _first = SqliteStore::open(&folder.file()).unwrap();
     let link = folder.path().join("link.db");
     std::os::unix::fs::symlink(folder.file(), &link).unwrap();
@@ -121,7 +121,7 @@ fn a_link_to_the_file_is_the_file() {
 
 /// Removes write permission from `path` for one attempt to open the database.
 #[cfg(unix)]
-fn refused_without_right(folder: &Folder, path: &Path, mode: u32, mode_after: u32) -> StoreError {
+fn assert_permission_denied(folder: &TempDir, path: &Path, mode: u32, mode_after: u32) -> StoreError {
     use std::os::unix::fs::PermissionsExt;
     fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
     let open = || {
@@ -141,25 +141,25 @@ fn refused_without_right(folder: &Folder, path: &Path, mode: u32, mode_after: u3
 
 #[cfg(unix)]
 #[test]
-fn a_folder_that_may_not_be_written_is_said_to_be() {
-    let folder = Folder::new();
-    let error = refused_without_right(&folder, folder.path(), 0o500, 0o700);
+fn a_read_only_folder_is_reported() {
+    let folder = TempDir::new();
+    let error = assert_permission_denied(&folder, folder.path(), 0o500, 0o700);
     assert!(matches!(error, StoreError::ReadOnly { .. }), "{error}");
     assert_eq!(folder.names(), Vec::<String>::new());
 }
 
 #[cfg(unix)]
 #[test]
-fn a_file_that_may_not_be_written_is_said_to_be() {
-    let folder = Folder::new();
+fn a_read_only_file_is_reported() {
+    let folder = TempDir::new();
     Box::new(SqliteStore::open(&folder.file()).unwrap()).close().unwrap();
-    let error = refused_without_right(&folder, &folder.file(), 0o400, 0o600);
+    let error = assert_permission_denied(&folder, &folder.file(), 0o400, 0o600);
     assert!(matches!(error, StoreError::ReadOnly { operation: "open", .. }), "{error}");
 }
 
 #[test]
-fn a_full_disk_fails_the_commit_and_keeps_what_was_there() {
-    let folder = Folder::new();
+fn a_full_disk_fails_the_commit_and_keeps_existing_data() {
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     add(&mut store, &plain_job(1), false).unwrap();
     let pages: i64 = pragma(&store, "page_count");
@@ -174,7 +174,7 @@ fn a_full_disk_fails_the_commit_and_keeps_what_was_there() {
 
 #[test]
 fn a_file_locked_by_another_program_fails_the_commit() {
-    let folder = Folder::new();
+    let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     store.conn.busy_timeout(std::time::Duration::ZERO).unwrap();
     let tool = Connection::open(folder.file()).unwrap();
@@ -199,8 +199,8 @@ fn victim_of_the_kill_test() {
 }
 
 #[test]
-fn a_killed_process_loses_nothing_it_committed_and_its_lock() {
-    let folder = Folder::new();
+fn a_killed_process_keeps_its_commits_and_releases_its_lock() {
+    let folder = TempDir::new();
     let mut victim = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "sqlite::sqlite_tests::victim_of_the_kill_test", "--nocapture"])
         .env(VICTIM, folder.file())
@@ -222,13 +222,13 @@ fn a_killed_process_loses_nothing_it_committed_and_its_lock() {
         assert_eq!(row.job.key, Generation(key));
         assert_eq!(store.payload(Generation(key)).unwrap(), Some(bytes("payload")));
     }
-    let sound: String = pragma(&store, "integrity_check");
-    assert_eq!(sound, "ok");
+    let integrity: String = pragma(&store, "integrity_check");
+    assert_eq!(integrity, "ok");
 }
 
 #[test]
-fn without_shared_memory_everything_works_but_for_other_readers() {
-    let folder = Folder::new();
+fn exclusive_mode_works_but_blocks_other_readers() {
+    let folder = TempDir::new();
     let open = || SqliteStore::open_as(&folder.file(), |_| Access::Exclusive).unwrap();
     let mut store = open();
     for key in 1..50 {
@@ -239,7 +239,7 @@ fn without_shared_memory_everything_works_but_for_other_readers() {
     assert_eq!(store.load().unwrap().jobs.len(), 49);
     store.back_up(&folder.path().join("copy")).unwrap();
     // Copy the files as a killed process would leave them.
-    let crashed = Folder::new();
+    let crashed = TempDir::new();
     for suffix in ["", "-wal"] {
         fs::copy(beside(&folder.file(), suffix), beside(&crashed.file(), suffix)).unwrap();
     }
@@ -252,17 +252,17 @@ fn without_shared_memory_everything_works_but_for_other_readers() {
 }
 
 #[test]
-fn what_is_durable_leaves_the_memory_of_the_drive() {
-    let folder = Folder::new();
+fn durable_commits_flush_the_drive_cache() {
+    let folder = TempDir::new();
     let store = SqliteStore::open(&folder.file()).unwrap();
     assert_eq!((pragma::<i64>(&store, "fullfsync"), pragma::<i64>(&store, "checkpoint_fullfsync")), (1, 1));
 }
 
 #[cfg(unix)]
 #[test]
-fn a_file_that_others_can_read_is_theirs_no_more() {
+fn permissions_of_an_existing_database_are_restricted() {
     use std::os::unix::fs::PermissionsExt;
-    let folder = Folder::new();
+    let folder = TempDir::new();
     Box::new(SqliteStore::open(&folder.file()).unwrap()).close().unwrap();
     fs::set_permissions(folder.file(), fs::Permissions::from_mode(0o644)).unwrap();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
@@ -270,7 +270,7 @@ fn a_file_that_others_can_read_is_theirs_no_more() {
         let mode = beside(&folder.file(), suffix).metadata().unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "{suffix}");
     }
-    assert!(store.take_remarks()[0].contains("was readable by other users"));
+    assert!(store.take_warnings()[0].contains("was readable by other users"));
     Box::new(store).close().unwrap();
-    assert_eq!(SqliteStore::open(&folder.file()).unwrap().take_remarks(), Vec::<String>::new());
+    assert_eq!(SqliteStore::open(&folder.file()).unwrap().take_warnings(), Vec::<String>::new());
 }

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_of_other_machines_are_told_from_local_ones() {
+    fn network_folders_are_distinguished_from_local_ones() {
         for kind in [0x6969, 0xfe53_4d42, 0x0102_1997, 0x6573_5546] {
             assert!(without_shared_memory(kind).is_some(), "{kind:x}");
         }

@@ -5,8 +5,8 @@
 mod job_rows;
 
 use crate::error::StoreError;
-use crate::pieces::Pieces;
-use job_rows::{DATE_JOB, DELETE_TAKEN, DROP_TAKEN_KEY, Dirt, Fresh, SpecTexts};
+use crate::pieces::ChunkStore;
+use job_rows::{DELETE_DELIVERED, DROP_INLINE_KEY, DirtyParts, NewJob, SET_CREATED_AT, SpecJsonCache};
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
 use onceover_engine::model::key::KeyEntry;
@@ -19,7 +19,7 @@ use rusqlite::{CachedStatement, Connection, params};
 use serde::Serialize;
 use std::path::Path;
 
-pub(crate) use job_rows::{state_text, told_by_columns};
+pub(crate) use job_rows::{state_text, timeline_from_columns};
 
 /// The `meta` row that stores the last `Change::Reserve`.
 pub(crate) const RESERVED: &str = "numbers_reserved_below";
@@ -60,7 +60,7 @@ INSERT OR REPLACE INTO webhooks (id, url, events, queue, secret, created_at_ms, 
     enabled)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)";
 
-const PUT_END: &str = "
+const PUT_DEPENDENCY: &str = "
 INSERT OR REPLACE INTO dependency_ends (number, generation, dependency, queue, ending, result_generation, error)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)";
 
@@ -68,7 +68,7 @@ const PUT_IMPORT: &str = "
 INSERT OR IGNORE INTO import_log (kind, name, queue, created_at_ms, received_at_ms) VALUES (?1, ?2, ?3, ?4, ?5)";
 
 const DELETE_IMPORT: &str = "DELETE FROM import_log WHERE kind = ?1 AND name = ?2";
-const DELETE_END: &str = "DELETE FROM dependency_ends WHERE number = ?1";
+const DELETE_DEPENDENCY: &str = "DELETE FROM dependency_ends WHERE number = ?1";
 const DELETE_RESULT: &str = "DELETE FROM results WHERE generation = ?1";
 const DELETE_KEY: &str = "DELETE FROM dedup_keys WHERE entry = ?1";
 const DELETE_QUEUE: &str = "DELETE FROM queues WHERE name = ?1";
@@ -82,14 +82,14 @@ const DELETE_COMPLETED_ID: &str = "DELETE FROM completed_ids WHERE generation = 
 pub(crate) struct Scratch {
     first: Vec<u8>,
     second: Vec<u8>,
-    spec: SpecTexts,
+    spec: SpecJsonCache,
 }
 
 /// Writes rows in the connection's open transaction.
 pub(crate) struct Writer<'s> {
     statements: Statements<'s>,
     scratch: &'s mut Scratch,
-    pieces: &'s mut Pieces,
+    chunks: &'s mut ChunkStore,
 }
 
 /// Caches the statements of a turn, so that each is looked up once instead of once per row.
@@ -105,30 +105,30 @@ impl<'s> Writer<'s> {
         conn: &'s Connection,
         file: &'s Path,
         scratch: &'s mut Scratch,
-        pieces: &'s mut Pieces,
+        chunks: &'s mut ChunkStore,
     ) -> Writer<'s> {
-        Writer { statements: Statements { conn, file, ready: Vec::new() }, scratch, pieces }
+        Writer { statements: Statements { conn, file, ready: Vec::new() }, scratch, chunks }
     }
 
     pub(crate) fn write(&mut self, change: &Change<'_>) -> Result<(), StoreError> {
         match *change {
             Change::PutJob { job, queue: _, is_new, data, result, took_key, covered_by_list } => {
-                let fresh = is_new.then_some(Fresh { took_key });
-                self.put_job(job, fresh, Dirt { state: !covered_by_list, data, result })
+                let new_job = is_new.then_some(NewJob { took_key });
+                self.put_job(job, new_job, DirtyParts { state: !covered_by_list, data, result })
             }
             Change::SetCreatedAt { generation, created_at } => {
-                self.run(DATE_JOB, params![row_id(generation.0), created_at.0]).map(drop)
+                self.run(SET_CREATED_AT, params![row_id(generation.0), created_at.0]).map(drop)
             }
             Change::PutDelivered { at, jobs } => self.put_delivered(at, jobs),
-            Change::DeleteDelivered(list) => self.run(DELETE_TAKEN, params![row_id(list.0)]).map(drop),
-            Change::DropDeliveredKey(job) => self.run(DROP_TAKEN_KEY, params![row_id(job.0)]).map(drop),
+            Change::DeleteDelivered(list) => self.run(DELETE_DELIVERED, params![row_id(list.0)]).map(drop),
+            Change::DropDeliveredKey(job) => self.run(DROP_INLINE_KEY, params![row_id(job.0)]).map(drop),
             Change::DeleteJob { generation, keep_result } => self.delete_job(generation, keep_result),
             Change::PutResult { generation, result } => {
                 self.run(PUT_RESULT, params![row_id(generation.0), &**result]).map(drop)
             }
-            Change::DeleteResult(key) => self.run(DELETE_RESULT, params![row_id(key.0)]).map(drop),
-            Change::PutDependency { job, dependency, record } => self.put_end(job, dependency, record),
-            Change::DeleteDependency(number) => self.run(DELETE_END, params![row_id(number)]).map(drop),
+            Change::DeleteResult(generation) => self.run(DELETE_RESULT, params![row_id(generation.0)]).map(drop),
+            Change::PutDependency { job, dependency, record } => self.put_dependency(job, dependency, record),
+            Change::DeleteDependency(number) => self.run(DELETE_DEPENDENCY, params![row_id(number)]).map(drop),
             Change::PutKey { covered_by_job: true, .. } => Ok(()),
             Change::PutKey { entry, queue, covered_by_job: false } => self.put_key(entry, queue),
             Change::DeleteKey(entry) => self.run(DELETE_KEY, params![row_id(entry.0)]).map(drop),
@@ -182,14 +182,14 @@ impl<'s> Writer<'s> {
     fn put_key(&mut self, entry: &KeyEntry, queue: &str) -> Result<(), StoreError> {
         let KeyEntry {
             entry: id,
-            queue: _, // A number of this process; the name is written.
+            queue: _, // Valid only in this process. The name is stored instead.
             key,
             from_hash,
             owner,
             owner_id,
             window,
             registered_at,
-            stats: _, // Written unless the columns say what it says.
+            stats: _, // Stored only if it cannot be derived from the columns.
         } = entry;
         let stats = entry.stats_to_store();
         let stats = stats.map(|stats| json(&mut self.scratch.first, &stats));
@@ -205,10 +205,10 @@ impl<'s> Writer<'s> {
     }
 
     /// Writes only the fields that a run changes, unless `with_definition` is set, because the payload may be large.
-    fn put_schedule(&mut self, schedule: &Schedule, whole: bool) -> Result<(), StoreError> {
+    fn put_schedule(&mut self, schedule: &Schedule, with_definition: bool) -> Result<(), StoreError> {
         let Schedule { id, rule, data, next_run, executions, last } = schedule;
         let last = last.as_ref().map(|last| json(&mut self.scratch.second, last));
-        if whole {
+        if with_definition {
             let rule_text = json(&mut self.scratch.first, &**rule);
             let data = data.as_deref();
             let values = params![row_id(id.0), next_run.0, row_id(*executions), last, &*rule.name, rule_text, data];
@@ -222,7 +222,7 @@ impl<'s> Writer<'s> {
         Err(StoreError::Corrupt { operation: WRITE, file: self.statements.file.to_owned(), what })
     }
 
-    fn put_end(&mut self, job: Generation, dependency: &str, end: &DependencyRecord) -> Result<(), StoreError> {
+    fn put_dependency(&mut self, job: Generation, dependency: &str, end: &DependencyRecord) -> Result<(), StoreError> {
         let DependencyRecord { number, queue, outcome } = end;
         let (result, error) = match outcome {
             Ending::Completed | Ending::Dropped => (None, None),
@@ -230,7 +230,8 @@ impl<'s> Writer<'s> {
             Ending::Continued(error) | Ending::Ignored(error) => (None, Some(error)),
         };
         let (number, job) = (row_id(*number), row_id(job.0));
-        self.run(PUT_END, params![number, job, dependency, &**queue, ending_text(outcome), result, error]).map(drop)
+        self.run(PUT_DEPENDENCY, params![number, job, dependency, &**queue, outcome_text(outcome), result, error])
+            .map(drop)
     }
 
     fn put_queue(&mut self, name: &str, settings: &QueueSettings) -> Result<(), StoreError> {
@@ -284,19 +285,19 @@ impl Statements<'_> {
     fn run(&mut self, statement: &'static str, values: &[&dyn ToSql]) -> Result<usize, StoreError> {
         let failed = |cause| StoreError::from_sqlite(WRITE, self.file, cause);
         // Comparing addresses is enough: the same SQL at another address only costs one more lookup.
-        let place = match self.ready.iter().position(|(text, _)| std::ptr::eq(*text, statement)) {
-            Some(place) => place,
+        let position = match self.ready.iter().position(|(text, _)| std::ptr::eq(*text, statement)) {
+            Some(position) => position,
             None => {
                 self.ready.push((statement, self.conn.prepare_cached(statement).map_err(failed)?));
                 self.ready.len() - 1
             }
         };
-        self.ready[place].1.execute(values).map_err(failed)
+        self.ready[position].1.execute(values).map_err(failed)
     }
 }
 
-fn ending_text(ending: &Ending) -> &'static str {
-    match ending {
+fn outcome_text(outcome: &Ending) -> &'static str {
+    match outcome {
         Ending::Completed => MET,
         Ending::Value(_) => VALUE,
         Ending::Continued(_) => CONTINUED,

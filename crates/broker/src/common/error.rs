@@ -45,13 +45,13 @@ impl From<StoreError> for StartError {
             | StoreError::Busy { .. }
             | StoreError::Corrupt { .. }
             | StoreError::NewerSchema { .. }
-            | StoreError::NotOurs { .. }
+            | StoreError::ForeignFile { .. }
             | StoreError::ForeignBunqueue { .. }
-            | StoreError::Displaced { .. }
+            | StoreError::FileMoved { .. }
             | StoreError::Exists { .. }
-            | StoreError::Torn { .. }
+            | StoreError::Inconsistent { .. }
             | StoreError::Missing { .. }
-            | StoreError::Itself { .. }
+            | StoreError::SameFile { .. }
             | StoreError::ReadOnly { .. }
             | StoreError::Io { .. } => StartError::Data(error),
         }

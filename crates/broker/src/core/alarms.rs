@@ -3,7 +3,7 @@
 use super::Core;
 use crate::core::message::AlarmMessage;
 use onceover_engine::time::Timestamp;
-use onceover_store::{Record, Storage};
+use onceover_store::{HistoryChange, Storage};
 
 impl<S: Storage> Core<S> {
     /// Handles alert messages. Must be called between two commits.
@@ -15,7 +15,7 @@ impl<S: Storage> Core<S> {
                 }
                 AlarmMessage::Mute { cause, muted, answer } => {
                     // The caller may have stopped waiting.
-                    let _ = answer.send(self.storage.record(Record::Muted { cause, muted }));
+                    let _ = answer.send(self.storage.record(HistoryChange::Muted { cause, muted }));
                 }
             }
         }

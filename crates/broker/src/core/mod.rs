@@ -112,7 +112,7 @@ impl<S: Storage> Core<S> {
             revision: 0,
         };
         core.keep_restored(effects.durable)?;
-        match core.storage.take_adds() {
+        match core.storage.take_add_log() {
             Ok(texts) => kept_log::begin(&mut core.activity, &texts),
             Err(error) => tracing::warn!(%error, "cannot load the add log; starting with an empty one"),
         }
@@ -180,7 +180,7 @@ impl<S: Storage> Core<S> {
     /// Returns the time until a turn must check the storage, even if there is no other work.
     #[must_use]
     pub fn looks_after_storage_in(&self) -> Option<Duration> {
-        self.storage.look_again_in()
+        self.storage.next_maintenance_in()
     }
 
     /// Sets the maximum number of jobs per chunk of a bulk command. `None` suspends chunked work.
@@ -227,7 +227,7 @@ impl<S: Storage> Core<S> {
     /// Saves the history and the add log for the next start.
     fn keep_records(&mut self) {
         self.history.save_all(&mut self.storage);
-        if let Err(error) = self.storage.keep_adds(&kept_log::texts(&self.activity)) {
+        if let Err(error) = self.storage.save_add_log(&kept_log::texts(&self.activity)) {
             tracing::warn!(%error, "cannot save the add log; it will be empty after the next start");
         }
     }

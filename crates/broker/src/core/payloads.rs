@@ -8,7 +8,7 @@ use onceover_engine::api::reply::{FlowReply, JobRecord, Reply};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::limits::ANSWER_BYTES_MAX;
-use onceover_store::{Storage, StoreError, Stored};
+use onceover_store::{BlobKind, Storage, StoreError};
 use std::sync::Arc;
 
 /// Loads the on-disk parts of `out`. If that fails, replaces a reply with an error.
@@ -51,7 +51,7 @@ pub fn fill_reply(reply: &mut Reply, storage: &dyn Storage) -> Result<(), Unfill
         }
         Reply::Flow(FlowReply::Pushed(records)) => fill_records(records.iter_mut(), storage),
         Reply::Flow(FlowReply::Values(values)) => {
-            fill_all(values.iter_mut().map(|child| (Stored::Result, child.key, &mut child.value)), storage)
+            fill_all(values.iter_mut().map(|child| (BlobKind::Result, child.key, &mut child.value)), storage)
         }
         Reply::Flow(FlowReply::Failures(failures)) => {
             let bytes: usize = failures.iter().map(|child| child.error.len()).sum();
@@ -114,13 +114,13 @@ pub enum Unfilled {
 fn fill_records<'a>(records: impl Iterator<Item = &'a mut JobRecord>, storage: &dyn Storage) -> Result<(), Unfilled> {
     let blobs = records.flat_map(|record| {
         let Job { key, data, result, .. } = &mut record.job;
-        [(Stored::Payload, *key, data), (Stored::Result, *key, result)]
+        [(BlobKind::Payload, *key, data), (BlobKind::Result, *key, result)]
     });
     fill_all(blobs, storage)
 }
 
 fn fill_all<'a>(
-    blobs: impl Iterator<Item = (Stored, Generation, &'a mut Blob)>,
+    blobs: impl Iterator<Item = (BlobKind, Generation, &'a mut Blob)>,
     storage: &dyn Storage,
 ) -> Result<(), Unfilled> {
     let (mut bytes, mut wanted, mut empty) = (0, Vec::new(), Vec::new());

@@ -5,7 +5,7 @@ use onceover_engine::api::effects::Effects;
 use onceover_engine::model::rows::{RestoreError, Snapshot};
 use onceover_engine::time::Timestamp;
 use onceover_engine::{Engine, EngineConfig, EngineLoader};
-use onceover_store::{Loaded, Storage};
+use onceover_store::{LoadOutcome, Storage};
 
 /// Loads the engine. `is_reload` means that the broker has kept running, so work that became due in the meantime was not missed.
 ///
@@ -18,15 +18,15 @@ pub(crate) fn restored<S: Storage>(
     now: Timestamp,
     is_reload: bool,
 ) -> Result<(Engine, Effects), CoreFailure> {
-    let mut read = || -> Result<(EngineLoader, Loaded), CoreFailure> {
+    let mut read = || -> Result<(EngineLoader, LoadOutcome), CoreFailure> {
         let mut restoring = EngineLoader::new(config.clone(), seed, now);
         restoring.take(Snapshot { is_reload, ..Snapshot::default() });
-        let loaded = storage.load_parts(&mut |part| restoring.take(part)).map_err(CoreFailure::Store)?;
+        let loaded = storage.load_batches(&mut |part| restoring.take(part)).map_err(CoreFailure::Store)?;
         Ok((restoring, loaded))
     };
     let restoring = match read()? {
-        (restoring, Loaded::Whole) => restoring,
-        (_, Loaded::SetAside) => read()?.0,
+        (restoring, LoadOutcome::Complete) => restoring,
+        (_, LoadOutcome::SetAside) => read()?.0,
     };
     let mut effects = Effects::default();
     let engine = restoring.finish(&mut effects).map_err(|RestoreError { message }| CoreFailure::Rows { message })?;

@@ -98,7 +98,7 @@ impl CoreView<'_> {
     /// Returns the causes of muted alerts, or an empty list if the database cannot be read.
     #[must_use]
     pub fn muted_alarms(&self) -> Vec<String> {
-        self.storage.muted_alarms().unwrap_or_default()
+        self.storage.muted_alerts().unwrap_or_default()
     }
 
     /// Returns the rate of adds over the last 5s.

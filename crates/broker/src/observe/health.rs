@@ -86,7 +86,7 @@ impl HealthNotices {
     pub(crate) fn look_after(&mut self, now: Timestamp, storage: &mut impl Storage, committed: bool) -> bool {
         let is_fine = match &self.trouble {
             _ if committed => Ok(()),
-            None => storage.look(),
+            None => storage.maintain(),
             Some(trouble) if now.since(trouble.tried) < TRY_EVERY => return false,
             Some(_) => storage.try_write(),
         };
@@ -107,7 +107,7 @@ impl HealthNotices {
                 changed = true;
             }
         }
-        for text in storage.take_remarks() {
+        for text in storage.take_warnings() {
             self.add(now, Event::File(text));
             changed = true;
         }

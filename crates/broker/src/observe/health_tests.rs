@@ -36,7 +36,7 @@ impl Storage for Moody {
         self.answer().map(|()| true)
     }
 
-    fn look(&mut self) -> Result<(), StoreError> {
+    fn maintain(&mut self) -> Result<(), StoreError> {
         self.answer()
     }
 
@@ -45,7 +45,7 @@ impl Storage for Moody {
         self.answer()
     }
 
-    fn take_remarks(&mut self) -> Vec<String> {
+    fn take_warnings(&mut self) -> Vec<String> {
         std::mem::take(&mut self.remarks)
     }
 

@@ -4,7 +4,7 @@
 use onceover_engine::Engine;
 use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, JobOutcome, Period, QueueSample, Tally};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_store::{Record, Storage, StoreError};
+use onceover_store::{HistoryChange, Storage, StoreError};
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 
@@ -95,7 +95,7 @@ impl History {
             counted.at = Timestamp(counted.at.0 - by.0).min(now);
         }
         self.rests_until = self.rests_until.min(now.plus(REST));
-        if let Err(error) = storage.record(Record::SetBack { now, by }) {
+        if let Err(error) = storage.record(HistoryChange::ClockSetBack { now, by }) {
             tracing::warn!(%error, "cannot correct the history timestamps that were recorded while the clock was ahead");
         }
     }
@@ -152,7 +152,7 @@ impl History {
     /// Saves up to `most` tallies. Returns whether that succeeded.
     fn save(&mut self, most: usize, storage: &mut impl Storage) -> bool {
         let part = ..self.unsaved.len().min(most);
-        let saved = storage.record(Record::Counted(&self.unsaved.make_contiguous()[part]));
+        let saved = storage.record(HistoryChange::Counts(&self.unsaved.make_contiguous()[part]));
         match &saved {
             Ok(()) => drop(self.unsaved.drain(part)),
             Err(error) => tracing::warn!(%error, "cannot save the history"),

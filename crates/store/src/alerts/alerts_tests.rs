@@ -2,7 +2,7 @@
 
 use super::file::{FILE_NAME, SERVERS_MAX};
 use super::*;
-use crate::samples::Folder;
+use crate::fixtures::TempDir;
 use onceover_engine::model::history::{ALL_QUEUES, HISTORY_QUEUES_MAX, Period};
 
 const MINUTE: i64 = 60_000;
@@ -35,7 +35,7 @@ fn the_oldest_alerts_and_servers_are_deleted() {
     let kept = file.alerts(0).unwrap();
     assert_eq!((kept.len(), kept[0].started_at), (ALERTS_MAX, 1));
 
-    let folder = Folder::new();
+    let folder = TempDir::new();
     let server = |number: usize| AlertFile::remote(folder.path(), &number.to_string());
     (0..=SERVERS_MAX).for_each(|number| save(&mut server(number), &[alert(1, 2, 1)]));
     assert_eq!([0, 1, SERVERS_MAX].map(|number| server(number).alerts(0).unwrap().len()), [0, 1, 1]);
@@ -87,7 +87,7 @@ fn retained_jobs_include_those_that_were_removed_before() {
 
 #[test]
 fn reading_creates_no_file_and_a_damaged_one_is_moved_aside() {
-    let folder = Folder::new();
+    let folder = TempDir::new();
     let (mut file, path) = (AlertFile::local(&folder.file()), folder.file().with_file_name(FILE_NAME));
     assert_eq!((file.alerts(0).unwrap().len(), path.exists()), (0, false));
     std::fs::write(&path, "not a database, but long enough to have a header").unwrap();
@@ -103,7 +103,7 @@ fn foreign_and_newer_files_are_not_changed() {
         ("PRAGMA application_id = 0x4f6e6341; PRAGMA user_version = 2", "newer version"),
     ];
     for (setup, cause) in cases {
-        let folder = Folder::new();
+        let folder = TempDir::new();
         let path = folder.file().with_file_name(FILE_NAME);
         rusqlite::Connection::open(&path).unwrap().execute_batch(setup).unwrap();
         let before = std::fs::read(&path).unwrap();

@@ -2,7 +2,7 @@
 
 use crate::alerts::samples::{self, Samples};
 use crate::connect::create_folder;
-use crate::lock_file::{beside, private};
+use crate::lock_file::{beside, owner_only_options};
 use onceover_engine::model::history::Period;
 use rusqlite::{Connection, ErrorCode, OpenFlags, Row, TransactionBehavior, params};
 use std::path::{Path, PathBuf};
@@ -296,7 +296,7 @@ fn open(path: &Path, creates_folder: bool) -> Result<Connection, Cause> {
         if creates_folder {
             create_folder(path)?;
         }
-        match private().write(true).create_new(true).open(path) {
+        match owner_only_options().write(true).create_new(true).open(path) {
             Err(error) if error.kind() != std::io::ErrorKind::AlreadyExists => return Err(error.into()),
             Ok(_) | Err(_) => {}
         }

@@ -33,71 +33,71 @@ INSERT OR REPLACE INTO job_states (generation, state, started_at_ms, completed_a
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)";
 
 /// This and `PUT_COMPLETED` cover most jobs: delivered once, with unchanged options and no heartbeat or progress update.
-const PUT_TAKEN: &str = "
+const PUT_DELIVERED: &str = "
 INSERT OR REPLACE INTO job_states (generation, state, started_at_ms, last_heartbeat_at_ms, progress)
 VALUES (?1, 'active', ?2, ?2, 0.0)";
 const PUT_COMPLETED: &str = "
 INSERT OR REPLACE INTO job_states (generation, state, started_at_ms, completed_at_ms, last_heartbeat_at_ms, progress)
 VALUES (?1, 'completed', ?2, ?3, ?2, 100.0)";
 
-const PUT_TAKEN_LIST: &str = "INSERT INTO taken_lists (first_generation, at_ms, generations) VALUES (?1, ?2, ?3)";
-pub(super) const DELETE_TAKEN: &str = "DELETE FROM taken_lists WHERE first_generation = ?1";
+const PUT_DELIVERED_LIST: &str = "INSERT INTO taken_lists (first_generation, at_ms, generations) VALUES (?1, ?2, ?3)";
+pub(super) const DELETE_DELIVERED: &str = "DELETE FROM taken_lists WHERE first_generation = ?1";
 
 pub(super) const UPDATE_PAYLOAD: &str = "UPDATE jobs SET payload = ?2, payload_fingerprint = ?3 WHERE generation = ?1";
 
-pub(super) const DATE_JOB: &str = "UPDATE jobs SET created_at_ms = ?2 WHERE generation = ?1";
+pub(super) const SET_CREATED_AT: &str = "UPDATE jobs SET created_at_ms = ?2 WHERE generation = ?1";
 
 pub(super) const DELETE_JOB: &str = "DELETE FROM jobs WHERE generation = ?1";
 /// Using 0 instead of NULL keeps the row's length, so SQLite does not rewrite the payload.
-pub(super) const DROP_TAKEN_KEY: &str = "UPDATE jobs SET took_key = 0 WHERE generation = ?1 AND took_key = 1";
+pub(super) const DROP_INLINE_KEY: &str = "UPDATE jobs SET took_key = 0 WHERE generation = ?1 AND took_key = 1";
 const DELETE_STATE: &str = "DELETE FROM job_states WHERE generation = ?1";
 
-const SPECS_KEPT_MAX: usize = 16;
+const SPEC_CACHE_SIZE: usize = 16;
 
 /// Caches the JSON of recent specs, to serialize each only once. Jobs with the same options share one `JobSpec`, and usually arrive
 /// consecutively or interleaved with a few others.
 #[derive(Debug, Default)]
-pub(super) struct SpecTexts {
-    kept: Vec<(Arc<JobSpec>, Vec<u8>)>,
+pub(super) struct SpecJsonCache {
+    entries: Vec<(Arc<JobSpec>, Vec<u8>)>,
     /// The index of the next entry to evict.
     oldest: usize,
 }
 
-impl SpecTexts {
+impl SpecJsonCache {
     fn of(&mut self, spec: &Arc<JobSpec>) -> Json<'_> {
-        let at = match self.kept.iter().position(|(of, _)| Arc::ptr_eq(of, spec)) {
+        let at = match self.entries.iter().position(|(of, _)| Arc::ptr_eq(of, spec)) {
             Some(at) => at,
             None => self.write(spec),
         };
-        Json(&self.kept[at].1)
+        Json(&self.entries[at].1)
     }
 
-    /// Serializes and caches a spec, and returns its index in `kept`.
+    /// Serializes and caches a spec, and returns its index in `entries`.
     fn write(&mut self, spec: &Arc<JobSpec>) -> usize {
         let mut text = Vec::new();
         json(&mut text, &**spec);
         let entry = (Arc::clone(spec), text);
-        if self.kept.len() < SPECS_KEPT_MAX {
-            self.kept.push(entry);
-            return self.kept.len() - 1;
+        if self.entries.len() < SPEC_CACHE_SIZE {
+            self.entries.push(entry);
+            return self.entries.len() - 1;
         }
         let at = self.oldest;
-        self.kept[at] = entry;
-        self.oldest = (at + 1) % SPECS_KEPT_MAX;
+        self.entries[at] = entry;
+        self.oldest = (at + 1) % SPEC_CACHE_SIZE;
         at
     }
 }
 
 /// Marks a job that has no row yet.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Fresh {
+pub(super) struct NewJob {
     /// The row also records that the job owns its key.
     pub(super) took_key: bool,
 }
 
 /// Which parts of a job have changed and must be written.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Dirt {
+pub(super) struct DirtyParts {
     pub(super) state: bool,
     pub(super) data: bool,
     pub(super) result: bool,
@@ -129,9 +129,9 @@ impl State<'_> {
             dedup_key: _,
             has_custom_id: _,
             state,
-            ready: _, // Follows from `run_at`.
+            ready: _, // Derived from `run_at`.
             data: _,
-            fingerprint: _, // Changes with the data.
+            fingerprint: _, // Derived from the payload.
             priority,
             lifo,
             created_at,
@@ -143,8 +143,8 @@ impl State<'_> {
             stall_count,
             progress,
             result: _,
-            delivery: _,      // Ends with the process: a job that was active is put back at the start.
-            has_state_row: _, // Is seen when the file is read.
+            delivery: _,      // Not stored: active jobs are requeued at startup.
+            has_state_row: _, // Set during the load.
             extra,
         } = job;
         debug_assert!(progress.is_finite(), "progress is clamped to 0..100");
@@ -166,9 +166,9 @@ impl State<'_> {
     /// Returns `extra`, unless it can be derived from the other columns.
     fn extra_to_store(&self) -> Option<&Extra> {
         let Extra { timeline, rare } = self.extra;
-        let mut steps = told_by_columns(self.started_at, self.completed_at);
-        let told = timeline.iter().all(|step| steps.next().as_ref() == Some(step)) && steps.next().is_none();
-        (!told || rare.is_some()).then_some(self.extra)
+        let mut steps = timeline_from_columns(self.started_at, self.completed_at);
+        let is_derivable = timeline.iter().all(|step| steps.next().as_ref() == Some(step)) && steps.next().is_none();
+        (!is_derivable || rare.is_some()).then_some(self.extra)
     }
 
     /// Returns whether the job has no failed attempts or stalls and still matches its spec.
@@ -182,44 +182,44 @@ impl State<'_> {
 }
 
 /// Derives the timeline of a job that was delivered once, and possibly completed, from its columns.
-pub(crate) fn told_by_columns(
+pub(crate) fn timeline_from_columns(
     started_at: Option<Timestamp>,
     completed_at: Option<Timestamp>,
 ) -> impl Iterator<Item = TimelineEntry> {
     let steps = [(JobState::Active, started_at), (JobState::Completed, completed_at)];
-    let told = steps.into_iter().filter_map(|(state, at)| Some((state, at?)));
-    told.map(|(state, at)| TimelineEntry::new(state, at))
+    let is_derivable = steps.into_iter().filter_map(|(state, at)| Some((state, at?)));
+    is_derivable.map(|(state, at)| TimelineEntry::new(state, at))
 }
 
 impl Writer<'_> {
     pub(super) fn put_job(
         &mut self,
         job: &Job,
-        fresh: Option<Fresh>,
-        Dirt { state, data, result }: Dirt,
+        new_job: Option<NewJob>,
+        DirtyParts { state, data, result }: DirtyParts,
     ) -> Result<(), StoreError> {
-        if let Some(fresh) = fresh {
-            self.insert_job(job, fresh)?;
+        if let Some(new_job) = new_job {
+            self.insert_job(job, new_job)?;
         }
-        let fresh = fresh.is_some();
+        let new_job = new_job.is_some();
         // Only a new job can omit its state row. A job rarely returns to its initial state, so its row is then updated instead of deleted.
-        if state && !(fresh && job.is_unchanged_since_add()) {
+        if state && !(new_job && job.is_unchanged_since_add()) {
             self.put_state(job.key, &State::of(job))?;
         }
-        if data && !fresh {
+        if data && !new_job {
             self.update_payload(job)?;
         }
         if result {
-            self.put_result(job.key, &job.result, fresh)?;
+            self.put_result(job.key, &job.result, new_job)?;
         }
         Ok(())
     }
 
-    fn insert_job(&mut self, job: &Job, Fresh { took_key }: Fresh) -> Result<(), StoreError> {
+    fn insert_job(&mut self, job: &Job, NewJob { took_key }: NewJob) -> Result<(), StoreError> {
         let id = IdText::of(&job.id);
         let spec = self.scratch.spec.of(&job.spec);
         let (key, created_at, fingerprint) = (row_id(job.key.0), job.created_at.0, signed(job.fingerprint));
-        let payload = self.pieces.bind(job.key, &job.data);
+        let payload = self.chunks.bind(job.key, &job.data);
         if !job.has_custom_id && job.dedup_key.is_none() {
             let values = params![key, id, created_at, fingerprint, spec, payload];
             return self.statements.run(INSERT_PLAIN_JOB, values).map(drop);
@@ -234,15 +234,15 @@ impl Writer<'_> {
         self.statements.run(INSERT_JOB, values).map(drop)
     }
 
-    fn put_state(&mut self, key: Generation, state: &State<'_>) -> Result<(), StoreError> {
+    fn put_state(&mut self, generation: Generation, state: &State<'_>) -> Result<(), StoreError> {
         let extra = state.extra_to_store().map(|extra| json(&mut self.scratch.second, extra));
-        let (key, name) = (row_id(key.0), state_text(state.state));
+        let (key, name) = (row_id(generation.0), state_text(state.state));
         let (started_at, completed_at) = (state.started_at.map(|at| at.0), state.completed_at.map(|at| at.0));
         let (heartbeat, progress) = (state.last_heartbeat.0, state.progress);
         if state.is_plain() && extra.is_none() && started_at == Some(heartbeat) {
             match (state.state, completed_at) {
                 (StoredState::Active, None) if progress == 0.0 => {
-                    return self.statements.run(PUT_TAKEN, params![key, started_at]).map(drop);
+                    return self.statements.run(PUT_DELIVERED, params![key, started_at]).map(drop);
                 }
                 (StoredState::Completed, Some(_)) if progress == 100.0 => {
                     return self.statements.run(PUT_COMPLETED, params![key, started_at, completed_at]).map(drop);
@@ -269,13 +269,13 @@ impl Writer<'_> {
 
     pub(super) fn put_delivered(&mut self, at: Timestamp, jobs: &[Generation]) -> Result<(), StoreError> {
         let generations = json(&mut self.scratch.first, &jobs);
-        self.statements.run(PUT_TAKEN_LIST, params![row_id(jobs[0].0), at.0, generations]).map(drop)
+        self.statements.run(PUT_DELIVERED_LIST, params![row_id(jobs[0].0), at.0, generations]).map(drop)
     }
 
     fn update_payload(&mut self, job: &Job) -> Result<(), StoreError> {
         let values = params![row_id(job.key.0), payload(&job.data), signed(job.fingerprint)];
         if self.statements.run(UPDATE_PAYLOAD, values)? == 1 {
-            self.pieces.leave(job.key);
+            self.chunks.release(job.key);
             return Ok(());
         }
         // Only another program can have deleted the row. Continuing would silently lose the job at the next start.
@@ -283,16 +283,16 @@ impl Writer<'_> {
         Err(StoreError::Corrupt { operation: WRITE, file: self.statements.file.to_owned(), what })
     }
 
-    fn put_result(&mut self, key: Generation, result: &Blob, fresh: bool) -> Result<(), StoreError> {
+    fn put_result(&mut self, generation: Generation, result: &Blob, new_job: bool) -> Result<(), StoreError> {
         match payload(result) {
-            Some(bytes) => self.run(PUT_RESULT, params![row_id(key.0), bytes]).map(drop),
-            None if fresh => Ok(()),
-            None => self.run(DELETE_RESULT, params![row_id(key.0)]).map(drop),
+            Some(bytes) => self.run(PUT_RESULT, params![row_id(generation.0), bytes]).map(drop),
+            None if new_job => Ok(()),
+            None => self.run(DELETE_RESULT, params![row_id(generation.0)]).map(drop),
         }
     }
 
     pub(super) fn delete_job(&mut self, key: Generation, keep_result: bool) -> Result<(), StoreError> {
-        self.pieces.leave(key);
+        self.chunks.release(key);
         let generation = row_id(key.0);
         let result = (!keep_result).then_some(DELETE_RESULT);
         for statement in [DELETE_JOB, DELETE_STATE].into_iter().chain(result) {

@@ -1,11 +1,11 @@
 //! The table `taken_lists`: jobs that were delivered in one turn share a row and need none in `job_states`.
 
-use super::cells::Cells;
+use super::row_reader::RowReader;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::time::Timestamp;
 use std::collections::HashMap;
 
-pub(super) const TAKEN_LISTS: &str =
+pub(super) const DELIVERED_LISTS: &str =
     "SELECT first_generation, at_ms, generations FROM taken_lists ORDER BY first_generation";
 
 pub(super) struct DeliveredList {
@@ -24,10 +24,10 @@ impl DeliveredList {
     }
 }
 
-pub(super) fn delivered_list(cells: &mut Cells<'_, '_>) -> Result<DeliveredList, String> {
+pub(super) fn delivered_list(row: &mut RowReader<'_, '_>) -> Result<DeliveredList, String> {
     Ok(DeliveredList {
-        first: Generation(cells.number("first_generation")?),
-        at: cells.moment("at_ms")?,
-        jobs: cells.json("generations")?,
+        first: Generation(row.number("first_generation")?),
+        at: row.timestamp("at_ms")?,
+        jobs: row.json("generations")?,
     })
 }

@@ -1,6 +1,6 @@
 //! Typed access to the columns of a row. Errors name the column.
 
-use super::{Names, Specs};
+use super::{NameInterner, SpecCache};
 use crate::writer::state_text;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::StoredState;
@@ -16,12 +16,12 @@ const STATES: [StoredState; 5] =
     [StoredState::Queued, StoredState::Blocked, StoredState::Active, StoredState::Completed, StoredState::Failed];
 
 /// A row that is read from left to right, because looking up a column by name costs more than reading it.
-pub(super) struct Cells<'row, 'stmt> {
+pub(super) struct RowReader<'row, 'stmt> {
     pub(super) row: &'row Row<'stmt>,
     pub(super) next: usize,
 }
 
-impl<'row> Cells<'row, '_> {
+impl<'row> RowReader<'row, '_> {
     /// Returns the first column, which identifies the row in error messages.
     pub(super) fn row_name(&self) -> String {
         self.row.get::<_, i64>(0).map(|id| id.to_string()).or_else(|_| self.row.get(0)).unwrap_or_default()
@@ -57,7 +57,7 @@ impl<'row> Cells<'row, '_> {
     }
 
     /// Reads a number that is at least `min`, or NULL.
-    pub(super) fn maybe(&mut self, column: &'static str, min: i64) -> Result<Option<u64>, String> {
+    pub(super) fn optional_number(&mut self, column: &'static str, min: i64) -> Result<Option<u64>, String> {
         match self.take::<Option<i64>>(column)? {
             Some(found) if found < min => Err(format!("column {column}: {found} is less than {min}")),
             found => Ok(found.map(i64::unsigned_abs)),
@@ -66,7 +66,7 @@ impl<'row> Cells<'row, '_> {
 
     /// Reads a rate from two columns, which must both be set or both be NULL.
     pub(super) fn rate(&mut self, max: &'static str, duration: &'static str) -> Result<Option<Rate>, String> {
-        match (self.maybe(max, 0)?, self.maybe(duration, 1)?) {
+        match (self.optional_number(max, 0)?, self.optional_number(duration, 1)?) {
             (Some(max), Some(duration)) => Ok(Some(Rate { max, duration: Millis(duration.cast_signed()) })),
             (None, None) => Ok(None),
             (Some(_), None) | (None, Some(_)) => {
@@ -75,7 +75,7 @@ impl<'row> Cells<'row, '_> {
         }
     }
 
-    pub(super) fn moment(&mut self, column: &'static str) -> Result<Timestamp, String> {
+    pub(super) fn timestamp(&mut self, column: &'static str) -> Result<Timestamp, String> {
         self.take(column).map(Timestamp)
     }
 
@@ -96,7 +96,7 @@ impl<'row> Cells<'row, '_> {
         serde_json::from_str(text.as_deref().unwrap_or("null")).map_err(|cause| format!("column {column}: {cause}"))
     }
 
-    pub(super) fn spec(&mut self, names: &mut Names, specs: &mut Specs) -> Result<Arc<JobSpec>, String> {
+    pub(super) fn spec(&mut self, names: &mut NameInterner, specs: &mut SpecCache) -> Result<Arc<JobSpec>, String> {
         specs.read(self.text("spec")?, names).map_err(|cause| format!("column spec: {cause}"))
     }
 }

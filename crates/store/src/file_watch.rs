@@ -12,14 +12,14 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// How often the paths are checked.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The status of an open database relative to its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum FileStatus {
     InPlace,
     /// The database is in place, but its WAL or WAL index was deleted. An SQLite tool may have created a new one since.
-    CompanionGone,
+    WalDeleted,
     /// The database was unlinked, and its path is unused.
     Deleted,
     /// The database was unlinked, and another file is at its path.
@@ -30,82 +30,91 @@ pub(crate) enum Standing {
 
 /// The paths of an open database, and the identities of the files at those paths when it was opened.
 #[derive(Debug)]
-pub(crate) struct Place {
+pub(crate) struct FileWatch {
     /// Must be closed after the connection. Closing it earlier would release SQLite's locks, which are per process.
-    held: File,
-    log: Option<File>,
+    handle: File,
+    wal: Option<File>,
     file: PathBuf,
-    companions: Vec<(PathBuf, Identity)>,
-    looked: Instant,
+    wal_files: Vec<(PathBuf, Identity)>,
+    checked_at: Instant,
     /// How long a result is reused.
-    pub(crate) look_every: Duration,
+    pub(crate) check_interval: Duration,
     is_new: bool,
-    last: Standing,
+    last: FileStatus,
 }
 
 type Identity = (u64, u64);
 
-impl Place {
+impl FileWatch {
     /// Records the file identities. A connection must have read the database first, so that its `-wal` and `-shm` files exist.
-    pub(crate) fn note(file: &Path) -> io::Result<Place> {
-        let held = File::open(file)?;
-        let mut companions = Vec::new();
+    pub(crate) fn new(file: &Path) -> io::Result<FileWatch> {
+        let handle = File::open(file)?;
+        let mut wal_files = Vec::new();
         for suffix in ["-wal", "-shm"] {
             let path = beside(file, suffix);
             if let Some(identity) = identity(&path)? {
-                companions.push((path, identity));
+                wal_files.push((path, identity));
             }
         }
-        let log = File::open(beside(file, "-wal")).ok();
-        let (looked, last) = (Instant::now(), Standing::InPlace);
-        Ok(Place { held, log, file: file.to_owned(), companions, looked, look_every: LOOK_EVERY, is_new: false, last })
+        let wal = File::open(beside(file, "-wal")).ok();
+        let (checked_at, last) = (Instant::now(), FileStatus::InPlace);
+        Ok(FileWatch {
+            handle,
+            wal,
+            file: file.to_owned(),
+            wal_files,
+            checked_at,
+            check_interval: CHECK_INTERVAL,
+            is_new: false,
+            last,
+        })
     }
 
     /// Returns the cached status if it is recent and `InPlace` and no file was unlinked. Otherwise checks again.
-    pub(crate) fn look(&mut self) -> io::Result<Standing> {
-        let is_named = has_name(&self.held) && self.log.as_ref().is_none_or(has_name);
-        if is_named && self.last == Standing::InPlace && self.looked.elapsed() < self.look_every {
+    pub(crate) fn check(&mut self) -> io::Result<FileStatus> {
+        let is_named = is_linked(&self.handle) && self.wal.as_ref().is_none_or(is_linked);
+        if is_named && self.last == FileStatus::InPlace && self.checked_at.elapsed() < self.check_interval {
             self.is_new = false;
             return Ok(self.last);
         }
-        self.look_now()
+        self.check_now()
     }
 
     /// Returns whether the last check bypassed the cache.
-    pub(crate) fn was_looked_up(&self) -> bool {
+    pub(crate) fn was_refreshed(&self) -> bool {
         self.is_new
     }
 
-    pub(crate) fn look_now(&mut self) -> io::Result<Standing> {
-        self.last = self.standing()?;
-        (self.looked, self.is_new) = (Instant::now(), true);
+    pub(crate) fn check_now(&mut self) -> io::Result<FileStatus> {
+        self.last = self.status()?;
+        (self.checked_at, self.is_new) = (Instant::now(), true);
         Ok(self.last)
     }
 
-    fn standing(&self) -> io::Result<Standing> {
-        let Some((own, names)) = open_identity(&self.held)? else { return Ok(Standing::InPlace) };
+    fn status(&self) -> io::Result<FileStatus> {
+        let Some((own, names)) = open_identity(&self.handle)? else { return Ok(FileStatus::InPlace) };
         match identity(&self.file)? {
             Some(found) if found == own => {}
-            Some(_) if names == 0 => return Ok(Standing::Replaced),
-            None if names == 0 => return Ok(Standing::Deleted),
-            Some(_) | None => return Ok(Standing::Moved),
+            Some(_) if names == 0 => return Ok(FileStatus::Replaced),
+            None if names == 0 => return Ok(FileStatus::Deleted),
+            Some(_) | None => return Ok(FileStatus::Moved),
         }
-        for (path, noted) in &self.companions {
+        for (path, noted) in &self.wal_files {
             if identity(path)? != Some(*noted) {
-                return Ok(Standing::CompanionGone);
+                return Ok(FileStatus::WalDeleted);
             }
         }
-        Ok(Standing::InPlace)
+        Ok(FileStatus::InPlace)
     }
 }
 
 #[cfg(unix)]
-fn has_name(file: &File) -> bool {
+fn is_linked(file: &File) -> bool {
     rustix::fs::fstat(file).map_or(true, |found| found.st_nlink > 0)
 }
 
 #[cfg(not(unix))]
-fn has_name(_: &File) -> bool {
+fn is_linked(_: &File) -> bool {
     true
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 /// Removes group and other permissions. Returns a warning if any were removed.
 #[cfg(unix)]
-pub(crate) fn withdraw(file: &Path) -> Option<String> {
+pub(crate) fn restrict(file: &Path) -> Option<String> {
     use std::fs::{Permissions, set_permissions};
     use std::os::unix::fs::PermissionsExt;
     let mut were_open = false;
@@ -30,7 +30,7 @@ pub(crate) fn withdraw(file: &Path) -> Option<String> {
 
 /// Does nothing: on other platforms, a file inherits the permissions of its folder.
 #[cfg(not(unix))]
-pub(crate) fn withdraw(_: &Path) -> Option<String> {
+pub(crate) fn restrict(_: &Path) -> Option<String> {
     None
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn owner(file: &Path) -> Option<(u32, u32)> {
 
 /// Changes the owner of the files. Only an administrator can do this, and no other user needs to.
 #[cfg(unix)]
-pub(crate) fn give_to(owner: Option<(u32, u32)>, files: &[&Path]) {
+pub(crate) fn set_owner(owner: Option<(u32, u32)>, files: &[&Path]) {
     let Some((user, group)) = owner else { return };
     for file in files {
         if let Err(error) = std::os::unix::fs::chown(file, Some(user), Some(group)) {
@@ -57,4 +57,4 @@ pub(crate) fn give_to(owner: Option<(u32, u32)>, files: &[&Path]) {
 pub(crate) fn owner(_: &Path) {}
 
 #[cfg(not(unix))]
-pub(crate) fn give_to((): (), _: &[&Path]) {}
+pub(crate) fn set_owner((): (), _: &[&Path]) {}

@@ -1,7 +1,7 @@
 //! Tests the list rows of jobs that were first delivered in the same turn. The file must record their states after any change.
 
 use crate::Storage;
-use crate::samples::{Twins, bytes};
+use crate::fixtures::{StorePair, bytes};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::effects::{Effects, Output};
 use onceover_engine::api::reply::Reply;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 const CLIENT: Origin = Origin::Client { conn: ConnId(1), request: 1 };
 
-impl Twins {
+impl StorePair {
     /// Runs commands without committing. Returns the delivered jobs.
     fn handle(&mut self, commands: Vec<Command>) -> Vec<JobId> {
         let mut effects = Effects::default();
@@ -68,106 +68,106 @@ fn ack(id: &JobId, result: Option<Payload>, remove: bool) -> Command {
 }
 
 #[test]
-fn a_list_tells_of_its_jobs_until_they_tell_themselves() {
-    let mut twins = Twins::new();
-    twins.turn(adds(7));
-    twins.check(0, 0);
-    let jobs = twins.turn(vec![pull(7)]);
-    twins.check(1, 0);
-    twins.turn(vec![ack(&jobs[0], None, false), ack(&jobs[1], Some(bytes("r")), false)]);
-    twins.check(1, 2);
-    twins.turn(vec![ack(&jobs[2], None, true)]);
-    twins.check(1, 2);
+fn a_list_covers_its_jobs_until_they_have_their_own_rows() {
+    let mut stores = StorePair::new();
+    stores.turn(adds(7));
+    stores.check(0, 0);
+    let jobs = stores.turn(vec![pull(7)]);
+    stores.check(1, 0);
+    stores.turn(vec![ack(&jobs[0], None, false), ack(&jobs[1], Some(bytes("r")), false)]);
+    stores.check(1, 2);
+    stores.turn(vec![ack(&jobs[2], None, true)]);
+    stores.check(1, 2);
     let failed =
         Fail { id: jobs[3].clone(), token: None, error: None, unrecoverable: false, stack: vec![], remove: false };
     let update = Command::Job(JobCommand::Update { id: jobs[5].clone(), data: Some(bytes("new")) });
-    twins.turn(vec![Command::Fail(failed), update]);
-    twins.check(1, 3);
+    stores.turn(vec![Command::Fail(failed), update]);
+    stores.check(1, 3);
     let progress = Command::Job(JobCommand::Progress { id: jobs[4].clone(), progress: 50.0, message: None });
-    twins.turn(vec![progress]);
-    twins.check(1, 4);
-    twins.turn(jobs[4..].iter().map(|id| ack(id, None, false)).collect());
-    twins.check(0, 6);
+    stores.turn(vec![progress]);
+    stores.check(1, 4);
+    stores.turn(jobs[4..].iter().map(|id| ack(id, None, false)).collect());
+    stores.check(0, 6);
 }
 
 #[test]
 fn few_jobs_have_a_row_each() {
-    let mut twins = Twins::new();
-    twins.turn(adds(3));
-    twins.turn(vec![pull(3)]);
-    twins.check(0, 3);
+    let mut stores = StorePair::new();
+    stores.turn(adds(3));
+    stores.turn(vec![pull(3)]);
+    stores.check(0, 3);
 }
 
 #[test]
-fn new_jobs_may_stand_in_a_list_and_older_ones_beside_it() {
-    let mut twins = Twins::new();
+fn a_list_covers_new_jobs_while_older_ones_get_rows() {
+    let mut stores = StorePair::new();
     let mut commands = adds(5);
     commands.push(pull(5));
-    let jobs = twins.turn(commands);
-    twins.check(1, 0);
+    let jobs = stores.turn(commands);
+    stores.check(1, 0);
     // Two engine turns before one commit: the job that is pulled later gets its own row.
-    twins.turn(adds(6));
-    twins.handle(vec![pull(5)]);
-    twins.now = twins.now.plus(Millis(1));
-    twins.handle(vec![pull(1)]);
-    twins.commit();
-    twins.check(2, 1);
-    twins.turn(jobs.iter().map(|id| ack(id, None, true)).collect());
-    twins.check(1, 1);
+    stores.turn(adds(6));
+    stores.handle(vec![pull(5)]);
+    stores.now = stores.now.plus(Millis(1));
+    stores.handle(vec![pull(1)]);
+    stores.commit();
+    stores.check(2, 1);
+    stores.turn(jobs.iter().map(|id| ack(id, None, true)).collect());
+    stores.check(1, 1);
 }
 
 #[test]
-fn jobs_that_were_put_back_have_rows_from_then_on() {
-    let mut twins = Twins::new();
-    twins.turn(adds(5));
-    twins.turn(vec![pull(5)]);
+fn requeued_jobs_keep_their_own_rows() {
+    let mut stores = StorePair::new();
+    stores.turn(adds(5));
+    stores.turn(vec![pull(5)]);
     let mut effects = Effects::default();
-    twins.engine.disconnect(twins.now, ConnId(1), &mut effects);
-    twins.engine.tick(twins.now, &mut effects);
-    twins.commit();
-    twins.check(0, 5);
-    twins.turn(vec![pull(5)]);
-    twins.check(0, 5);
+    stores.engine.disconnect(stores.now, ConnId(1), &mut effects);
+    stores.engine.tick(stores.now, &mut effects);
+    stores.commit();
+    stores.check(0, 5);
+    stores.turn(vec![pull(5)]);
+    stores.check(0, 5);
 }
 
 #[test]
-fn a_job_with_a_row_stands_in_no_list_though_it_is_as_it_was_added() {
-    let mut twins = Twins::new();
-    twins.turn(adds(5));
-    let id = twins.sqlite.load().unwrap().jobs[0].job.id.clone();
+fn a_job_with_a_state_row_is_never_listed() {
+    let mut stores = StorePair::new();
+    stores.turn(adds(5));
+    let id = stores.sqlite.load().unwrap().jobs[0].job.id.clone();
     for priority in [7, 0] {
-        twins.turn(vec![Command::Job(JobCommand::ChangePriority { id: id.clone(), priority, lifo: None })]);
+        stores.turn(vec![Command::Job(JobCommand::ChangePriority { id: id.clone(), priority, lifo: None })]);
     }
-    twins.check(0, 1);
-    twins.turn(vec![pull(5)]);
-    twins.check(1, 1);
+    stores.check(0, 1);
+    stores.turn(vec![pull(5)]);
+    stores.check(1, 1);
 }
 
 #[test]
-fn at_a_start_every_job_of_a_list_is_put_back() {
-    let mut twins = Twins::new();
-    twins.turn(adds(6));
-    let jobs = twins.turn(vec![pull(5)]);
-    twins.turn(vec![ack(&jobs[0], None, false)]);
-    let rows = twins.sqlite.load().unwrap();
-    twins.engine = Engine::restore(EngineConfig::default(), 2, rows, twins.now, &mut Effects::default()).unwrap();
-    twins.commit();
-    twins.check(0, 5);
-    let attempts: Vec<u32> = twins.sqlite.load().unwrap().jobs.into_iter().map(|row| row.job.attempts).collect();
+fn listed_jobs_are_requeued_at_startup() {
+    let mut stores = StorePair::new();
+    stores.turn(adds(6));
+    let jobs = stores.turn(vec![pull(5)]);
+    stores.turn(vec![ack(&jobs[0], None, false)]);
+    let rows = stores.sqlite.load().unwrap();
+    stores.engine = Engine::restore(EngineConfig::default(), 2, rows, stores.now, &mut Effects::default()).unwrap();
+    stores.commit();
+    stores.check(0, 5);
+    let attempts: Vec<u32> = stores.sqlite.load().unwrap().jobs.into_iter().map(|row| row.job.attempts).collect();
     assert_eq!(attempts, [0, 1, 1, 1, 1, 0]);
 }
 
 #[test]
 fn an_unreadable_list_is_set_aside() {
-    let mut twins = Twins::new();
-    twins.turn(adds(5));
-    twins.turn(vec![pull(5)]);
-    let tool = Connection::open(twins.folder.file()).unwrap();
+    let mut stores = StorePair::new();
+    stores.turn(adds(5));
+    stores.turn(vec![pull(5)]);
+    let tool = Connection::open(stores.folder.file()).unwrap();
     tool.execute_batch("UPDATE taken_lists SET generations = '[1, 2'").unwrap();
-    let rows = twins.sqlite.load().unwrap();
+    let rows = stores.sqlite.load().unwrap();
     assert!(rows.jobs.iter().all(|row| row.job.state == StoredState::Queued));
     assert_eq!((rows.jobs.len(), rows.delivered_lists.len()), (5, 0));
-    let remark = twins.sqlite.take_remarks().concat();
-    assert!(remark.contains("table taken_lists, row 1: column generations: EOF"), "{remark}");
-    assert_eq!(twins.count("set_aside WHERE source = 'taken_lists'"), 1);
+    let warning = stores.sqlite.take_warnings().concat();
+    assert!(warning.contains("table taken_lists, row 1: column generations: EOF"), "{warning}");
+    assert_eq!(stores.count("set_aside WHERE source = 'taken_lists'"), 1);
 }

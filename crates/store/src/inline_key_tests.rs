@@ -1,7 +1,7 @@
 //! Tests keys that are stored in their job's row. The file must record which keys are held after any change to the job or the key.
 
 use crate::Storage;
-use crate::samples::Twins;
+use crate::fixtures::StorePair;
 use onceover_engine::api::command::{ChunkedCommand, Command, KeyCommand, Query};
 use onceover_engine::api::effects::{Effects, Output};
 use onceover_engine::api::reply::Reply;
@@ -15,7 +15,7 @@ use onceover_engine::{Engine, EngineConfig};
 use rusqlite::Connection;
 use std::sync::Arc;
 
-impl Twins {
+impl StorePair {
     /// Advances the clock by `later` ms and runs one command as a turn. Returns the job ID in the response.
     fn step(&mut self, later: i64, command: Command) -> Option<JobId> {
         self.now = self.now.plus(Millis(later));
@@ -86,74 +86,74 @@ fn window(ttl: i64) -> DedupRequest {
 }
 
 #[test]
-fn keys_as_they_were_asked_for_have_no_rows_of_their_own() {
-    let mut twins = Twins::new();
-    twins.add("plain", DedupRequest::default());
-    twins.add("window", window(60_000));
-    twins.add("last", DedupRequest { keep_last: true, ..window(60_000) });
-    twins.add("hash", DedupRequest { from_hash: true, ..DedupRequest::default() });
+fn unchanged_keys_have_no_row() {
+    let mut stores = StorePair::new();
+    stores.add("plain", DedupRequest::default());
+    stores.add("window", window(60_000));
+    stores.add("last", DedupRequest { keep_last: true, ..window(60_000) });
+    stores.add("hash", DedupRequest { from_hash: true, ..DedupRequest::default() });
     let held = ["plain", "window", "last", "hash"];
-    twins.holds(&held, 0);
-    twins.restart(&held, 0);
-    let expiries = plain(twins.sqlite.load().unwrap()).into_iter().map(|(entry, _)| entry.expires_at());
+    stores.holds(&held, 0);
+    stores.restart(&held, 0);
+    let expiries = plain(stores.sqlite.load().unwrap()).into_iter().map(|(entry, _)| entry.expires_at());
     assert_eq!(expiries.collect::<Vec<_>>(), [None, Some(Timestamp(61_002)), None, None]);
 }
 
 #[test]
-fn what_happens_to_a_key_gets_a_row_that_counts() {
-    let mut twins = Twins::new();
+fn a_changed_key_gets_a_row_that_takes_precedence() {
+    let mut stores = StorePair::new();
     let extend = || DedupRequest { extend: true, ..window(1_000) };
-    twins.add("extended", extend());
-    twins.add("counted", DedupRequest::default());
-    twins.holds(&["extended", "counted"], 0);
-    twins.add("extended", extend());
-    twins.holds(&["extended", "counted"], 1);
-    twins.add("counted", DedupRequest::default());
-    twins.holds(&["extended", "counted"], 1);
-    twins.step(1_000, Command::Query(Query::ListQueues));
-    twins.holds(&["counted"], 1);
-    twins.restart(&["counted"], 1);
-    twins.release("counted");
-    twins.holds(&[], 0);
-    twins.restart(&[], 0);
+    stores.add("extended", extend());
+    stores.add("counted", DedupRequest::default());
+    stores.holds(&["extended", "counted"], 0);
+    stores.add("extended", extend());
+    stores.holds(&["extended", "counted"], 1);
+    stores.add("counted", DedupRequest::default());
+    stores.holds(&["extended", "counted"], 1);
+    stores.step(1_000, Command::Query(Query::ListQueues));
+    stores.holds(&["counted"], 1);
+    stores.restart(&["counted"], 1);
+    stores.release("counted");
+    stores.holds(&[], 0);
+    stores.restart(&[], 0);
 }
 
 #[test]
-fn a_key_that_ended_does_not_come_back_with_its_job() {
-    let mut twins = Twins::new();
-    twins.add("released", DedupRequest::default());
-    twins.add("window", window(10));
-    twins.release("released");
-    twins.holds(&["window"], 0);
-    twins.step(10, Command::Query(Query::ListQueues));
-    twins.holds(&[], 0);
-    twins.restart(&[], 0);
+fn a_released_key_is_not_restored_with_its_job() {
+    let mut stores = StorePair::new();
+    stores.add("released", DedupRequest::default());
+    stores.add("window", window(10));
+    stores.release("released");
+    stores.holds(&["window"], 0);
+    stores.step(10, Command::Query(Query::ListQueues));
+    stores.holds(&[], 0);
+    stores.restart(&[], 0);
     // The old jobs are still waiting, and new jobs acquire the keys.
-    twins.add("released", DedupRequest::default());
-    twins.add("window", window(10));
-    twins.holds(&["released", "window"], 0);
-    twins.restart(&["released", "window"], 0);
+    stores.add("released", DedupRequest::default());
+    stores.add("window", window(10));
+    stores.holds(&["released", "window"], 0);
+    stores.restart(&["released", "window"], 0);
 }
 
 #[test]
-fn a_key_outlives_the_row_that_told_of_it() {
-    let mut twins = Twins::new();
-    twins.add("window", window(60_000));
-    twins.add("plain", DedupRequest::default());
-    twins.work(true);
-    twins.holds(&["window", "plain"], 1);
-    twins.restart(&["window", "plain"], 1);
-    twins.work(true);
-    twins.holds(&["window"], 1);
+fn a_key_outlives_the_job_row_that_stored_it() {
+    let mut stores = StorePair::new();
+    stores.add("window", window(60_000));
+    stores.add("plain", DedupRequest::default());
+    stores.work(true);
+    stores.holds(&["window", "plain"], 1);
+    stores.restart(&["window", "plain"], 1);
+    stores.work(true);
+    stores.holds(&["window"], 1);
 }
 
 #[test]
-fn a_job_that_waits_again_has_its_key_from_then_on() {
-    let mut twins = Twins::new();
-    let id = twins.add("k", DedupRequest::default());
-    twins.work(false);
-    twins.holds(&[], 0);
-    twins.step(
+fn a_requeued_job_holds_its_key_from_the_requeue_time() {
+    let mut stores = StorePair::new();
+    let id = stores.add("k", DedupRequest::default());
+    stores.work(false);
+    stores.holds(&[], 0);
+    stores.step(
         1,
         Command::Chunked(ChunkedCommand::RetryCompleted {
             queue: "mail".into(),
@@ -162,41 +162,41 @@ fn a_job_that_waits_again_has_its_key_from_then_on() {
             until: None,
         }),
     );
-    twins.holds(&["k"], 1);
-    twins.restart(&["k"], 1);
-    twins.work(true);
-    twins.holds(&[], 0);
+    stores.holds(&["k"], 1);
+    stores.restart(&["k"], 1);
+    stores.work(true);
+    stores.holds(&[], 0);
 }
 
 #[test]
-fn a_key_that_changes_its_owner_has_one() {
-    let mut twins = Twins::new();
+fn a_transferred_key_has_one_owner() {
+    let mut stores = StorePair::new();
     let replace = || DedupRequest { replace: true, ..window(60_000) };
-    twins.add("k", replace());
-    twins.add("k", replace());
-    twins.holds(&["k"], 1);
-    twins.restart(&["k"], 1);
-    twins.add("k", replace());
-    twins.holds(&["k"], 1);
+    stores.add("k", replace());
+    stores.add("k", replace());
+    stores.holds(&["k"], 1);
+    stores.restart(&["k"], 1);
+    stores.add("k", replace());
+    stores.holds(&["k"], 1);
 }
 
 #[test]
-fn a_window_outlives_its_unreadable_job() {
-    let mut twins = Twins::new();
-    let other = twins.add("other", DedupRequest::default());
-    twins.add("window", window(60_000));
-    twins.add("plain", DedupRequest::default());
+fn a_ttl_key_outlives_its_unreadable_job() {
+    let mut stores = StorePair::new();
+    let other = stores.add("other", DedupRequest::default());
+    stores.add("window", window(60_000));
+    stores.add("plain", DedupRequest::default());
     let damage = |what: &str| format!("UPDATE jobs SET {what} WHERE id <> '{other}'");
-    let tool = Connection::open(twins.folder.file()).unwrap();
+    let tool = Connection::open(stores.folder.file()).unwrap();
     tool.execute_batch(&damage("has_custom_id = 'yes'")).unwrap();
-    let held = |twins: &mut Twins| -> Vec<String> {
-        plain(twins.sqlite.load().unwrap()).into_iter().map(|(entry, _)| entry.key.to_string()).collect()
+    let held = |stores: &mut StorePair| -> Vec<String> {
+        plain(stores.sqlite.load().unwrap()).into_iter().map(|(entry, _)| entry.key.to_string()).collect()
     };
-    assert_eq!(held(&mut twins), ["other", "window"]);
-    assert_eq!(twins.sqlite.take_remarks().len(), 1);
+    assert_eq!(held(&mut stores), ["other", "window"]);
+    assert_eq!(stores.sqlite.take_warnings().len(), 1);
     // Restoring and repairing the rows brings back the original state.
     let aside = "SELECT group_concat(statement, ' ') FROM set_aside";
     let statements: String = tool.query_row(aside, [], |row| row.get(0)).unwrap();
     tool.execute_batch(&format!("{statements} {}", damage("has_custom_id = 0"))).unwrap();
-    twins.holds(&["other", "window", "plain"], 1);
+    stores.holds(&["other", "window", "plain"], 1);
 }

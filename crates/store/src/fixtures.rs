@@ -23,14 +23,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// A temporary folder that is removed on drop.
-pub(crate) struct Folder(PathBuf);
+pub(crate) struct TempDir(PathBuf);
 
-impl Folder {
-    pub(crate) fn new() -> Folder {
+impl TempDir {
+    pub(crate) fn new() -> TempDir {
         let random = RandomState::new().hash_one(std::process::id());
         let path = std::env::temp_dir().join(format!("onceover-store-{random:016x}"));
         std::fs::create_dir(&path).unwrap();
-        Folder(path)
+        TempDir(path)
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -49,7 +49,7 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for TempDir {
     fn drop(&mut self) {
         // A second panic while a test fails would hide the first.
         drop(std::fs::remove_dir_all(&self.0));
@@ -285,13 +285,13 @@ pub(crate) fn settings() -> QueueSettings {
 }
 
 /// Returns the change that inserts a job.
-pub(crate) fn fresh(job: &Job) -> Change<'_> {
+pub(crate) fn insert_job(job: &Job) -> Change<'_> {
     let result = !matches!(job.result, Blob::Absent);
     Change::PutJob { job, queue: "mail", is_new: true, data: true, result, took_key: false, covered_by_list: false }
 }
 
 /// Returns the change that updates a job.
-pub(crate) fn again(job: &Job, data: bool, result: bool) -> Change<'_> {
+pub(crate) fn update_job(job: &Job, data: bool, result: bool) -> Change<'_> {
     Change::PutJob { job, queue: "mail", is_new: false, data, result, took_key: false, covered_by_list: false }
 }
 
@@ -300,20 +300,20 @@ pub(crate) fn put_key(entry: &KeyEntry) -> Change<'_> {
 }
 
 /// An engine that commits to both the SQLite store and the simulated store, which has a separate row for every key and state.
-pub(crate) struct Twins {
-    pub(crate) folder: Folder,
+pub(crate) struct StorePair {
+    pub(crate) folder: TempDir,
     pub(crate) sqlite: SqliteStore,
     pub(crate) sim: Box<dyn Storage>,
     pub(crate) engine: Engine,
     pub(crate) now: Timestamp,
 }
 
-impl Twins {
-    pub(crate) fn new() -> Twins {
-        let folder = Folder::new();
+impl StorePair {
+    pub(crate) fn new() -> StorePair {
+        let folder = TempDir::new();
         let sqlite = SqliteStore::open(&folder.file()).unwrap();
         let sim = Box::new(SimDisk::default().open().unwrap());
-        Twins { folder, sqlite, sim, engine: Engine::new(EngineConfig::default(), 1), now: Timestamp(1_000) }
+        StorePair { folder, sqlite, sim, engine: Engine::new(EngineConfig::default(), 1), now: Timestamp(1_000) }
     }
 
     pub(crate) fn commit(&mut self) {
