@@ -61,7 +61,7 @@ pub(crate) fn sha256(text: &str) -> String {
 }
 
 /// A field's name, and the range of its `"name":value` in the output.
-struct Member<'a> {
+struct FieldSpan<'a> {
     name: Cow<'a, str>,
     span: Range<usize>,
 }
@@ -69,7 +69,7 @@ struct Member<'a> {
 pub(crate) struct Canonical {
     pub(crate) json: String,
     /// The smallest magnitude among floats of 2^53 or more, which may be integers that have lost digits.
-    pub(crate) least_imprecise: Option<f64>,
+    pub(crate) smallest_imprecise: Option<f64>,
     json_bytes_max: usize,
 }
 
@@ -77,7 +77,7 @@ impl Canonical {
     pub(crate) fn of(payload: &[u8], json_bytes_max: usize) -> Result<Canonical, CanonicalError> {
         let mut reader = Reader::new(payload);
         let mut writer =
-            Canonical { json: String::with_capacity(payload.len()), least_imprecise: None, json_bytes_max };
+            Canonical { json: String::with_capacity(payload.len()), smallest_imprecise: None, json_bytes_max };
         writer.value(&mut reader, 0)?;
         if reader.rest().is_empty() { Ok(writer) } else { Err(CanonicalError::Malformed) }
     }
@@ -98,7 +98,7 @@ impl Canonical {
             Token::Int(number) => self.json.push_str(&number.to_string()),
             Token::Float(number) if number.is_finite() => {
                 if number.abs() >= IMPRECISE_FROM {
-                    self.least_imprecise = Some(number.abs().min(self.least_imprecise.unwrap_or(f64::MAX)));
+                    self.smallest_imprecise = Some(number.abs().min(self.smallest_imprecise.unwrap_or(f64::MAX)));
                 }
                 self.json.push_str(ryu_js::Buffer::new().format_finite(number));
             }
@@ -131,34 +131,34 @@ impl Canonical {
     fn object(&mut self, count: u32, reader: &mut Reader<'_>, depth: usize) -> Result<(), CanonicalError> {
         self.json.push('{');
         let start = self.json.len();
-        let mut members: Vec<Member<'_>> = Vec::new();
+        let mut fields: Vec<FieldSpan<'_>> = Vec::new();
         for _ in 0..count {
             let name = key_text(reader.token()?).ok_or(CanonicalError::Malformed)?;
             let name = match name {
                 Cow::Borrowed(text) => Cow::Borrowed(utf8(text)?),
                 Cow::Owned(text) => Cow::Owned(utf8(&text)?.to_owned()),
             };
-            let member_start = self.json.len();
+            let field_start = self.json.len();
             let token = reader.token()?;
             if !matches!(token, Token::Ext(EXT_UNDEFINED, _)) {
                 self.text(&name);
                 self.json.push(':');
                 self.token(token, reader, depth)?;
             }
-            members.push(Member { name, span: member_start..self.json.len() });
+            fields.push(FieldSpan { name, span: field_start..self.json.len() });
         }
         // The sort is stable, so duplicate names keep their input order.
-        members.sort_by(|a, b| utf16_order(&a.name, &b.name));
-        let mut sorted = String::with_capacity(self.json.len() - start + members.len());
-        for (index, member) in members.iter().enumerate() {
-            let superseded = members.get(index + 1).is_some_and(|next| next.name == member.name);
-            if superseded || member.span.is_empty() {
+        fields.sort_by(|a, b| utf16_order(&a.name, &b.name));
+        let mut sorted = String::with_capacity(self.json.len() - start + fields.len());
+        for (index, field) in fields.iter().enumerate() {
+            let superseded = fields.get(index + 1).is_some_and(|next| next.name == field.name);
+            if superseded || field.span.is_empty() {
                 continue;
             }
             if !sorted.is_empty() {
                 sorted.push(',');
             }
-            sorted.push_str(&self.json[member.span.clone()]);
+            sorted.push_str(&self.json[field.span.clone()]);
         }
         self.json.truncate(start);
         self.json.push_str(&sorted);

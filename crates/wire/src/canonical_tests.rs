@@ -25,7 +25,7 @@ fn the_shared_vectors_hold() {
 }
 
 #[test]
-fn what_json_lacks_has_a_form() {
+fn non_json_values_have_a_canonical_form() {
     for (bytes, expected) in [
         ("d4 00 00", "null"),
         ("93 01 d4 00 00 02", "[1,null,2]"),
@@ -59,14 +59,14 @@ fn large_integers_keep_their_digits() {
 }
 
 #[test]
-fn of_equal_member_names_the_last_counts() {
+fn the_last_duplicate_field_wins() {
     assert_eq!(canonical("83 a1 61 01 a1 62 02 a1 61 03").as_deref(), Ok(r#"{"a":3,"b":2}"#));
     assert_eq!(canonical("82 a1 61 01 a1 61 d4 00 00").as_deref(), Ok("{}"));
     assert_eq!(canonical("82 01 01 a1 31 02").as_deref(), Ok(r#"{"1":2}"#));
 }
 
 #[test]
-fn payloads_without_a_form_are_refused() {
+fn payloads_without_a_canonical_form_are_rejected() {
     assert_eq!(canonical("a1 ff"), Err(CanonicalError::NotText));
     assert_eq!(canonical("81 a1 ff 01"), Err(CanonicalError::NotText));
     for bytes in ["", "c1", "01 01", "92 01", "81 90 00", "df ffffffff", "dd ffffffff"] {
@@ -78,7 +78,7 @@ fn payloads_without_a_form_are_refused() {
 }
 
 #[test]
-fn long_texts_are_given_up_early() {
+fn oversized_output_fails_early() {
     let mut payload = BytesMut::new();
     write::array(&mut payload, 1000);
     payload.extend_from_slice(&[0xc2; 1000]);
@@ -87,7 +87,7 @@ fn long_texts_are_given_up_early() {
 }
 
 #[test]
-fn member_order_never_matters() {
+fn field_order_never_matters() {
     for seed in 0..300 {
         let mut random = Random::new(seed);
         let mut members: Vec<(String, u64)> = (0..random.below(12))

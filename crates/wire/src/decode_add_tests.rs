@@ -1,7 +1,7 @@
 //! Tests every option and error message of `PUSH` and `PUSHB`.
 
 use crate::decode::decode;
-use crate::testing::{ask, command, hex, pack, refusal, unpack};
+use crate::testing::{command, decode_json, error_message, hex, pack, unpack};
 use onceover_engine::api::command::Command;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, JobSpec, RareOptions, Repeat};
@@ -88,12 +88,12 @@ fn nil_and_undefined_are_absent() {
         assert_eq!(spec(&json!({name: {"$undefined": true}})), plain, "{name} undefined");
     }
     for name in ["data", "groupId", "groupMaxSize", "name"] {
-        assert!(ask(&push(&json!({name: {"$undefined": true}}))).is_ok(), "{name} undefined");
+        assert!(decode_json(&push(&json!({name: {"$undefined": true}}))).is_ok(), "{name} undefined");
     }
 }
 
 #[test]
-fn options_are_taken_over() {
+fn options_are_decoded() {
     let add = add(&json!({
         "jobId": "id-1", "priority": 7, "delay": 1500.9, "maxAttempts": 5, "lifo": true, "removeOnComplete": true,
         "removeOnFail": true, "durable": true,
@@ -138,7 +138,7 @@ fn backoff_is_a_number_or_an_object() {
 }
 
 #[test]
-fn bad_options_are_named_with_the_known_texts() {
+fn invalid_options_produce_the_expected_messages() {
     let long = "x".repeat(257);
     for (fields, text) in [
         (json!({"queue": null}), "Queue name is required"),
@@ -174,7 +174,7 @@ fn bad_options_are_named_with_the_known_texts() {
         (json!({"maxAttempts": "x", "delay": "x"}), "delay must be a number"),
         (json!({"name": null, "ttl": -1}), "ttl must be at least 0"),
     ] {
-        assert_eq!(refusal(&push(&fields)), text, "{fields}");
+        assert_eq!(error_message(&push(&fields)), text, "{fields}");
     }
     let nan = [&hex("83 a3636d64 a450555348 a57175657565 a171 a564656c6179")[..], &hex("cb7ff8000000000000")].concat();
     assert_eq!(decode(&nan).result.unwrap_err().text, "delay must be a finite number");
@@ -183,12 +183,12 @@ fn bad_options_are_named_with_the_known_texts() {
 #[test]
 fn names_are_counted_in_utf16_units() {
     assert_eq!(&*spec(&json!({"name": "\u{1f600}".repeat(128)})).name, "\u{1f600}".repeat(128));
-    assert!(ask(&push(&json!({"name": "\u{1f600}".repeat(129)}))).is_err());
-    assert!(ask(&push(&json!({"name": "\u{20ac}".repeat(256)}))).is_ok());
+    assert!(decode_json(&push(&json!({"name": "\u{1f600}".repeat(129)}))).is_err());
+    assert!(decode_json(&push(&json!({"name": "\u{20ac}".repeat(256)}))).is_ok());
 }
 
 #[test]
-fn keys_and_their_strategies_are_taken_over() {
+fn keys_and_strategies_are_decoded() {
     let request = |fields: Json| {
         let add = add(&fields);
         add.dedup_key.map(|key| (key, add.spec.dedup.clone()))
@@ -249,15 +249,15 @@ fn bad_keys_and_strategies_are_named() {
         (json!({"dedup": {"ttl": 5}}), "Deduplication requires either hash: true or a custom key"),
         (json!({"uniqueKey": "", "dedup": {"ttl": 5}}), "Deduplication requires either hash: true or a custom key"),
     ] {
-        assert_eq!(refusal(&push(&fields)), text, "{fields}");
+        assert_eq!(error_message(&push(&fields)), text, "{fields}");
     }
 }
 
 #[test]
 fn repeats_are_intervals_or_patterns() {
     let repeat = rare(&json!({"repeat": {"every": 0.5, "limit": 2, "immediately": false}})).repeat;
-    let asked = Repeat { limit: Some(2), immediately: Some(false), ..Repeat::new(Timing::Every(Millis(1))) };
-    assert_eq!(repeat, Some(asked));
+    let requested = Repeat { limit: Some(2), immediately: Some(false), ..Repeat::new(Timing::Every(Millis(1))) };
+    assert_eq!(repeat, Some(requested));
     let repeat = rare(&json!({"repeat": {"every": 5, "offset": -7.5, "jobId": "mine"}})).repeat.unwrap();
     assert_eq!((repeat.offset, repeat.job_id.as_deref()), (Millis(-8), Some("mine")));
     let repeat = rare(&json!({"repeat": {"every": 5, "offset": 0, "jobId": ""}})).repeat.unwrap();
@@ -293,21 +293,21 @@ fn repeats_are_intervals_or_patterns() {
             "repeat jobs cannot participate in parent or dependency relationships",
         ),
     ] {
-        assert_eq!(refusal(&push(&fields)), text, "{fields}");
+        assert_eq!(error_message(&push(&fields)), text, "{fields}");
     }
 }
 
 #[test]
-fn a_parent_is_joined_that_the_data_names_too() {
-    let asked = |fields: &Json| {
+fn a_parent_is_joined_if_the_data_also_names_it() {
+    let requested = |fields: &Json| {
         let rare = rare(fields);
         (rare.parent_id.map(|id| id.to_string()), rare.parent_queue.map(|queue| queue.to_string()))
     };
     let some = |text: &str| Some(text.to_owned());
     let linked = |id: &str| json!({"parentId": id, "data": {"__parentId": id, "__parentQueue": "q2"}});
-    assert_eq!(asked(&linked("p")), (some("p"), some("q2")));
-    assert_eq!(asked(&linked("pending")), (some("pending"), some("q2")));
-    assert_eq!(asked(&json!({"parentId": "p"})), (some("p"), None));
+    assert_eq!(requested(&linked("p")), (some("p"), some("q2")));
+    assert_eq!(requested(&linked("pending")), (some("pending"), some("q2")));
+    assert_eq!(requested(&json!({"parentId": "p"})), (some("p"), None));
     for data in [
         json!({"__parentId": "other", "__parentQueue": "q"}),
         json!({"__parentId": "p"}),
@@ -315,13 +315,13 @@ fn a_parent_is_joined_that_the_data_names_too() {
         json!({"__parentId": "p", "__parentQueue": 1}),
         json!(["__parentId", "p"]),
     ] {
-        assert_eq!(asked(&json!({"parentId": "p", "data": data})), (some("p"), None), "{data}");
+        assert_eq!(requested(&json!({"parentId": "p", "data": data})), (some("p"), None), "{data}");
     }
     assert_eq!(rare(&json!({"tags": ["t"], "data": {"__parentId": "p", "__parentQueue": "q"}})).parent_queue, None);
 }
 
 #[test]
-fn payloads_travel_as_bytes() {
+fn payloads_are_kept_as_bytes() {
     // Binary, a timestamp extension, text, a 64-bit integer.
     let data = hex("84 a161 c401ff a162 d6ff00000001 a163 a178 a164 cf7fffffffffffffff");
     let frame = [&hex("84 a3636d64 a450555348 a57175657565 a171 a46e616d65 a16e a464617461")[..], &data].concat();
@@ -335,11 +335,11 @@ fn payloads_travel_as_bytes() {
 fn payloads_are_bounded_by_their_json() {
     let data_of = |text_bytes: usize| push(&json!({"data": "x".repeat(text_bytes)}));
     // The quotes count.
-    assert!(ask(&data_of(10 * 1024 * 1024 - 2)).is_ok());
-    assert_eq!(refusal(&data_of(10 * 1024 * 1024 - 1)), "Job data too large (max 10MB)");
+    assert!(decode_json(&data_of(10 * 1024 * 1024 - 2)).is_ok());
+    assert_eq!(error_message(&data_of(10 * 1024 * 1024 - 1)), "Job data too large (max 10MB)");
     let control = |count: usize| push(&json!({"data": "\u{1}".repeat(count)}));
-    assert!(ask(&control(1_747_626)).is_ok());
-    assert_eq!(refusal(&control(1_747_627)), "Job data too large (max 10MB)");
+    assert!(decode_json(&control(1_747_626)).is_ok());
+    assert_eq!(error_message(&control(1_747_627)), "Job data too large (max 10MB)");
 }
 
 #[test]
@@ -354,7 +354,7 @@ fn older_clients_put_the_name_into_the_data() {
     assert_eq!(legacy(json!({"name": 5})), ("default".to_owned(), json!({"name": 5})));
     assert_eq!(legacy(json!("text")), ("default".to_owned(), json!("text")));
     let empty = json!({"cmd": "PUSH", "queue": "q", "data": {"name": ""}});
-    assert_eq!(refusal(&empty), "Job name must be a non-empty string of at most 256 characters");
+    assert_eq!(error_message(&empty), "Job name must be a non-empty string of at most 256 characters");
     // If the add has its own name, the payload is unchanged.
     assert_eq!(unpack(add(&json!({"data": {"name": "d"}})).data.as_deref().unwrap()), json!({"name": "d"}));
 }
@@ -378,31 +378,31 @@ fn batches_are_checked_as_a_whole() {
         (json!([{}, {"priority": "x"}]), "jobs[1]: priority must be a number"),
         (json!([{"uniqueKey": "k", "dedup": {"ttl": -5}}]), "jobs[0]: dedup.ttl must be at least 0"),
     ] {
-        assert_eq!(refusal(&bulk(jobs)), text);
+        assert_eq!(error_message(&bulk(jobs)), text);
     }
     let many = |count: usize| bulk(json!(vec![json!({}); count]));
-    assert!(ask(&many(100_000)).is_ok());
-    assert_eq!(refusal(&many(100_001)), "jobs must have at most 100000 entries");
+    assert!(decode_json(&many(100_000)).is_ok());
+    assert_eq!(error_message(&many(100_001)), "jobs must have at most 100000 entries");
 }
 
 #[test]
-fn refused_adds_say_what_could_be_read() {
-    let refused = |request: Json| *decode(&pack(&request)).result.unwrap_err().add.expect("a refused add");
-    let add = refused(push(&json!({"priority": "x", "jobId": "j", "uniqueKey": "k"})));
+fn rejected_adds_report_their_readable_fields() {
+    let rejected = |request: Json| *decode(&pack(&request)).result.unwrap_err().add.expect("a refused add");
+    let add = rejected(push(&json!({"priority": "x", "jobId": "j", "uniqueKey": "k"})));
     assert_eq!((add.queue.as_deref(), add.name.as_deref()), (Some("q"), Some("n")));
     assert_eq!((add.key.as_deref(), add.custom_id.as_deref()), (Some("k"), Some("j")));
-    let add = refused(
+    let add = rejected(
         json!({"cmd": "PUSHB", "queue": "q", "jobs": [{"name": "a"}, {"name": "b", "ttl": -1, "customId": 5}]}),
     );
     assert_eq!((add.queue.as_deref(), add.name.as_deref()), (Some("q"), Some("b")));
     assert_eq!((add.key.as_deref(), add.custom_id.as_deref()), (None, Some("5")));
-    assert_eq!(refused(push(&json!({"queue": "?"}))).queue.as_deref(), Some("?"));
+    assert_eq!(rejected(push(&json!({"queue": "?"}))).queue.as_deref(), Some("?"));
     for (options, field) in [("dedup", "key"), ("deduplication", "id")] {
-        assert_eq!(refused(push(&json!({options: {field: "k", "ttl": "x"}}))).key.as_deref(), Some("k"));
+        assert_eq!(rejected(push(&json!({options: {field: "k", "ttl": "x"}}))).key.as_deref(), Some("k"));
     }
     for jobs in [json!(5), json!([1])] {
-        assert_eq!(refused(json!({"cmd": "PUSHB", "queue": "q", "jobs": jobs})).queue.as_deref(), Some("q"));
-        assert_eq!(refused(json!({"cmd": "PUSHF", "jobs": jobs})).queue, None);
+        assert_eq!(rejected(json!({"cmd": "PUSHB", "queue": "q", "jobs": jobs})).queue.as_deref(), Some("q"));
+        assert_eq!(rejected(json!({"cmd": "PUSHF", "jobs": jobs})).queue, None);
     }
-    assert_eq!(refused(json!({"cmd": "PUSHF", "jobs": [{"id": 1, "queue": "q"}]})).queue.as_deref(), Some("q"));
+    assert_eq!(rejected(json!({"cmd": "PUSHF", "jobs": [{"id": 1, "queue": "q"}]})).queue.as_deref(), Some("q"));
 }

@@ -5,16 +5,16 @@ use crate::request::{Monitor, Request};
 use crate::testing::pack;
 use serde_json::{Value as Json, json};
 
-fn asked(json: &Json) -> Result<Monitor, String> {
+fn decode_monitor(json: &Json) -> Result<Monitor, String> {
     match decode(&pack(json)).result {
-        Ok(Request::Monitor(question)) => Ok(question),
+        Ok(Request::Monitor(query)) => Ok(query),
         Ok(other) => panic!("{json}: {other:?}"),
         Err(error) => Err(error.text),
     }
 }
 
 #[test]
-fn each_question() {
+fn each_query() {
     let queue = |jobs| Monitor::Queue { queue: "q".into(), jobs };
     let minutes = |failed, start, end| Monitor::QueueMetrics { queue: "q".into(), failed, start, end };
     let table = vec![
@@ -40,8 +40,8 @@ fn each_question() {
         (json!({"cmd": "DashboardQueue", "queue": "q", "includeJobs": true, "jobsLimit": 900}), queue(Some(50))),
         (json!({"cmd": "TrimEvents", "queue": "q", "maxLength": 0}), Monitor::TrimEvents),
     ];
-    for (json, question) in table {
-        assert_eq!(asked(&json), Ok(question), "{json}");
+    for (json, query) in table {
+        assert_eq!(decode_monitor(&json), Ok(query), "{json}");
     }
 }
 
@@ -59,6 +59,6 @@ fn each_bad_field() {
         (json!({"cmd": "TrimEvents", "queue": "q", "maxLength": "1"}), length),
     ];
     for (json, error) in table {
-        assert_eq!(asked(&json), Err(error.to_owned()), "{json}");
+        assert_eq!(decode_monitor(&json), Err(error.to_owned()), "{json}");
     }
 }

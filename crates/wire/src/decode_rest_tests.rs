@@ -1,6 +1,6 @@
 //! Tests decoding of queries, job changes, queue commands, dead letter commands and configuration.
 
-use crate::testing::{command, refusal};
+use crate::testing::{command, error_message};
 use onceover_engine::api::command::{
     ChunkedCommand, Command, DeadLetterCommand, DlqFilter, DlqPatch, JobCommand, KeyCommand, Query, QueueCommand,
     StallPatch,
@@ -28,14 +28,14 @@ fn check(cases: Vec<(Json, Command)>) {
 }
 
 /// Asserts that each request fails with its paired message.
-fn check_refused(cases: Vec<(Json, &str)>) {
+fn check_rejected(cases: Vec<(Json, &str)>) {
     for (request, text) in cases {
-        assert_eq!(refusal(&request), text, "{request}");
+        assert_eq!(error_message(&request), text, "{request}");
     }
 }
 
 #[test]
-fn questions_about_jobs() {
+fn job_queries() {
     check(vec![
         (json!({"cmd": "GetJob", "id": "a"}), Command::Query(Query::GetJob { id: id() })),
         (json!({"cmd": "GetJob", "id": 5}), Command::Query(Query::GetJob { id: JobId::parse("5") })),
@@ -54,7 +54,7 @@ fn questions_about_jobs() {
             Command::Query(Query::GetLogs { id: id(), start: 2, end: Some(-1) }),
         ),
     ]);
-    check_refused(vec![
+    check_rejected(vec![
         (json!({"cmd": "GetJob"}), "id is required"),
         (json!({"cmd": "GetJob", "id": ""}), "id is required"),
         (json!({"cmd": "GetJob", "id": true}), "id must be a string"),
@@ -97,14 +97,14 @@ fn lists_of_jobs() {
         (list(json!({"state": ["nonsense", "waiting"]})), jobs(&[waiting], false, (0, 100), true)),
         (list(json!({"offset": -3, "limit": -1})), jobs(&[], false, (0, 0), true)),
     ]);
-    check_refused(vec![
+    check_rejected(vec![
         (list(json!({"state": 5})), "state must be a string"),
         (list(json!({"limit": "x"})), "limit must be a number"),
     ]);
 }
 
 #[test]
-fn counts_and_figures() {
+fn counts_and_metrics() {
     let queue: std::sync::Arc<str> = "q".into();
     check(vec![
         (json!({"cmd": "GetJobCounts", "queue": "q"}), Command::Query(Query::GetJobCounts { queue: queue.clone() })),
@@ -114,7 +114,7 @@ fn counts_and_figures() {
         ),
         (json!({"cmd": "Count", "queue": "q"}), Command::Query(Query::Count { queue })),
     ]);
-    check_refused(vec![
+    check_rejected(vec![
         (json!({"cmd": "Count"}), "Queue name is required"),
         (json!({"cmd": "Metrics", "type": "completed"}), "Metrics queue is required"),
         (json!({"cmd": "Metrics", "queue": "q", "type": "x"}), "Metrics type must be 'completed' or 'failed'"),
@@ -151,7 +151,7 @@ fn keys() {
             }),
         ),
     ]);
-    check_refused(vec![(json!({"cmd": "GetDeduplicationJobId", "queue": "q"}), "deduplicationId is required")]);
+    check_rejected(vec![(json!({"cmd": "GetDeduplicationJobId", "queue": "q"}), "deduplicationId is required")]);
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn changes_of_a_job() {
         ),
         (json!({"cmd": "ClearLogs", "id": "a"}), Command::Job(JobCommand::ClearLogs { id: id(), keep: 0 })),
     ]);
-    check_refused(vec![
+    check_rejected(vec![
         (json!({"cmd": "Progress", "id": "a"}), "progress must be a number"),
         (json!({"cmd": "Progress", "id": "a", "progress": "x"}), "progress must be a number"),
         (json!({"cmd": "ChangePriority", "id": "a"}), "priority is required"),
@@ -259,7 +259,7 @@ fn whole_queues() {
         (request(json!("failed"), json!(1)), clean(CleanState::Failed, 1)),
         (request(json!("active"), json!(1)), clean(CleanState::Nothing, 1)),
     ]);
-    check_refused(vec![
+    check_rejected(vec![
         (json!({"cmd": "Pause", "queue": "bad name!"}), "Queue name contains invalid characters"),
         (json!({"cmd": "Clean", "queue": "q"}), "grace is required"),
         (json!({"cmd": "PromoteJobs", "queue": "q", "count": "x"}), "count must be a number"),
@@ -324,7 +324,7 @@ fn finished_jobs() {
             Command::Dead(DeadLetterCommand::Remove { queue, id: id() }),
         ),
     ]);
-    check_refused(vec![
+    check_rejected(vec![
         (json!({"cmd": "RemoveDlqJob", "queue": "q"}), "jobId is required"),
         (json!({"cmd": "Dlq", "queue": "q", "filter": 5}), "filter must be an object"),
         (json!({"cmd": "Dlq", "queue": "q", "filter": {"olderThan": "x"}}), "filter.olderThan must be a number"),

@@ -3,7 +3,7 @@
 use crate::decode::decode;
 use crate::msgpack::DEPTH_MAX;
 use crate::request::{DecodeErrorKind, Request};
-use crate::testing::{Random, ask, hex, pack, refusal, unpack};
+use crate::testing::{Random, decode_json, error_message, hex, pack, unpack};
 use serde_json::json;
 
 /// Returns the error message and the echoed request ID for an invalid frame.
@@ -33,7 +33,7 @@ fn the_worked_example_is_read() {
 }
 
 #[test]
-fn frames_that_are_no_command_are_told_apart() {
+fn non_command_frames_have_distinct_errors() {
     let format = "Invalid command format";
     let command = "Invalid command";
     for (bytes, text, req_id) in [
@@ -70,7 +70,7 @@ fn frames_that_are_no_command_are_told_apart() {
 }
 
 #[test]
-fn the_number_goes_back_with_its_type() {
+fn the_request_id_keeps_its_type() {
     for (req_id, echoed) in [
         (json!("1"), Some(json!("1"))),
         (json!(1), Some(json!(1))),
@@ -89,25 +89,31 @@ fn the_number_goes_back_with_its_type() {
 }
 
 #[test]
-fn commands_of_the_connection_are_requests_of_their_own() {
-    assert_eq!(ask(&json!({"cmd": "Hello", "protocolVersion": 2})), Ok(Request::Hello));
-    assert_eq!(ask(&json!({"cmd": "Ping"})), Ok(Request::Ping));
-    assert_eq!(ask(&json!({"cmd": "Auth", "token": "t"})), Ok(Request::Auth { token: "t".to_owned() }));
-    assert_eq!(ask(&json!({"cmd": "Auth", "token": 5})), Ok(Request::Auth { token: String::new() }));
-    assert_eq!(ask(&json!({"cmd": "SubscribeEvents", "queue": "q"})), Ok(Request::Subscribe { queue: "q".into() }));
-    assert_eq!(refusal(&json!({"cmd": "SubscribeEvents", "queue": "q!"})), "Queue name contains invalid characters");
-    assert_eq!(ask(&json!({"cmd": "UnsubscribeEvents"})), Ok(Request::Unsubscribe));
+fn connection_commands_have_their_own_request_types() {
+    assert_eq!(decode_json(&json!({"cmd": "Hello", "protocolVersion": 2})), Ok(Request::Hello));
+    assert_eq!(decode_json(&json!({"cmd": "Ping"})), Ok(Request::Ping));
+    assert_eq!(decode_json(&json!({"cmd": "Auth", "token": "t"})), Ok(Request::Auth { token: "t".to_owned() }));
+    assert_eq!(decode_json(&json!({"cmd": "Auth", "token": 5})), Ok(Request::Auth { token: String::new() }));
+    assert_eq!(
+        decode_json(&json!({"cmd": "SubscribeEvents", "queue": "q"})),
+        Ok(Request::Subscribe { queue: "q".into() })
+    );
+    assert_eq!(
+        error_message(&json!({"cmd": "SubscribeEvents", "queue": "q!"})),
+        "Queue name contains invalid characters"
+    );
+    assert_eq!(decode_json(&json!({"cmd": "UnsubscribeEvents"})), Ok(Request::Unsubscribe));
 }
 
 #[test]
-fn commands_that_are_not_there_are_unknown() {
+fn unsupported_commands_are_unknown() {
     for cmd in ["PUSHX", "Ratelimit", "push"] {
-        assert_eq!(refusal(&json!({"cmd": cmd})), format!("Unknown command: {cmd}"));
+        assert_eq!(error_message(&json!({"cmd": cmd})), format!("Unknown command: {cmd}"));
     }
 }
 
 #[test]
-fn identifiers_that_are_not_utf8_refuse_the_frame() {
+fn non_utf8_identifiers_reject_the_frame() {
     // {cmd: "GetState", id: <ff>, reqId: "1"}
     let frame = hex("83 a3636d64 a84765745374617465 a26964 a1ff a57265714964 a131");
     let decoded = decode(&frame);
@@ -136,25 +142,25 @@ fn ids_of_protocol_2_clients_are_recognised() {
 }
 
 #[test]
-fn too_many_fields_are_no_request() {
+fn too_many_fields_are_rejected() {
     let fields = |count: usize| (0..count).map(|at| (format!("f{at}"), json!(1)));
     let request =
         |count| json!(fields(count).chain([("cmd".to_owned(), json!("Ping"))]).collect::<serde_json::Map<_, _>>());
-    assert_eq!(ask(&request(999)), Ok(Request::Ping));
-    assert_eq!(refusal(&request(1000)), "a request or job must have at most 1000 fields");
+    assert_eq!(decode_json(&request(999)), Ok(Request::Ping));
+    assert_eq!(error_message(&request(1000)), "a request or job must have at most 1000 fields");
 }
 
 #[test]
-fn data_that_is_too_deep_is_refused_by_name_with_the_number_of_its_request() {
+fn overly_nested_data_is_rejected_with_its_field_and_request_id() {
     let add = |depth: usize| {
         let [before, after] = [&b"\x84\xa3cmd\xa4PUSH\xa5queue\xa1q\xa4data"[..], b"\xc0\xa5reqId\xa17"];
         decode(&[before, &vec![0x91; depth], after].concat())
     };
     assert!(add(500).result.is_ok());
     for depth in [DEPTH_MAX, 1_000_000] {
-        let refused = add(depth);
-        assert_eq!(refused.result.unwrap_err().text, "data is nested deeper than 512 levels");
-        assert_eq!(refused.req_id.map(|id| unpack(id.bytes())), Some(json!("7")));
+        let rejected = add(depth);
+        assert_eq!(rejected.result.unwrap_err().text, "data is nested deeper than 512 levels");
+        assert_eq!(rejected.req_id.map(|id| unpack(id.bytes())), Some(json!("7")));
     }
 }
 

@@ -8,12 +8,12 @@ use onceover_engine::model::webhook::{Reach, Secret, WebhookEvent};
 use serde_json::{Value as Json, json};
 
 fn check(cases: Vec<(Json, Command)>) {
-    for (request, wanted) in cases {
-        assert_eq!(decode(&pack(&request)).result, Ok(Decoded::Engine(wanted)), "{request}");
+    for (request, expected) in cases {
+        assert_eq!(decode(&pack(&request)).result, Ok(Decoded::Engine(expected)), "{request}");
     }
 }
 
-fn check_refused(cases: Vec<(Json, &str)>) {
+fn check_rejected(cases: Vec<(Json, &str)>) {
     for (request, text) in cases {
         assert_eq!(decode(&pack(&request)).result.unwrap_err().text, text, "{request}");
     }
@@ -54,7 +54,7 @@ fn each_bad_field() {
     let secret = json!({"cmd": "AddWebhook", "url": "http://h/", "events": [], "secret": "x".repeat(1_025)});
     let valid = "Valid: job.pushed, job.started, job.completed, job.failed, job.progress, alarm.raised";
     let invalid = format!("Invalid webhook event(s): a, b. {valid}");
-    check_refused(vec![
+    check_rejected(vec![
         (json!({"cmd": "AddWebhook", "events": []}), "Webhook URL is required"),
         (json!({"cmd": "AddWebhook", "url": 5, "events": []}), "url must be a string"),
         (url(&long), "Webhook URL too long (max 2048 characters)"),
@@ -78,7 +78,7 @@ fn each_bad_field() {
 }
 
 #[test]
-fn where_urls_lead() {
+fn urls_are_classified_by_address() {
     let table = [
         ("http://example.com", Reach::World),
         ("https://8.8.8.8/", Reach::World),
@@ -111,10 +111,10 @@ fn where_urls_lead() {
         ("http://host.docker.internal/", Reach::Private),
         ("http://[2606:4700::1111]/", Reach::World),
     ];
-    for (url, wanted) in table {
+    for (url, expected) in table {
         let frame = pack(&json!({"cmd": "AddWebhook", "url": url, "events": []}));
         match decode(&frame).result {
-            Ok(Decoded::Engine(Command::Webhook(WebhookCommand::Add(new)))) => assert_eq!(new.reach, wanted, "{url}"),
+            Ok(Decoded::Engine(Command::Webhook(WebhookCommand::Add(new)))) => assert_eq!(new.reach, expected, "{url}"),
             other => panic!("{url}: {other:?}"),
         }
     }

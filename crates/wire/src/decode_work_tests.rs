@@ -1,6 +1,6 @@
 //! Tests decoding of the worker commands: pulls, acknowledgments, failures, renewals and registration.
 
-use crate::testing::{ask, command, hex, refusal};
+use crate::testing::{command, decode_json, error_message, hex};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::worker_command::{Ack, Claim, Fail, Pull, Renewal, WorkerInfo};
 use onceover_engine::model::ids::JobId;
@@ -72,7 +72,7 @@ fn bad_pulls_are_named() {
         (json!({"cmd": "PULLB", "queue": "q", "count": 0}), "count must be at least 1"),
         (json!({"cmd": "PULLB", "queue": "q", "count": 1001}), "count must be at most 1000"),
     ] {
-        assert_eq!(refusal(&fields), text, "{fields}");
+        assert_eq!(error_message(&fields), text, "{fields}");
     }
 }
 
@@ -86,8 +86,8 @@ fn acknowledgements_are_read() {
         Command::Ack(nil)
     );
     assert_eq!(command(&json!({"cmd": "ACK", "id": "a", "result": {"$undefined": true}})), Command::Ack(ack("a")));
-    assert_eq!(refusal(&json!({"cmd": "ACK"})), "id is required");
-    assert_eq!(refusal(&json!({"cmd": "ACK", "id": []})), "id must be a string");
+    assert_eq!(error_message(&json!({"cmd": "ACK"})), "id is required");
+    assert_eq!(error_message(&json!({"cmd": "ACK", "id": []})), "id must be a string");
 }
 
 #[test]
@@ -113,11 +113,14 @@ fn acknowledgements_in_bulk_are_matched_by_position() {
         ("results", "ACKB results length must match ids length"),
         ("removeOnCompletes", "ACKB removeOnCompletes length must match ids length"),
     ] {
-        assert_eq!(refusal(&json!({"cmd": "ACKB", "ids": ["a"], field: []})), text);
+        assert_eq!(error_message(&json!({"cmd": "ACKB", "ids": ["a"], field: []})), text);
     }
-    assert_eq!(refusal(&json!({"cmd": "ACKB"})), "ids is required");
-    assert_eq!(refusal(&json!({"cmd": "ACKB", "ids": [null]})), "ids must be an array of strings");
-    assert_eq!(refusal(&json!({"cmd": "ACKB", "ids": ["a"], "tokens": [5]})), "tokens must be an array of strings");
+    assert_eq!(error_message(&json!({"cmd": "ACKB"})), "ids is required");
+    assert_eq!(error_message(&json!({"cmd": "ACKB", "ids": [null]})), "ids must be an array of strings");
+    assert_eq!(
+        error_message(&json!({"cmd": "ACKB", "ids": ["a"], "tokens": [5]})),
+        "tokens must be an array of strings"
+    );
 }
 
 #[test]
@@ -149,7 +152,7 @@ fn failures_are_read() {
 }
 
 #[test]
-fn messages_that_are_not_utf8_do_not_cost_the_failure() {
+fn a_failure_with_a_non_utf8_message_is_accepted() {
     let frame = hex("83 a3636d64 a44641494c a26964 a161 a56572726f72 a3 6fff6f");
     let Ok(crate::request::Request::Engine(Command::Fail(fail))) = crate::decode(&frame).result else {
         panic!("a failure")
@@ -177,13 +180,13 @@ fn renewals_are_read() {
         Command::ExtendLocks { renewals: vec![renewal("a", Some("t"), Some(1)), renewal("b", None, Some(2))] }
     );
     assert_eq!(
-        refusal(&json!({"cmd": "ExtendLocks", "ids": ["a"], "durations": ["x"]})),
+        error_message(&json!({"cmd": "ExtendLocks", "ids": ["a"], "durations": ["x"]})),
         "durations must be an array of numbers"
     );
 }
 
 #[test]
-fn workers_register_with_whatever_they_say() {
+fn worker_registration_is_lenient() {
     let plain = WorkerInfo {
         worker_id: None,
         name: String::new(),
@@ -208,7 +211,7 @@ fn workers_register_with_whatever_they_say() {
         started_at: Some(Timestamp(1_700_000_000_000)),
     };
     assert_eq!(command(&request), Command::RegisterWorker(full));
-    assert_eq!(refusal(&json!({"cmd": "RegisterWorker", "queues": "q"})), "queues must be an array");
+    assert_eq!(error_message(&json!({"cmd": "RegisterWorker", "queues": "q"})), "queues must be an array");
     assert_eq!(
         command(&json!({"cmd": "Heartbeat", "id": "w", "activeJobs": 2, "processed": 5_000_000_000_i64})),
         Command::WorkerHeartbeat {
@@ -222,6 +225,6 @@ fn workers_register_with_whatever_they_say() {
         command(&json!({"cmd": "UnregisterWorker", "workerId": "w"})),
         Command::UnregisterWorker { id: "w".to_owned() }
     );
-    assert_eq!(refusal(&json!({"cmd": "UnregisterWorker"})), "workerId is required");
-    assert!(ask(&json!({"cmd": "ListWorkers"})).is_ok());
+    assert_eq!(error_message(&json!({"cmd": "UnregisterWorker"})), "workerId is required");
+    assert!(decode_json(&json!({"cmd": "ListWorkers"})).is_ok());
 }

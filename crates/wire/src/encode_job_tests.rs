@@ -89,7 +89,7 @@ fn a_plain_record_has_all_its_keys() {
 }
 
 #[test]
-fn a_plain_record_has_the_bytes_of_one_whose_rare_parts_are_empty() {
+fn a_plain_record_encodes_like_one_with_empty_rare_fields() {
     let bytes = |record: JobRecord| {
         let mut out = BytesMut::new();
         encode_reply(&mut out, None, &Reply::Jobs(vec![record]), EncodeCtx::default());
@@ -153,7 +153,7 @@ fn options_show_in_the_record() {
 }
 
 #[test]
-fn a_payload_that_is_not_there_has_no_key() {
+fn an_absent_payload_is_omitted() {
     for data in [Blob::Absent, Blob::OnDisk] {
         let mut record = record(spec());
         record.job.data = data;
@@ -162,7 +162,7 @@ fn a_payload_that_is_not_there_has_no_key() {
 }
 
 #[test]
-fn questions_add_state_and_outcome() {
+fn queries_add_state_and_outcome() {
     let mut done = record(spec());
     done.state = JobState::Completed;
     done.job.state = StoredState::Completed;
@@ -221,7 +221,7 @@ fn dead() -> JobRecord {
 }
 
 #[test]
-fn a_failed_job_says_why() {
+fn a_failed_job_includes_its_reason() {
     let job = &encoded(&Reply::Job(Box::new(dead())), false)["job"];
     assert_eq!(job["failedReason"], json!("boom"));
     assert_eq!((&job["stacktrace"], &job["progressMessage"]), (&json!(["at x"]), &json!("half")));

@@ -47,7 +47,7 @@ fn the_worked_example_is_written() {
 }
 
 #[test]
-fn answers_of_the_connection() {
+fn connection_responses() {
     let mut out = BytesMut::new();
     encode_error(&mut out, None, "Invalid token");
     assert_eq!(unframe(&out), json!({"ok": false, "error": "Invalid token"}));
@@ -66,7 +66,7 @@ fn answers_of_the_connection() {
 }
 
 #[test]
-fn small_answers_have_their_shapes() {
+fn small_responses_have_the_expected_shape() {
     let page = |blob| Reply::Result { id: id("a"), key: None, result: blob };
     let waited = |completed, result, failed| Reply::Waited { key: None, completed, result, failed };
     for (reply, expected) in [

@@ -1,6 +1,6 @@
 //! Supports protocol-2 clients, which send and expect a job's name inside its payload.
 //!
-//! [`lift`] extracts the name from an add's payload, and [`restore`] puts it back in responses to such clients. Both work on the raw bytes
+//! [`extract_name`] extracts the name from an add's payload, and [`restore`] puts it back in responses to such clients. Both work on the raw bytes
 //! of the map and copy the other fields unchanged.
 
 use crate::msgpack::write;
@@ -15,7 +15,7 @@ const PAYLOAD: &str = "payload";
 ///
 /// Returns `None` if `name` is missing or is not a string, in which case it is ordinary data.
 #[must_use]
-pub fn lift<'a>(map: Map<'a>) -> Option<(&'a [u8], BytesMut)> {
+pub fn extract_name<'a>(map: Map<'a>) -> Option<(&'a [u8], BytesMut)> {
     let is_name = |key: &Raw<'_>| key.value() == Value::Str(NAME);
     let names: Vec<Raw<'_>> = map.spans().filter(|(key, _)| is_name(key)).map(|(_, value)| value).collect();
     let Some(Value::Str(name)) = names.last().map(|last| last.value()) else { return None };

@@ -1,6 +1,6 @@
 //! Tests extracting the job name from a payload and putting it back.
 
-use crate::envelope::{lift, restore};
+use crate::envelope::{extract_name, restore};
 use crate::msgpack::{Raw, Value};
 use crate::testing::{hex, pack, unpack};
 use bytes::BytesMut;
@@ -14,7 +14,7 @@ fn restored(data: Option<&Json>) -> Json {
 }
 
 #[test]
-fn the_name_is_put_back() {
+fn the_name_is_restored() {
     assert_eq!(restored(Some(&json!({"a": 1}))), json!({"name": "n", "a": 1}));
     assert_eq!(restored(Some(&json!({}))), json!({"name": "n"}));
     assert_eq!(restored(Some(&json!("text"))), json!({"name": "n", "payload": "text"}));
@@ -29,11 +29,11 @@ fn data_with_a_name_of_its_own_are_left_alone() {
 }
 
 #[test]
-fn lifting_and_putting_back_keeps_every_byte_of_the_rest() {
+fn extracting_and_restoring_keeps_all_other_bytes() {
     // {"a": <int64 1>, "name": "n", 5: <binary>, "z": undefined}
     let data = hex("84 a161 d30000000000000001 a46e616d65 a16e 05 c40161 a17a d40000");
     let Value::Map(map) = Raw::parse(&data).unwrap().value() else { panic!("a map") };
-    let (name, rest) = lift(map).unwrap();
+    let (name, rest) = extract_name(map).unwrap();
     assert_eq!(name, b"n");
     assert_eq!(rest, hex("83 a161 d30000000000000001 05 c40161 a17a d40000"));
     let mut out = BytesMut::new();
@@ -42,9 +42,9 @@ fn lifting_and_putting_back_keeps_every_byte_of_the_rest() {
 }
 
 #[test]
-fn of_several_names_the_last_counts_and_all_are_lifted() {
+fn the_last_name_wins_and_all_are_extracted() {
     let data = hex("83 a46e616d65 a161 a178 01 a46e616d65 a162");
     let Value::Map(map) = Raw::parse(&data).unwrap().value() else { panic!("a map") };
-    let (name, rest) = lift(map).unwrap();
+    let (name, rest) = extract_name(map).unwrap();
     assert_eq!((name, unpack(&rest)), (&b"b"[..], json!({"x": 1})));
 }

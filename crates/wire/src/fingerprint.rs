@@ -78,8 +78,8 @@ fn add<'a>(
             }
         }
         Token::Map(count) => {
-            let (members, sum) = members(count, reader, depth_left - 1, values_left)?;
-            hasher.write_u64(Kind::Map as u64 | members << 8);
+            let (fields, sum) = hash_fields(count, reader, depth_left - 1, values_left)?;
+            hasher.write_u64(Kind::Map as u64 | fields << 8);
             hasher.write_u64(sum);
         }
     }
@@ -87,16 +87,16 @@ fn add<'a>(
 }
 
 /// Returns the number of fields and an order-independent sum of their hashes.
-fn members(
+fn hash_fields(
     count: u32,
     reader: &mut Reader<'_>,
     depth_left: usize,
     values_left: &mut u32,
 ) -> Result<(u64, u64), Malformed> {
-    let (mut members, mut sum) = (0, 0_u64);
+    let (mut fields, mut sum) = (0, 0_u64);
     for _ in 0..count {
         let mut hasher = FxHasher::default();
-        match reader.short_text() {
+        match reader.fixstr() {
             Some(text) => hasher.write(text),
             None => hasher.write(&key_text(reader.token()?).ok_or(Malformed::Key)?),
         }
@@ -105,14 +105,14 @@ fn members(
             continue;
         }
         add(&mut hasher, value, reader, depth_left, values_left)?;
-        members += 1;
-        sum = sum.wrapping_add(mixed(hasher.finish()));
+        fields += 1;
+        sum = sum.wrapping_add(mix(hasher.finish()));
     }
-    Ok((members, sum))
+    Ok((fields, sum))
 }
 
 /// Mixes the bits further, because sums of purely multiplicative hashes cancel out too easily.
-fn mixed(mut value: u64) -> u64 {
+fn mix(mut value: u64) -> u64 {
     value = (value ^ value >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     value = (value ^ value >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
     value ^ value >> 31

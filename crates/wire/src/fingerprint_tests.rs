@@ -121,7 +121,7 @@ fn arbitrary_bytes_never_panic() {
 }
 
 #[test]
-fn very_many_values_are_told_by_their_bytes() {
+fn very_large_values_are_hashed_as_bytes() {
     /// Fingerprints an array of `count` ones, each encoded as `one`.
     fn ones(count: u32, one: &[u8]) -> u64 {
         let mut bytes = vec![0xdd];

@@ -90,7 +90,7 @@ impl FrameDecoder {
     }
 
     /// Keeps the last payload, so that the next call returns it again.
-    pub fn keep(&mut self) {
+    pub fn retain_frame(&mut self) {
         self.lent_bytes = 0;
     }
 

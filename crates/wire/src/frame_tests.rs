@@ -51,7 +51,7 @@ fn frames_before_an_oversized_one_are_not_lost() {
 }
 
 #[test]
-fn the_largest_frame_is_accepted_and_its_announcement_costs_nothing() {
+fn the_largest_frame_is_accepted_and_its_header_allocates_nothing() {
     let mut decoder = FrameDecoder::new();
     decoder.feed(&FRAME_PAYLOAD_BYTES_MAX.to_be_bytes());
     assert_eq!(decoder.next_frame(), NextFrame::Incomplete);
@@ -84,7 +84,7 @@ fn any_chunking_gives_the_same_frames() {
         if random.below(4) == 0 {
             bytes.extend_from_slice(&[0xff; 9]);
         }
-        let whole = decode(&[&bytes]);
+        let all = decode(&[&bytes]);
         let mut chunks: Vec<&[u8]> = Vec::new();
         let mut rest: &[u8] = &bytes;
         while !rest.is_empty() {
@@ -95,7 +95,7 @@ fn any_chunking_gives_the_same_frames() {
         let mut pieces = decode(&chunks);
         // An oversized header is reported again for every chunk that follows it.
         pieces.dedup_by(|a, b| a == b && matches!(a, Seen::Oversize(_)));
-        assert_eq!(whole, pieces, "seed {seed}");
+        assert_eq!(all, pieces, "seed {seed}");
     }
 }
 
@@ -110,7 +110,7 @@ fn arbitrary_bytes_never_panic() {
 }
 
 #[test]
-fn a_long_payload_is_taken_out_and_what_follows_stays() {
+fn taking_a_large_payload_keeps_the_following_bytes() {
     let mut decoder = FrameDecoder::new();
     decoder.feed(b"\0\0\0\x02ab\0\0\0\x05long!\0\0\0\x01c\0\0");
     assert_eq!(decoder.take_longer_than(4), None, "the first one is short");
@@ -135,12 +135,12 @@ fn a_long_payload_is_not_copied_and_keeps_nothing_else() {
 }
 
 #[test]
-fn a_kept_payload_is_lent_again() {
+fn a_retained_frame_is_returned_again() {
     let mut decoder = FrameDecoder::new();
     decoder.feed(b"\0\0\0\x01a\0\0\0\x01b");
     for _ in 0..3 {
         assert_eq!(decoder.next_frame(), NextFrame::Payload(b"a"));
-        decoder.keep();
+        decoder.retain_frame();
     }
     assert_eq!(decoder.next_frame(), NextFrame::Payload(b"a"));
     assert_eq!(decoder.next_frame(), NextFrame::Payload(b"b"));

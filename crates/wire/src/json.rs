@@ -10,7 +10,7 @@
 use crate::canonical::base64;
 use crate::long_integer::{self, NumberLiterals};
 use crate::moment::{MOMENT, to_iso};
-use crate::msgpack::{ANSWER_LEVELS_MAX, DEPTH_MAX, Malformed, Raw, Value, write};
+use crate::msgpack::{DEPTH_MAX, Malformed, RESPONSE_LEVELS_MAX, Raw, Value, write};
 use bytes::{BufMut, BytesMut};
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{SerializeMap, SerializeSeq};
@@ -81,8 +81,8 @@ pub fn to_tree(value: &[u8]) -> serde_json::Value {
 /// # Errors
 /// The text is not exactly one JSON value, or is nested deeper than [`DEPTH_MAX`] levels.
 pub fn from_json(text: &[u8]) -> Result<BytesMut, serde_json::Error> {
-    packed(text, DEPTH_MAX).or_else(|error| match whole_characters(text) {
-        Some(text) => packed(&text, DEPTH_MAX),
+    pack(text, DEPTH_MAX).or_else(|error| match replace_lone_surrogates(text) {
+        Some(text) => pack(&text, DEPTH_MAX),
         None => Err(error),
     })
 }
@@ -93,17 +93,17 @@ pub fn from_json(text: &[u8]) -> Result<BytesMut, serde_json::Error> {
 /// The text is not exactly one JSON value, or is nested deeper than any valid response.
 pub fn read_answer(text: &[u8]) -> Result<serde_json::Value, serde_json::Error> {
     // Building the value is recursive, so check the depth first.
-    packed(text, DEPTH_MAX + ANSWER_LEVELS_MAX)?;
+    pack(text, DEPTH_MAX + RESPONSE_LEVELS_MAX)?;
     let mut json = serde_json::Deserializer::from_slice(text);
     json.disable_recursion_limit();
     serde_json::Value::deserialize(&mut json)
 }
 
-fn packed(text: &[u8], depth_max: usize) -> Result<BytesMut, serde_json::Error> {
+fn pack(text: &[u8], depth_max: usize) -> Result<BytesMut, serde_json::Error> {
     let mut out = BytesMut::with_capacity(text.len());
     let mut json = serde_json::Deserializer::from_slice(text);
     json.disable_recursion_limit();
-    json.deserialize_any(Writing {
+    json.deserialize_any(PackVisitor {
         out: &mut out,
         literals: &mut Some(NumberLiterals::new(text)),
         depth_left: depth_max,
@@ -113,43 +113,43 @@ fn packed(text: &[u8], depth_max: usize) -> Result<BytesMut, serde_json::Error> 
 }
 
 /// Replaces unpaired surrogate escapes, which occur when a string is cut inside an emoji. Returns `None` if there are none.
-fn whole_characters(text: &[u8]) -> Option<Vec<u8>> {
+fn replace_lone_surrogates(text: &[u8]) -> Option<Vec<u8>> {
     let unit = |text: &[u8]| {
         let digits = text.strip_prefix(b"\\u")?.get(..4)?;
         u16::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()
     };
-    let (mut whole, mut at, mut halves) = (text.to_vec(), 0, 0);
-    while at < whole.len() {
-        let next = whole.get(at + 6..).and_then(unit);
-        match unit(&whole[at..]) {
+    let (mut repaired, mut at, mut surrogates) = (text.to_vec(), 0, 0);
+    while at < repaired.len() {
+        let next = repaired.get(at + 6..).and_then(unit);
+        match unit(&repaired[at..]) {
             Some(0xd800..=0xdbff) if matches!(next, Some(0xdc00..=0xdfff)) => at += 12,
             Some(0xd800..=0xdfff) => {
-                whole[at + 2..at + 6].copy_from_slice(b"fffd");
-                (at, halves) = (at + 6, halves + 1);
+                repaired[at + 2..at + 6].copy_from_slice(b"fffd");
+                (at, surrogates) = (at + 6, surrogates + 1);
             }
             // Skip both characters of any other escape, because the second may also be a backslash.
-            Some(_) | None => at += if whole[at] == b'\\' { 2 } else { 1 },
+            Some(_) | None => at += if repaired[at] == b'\\' { 2 } else { 1 },
         }
     }
-    (halves > 0).then_some(whole)
+    (surrogates > 0).then_some(repaired)
 }
 
 /// Appends a JSON value. Integers beyond 2^53 are written as int64 or uint64, so that they keep their digits.
 pub fn write_json(out: &mut BytesMut, value: &serde_json::Value) {
     // No depth limit: a value in memory was already checked, and may be wrapped in a response.
-    let writing = Writing { out, literals: &mut None, depth_left: usize::MAX };
+    let writing = PackVisitor { out, literals: &mut None, depth_left: usize::MAX };
     value.deserialize_any(writing).expect("a tree in memory can be written as it stands");
 }
 
 /// A Serde visitor that appends each value as MessagePack.
-struct Writing<'o, 't> {
+struct PackVisitor<'o, 't> {
     out: &'o mut BytesMut,
     /// The number literals of the text being parsed, or `None` for an in-memory value.
     literals: &'o mut Option<NumberLiterals<'t>>,
     depth_left: usize,
 }
 
-impl Writing<'_, '_> {
+impl PackVisitor<'_, '_> {
     /// Appends the number that was just parsed if it is a long integer, and returns whether it is one.
     fn long_integer(&mut self, value: f64) -> bool {
         let digits = self.literals.as_mut().and_then(|literals| literals.next_long(value));
@@ -173,7 +173,7 @@ impl Writing<'_, '_> {
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Writing<'_, '_> {
+impl<'de> DeserializeSeed<'de> for PackVisitor<'_, '_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<(), D::Error> {
@@ -181,7 +181,7 @@ impl<'de> DeserializeSeed<'de> for Writing<'_, '_> {
     }
 }
 
-impl<'de> Visitor<'de> for Writing<'_, '_> {
+impl<'de> Visitor<'de> for PackVisitor<'_, '_> {
     type Value = ();
 
     fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -222,24 +222,24 @@ impl<'de> Visitor<'de> for Writing<'_, '_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<(), A::Error> {
         let depth_left = self.deeper()?;
-        let begun = write::begin_array(self.out);
+        let start = write::begin_array(self.out);
         let mut count = 0_u32;
-        while items.next_element_seed(Writing { out: self.out, literals: self.literals, depth_left })?.is_some() {
+        while items.next_element_seed(PackVisitor { out: self.out, literals: self.literals, depth_left })?.is_some() {
             count += 1;
         }
-        write::end(self.out, begun, count);
+        write::end(self.out, start, count);
         Ok(())
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
         let depth_left = self.deeper()?;
-        let begun = write::begin_map(self.out);
+        let start = write::begin_map(self.out);
         let mut count = 0_u32;
-        while members.next_key_seed(Writing { out: self.out, literals: self.literals, depth_left })?.is_some() {
-            members.next_value_seed(Writing { out: self.out, literals: self.literals, depth_left })?;
+        while members.next_key_seed(PackVisitor { out: self.out, literals: self.literals, depth_left })?.is_some() {
+            members.next_value_seed(PackVisitor { out: self.out, literals: self.literals, depth_left })?;
             count += 1;
         }
-        write::end(self.out, begun, count);
+        write::end(self.out, start, count);
         Ok(())
     }
 }

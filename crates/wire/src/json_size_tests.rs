@@ -71,13 +71,13 @@ fn arbitrary_bytes_count_as_they_are_written() {
 }
 
 #[test]
-fn it_ends_as_soon_as_it_is_too_long() {
+fn counting_stops_at_the_limit() {
     assert_eq!(json_units(&pack(&json!([1, 2, 3])), 7), Ok(7));
     assert_eq!(json_units(&pack(&json!([1, 2, 3])), 6), Err(CanonicalError::TooLong));
     // The malformed bytes after the limit are never read.
     assert_eq!(json_units(&[&pack(&json!(["x".repeat(100)]))[..], b"\xc1"].concat(), 50), Err(CanonicalError::TooLong));
-    let lie = hex("dd ffffffff");
-    assert_eq!(json_units(&lie, 1_000), Err(CanonicalError::TooLong));
+    let false_length = hex("dd ffffffff");
+    assert_eq!(json_units(&false_length, 1_000), Err(CanonicalError::TooLong));
 }
 
 #[test]

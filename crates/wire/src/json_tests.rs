@@ -4,12 +4,12 @@ use crate::json::{from_json, read_answer, to_json, write_json};
 use crate::msgpack::DEPTH_MAX;
 use bytes::BytesMut;
 
-fn there_and_back(json: &str) -> String {
+fn round_trip(json: &str) -> String {
     to_json(&from_json(json.as_bytes()).unwrap())
 }
 
 #[test]
-fn what_json_says_comes_back() {
+fn json_values_round_trip() {
     let texts = [
         "null",
         "true",
@@ -25,7 +25,7 @@ fn what_json_says_comes_back() {
         "[]",
     ];
     for text in texts {
-        assert_eq!(there_and_back(text), text);
+        assert_eq!(round_trip(text), text);
     }
 }
 
@@ -37,7 +37,7 @@ fn a_time_is_a_double_on_the_wire_and_an_integer_in_json() {
 }
 
 #[test]
-fn what_javascript_would_change_is_changed() {
+fn values_are_converted_as_in_javascript() {
     for (sent, read) in [
         // Strings cut inside an emoji: surrogates alone, in the wrong order, after a backslash, and before a complete pair.
         (r#""a\ud83d""#, "\"a\u{fffd}\""),
@@ -45,26 +45,26 @@ fn what_javascript_would_change_is_changed() {
         (r#""\\ud83d \ud83d""#, "\"\\\\ud83d \u{fffd}\""),
         (r#"{"\ud83d\ud83d\ude00":1}"#, "{\"\u{fffd}\u{1f600}\":1}"),
     ] {
-        assert_eq!(there_and_back(sent), read, "{sent}");
+        assert_eq!(round_trip(sent), read, "{sent}");
     }
 }
 
 #[test]
 fn json_may_be_as_deep_as_messagepack() {
     let nested = |depth: usize| format!("{}1{}", "[".repeat(depth), "]".repeat(depth));
-    assert_eq!(there_and_back(&nested(DEPTH_MAX)), nested(DEPTH_MAX));
+    assert_eq!(round_trip(&nested(DEPTH_MAX)), nested(DEPTH_MAX));
     for depth in [DEPTH_MAX + 1, 1_000_000] {
         let error = from_json(nested(depth).as_bytes()).unwrap_err().to_string();
         assert!(error.starts_with("a value is nested deeper than 512 levels"), "{error}");
     }
     // A response that wraps the deepest allowed payload can still be read.
-    let answer = nested(DEPTH_MAX + 4);
-    assert_eq!(read_answer(answer.as_bytes()).unwrap().to_string(), answer);
+    let response = nested(DEPTH_MAX + 4);
+    assert_eq!(read_answer(response.as_bytes()).unwrap().to_string(), response);
     assert!(read_answer(nested(1_000_000).as_bytes()).is_err());
 }
 
 #[test]
-fn what_json_cannot_say() {
+fn values_without_a_json_form() {
     let cases: [(&[u8], &str); 6] = [
         (&[0x82, 0xa1, b'a', 0xd4, 0, 0, 0xa1, b'b', 0x01], r#"{"b":1}"#),
         (&[0x91, 0xd4, 0, 0], "[null]"),
@@ -79,14 +79,14 @@ fn what_json_cannot_say() {
 }
 
 #[test]
-fn what_is_not_one_json_value_is_refused() {
+fn anything_but_one_json_value_is_rejected() {
     for text in ["", "{", "1 2", "[1,]", "nul"] {
         assert!(from_json(text.as_bytes()).is_err(), "{text}");
     }
 }
 
 #[test]
-fn a_tree_is_written_as_its_text_is() {
+fn to_json_value_agrees_with_to_json() {
     let json = serde_json::json!({"a": [1, -1, 2.5], "b": {"at": 1_700_000_000_000_u64}});
     let mut out = BytesMut::new();
     write_json(&mut out, &json);

@@ -20,18 +20,18 @@ pub mod long_integer;
 pub mod markers;
 pub mod moment;
 pub mod msgpack;
-mod outline;
+mod normalize;
 pub mod reach;
-mod readable;
 pub mod request;
 mod rule_key;
 pub mod schema;
+mod summary;
 
 pub use decode::decode;
 pub use field_path::field_at;
 pub use fingerprint::fingerprint;
-pub use outline::outline;
 pub use rule_key::rule_key;
+pub use summary::summarize_request;
 
 #[cfg(test)]
 mod canonical_tests;

@@ -77,8 +77,9 @@ impl<'t> NumberLiterals<'t> {
         match literal.strip_suffix(b".0") {
             None => digits(LONG_INTEGER, literal),
             // If a double prints like this, the sender had a float, which may have lost digits already.
-            Some(whole) => digits(LONG_INTEGER, whole)
-                .filter(|whole| *whole != format!("{value}") && *whole != format!("{value:.0}")),
+            Some(all) => {
+                digits(LONG_INTEGER, all).filter(|all| *all != format!("{value}") && *all != format!("{value:.0}"))
+            }
         }
     }
 

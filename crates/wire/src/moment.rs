@@ -32,10 +32,10 @@ pub fn is_valid(bytes: &[u8]) -> bool {
 #[must_use]
 pub fn to_iso(bytes: &[u8]) -> Option<String> {
     let (seconds, nanos) = parts(bytes)?;
-    let moment = DateTime::from_timestamp(seconds, nanos)?;
-    match moment.year() {
-        0..=9_999 => Some(moment.to_rfc3339_opts(SecondsFormat::Millis, true)),
-        year => Some(format!("{year:+07}{}", moment.format("-%m-%dT%H:%M:%S%.3fZ"))),
+    let time = DateTime::from_timestamp(seconds, nanos)?;
+    match time.year() {
+        0..=9_999 => Some(time.to_rfc3339_opts(SecondsFormat::Millis, true)),
+        year => Some(format!("{year:+07}{}", time.format("-%m-%dT%H:%M:%S%.3fZ"))),
     }
 }
 
@@ -64,14 +64,14 @@ mod tests {
     }
 
     #[test]
-    fn moments_in_texts() {
+    fn timestamps_are_parsed_from_text() {
         assert_eq!(from_text(b"1970-01-01T00:00:01.500Z"), Some(1_500));
         assert_eq!(from_text(b"1970-01-01T02:00:00+02:00"), Some(0));
         assert_eq!((from_text(b"2026"), from_text(b"1970-01-01T00:00:01"), from_text(&[0xff])), (None, None, None));
     }
 
     #[test]
-    fn what_is_no_moment() {
+    fn invalid_timestamps_are_rejected() {
         assert!(is_valid(&[0; 4]) && is_valid(&[0; 8]) && is_valid(&[0; 12]));
         assert!(!is_valid(&[]) && !is_valid(&[0xff]) && !is_valid(&[0xff; 8]) && !is_valid(&[0xff; 12]));
     }

@@ -16,7 +16,7 @@ pub use read::{Array, Map, Raw, Reader, Token, Value};
 pub const DEPTH_MAX: usize = 512;
 
 /// The most nesting levels that a response adds around a payload.
-pub const ANSWER_LEVELS_MAX: usize = 16;
+pub const RESPONSE_LEVELS_MAX: usize = 16;
 
 /// Extension type that JavaScript clients use for `undefined`. It means "absent" wherever it occurs.
 pub const EXT_UNDEFINED: i8 = 0;

@@ -8,7 +8,7 @@ use bytes::BytesMut;
 fn value(text: &str) -> String {
     match Raw::parse(&hex(text)) {
         Ok(raw) => format!("{:?}", raw.value()),
-        Err(why) => why.to_string(),
+        Err(reason) => reason.to_string(),
     }
 }
 
@@ -94,7 +94,7 @@ fn a_value_is_skipped_with_all_it_contains() {
 }
 
 #[test]
-fn map_keys_are_texts_and_the_last_of_equal_ones_counts() {
+fn map_keys_are_strings_and_the_last_duplicate_wins() {
     let bytes =
         hex("88 01 a1 61  cb 3ff8000000000000 a1 62  c3 00  c0 00  c4 01 61 00  d4 05 61 00  a1 6b 01  a1 6b 02");
     let Value::Map(map) = Raw::parse(&bytes).unwrap().value() else { panic!("a map") };
@@ -106,7 +106,7 @@ fn map_keys_are_texts_and_the_last_of_equal_ones_counts() {
 }
 
 #[test]
-fn undefined_is_a_key_that_is_not_there() {
+fn undefined_counts_as_a_missing_key() {
     let bytes = hex("82 a1 61 01  a1 61 d4 00 00");
     let Value::Map(map) = Raw::parse(&bytes).unwrap().value() else { panic!("a map") };
     assert_eq!(map.get("a"), None);

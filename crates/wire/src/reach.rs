@@ -8,19 +8,19 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use url::Host;
 
 /// Names that a container uses to reach its host.
-const HOST_OF_A_CONTAINER: [&str; 3] = ["host.docker.internal", "gateway.docker.internal", "host.containers.internal"];
+const CONTAINER_HOST_NAMES: [&str; 3] = ["host.docker.internal", "gateway.docker.internal", "host.containers.internal"];
 
 /// Classifies a URL's host. The URL parser has already converted every numeric notation to an IP address.
 #[must_use]
-pub fn of_host(host: &Host<&str>) -> Reach {
+pub fn classify_host(host: &Host<&str>) -> Reach {
     match host {
-        Host::Ipv4(ip) => of_ip(IpAddr::V4(*ip)),
-        Host::Ipv6(ip) => of_ip(IpAddr::V6(*ip)),
+        Host::Ipv4(ip) => classify_ip(IpAddr::V4(*ip)),
+        Host::Ipv6(ip) => classify_ip(IpAddr::V6(*ip)),
         Host::Domain(name) => {
             let name = name.trim_end_matches('.').to_ascii_lowercase();
             if name == "localhost" || name.ends_with(".localhost") {
                 Reach::Localhost
-            } else if HOST_OF_A_CONTAINER.contains(&name.as_str()) {
+            } else if CONTAINER_HOST_NAMES.contains(&name.as_str()) {
                 Reach::Private
             } else if name.ends_with(".internal") {
                 Reach::Metadata
@@ -36,16 +36,16 @@ const METADATA: [IpAddr; 2] =
     [IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)), IpAddr::V6(Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254))];
 
 #[must_use]
-pub fn of_ip(ip: IpAddr) -> Reach {
+pub fn classify_ip(ip: IpAddr) -> Reach {
     match ip {
         _ if METADATA.contains(&ip.to_canonical()) => Reach::Metadata,
         IpAddr::V4(ip) if ip == Ipv4Addr::LOCALHOST => Reach::Localhost,
-        IpAddr::V4(ip) => of_ipv4(ip),
-        IpAddr::V6(ip) => of_ipv6(ip),
+        IpAddr::V4(ip) => classify_ipv4(ip),
+        IpAddr::V6(ip) => classify_ipv6(ip),
     }
 }
 
-fn of_ipv4(ip: Ipv4Addr) -> Reach {
+fn classify_ipv4(ip: Ipv4Addr) -> Reach {
     let [a, b, ..] = ip.octets();
     match (a, b) {
         (0, _) => Reach::Unspecified,
@@ -58,7 +58,7 @@ fn of_ipv4(ip: Ipv4Addr) -> Reach {
     }
 }
 
-fn of_ipv6(ip: Ipv6Addr) -> Reach {
+fn classify_ipv6(ip: Ipv6Addr) -> Reach {
     if ip == Ipv6Addr::LOCALHOST {
         return Reach::Localhost;
     }
@@ -66,7 +66,7 @@ fn of_ipv6(ip: Ipv6Addr) -> Reach {
         return Reach::Unspecified;
     }
     if let Some(inner) = ip.to_ipv4_mapped() {
-        return of_ipv4(inner);
+        return classify_ipv4(inner);
     }
     match ip.segments()[0] {
         0xfc00..=0xfdff => Reach::UniqueLocal,

@@ -39,7 +39,7 @@ pub fn rule_key(rule: &DeduplicationRule, name: &str, data: Option<&[u8]>) -> Re
 
 fn append(text: &mut String, value: &[u8], path: Option<&Arc<str>>) -> Result<(), SkipCause> {
     let canonical = Canonical::of(value, usize::MAX).map_err(|_| SkipCause::NotText)?;
-    if canonical.least_imprecise.is_some() {
+    if canonical.smallest_imprecise.is_some() {
         return Err(SkipCause::Imprecise(path.cloned()));
     }
     text.push(',');

@@ -16,7 +16,7 @@ fn key(same: Json, name: &str, data: &Json) -> Option<String> {
 }
 
 #[test]
-fn adds_with_equal_parts_have_one_key() {
+fn adds_with_equal_fields_have_one_key() {
     let parts = || json!(["invoice", "customer.id"]);
     let first = key(parts(), "paid", &json!({"invoice": "A-1", "customer": {"id": 7, "name": "Ada"}, "at": 1}));
     assert_eq!(first.as_deref(), Some(r#"rule:["paid",7,"A-1"]"#));
@@ -28,7 +28,7 @@ fn adds_with_equal_parts_have_one_key() {
 }
 
 #[test]
-fn an_add_without_a_part_has_no_key() {
+fn an_add_with_a_missing_field_has_no_key() {
     let undefined = json!({"$undefined": true});
     for data in [json!({}), json!({"invoice": undefined}), json!(["invoice"]), json!("invoice"), json!(null)] {
         assert_eq!(key(json!(["invoice"]), "paid", &data), None, "{data}");

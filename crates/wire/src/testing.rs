@@ -104,21 +104,21 @@ pub fn unframe(bytes: &[u8]) -> Json {
 }
 
 /// Decodes a request, or returns its error message.
-pub fn ask(request: &Json) -> Result<Request, String> {
+pub fn decode_json(request: &Json) -> Result<Request, String> {
     decode(&pack(request)).result.map_err(|error| error.text)
 }
 
 /// Decodes a request that must be a valid engine command.
 pub fn command(request: &Json) -> Command {
-    match ask(request) {
+    match decode_json(request) {
         Ok(Request::Engine(command)) => command,
         other => panic!("{request} became {other:?}"),
     }
 }
 
 /// Returns the error message for a request that must be invalid.
-pub fn refusal(request: &Json) -> String {
-    match ask(request) {
+pub fn error_message(request: &Json) -> String {
+    match decode_json(request) {
         Err(text) => text,
         Ok(request) => panic!("accepted as {request:?}"),
     }

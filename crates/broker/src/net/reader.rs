@@ -175,7 +175,7 @@ impl Forward<'_> {
                     };
                     let its_bytes = weight_of(&decoded, payload.len());
                     if !covers(room, bytes + its_bytes, &self.session.inbox) {
-                        decoder.keep();
+                        decoder.retain_frame();
                         break Then::Room(its_bytes);
                     }
                     bytes += its_bytes;

@@ -10,8 +10,8 @@ use crate::common::limits::PROBLEM_FRAME_BYTES_MAX;
 use crate::core::message::{CoreRequest, Frame, Refusal};
 use crate::net::rate_limit::RateWindow;
 use onceover_wire::frame::oversize_error;
-use onceover_wire::outline;
 use onceover_wire::request::{DecodeError, DecodeErrorKind, Decoded, ReqId, Request};
+use onceover_wire::summarize_request;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -179,7 +179,7 @@ fn refuse_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
 /// Builds a problem for display. A readable request is described only by its field names, because any value may be a secret. Raw bytes are
 /// kept only for an unreadable request.
 fn problem(label: &'static str, text: &str, payload: &[u8]) -> Problem {
-    match outline(payload) {
+    match summarize_request(payload) {
         Some(fields) => Problem { label, text: format!("{text} Request: {{{fields}}}"), bytes: Vec::new() },
         None => Problem { label, text: text.to_owned(), bytes: start_of(payload) },
     }

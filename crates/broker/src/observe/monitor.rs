@@ -15,7 +15,7 @@ use onceover_engine::api::view::{JobsQuery, Look, QueueView};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::schedule::{Schedule, Timing};
-use onceover_wire::encode::SPOKEN_VERSION;
+use onceover_wire::encode::BUNQUEUE_VERSION;
 use onceover_wire::request::Monitor;
 use serde_json::{Map, Value, json};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, RandomState};
@@ -400,7 +400,7 @@ pub fn health(core: &CoreView<'_>) -> (bool, Value) {
         "status": if well { "healthy" } else { "degraded" },
         "uptime": core.figures.uptime().0 / 1_000,
         // The same as in the `Hello` response. Tools compare it with their own protocol version.
-        "version": SPOKEN_VERSION,
+        "version": BUNQUEUE_VERSION,
         "implementation": concat!("onceover ", env!("CARGO_PKG_VERSION")),
         "queues": {
             "waiting": counts.waiting + counts.prioritized + counts.paused,

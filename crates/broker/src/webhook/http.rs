@@ -105,7 +105,7 @@ impl Caller {
                 found.map_err(|error| format!("cannot resolve the endpoint's host name: {error}"))?.collect()
             }
         };
-        let forbidden = addresses.iter().map(|address| reach::of_ip(address.ip()));
+        let forbidden = addresses.iter().map(|address| reach::classify_ip(address.ip()));
         if let Some(reach) = forbidden.into_iter().find(|reach| !reach.is_allowed(self.strict)) {
             return Err(format!("Webhook URL cannot point to {reach}"));
         }

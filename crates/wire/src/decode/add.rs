@@ -3,9 +3,9 @@
 //! Validation follows bunqueue's order, so that both report the same error if a request has several. A batch is fully validated before the
 //! engine sees any of it, and its errors are prefixed with `jobs[i]: …`.
 
-use super::fields::{Fields, Places, utf8};
+use super::fields::{Fields, SlotSet, utf8};
 use super::unknown::{self, Nested};
-use super::{Hints, Result, engine, names, repeat};
+use super::{DecodeContext, Result, engine, names, repeat};
 use crate::canonical::{Canonical, sha256};
 use crate::envelope;
 use crate::long_integer;
@@ -26,7 +26,7 @@ const NIL: &[u8] = &[0xc0];
 const ROUNDED_ID_MAX: f64 = 18_446_744_073_709_551_616.0;
 
 /// Fields that are not part of [`RareOptions`].
-const PLAIN: Places = Places::of(&[
+const PLAIN: SlotSet = SlotSet::of(&[
     "cmd",
     "reqId",
     "queue",
@@ -46,29 +46,28 @@ const PLAIN: Places = Places::of(&[
     "durable",
 ]);
 
-pub fn push(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
-    let before = hints.spec.clone();
-    let add =
-        queue_text(fields, before.as_deref()).and_then(|queue| add(fields, queue, "jobId", &unknown::PUSH, hints));
+pub fn push(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
+    let before = ctx.spec.clone();
+    let add = queue_text(fields, before.as_deref()).and_then(|queue| add(fields, queue, "jobId", &unknown::PUSH, ctx));
     match add {
         Ok(add) => engine(Command::Push { add, replay_of: None }),
         Err(error) => Err(with_add(error, fields, fields, "jobId")),
     }
 }
 
-pub fn push_bulk(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
-    batch(fields, hints).map_err(|error| with_add(error, fields, fields, "customId"))
+pub fn push_bulk(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
+    batch(fields, ctx).map_err(|error| with_add(error, fields, fields, "customId"))
 }
 
-fn batch(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
-    let before = hints.spec.clone();
+fn batch(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
+    let before = ctx.spec.clone();
     let queue = queue_text(fields, before.as_deref())?;
     let jobs = fields.required_list("jobs")?;
-    if jobs.len() > hints.batch_max {
-        hints.put_off = true;
+    if jobs.len() > ctx.batch_max {
+        ctx.deferred = true;
         return engine(Command::PushBulk { adds: Vec::new() });
     }
-    unknown::of_batch(fields, hints);
+    unknown::of_batch(fields, ctx);
     let mut adds = Vec::with_capacity(jobs.len());
     let mut reader = jobs.reader();
     for at in 0..jobs.len() {
@@ -77,7 +76,7 @@ fn batch(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
             return Err(prefixed(DecodeError::invalid("job must be an object")));
         };
         let id_field = if job.raw("jobId").is_some() && job.raw("customId").is_none() { "jobId" } else { "customId" };
-        match add(&job, queue, id_field, &unknown::BATCH_JOB, hints) {
+        match add(&job, queue, id_field, &unknown::BATCH_JOB, ctx) {
             Ok(add) => adds.push(add),
             Err(error) => return Err(with_add(prefixed(error), fields, &job, id_field)),
         }
@@ -104,7 +103,13 @@ pub fn with_add(error: DecodeError, request: &Fields<'_>, job: &Fields<'_>, id_f
     DecodeError { add: Some(Box::new(add)), ..error }
 }
 
-pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, known: &unknown::Known, hints: &mut Hints) -> Result<Add> {
+pub fn add(
+    fields: &Fields<'_>,
+    queue: &str,
+    id_field: &str,
+    known: &unknown::KnownOptions,
+    ctx: &mut DecodeContext,
+) -> Result<Add> {
     if let Some(raw) = fields.raw("data") {
         names::check_payload(raw)?;
     }
@@ -117,20 +122,20 @@ pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, known: &unknown::Kn
     let backoff = backoff(fields, &mut nested)?;
     let ttl = fields.millis(&n::JOB_TTL)?;
     let depends_on = fields.job_ids("dependsOn")?;
-    let before = hints.spec.clone();
+    let before = ctx.spec.clone();
     let (known_name, mut long) = (before.as_deref().map(|before| &*before.name), Vec::new());
-    let (name, data) = name_and_data(fields, "name", known_name, &mut long, hints)?;
+    let (name, data) = name_and_data(fields, "name", known_name, &mut long, ctx)?;
     let custom_id = fields.ident(id_field)?.map(|text| JobId::parse(&text));
     let max_size = group_max_size(fields)?;
     let group = group.map(|group| Group { max_size, ..group });
-    let (mut given, mut series) = (None, None);
-    if fields.go_beyond(PLAIN) {
+    let (mut rare_options, mut series) = (None, None);
+    if fields.has_slot_outside(PLAIN) {
         let options = RareOptions { timeout, ttl, depends_on, group, ..rare(fields)? };
         if let Some(repeat) = &options.repeat {
             series = repeat.job_id.as_deref().map(series_key);
-            repeat::check_alone(&options, custom_id.is_some())?;
+            repeat::check_no_id_or_links(&options, custom_id.is_some())?;
         }
-        given = (options != RareOptions::default()).then(|| Box::new(options));
+        rare_options = (options != RareOptions::default()).then(|| Box::new(options));
     }
     let (dedup_key, dedup) = dedup(fields, data.as_deref(), &long, series.as_deref(), &mut nested)?;
     let options = Options {
@@ -144,16 +149,16 @@ pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, known: &unknown::Kn
         remove_on_fail: fields.has_option("removeOnFail")?,
         durable: fields.has_option("durable")?,
     };
-    let spec = match given {
-        None => options.shared(queue, name, hints),
-        Some(rare) => Arc::new(JobSpec { rare: Some(rare), ..options.asked(Arc::from(queue), Arc::from(name)) }),
+    let spec = match rare_options {
+        None => options.cached_spec(queue, name, ctx),
+        Some(rare) => Arc::new(JobSpec { rare: Some(rare), ..options.into_spec(Arc::from(queue), Arc::from(name)) }),
     };
     let mut notes = match &data {
         Some(data) if !long.is_empty() => Some(Arc::new(long_integer::notes(data, long))),
         _ => None,
     };
-    if !known.covers(fields, nested) {
-        known.record(fields, &mut notes, hints);
+    if !known.has_no_unknown(fields, nested) {
+        known.record(fields, &mut notes, ctx);
     }
     Ok(Add { spec, custom_id, dedup_key, data, notes })
 }
@@ -174,8 +179,8 @@ struct Options {
 
 impl Options {
     /// Reuses the previous add's spec if it is identical, which is the common case. Otherwise builds a new spec and caches it.
-    fn shared(self, queue: &str, name: &str, hints: &mut Hints) -> Arc<JobSpec> {
-        let before = hints.spec.as_ref();
+    fn cached_spec(self, queue: &str, name: &str, ctx: &mut DecodeContext) -> Arc<JobSpec> {
+        let before = ctx.spec.as_ref();
         if let Some(before) = before
             && *before.queue == *queue
             && *before.name == *name
@@ -185,8 +190,8 @@ impl Options {
         }
         let known = before.map(|before| &before.queue).filter(|known| ***known == *queue);
         let queue = known.map_or_else(|| Arc::from(queue), Arc::clone);
-        let spec = Arc::new(self.asked(queue, Arc::from(name)));
-        hints.spec = Some(Arc::clone(&spec));
+        let spec = Arc::new(self.into_spec(queue, Arc::from(name)));
+        ctx.spec = Some(Arc::clone(&spec));
         spec
     }
 
@@ -204,7 +209,7 @@ impl Options {
         }
     }
 
-    fn asked(self, queue: Arc<str>, name: Arc<str>) -> JobSpec {
+    fn into_spec(self, queue: Arc<str>, name: Arc<str>) -> JobSpec {
         let Options { dedup, priority, delay, max_attempts, backoff, .. } = self;
         let Options { lifo, remove_on_complete, remove_on_fail, durable, .. } = self;
         JobSpec {
@@ -249,14 +254,14 @@ fn rare(fields: &Fields<'_>) -> Result<RareOptions> {
 }
 
 /// Returns `known` if the field equals it, so that the field need not be validated again.
-fn known_text<'a>(field: Option<Raw<'_>>, known: Option<&'a str>) -> Option<&'a str> {
+fn matching_text<'a>(field: Option<Raw<'_>>, known: Option<&'a str>) -> Option<&'a str> {
     let (field, known) = field.zip(known)?;
     matches!(field.value(), Value::Str(text) if text == known.as_bytes()).then_some(known)
 }
 
 /// Reads the queue name, skipping validation if it matches the previous add.
 fn queue_text<'a>(fields: &Fields<'a>, before: Option<&'a JobSpec>) -> Result<&'a str> {
-    match known_text(fields.raw("queue"), before.map(|before| &*before.queue)) {
+    match matching_text(fields.raw("queue"), before.map(|before| &*before.queue)) {
         Some(queue) => Ok(queue),
         None => names::queue_text(fields),
     }
@@ -269,18 +274,18 @@ pub fn name_and_data<'a>(
     field: &str,
     known: Option<&'a str>,
     long: &mut Vec<LongInteger>,
-    hints: &mut Hints,
+    ctx: &mut DecodeContext,
 ) -> Result<(&'a str, Option<Payload>)> {
     let data = fields.raw("data");
     let payload = |raw: Raw<'_>| names::add_payload(raw, long);
     if let Some(name) = fields.raw(field) {
-        let known = known_text(Some(name), known).map(Ok);
+        let known = matching_text(Some(name), known).map(Ok);
         return Ok((known.unwrap_or_else(|| names::job_name(name.value()))?, data.map(payload)));
     }
     if let Some(Value::Map(map)) = data.map(Raw::value)
-        && let Some((name, data)) = envelope::lift(map)
+        && let Some((name, data)) = envelope::extract_name(map)
     {
-        hints.protocol2 = true;
+        ctx.protocol2 = true;
         let data = Raw::parse(&data).map_or_else(|_| Arc::from(&data[..]), payload);
         return Ok((names::job_name(Value::Str(name))?, Some(data)));
     }
@@ -296,7 +301,7 @@ pub fn max_attempts(fields: &Fields<'_>) -> Result<Option<u32>> {
 /// Reads the delay before a retry: a number, or `{type, delay, maxDelay}`. As in bunqueue, an unknown type is exponential.
 pub fn backoff(fields: &Fields<'_>, nested: &mut Nested) -> Result<Backoff> {
     let default = Backoff::default();
-    let Some(Value::Map(map)) = fields.given("backoff") else {
+    let Some(Value::Map(map)) = fields.non_nil("backoff") else {
         return Ok(fields.millis(&n::BACKOFF)?.map_or(default, |delay| Backoff { delay, ..default }));
     };
     let config = Fields::new(map, "backoff.")?;
@@ -347,7 +352,7 @@ pub fn dedup(
 fn dedup_options<'a>(fields: &Fields<'a>) -> Result<Option<Fields<'a>>> {
     match fields.map("dedup", "dedup.")? {
         None => fields.map("deduplication", "deduplication."),
-        given => Ok(given),
+        rare_options => Ok(rare_options),
     }
 }
 
@@ -355,7 +360,7 @@ fn dedup_options<'a>(fields: &Fields<'a>) -> Result<Option<Fields<'a>>> {
 fn payload_hash(data: &[u8], long: &[LongInteger]) -> Result<Arc<str>> {
     let canonical = Canonical::of(&long_integer::restore(data, long), usize::MAX)
         .map_err(|_| DecodeError::invalid("Job data must be JSON serializable"))?;
-    match canonical.least_imprecise {
+    match canonical.smallest_imprecise {
         Some(number) if number <= ROUNDED_ID_MAX => Err(DecodeError::invalid(format!(
             "Job data cannot be hashed: the floating-point number {number:.0} may have lost digits; send it as a string"
         ))),
@@ -388,7 +393,7 @@ fn priority(fields: &Fields<'_>, grouped: bool) -> Result<i32> {
 /// Returns the parent's queue from the payload markers. A child joins a parent only if the markers and `parentId` name the same one.
 fn parent_queue(fields: &Fields<'_>) -> Result<Option<Arc<str>>> {
     let Some(parent) = fields.ident("parentId")? else { return Ok(None) };
-    let Some(Value::Map(data)) = fields.given("data") else { return Ok(None) };
+    let Some(Value::Map(data)) = fields.non_nil("data") else { return Ok(None) };
     if data.get(PARENT_ID).map(Raw::value) != Some(Value::Str(parent.as_bytes())) {
         return Ok(None);
     }

@@ -3,23 +3,23 @@
 use super::fields::Fields;
 use super::names::{self, claim};
 use super::query::deduplication_key;
-use super::{Hints, Result, engine};
+use super::{DecodeContext, Result, engine};
 use crate::request::Request;
 use crate::schema::numbers as n;
 use onceover_engine::api::command::{Command, JobCommand, KeyCommand};
 use onceover_engine::time::Millis;
 
-pub fn progress(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn progress(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let id = fields.job_id("id")?;
     let progress = fields.number(&n::PROGRESS)?.ok_or_else(|| fields.must_be("progress", "a number"))?;
     let message = match fields.raw("message") {
         None => None,
-        Some(_) => Some(fields.prose("message")?),
+        Some(_) => Some(fields.lossy_text("message")?),
     };
     engine(Command::Job(JobCommand::Progress { id, progress, message }))
 }
 
-pub fn update(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn update(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let id = fields.job_id("id")?;
     let data = fields.raw("data");
     if let Some(raw) = data {
@@ -28,7 +28,7 @@ pub fn update(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Job(JobCommand::Update { id, data: data.map(names::payload) }))
 }
 
-pub fn change_priority(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn change_priority(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let id = fields.job_id("id")?;
     let lifo = fields.option_flag("lifo")?;
     // Clients send `changePriority({lifo: true})` without a priority.
@@ -36,11 +36,11 @@ pub fn change_priority(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Job(JobCommand::ChangePriority { id, priority, lifo }))
 }
 
-pub fn change_delay(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn change_delay(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::ChangeDelay { claim: claim(fields)?, delay: delay(fields)? }))
 }
 
-pub fn move_to_delayed(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn move_to_delayed(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::MoveToDelayed { claim: claim(fields)?, delay: delay(fields)? }))
 }
 
@@ -48,46 +48,46 @@ fn delay(fields: &Fields<'_>) -> Result<Millis> {
     fields.millis(&n::DELAY)?.ok_or_else(|| fields.required("delay"))
 }
 
-pub fn move_to_wait(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn move_to_wait(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::MoveToWait { claim: claim(fields)? }))
 }
 
-pub fn move_to_waiting_children(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn move_to_waiting_children(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::MoveToWaitingChildren { claim: claim(fields)? }))
 }
 
-pub fn promote(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn promote(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::Promote { id: fields.job_id("id")? }))
 }
 
-pub fn cancel(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn cancel(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::Cancel { id: fields.job_id("id")? }))
 }
 
-pub fn discard(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn discard(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::Discard { claim: claim(fields)? }))
 }
 
-pub fn add_log(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn add_log(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::AddLog {
         id: fields.job_id("id")?,
-        message: fields.prose("message")?.ok_or_else(|| fields.required("message"))?,
-        level: fields.prose("level")?.unwrap_or_else(|| "info".to_owned()),
+        message: fields.lossy_text("message")?.ok_or_else(|| fields.required("message"))?,
+        level: fields.lossy_text("level")?.unwrap_or_else(|| "info".to_owned()),
     }))
 }
 
-pub fn clear_logs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn clear_logs(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Job(JobCommand::ClearLogs {
         id: fields.job_id("id")?,
         keep: fields.number(&n::KEEP_LOGS)?.unwrap_or(0.0) as usize,
     }))
 }
 
-pub fn remove_deduplication_key(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn remove_deduplication_key(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     engine(Command::Key(KeyCommand::RemoveDeduplicationKey { queue, key: deduplication_key(fields)? }))
 }
 
-pub fn remove_job_deduplication_key(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn remove_job_deduplication_key(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Key(KeyCommand::RemoveJobDeduplicationKey { id: fields.job_id("id")? }))
 }

@@ -1,7 +1,7 @@
 //! Typed getters for the fields of a request, with their exact error messages.
 //!
 //! `undefined` (extension type 0) counts as a missing field. An identifier that is not UTF-8 fails the whole frame, because replacing bytes
-//! could make two IDs collide. Human-readable text ([`Fields::prose`]) is decoded with replacement characters instead, because losing a
+//! could make two IDs collide. Human-readable text ([`Fields::lossy_text`]) is decoded with replacement characters instead, because losing a
 //! `FAIL` over its message would be worse.
 //!
 //! The `schema` module lists which fields each command has.
@@ -22,7 +22,7 @@ type Result<T> = std::result::Result<T, DecodeError>;
 pub struct Fields<'a> {
     entries: Vec<Entry<'a>>,
     /// The hash slots of all names that are present, so that most lookups of missing fields need no search.
-    present: Places,
+    present: SlotSet,
     /// The prefix for field names in error messages, such as `dedup.`.
     path: &'static str,
 }
@@ -30,22 +30,22 @@ pub struct Fields<'a> {
 struct Entry<'a> {
     name: &'a [u8],
     /// The name's hash slot, which is compared before the name.
-    place: u8,
+    slot: u8,
     value: Raw<'a>,
 }
 
-/// A bit set of name hash slots. See [`place`].
+/// A bit set of name hash slots. See [`slot`].
 #[derive(Clone, Copy)]
-pub struct Places(u128);
+pub struct SlotSet(u128);
 
-impl Places {
-    pub const fn of(names: &[&str]) -> Places {
-        let (mut places, mut at) = (0, 0);
+impl SlotSet {
+    pub const fn of(names: &[&str]) -> SlotSet {
+        let (mut slots, mut at) = (0, 0);
         while at < names.len() {
-            places |= 1 << place(names[at].as_bytes());
+            slots |= 1 << slot(names[at].as_bytes());
             at += 1;
         }
-        Places(places)
+        SlotSet(slots)
     }
 }
 
@@ -55,7 +55,7 @@ pub struct NameSet([&'static [u8]; 128]);
 impl FromIterator<&'static str> for NameSet {
     fn from_iter<I: IntoIterator<Item = &'static str>>(names: I) -> NameSet {
         let mut set = NameSet([b"\0"; 128]);
-        names.into_iter().for_each(|name| set.0[usize::from(place(name.as_bytes()))] = name.as_bytes());
+        names.into_iter().for_each(|name| set.0[usize::from(slot(name.as_bytes()))] = name.as_bytes());
         set
     }
 }
@@ -86,8 +86,8 @@ impl<'a> Fields<'a> {
             return Err(too_many("a request or job"));
         }
         // A field takes at least two bytes, so a false count cannot cause a large allocation.
-        let believable = (count as usize).min(reader.rest().len() / 2);
-        let mut fields = Fields::empty(believable, "");
+        let capacity = (count as usize).min(reader.rest().len() / 2);
+        let mut fields = Fields::empty(capacity, "");
         for _ in 0..count {
             let (name, value) = reader.pair().map_err(|_| DecodeError::bad_frame())?;
             fields.push(name, value);
@@ -96,7 +96,7 @@ impl<'a> Fields<'a> {
     }
 
     fn empty(capacity: usize, path: &'static str) -> Fields<'a> {
-        Fields { entries: Vec::with_capacity(capacity), present: Places(0), path }
+        Fields { entries: Vec::with_capacity(capacity), present: SlotSet(0), path }
     }
 
     /// Adds a field. Ignores keys that are not strings, because they cannot match any field name.
@@ -104,15 +104,15 @@ impl<'a> Fields<'a> {
     fn push(&mut self, name: Option<&'a [u8]>, value: Raw<'a>) {
         let Some(name) = name else { return };
         if value.is_undefined() {
-            return self.forget(name);
+            return self.remove(name);
         }
-        let place = place(name);
-        self.present.0 |= 1 << place;
-        self.entries.push(Entry { name, place, value });
+        let position = slot(name);
+        self.present.0 |= 1 << position;
+        self.entries.push(Entry { name, slot: position, value });
     }
 
     #[cold]
-    fn forget(&mut self, name: &[u8]) {
+    fn remove(&mut self, name: &[u8]) {
         self.entries.retain(|earlier| earlier.name != name);
     }
 
@@ -122,19 +122,19 @@ impl<'a> Fields<'a> {
     fn lacks(&self, name: &str) -> bool {
         #[cfg(test)]
         super::schema_tests::record_read(self.path, name);
-        self.present.0 & (1 << place(name.as_bytes())) == 0
+        self.present.0 & (1 << slot(name.as_bytes())) == 0
     }
 
-    /// Returns whether any field has a hash slot outside `places`.
+    /// Returns whether any field has a hash slot outside `slots`.
     #[inline]
-    pub fn go_beyond(&self, places: Places) -> bool {
-        self.present.0 & !places.0 != 0
+    pub fn has_slot_outside(&self, slots: SlotSet) -> bool {
+        self.present.0 & !slots.0 != 0
     }
 
     /// Returns whether every field has one of these names.
     #[inline]
     pub fn has_only(&self, names: &NameSet) -> bool {
-        self.entries.iter().all(|entry| names.0[usize::from(entry.place)] == entry.name)
+        self.entries.iter().all(|entry| names.0[usize::from(entry.slot)] == entry.name)
     }
 
     pub fn entries(&self) -> impl Iterator<Item = (&'a [u8], Raw<'a>)> {
@@ -148,14 +148,14 @@ impl<'a> Fields<'a> {
     }
 
     fn search(&self, name: &str) -> Option<Raw<'a>> {
-        let (name, place) = (name.as_bytes(), place(name.as_bytes()));
-        let found = self.entries.iter().rev().find(|entry| entry.place == place && entry.name == name)?;
+        let (name, position) = (name.as_bytes(), slot(name.as_bytes()));
+        let found = self.entries.iter().rev().find(|entry| entry.slot == position && entry.name == name)?;
         Some(found.value)
     }
 
     /// Returns the field unless it is nil.
     #[inline]
-    pub fn given(&self, name: &str) -> Option<Value<'a>> {
+    pub fn non_nil(&self, name: &str) -> Option<Value<'a>> {
         self.raw(name).filter(|raw| !raw.is_nil()).map(Raw::value)
     }
 
@@ -179,13 +179,13 @@ impl<'a> Fields<'a> {
     /// Reads a boolean. Returns `None` if it is nil or missing.
     #[inline]
     pub fn flag(&self, name: &str) -> Result<Option<bool>> {
-        if self.lacks(name) { Ok(None) } else { self.some_flag(name) }
+        if self.lacks(name) { Ok(None) } else { self.optional_flag(name) }
     }
 
     /// Reads a boolean job option. Clients do not check these, and some programs pass 0 or 1.
     #[inline]
     pub fn option_flag(&self, name: &str) -> Result<Option<bool>> {
-        match self.given(name) {
+        match self.non_nil(name) {
             None => Ok(None),
             Some(Value::Bool(flag)) => Ok(Some(flag)),
             Some(Value::Int(number @ (0 | 1))) => Ok(Some(number == 1)),
@@ -199,8 +199,8 @@ impl<'a> Fields<'a> {
         Ok(!self.lacks(name) && self.option_flag(name)? == Some(true))
     }
 
-    fn some_flag(&self, name: &str) -> Result<Option<bool>> {
-        match self.given(name) {
+    fn optional_flag(&self, name: &str) -> Result<Option<bool>> {
+        match self.non_nil(name) {
             None => Ok(None),
             Some(Value::Bool(flag)) => Ok(Some(flag)),
             Some(_) => Err(self.must_be(name, "a boolean")),
@@ -209,7 +209,7 @@ impl<'a> Fields<'a> {
 
     /// Reads a string, which may be empty. Returns `None` if it is nil or missing.
     pub fn text(&self, name: &str) -> Result<Option<&'a str>> {
-        match self.given(name) {
+        match self.non_nil(name) {
             None => Ok(None),
             Some(Value::Str(text)) => utf8(text).map(Some),
             Some(_) => Err(self.must_be(name, "a string")),
@@ -217,13 +217,13 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads a string, treating an empty one as missing.
-    pub fn filled_text(&self, name: &str) -> Result<Option<&'a str>> {
+    pub fn non_empty_text(&self, name: &str) -> Result<Option<&'a str>> {
         Ok(self.text(name)?.filter(|text| !text.is_empty()))
     }
 
     /// Reads human-readable text, replacing invalid UTF-8.
-    pub fn prose(&self, name: &str) -> Result<Option<String>> {
-        match self.given(name) {
+    pub fn lossy_text(&self, name: &str) -> Result<Option<String>> {
+        match self.non_nil(name) {
             None => Ok(None),
             Some(Value::Str(text)) => Ok(Some(String::from_utf8_lossy(text).into_owned())),
             Some(_) => Err(self.must_be(name, "a string")),
@@ -233,11 +233,11 @@ impl<'a> Fields<'a> {
     /// Reads a string, or an integer as its decimal digits. Returns `None` if it is nil, missing or empty.
     #[inline]
     pub fn ident(&self, name: &str) -> Result<Option<Cow<'a, str>>> {
-        if self.lacks(name) { Ok(None) } else { self.some_ident(name) }
+        if self.lacks(name) { Ok(None) } else { self.optional_ident(name) }
     }
 
-    fn some_ident(&self, name: &str) -> Result<Option<Cow<'a, str>>> {
-        match self.given(name) {
+    fn optional_ident(&self, name: &str) -> Result<Option<Cow<'a, str>>> {
+        match self.non_nil(name) {
             None => Ok(None),
             Some(value) => match self.exact_ident(name, value)? {
                 Some(text) => Ok(Some(text).filter(|text| !text.is_empty())),
@@ -278,12 +278,12 @@ impl<'a> Fields<'a> {
     /// Reads and validates a number according to its schema entry. Returns `None` if it is nil or missing.
     #[inline]
     pub fn number(&self, field: &Number) -> Result<Option<f64>> {
-        if self.lacks(field.name) { Ok(None) } else { self.some_number(field) }
+        if self.lacks(field.name) { Ok(None) } else { self.optional_number(field) }
     }
 
-    fn some_number(&self, field: &Number) -> Result<Option<f64>> {
+    fn optional_number(&self, field: &Number) -> Result<Option<f64>> {
         let (name, min, max) = (field.name, field.min as f64, field.max as f64);
-        let number = match self.given(name) {
+        let number = match self.non_nil(name) {
             None => return Ok(None),
             Some(Value::Str(text)) if field.accepts_text => decimal(text),
             Some(value) => value.number(),
@@ -325,14 +325,14 @@ impl<'a> Fields<'a> {
 
     /// Reads a count, rounded down. Negative values become 0.
     pub fn count(&self, name: &str) -> Result<Option<usize>> {
-        let Some(value) = self.given(name) else { return Ok(None) };
+        let Some(value) = self.non_nil(name) else { return Ok(None) };
         let number = value.number().ok_or_else(|| self.must_be(name, "a number"))?;
         Ok(Some(number as usize))
     }
 
     /// Reads an array of at most `LIST_ENTRIES_MAX` elements. Returns `None` if it is nil or missing.
     pub fn list(&self, name: &str) -> Result<Option<Array<'a>>> {
-        match self.given(name) {
+        match self.non_nil(name) {
             None => Ok(None),
             Some(Value::Array(array)) if array.len() <= LIST_ENTRIES_MAX => Ok(Some(array)),
             Some(Value::Array(_)) => {
@@ -349,20 +349,20 @@ impl<'a> Fields<'a> {
     /// Reads an array of IDs, given as strings or integers. A nil or missing field counts as empty.
     #[inline]
     pub fn job_ids(&self, name: &str) -> Result<Vec<JobId>> {
-        if self.lacks(name) { Ok(Vec::new()) } else { self.some_job_ids(name) }
+        if self.lacks(name) { Ok(Vec::new()) } else { self.optional_job_ids(name) }
     }
 
-    fn some_job_ids(&self, name: &str) -> Result<Vec<JobId>> {
+    fn optional_job_ids(&self, name: &str) -> Result<Vec<JobId>> {
         self.each(name, |value| Ok(self.exact_ident(name, value)?.map(|text| JobId::parse(&text))))
     }
 
     /// Reads an array of strings. A nil or missing field counts as empty.
     #[inline]
     pub fn texts(&self, name: &str) -> Result<Vec<&'a str>> {
-        if self.lacks(name) { Ok(Vec::new()) } else { self.some_texts(name) }
+        if self.lacks(name) { Ok(Vec::new()) } else { self.optional_texts(name) }
     }
 
-    fn some_texts(&self, name: &str) -> Result<Vec<&'a str>> {
+    fn optional_texts(&self, name: &str) -> Result<Vec<&'a str>> {
         self.each(name, |value| match value {
             Value::Str(text) => utf8(text).map(Some),
             _ => Ok(None),
@@ -381,7 +381,7 @@ impl<'a> Fields<'a> {
     /// Reads a nested map. Returns `None` if it is nil or missing. `path` prefixes its field names in error messages.
     #[inline]
     pub fn map(&self, name: &str, path: &'static str) -> Result<Option<Fields<'a>>> {
-        match self.given(name) {
+        match self.non_nil(name) {
             None => Ok(None),
             Some(Value::Map(map)) => Fields::new(map, path).map(Some),
             Some(_) => Err(self.must_be(name, "an object")),
@@ -410,7 +410,7 @@ fn too_many(what: &str) -> DecodeError {
 
 /// Hashes a name to one of 128 slots by its length, first byte and last byte. The factors give every add option its own slot.
 #[inline]
-const fn place(name: &[u8]) -> u8 {
+const fn slot(name: &[u8]) -> u8 {
     let [first, ..] = *name else { return 0 };
     let last = name[name.len() - 1];
     (name.len() as u8).wrapping_add(first.wrapping_mul(74)).wrapping_add(last.wrapping_mul(85)) & 127
@@ -433,17 +433,17 @@ pub fn utf8(text: &[u8]) -> Result<&str> {
 }
 
 #[cfg(test)]
-mod place_tests {
-    use super::place;
+mod slot_tests {
+    use super::slot;
     use std::collections::BTreeMap;
 
-    /// [`super::Fields::go_beyond`] would miss an option that shared its slot with another.
+    /// [`super::Fields::has_slot_outside`] would miss an option that shared its slot with another.
     #[test]
-    fn every_option_of_an_add_has_a_place_of_its_own() {
-        let mut by_place: BTreeMap<u8, &str> = BTreeMap::new();
+    fn every_add_option_has_its_own_slot() {
+        let mut by_slot: BTreeMap<u8, &str> = BTreeMap::new();
         let names = crate::schema::BATCH_JOB.iter().map(|field| field.name);
         for name in names.chain(["cmd", "reqId", "queue"]) {
-            assert_eq!(by_place.insert(place(name.as_bytes()), name), None, "{name} is not alone");
+            assert_eq!(by_slot.insert(slot(name.as_bytes()), name), None, "{name} is not alone");
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use super::add::{add, with_add};
 use super::fields::{Fields, utf8};
-use super::{Hints, Result, engine, names, unknown};
+use super::{DecodeContext, Result, engine, names, unknown};
 use crate::limits::{FLOW_JOBS_MAX, FLOW_RECORD_BYTES_MAX, ID_CHARS_MAX, NAME_CHARS_MAX};
 use crate::markers::CHILDREN_IDS;
 use crate::msgpack::{Raw, Value};
@@ -23,12 +23,12 @@ fn invalid<T>(text: impl Into<String>) -> Result<T> {
     Err(DecodeError::invalid(text))
 }
 
-pub fn push(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
-    flow(fields, hints).map_err(|error| with_add(error, fields, fields, "customId"))
+pub fn push(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
+    flow(fields, ctx).map_err(|error| with_add(error, fields, fields, "customId"))
 }
 
-fn flow(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
-    let jobs = match fields.given("jobs") {
+fn flow(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
+    let jobs = match fields.non_nil("jobs") {
         Some(Value::Array(jobs)) => jobs,
         Some(_) | None => return invalid("flow jobs must be an array"),
     };
@@ -44,13 +44,13 @@ fn flow(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
     for (at, raw) in jobs.iter().enumerate() {
         let Value::Map(map) = raw.value() else { return invalid(format!("flow jobs[{at}] must be an object")) };
         let entry = Fields::new(map, "")?;
-        planned.push(job(&entry, hints).map_err(|error| with_add(error, &entry, &entry, "customId"))?);
+        planned.push(job(&entry, ctx).map_err(|error| with_add(error, &entry, &entry, "customId"))?);
     }
     check_markers(&planned)?;
     engine(Command::Flow(FlowCommand::Push(planned)))
 }
 
-fn job(fields: &Fields<'_>, hints: &mut Hints) -> Result<Planned> {
+fn job(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Planned> {
     let id = planned_id(fields)?;
     let queue = match fields.raw("queue").map(Raw::value) {
         Some(Value::Str(text)) => utf8(text)?,
@@ -59,11 +59,11 @@ fn job(fields: &Fields<'_>, hints: &mut Hints) -> Result<Planned> {
     if names::check_queue(queue).is_err() {
         return invalid(format!("invalid flow queue: {queue}"));
     }
-    let Some(Value::Map(input)) = fields.given("input") else {
+    let Some(Value::Map(input)) = fields.non_nil("input") else {
         return invalid(format!("flow job input is invalid: {id}"));
     };
     let input = Fields::new(input, "")?;
-    let planned = check_input(&input, id).and_then(|()| add(&input, queue, "customId", &unknown::BATCH_JOB, hints));
+    let planned = check_input(&input, id).and_then(|()| add(&input, queue, "customId", &unknown::BATCH_JOB, ctx));
     match planned {
         Ok(add) => Ok(Planned { id: JobId::parse(id), add }),
         Err(error) => Err(with_add(error, fields, &input, "customId")),
@@ -87,19 +87,19 @@ fn planned_id<'a>(fields: &Fields<'a>) -> Result<&'a str> {
 
 /// Applies the extra validation for an add inside a flow.
 fn check_input(input: &Fields<'_>, id: &str) -> Result<()> {
-    if input.given("customId").is_some_and(|custom| custom != Value::Str(id.as_bytes())) {
+    if input.non_nil("customId").is_some_and(|custom| custom != Value::Str(id.as_bytes())) {
         return invalid(format!("custom id does not match planned id: {id}"));
     }
-    if input.given("parentId").is_some_and(|parent| !is_id(parent)) {
+    if input.non_nil("parentId").is_some_and(|parent| !is_id(parent)) {
         return invalid(format!("flow parent id is invalid: {id}"));
     }
     for name in ["dependsOn", "childrenIds"] {
         let is_list = |value| matches!(value, Value::Array(ids) if ids.iter().all(|id| is_id(id.value())));
-        if input.given(name).is_some_and(|value| !is_list(value)) {
+        if input.non_nil(name).is_some_and(|value| !is_list(value)) {
             return invalid(format!("{name} must be an array of valid string job ids"));
         }
     }
-    if !matches!(input.given("data"), Some(Value::Map(_))) {
+    if !matches!(input.non_nil("data"), Some(Value::Map(_))) {
         return invalid("flow job data must be an object");
     }
     let mut policies = 0;
@@ -110,21 +110,24 @@ fn check_input(input: &Fields<'_>, id: &str) -> Result<()> {
         matches!(tag.value(), Value::Str(text)
         if std::str::from_utf8(text).is_ok_and(|text| !names::longer_than(text, NAME_CHARS_MAX)))
     };
-    if input.given("tags").is_some_and(|tags| !matches!(tags, Value::Array(tags) if tags.iter().all(is_tag))) {
+    if input.non_nil("tags").is_some_and(|tags| !matches!(tags, Value::Array(tags) if tags.iter().all(is_tag))) {
         return invalid("tags must be an array of strings of at most 256 characters");
     }
-    if input.given("repeat").is_some() {
+    if input.non_nil("repeat").is_some() {
         return invalid("repeat is not supported inside an atomic flow");
     }
-    if input.given("uniqueKey").is_some() || input.given("dedup").is_some() || input.given("deduplication").is_some() {
+    if input.non_nil("uniqueKey").is_some()
+        || input.non_nil("dedup").is_some()
+        || input.non_nil("deduplication").is_some()
+    {
         return invalid("deduplication is not supported inside an atomic flow");
     }
-    if input.given("debounceId").is_some() || input.given("debounceTtl").is_some() {
+    if input.non_nil("debounceId").is_some() || input.non_nil("debounceTtl").is_some() {
         return invalid("debounce is not supported inside an atomic flow");
     }
     match policies {
         0 => Ok(()),
-        1 if input.given("parentId").is_some() => Ok(()),
+        1 if input.non_nil("parentId").is_some() => Ok(()),
         1 => invalid("a flow failure policy requires a parent"),
         _ => invalid("flow failure policies are mutually exclusive"),
     }
@@ -162,29 +165,29 @@ fn check_markers(jobs: &[Planned]) -> Result<()> {
     Ok(())
 }
 
-pub fn update_parent(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn update_parent(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Flow(FlowCommand::UpdateParent {
         child: fields.job_id("childId")?,
         parent: fields.job_id("parentId")?,
     }))
 }
 
-pub fn children_values(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn children_values(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Flow(FlowCommand::ChildrenValues(fields.job_id("id")?)))
 }
 
-pub fn failed_children_values(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn failed_children_values(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Flow(FlowCommand::FailedChildren(fields.job_id("id")?)))
 }
 
-pub fn ignored_children_failures(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn ignored_children_failures(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Flow(FlowCommand::IgnoredChildren(fields.job_id("id")?)))
 }
 
-pub fn remove_child_dependency(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn remove_child_dependency(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Flow(FlowCommand::RemoveChildDependency(fields.job_id("id")?)))
 }
 
-pub fn remove_unprocessed_children(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn remove_unprocessed_children(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Flow(FlowCommand::RemoveUnprocessedChildren(fields.job_id("id")?)))
 }

@@ -1,7 +1,7 @@
 //! Decodes the group commands and the group options of a pull (docs/queues.md, "Groups").
 
 use super::fields::{Fields, utf8};
-use super::{Hints, Result, engine, names};
+use super::{DecodeContext, Result, engine, names};
 use crate::limits::NAME_CHARS_MAX;
 use crate::msgpack::Value;
 use crate::request::{DecodeError, Request};
@@ -11,70 +11,70 @@ use onceover_engine::model::settings::{Affinity, GroupLimits, GroupWants, Rate};
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
-pub fn jobs_of_all(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn total_job_count(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Group(GroupCommand::JobsOfAll { queue: names::queue(fields)? }))
 }
 
-pub fn jobs_count(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::JobsCount))
+pub fn jobs_count(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::JobsCount))
 }
 
-pub fn active_count(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::ActiveCount))
+pub fn active_count(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::ActiveCount))
 }
 
-pub fn set_rate(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |fields| Ok(GroupAction::SetRate(rate(fields)?)))
+pub fn set_rate(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |fields| Ok(GroupAction::SetRate(rate(fields)?)))
 }
 
-pub fn rate_limit(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::Rate))
+pub fn rate_limit(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::Rate))
 }
 
-pub fn remove_rate(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::RemoveRate))
+pub fn remove_rate(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::RemoveRate))
 }
 
-pub fn rate_ttl(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |fields| match fields.given("maxJobs") {
+pub fn rate_ttl(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |fields| match fields.non_nil("maxJobs") {
         None => Ok(GroupAction::RateTtl(None)),
         Some(_) => Ok(GroupAction::RateTtl(Some(positive(fields, "maxJobs")?))),
     })
 }
 
-pub fn set_concurrency(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |fields| Ok(GroupAction::SetConcurrency(positive(fields, "concurrency")?)))
+pub fn set_concurrency(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |fields| Ok(GroupAction::SetConcurrency(positive(fields, "concurrency")?)))
 }
 
-pub fn concurrency(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::Concurrency))
+pub fn concurrency(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::Concurrency))
 }
 
-pub fn remove_concurrency(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::RemoveConcurrency))
+pub fn remove_concurrency(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::RemoveConcurrency))
 }
 
-pub fn pause(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::Pause))
+pub fn pause(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::Pause))
 }
 
-pub fn resume(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::Resume))
+pub fn resume(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::Resume))
 }
 
-pub fn is_paused(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |_| Ok(GroupAction::IsPaused))
+pub fn is_paused(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |_| Ok(GroupAction::IsPaused))
 }
 
-pub fn hold(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    of(fields, |fields| Ok(GroupAction::Hold(duration(fields)?)))
+pub fn rate_limit_for(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    group_command(fields, |fields| Ok(GroupAction::Hold(duration(fields)?)))
 }
 
-fn of(fields: &Fields<'_>, about: impl FnOnce(&Fields<'_>) -> Result<GroupAction>) -> Result<Request> {
+fn group_command(fields: &Fields<'_>, action: impl FnOnce(&Fields<'_>) -> Result<GroupAction>) -> Result<Request> {
     let queue = names::queue(fields)?;
-    let Some(id) = fields.given("groupId") else { return Err(fields.required("groupId")) };
+    let Some(id) = fields.non_nil("groupId") else { return Err(fields.required("groupId")) };
     let group = group_id(fields, id)?;
-    engine(Command::Group(GroupCommand::Of { queue, group, about: about(fields)? }))
+    engine(Command::Group(GroupCommand::Of { queue, group, about: action(fields)? }))
 }
 
 /// Validates the value of a `groupId` field.
@@ -92,7 +92,7 @@ pub fn group_id(fields: &Fields<'_>, value: Value<'_>) -> Result<Arc<str>> {
 }
 
 /// Reads the `group` field of a pull.
-pub fn wants(fields: &Fields<'_>) -> Result<Option<Arc<GroupWants>>> {
+pub fn group_options(fields: &Fields<'_>) -> Result<Option<Arc<GroupWants>>> {
     let Some(raw) = fields.raw("group") else { return Ok(None) };
     let Value::Map(map) = raw.value() else { return Err(fields.must_be("group", "an object")) };
     let group = Fields::new(map, "group.")?;
@@ -102,7 +102,7 @@ pub fn wants(fields: &Fields<'_>) -> Result<Option<Arc<GroupWants>>> {
         Some(Value::Str(text)) => Affinity::Group(Arc::from(utf8(text)?)),
         Some(_) => return Err(group.must_be("affinity", "a string or null")),
     };
-    let concurrency = match group.given("concurrency") {
+    let concurrency = match group.non_nil("concurrency") {
         None => None,
         Some(_) => Some(positive(&group, "concurrency")?),
     };
@@ -110,8 +110,8 @@ pub fn wants(fields: &Fields<'_>) -> Result<Option<Arc<GroupWants>>> {
         None => None,
         Some(limit) => Some(rate(&limit)?),
     };
-    let wants = GroupWants { affinity, limits: GroupLimits { concurrency, rate } };
-    Ok(Some(wants).filter(|wants| *wants != GroupWants::default()).map(Arc::new))
+    let options = GroupWants { affinity, limits: GroupLimits { concurrency, rate } };
+    Ok(Some(options).filter(|options| *options != GroupWants::default()).map(Arc::new))
 }
 
 fn rate(fields: &Fields<'_>) -> Result<Rate> {

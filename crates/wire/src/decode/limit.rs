@@ -5,7 +5,7 @@
 //! a job needs a whole token, and a concurrency is rounded up.
 
 use super::fields::Fields;
-use super::{Hints, Result, engine, names};
+use super::{DecodeContext, Result, engine, names};
 use crate::msgpack::Value;
 use crate::request::Request;
 use crate::schema::{Number, numbers as n};
@@ -15,7 +15,7 @@ use onceover_engine::time::Millis;
 
 const DURATION_DEFAULT: Millis = Millis(1_000);
 
-pub fn set_rate(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn set_rate(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     let max = limit(fields)?.floor() as u64;
     let duration = time(fields, &n::RATE_DURATION)?.unwrap_or(DURATION_DEFAULT);
@@ -23,20 +23,20 @@ pub fn set_rate(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Limit(LimitCommand::SetRate { queue, rate: Rate { max, duration }, ttl }))
 }
 
-pub fn clear_rate(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn clear_rate(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Limit(LimitCommand::ClearRate { queue: names::queue(fields)? }))
 }
 
-pub fn set_concurrency(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn set_concurrency(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     engine(Command::Limit(LimitCommand::SetConcurrency { queue, limit: limit(fields)?.ceil() as u64 }))
 }
 
-pub fn clear_concurrency(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn clear_concurrency(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Limit(LimitCommand::ClearConcurrency { queue: names::queue(fields)? }))
 }
 
-pub fn get(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn get(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     let max_jobs = fields.integer(&n::MAX_JOBS)?.map(i64::unsigned_abs);
     engine(Command::Limit(LimitCommand::Get { queue, max_jobs }))
@@ -53,7 +53,7 @@ fn time(fields: &Fields<'_>, field: &Number) -> Result<Option<Millis>> {
 
 /// Reads `limit` as a number or a numeric string. Negative values become 0.
 fn limit(fields: &Fields<'_>) -> Result<f64> {
-    let number = match fields.given("limit") {
+    let number = match fields.non_nil("limit") {
         Some(Value::Str(text)) => std::str::from_utf8(text).ok().and_then(|text| text.trim().parse().ok()),
         Some(value) => value.number(),
         None => None,

@@ -6,7 +6,7 @@
 
 mod add;
 mod change;
-mod dead;
+mod dead_letters;
 mod fields;
 mod flow;
 mod group;
@@ -35,19 +35,19 @@ use std::sync::{Arc, LazyLock};
 type Result<T> = std::result::Result<T, DecodeError>;
 
 /// State that is passed to and from the function that decodes a command.
-struct Hints {
+struct DecodeContext {
     /// The frame can only come from a protocol-2 client.
     protocol2: bool,
     /// Larger batches are deferred instead of decoded.
     batch_max: usize,
     /// The batch exceeded `batch_max`.
-    put_off: bool,
+    deferred: bool,
     /// The spec of the last add without rare options.
     spec: Option<Arc<JobSpec>>,
     unknown_options: Vec<String>,
 }
 
-type Decode = fn(&Fields<'_>, &mut Hints) -> Result<Request>;
+type Decode = fn(&Fields<'_>, &mut DecodeContext) -> Result<Request>;
 
 /// Every command, sorted by name.
 const COMMANDS: &[(&str, Decode)] = &[
@@ -72,7 +72,7 @@ const COMMANDS: &[(&str, Decode)] = &[
     ("DashboardQueue", monitor::queue),
     ("DashboardQueues", monitor::queues),
     ("Discard", change::discard),
-    ("Dlq", dead::list),
+    ("Dlq", dead_letters::list),
     ("Drain", manage::drain),
     ("ExtendLock", work::extend_lock),
     ("ExtendLocks", work::extend_locks),
@@ -81,15 +81,15 @@ const COMMANDS: &[(&str, Decode)] = &[
     ("GetCountsPerPriority", query::counts_per_priority),
     ("GetDeduplicationJobId", query::deduplication_job_id),
     ("GetDeduplicationRule", rule::get),
-    ("GetDlqConfig", dead::config),
-    ("GetDlqStats", dead::stats),
+    ("GetDlqConfig", dead_letters::config),
+    ("GetDlqStats", dead_letters::stats),
     ("GetFailedChildrenValues", flow::failed_children_values),
     ("GetGroupActiveCount", group::active_count),
     ("GetGroupConcurrency", group::concurrency),
     ("GetGroupJobsCount", group::jobs_count),
     ("GetGroupRateLimit", group::rate_limit),
     ("GetGroupRateLimitTtl", group::rate_ttl),
-    ("GetGroupsJobsCount", group::jobs_of_all),
+    ("GetGroupsJobsCount", group::total_job_count),
     ("GetIgnoredChildrenFailures", flow::ignored_children_failures),
     ("GetJob", query::job),
     ("GetJobByCustomId", query::job_by_custom_id),
@@ -130,15 +130,15 @@ const COMMANDS: &[(&str, Decode)] = &[
     ("Prometheus", monitor::prometheus),
     ("Promote", change::promote),
     ("PromoteJobs", manage::promote_jobs),
-    ("PurgeDlq", dead::purge),
+    ("PurgeDlq", dead_letters::purge),
     ("RateLimit", limit::set_rate),
     ("RateLimitClear", limit::clear_rate),
-    ("RateLimitGroup", group::hold),
+    ("RateLimitGroup", group::rate_limit_for),
     ("RegisterWorker", work::register_worker),
     ("RemoveChildDependency", flow::remove_child_dependency),
     ("RemoveDeduplicationKey", change::remove_deduplication_key),
     ("RemoveDeduplicationRule", rule::remove),
-    ("RemoveDlqJob", dead::remove),
+    ("RemoveDlqJob", dead_letters::remove),
     ("RemoveGroupConcurrency", group::remove_concurrency),
     ("RemoveGroupRateLimit", group::remove_rate),
     ("RemoveJobDeduplicationKey", change::remove_job_deduplication_key),
@@ -147,10 +147,10 @@ const COMMANDS: &[(&str, Decode)] = &[
     ("Resume", manage::resume),
     ("ResumeGroup", group::resume),
     ("RetryCompleted", manage::retry_completed),
-    ("RetryDlq", dead::retry),
+    ("RetryDlq", dead_letters::retry),
     ("SetConcurrency", limit::set_concurrency),
     ("SetDeduplicationRule", rule::set),
-    ("SetDlqConfig", dead::set_config),
+    ("SetDlqConfig", dead_letters::set_config),
     ("SetGroupConcurrency", group::set_concurrency),
     ("SetGroupRateLimit", group::set_rate),
     ("SetStallConfig", manage::set_stall_config),
@@ -191,32 +191,32 @@ impl Decoder {
     pub fn decode(&mut self, frame: &[u8], batch_max: usize) -> Option<Decoded> {
         match Fields::of_frame(frame) {
             Ok(Some(fields)) => self.fields(&fields, batch_max),
-            Ok(None) => Some(unreadable::no_map(frame)),
-            Err(error) => Some(unreadable::refused(frame, error)),
+            Ok(None) => Some(unreadable::not_a_map(frame)),
+            Err(error) => Some(unreadable::invalid_fields(frame, error)),
         }
     }
 
     fn fields(&mut self, fields: &Fields<'_>, batch_max: usize) -> Option<Decoded> {
         let as_sent = fields.raw("reqId").map(|raw| ReqId::new(raw.bytes()));
         let Some((name, decode)) = command(fields) else {
-            let Some(cmd) = command_name(fields) else { return Some(unreadable::no_name(fields)) };
+            let Some(cmd) = command_name(fields) else { return Some(unreadable::missing_command(fields)) };
             let error = DecodeError::unknown(&cmd);
             let cmd = Some(Cow::Owned(cmd.into_owned()));
-            let protocol2 = comes_from_protocol2(fields);
+            let protocol2 = is_from_protocol2(fields);
             return Some(Decoded { req_id: as_sent, cmd, result: Err(error), protocol2, unknown_options: Vec::new() });
         };
         let spec = self.spec.take();
-        let mut hints = Hints {
-            protocol2: comes_from_protocol2(fields),
+        let mut ctx = DecodeContext {
+            protocol2: is_from_protocol2(fields),
             batch_max,
-            put_off: false,
+            deferred: false,
             spec,
             unknown_options: Vec::new(),
         };
-        let result = decode(fields, &mut hints);
-        let Hints { protocol2, put_off, spec, unknown_options, .. } = hints;
+        let result = decode(fields, &mut ctx);
+        let DecodeContext { protocol2, deferred, spec, unknown_options, .. } = ctx;
         self.spec = spec;
-        (!put_off).then_some(Decoded {
+        (!deferred).then_some(Decoded {
             req_id: as_sent,
             cmd: Some(Cow::Borrowed(name)),
             result,
@@ -228,15 +228,15 @@ impl Decoder {
 
 /// Looks up the frame's command. Returns `None` if it is unknown.
 fn command(fields: &Fields<'_>) -> Option<(&'static str, Decode)> {
-    static PLACES: LazyLock<FxHashMap<&[u8], usize>> =
+    static INDEX: LazyLock<FxHashMap<&[u8], usize>> =
         LazyLock::new(|| COMMANDS.iter().enumerate().map(|(at, (name, _))| (name.as_bytes(), at)).collect());
     let Value::Str(name) = fields.raw("cmd")?.value() else { return None };
-    PLACES.get(name).map(|at| COMMANDS[*at])
+    INDEX.get(name).map(|at| COMMANDS[*at])
 }
 
 /// Returns the command name, or `None` if it is missing or falsy in JavaScript.
 fn command_name<'a>(fields: &Fields<'a>) -> Option<Cow<'a, str>> {
-    match fields.given("cmd")? {
+    match fields.non_nil("cmd")? {
         Value::Str([]) => None,
         Value::Str(text) => Some(String::from_utf8_lossy(text)),
         value if fields.truthy("cmd") => fields::ident(value).ok().flatten(),
@@ -245,8 +245,8 @@ fn command_name<'a>(fields: &Fields<'a>) -> Option<Cow<'a, str>> {
 }
 
 /// Detects the Python, Rust and PHP clients, which use protocol 2, by the prefixes of their IDs.
-fn comes_from_protocol2(fields: &Fields<'_>) -> bool {
-    ["reqId", "owner", "workerId"].iter().any(|field| match fields.given(field) {
+fn is_from_protocol2(fields: &Fields<'_>) -> bool {
+    ["reqId", "owner", "workerId"].iter().any(|field| match fields.non_nil(field) {
         Some(Value::Str(id)) => id.starts_with(b"py-") || id.starts_with(b"rust-") || id.starts_with(b"php-"),
         _ => false,
     })

@@ -1,7 +1,7 @@
 //! Decodes the broker-wide monitoring commands.
 
 use super::fields::Fields;
-use super::{Hints, Result, names};
+use super::{DecodeContext, Result, names};
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, Monitor, Request};
 
@@ -12,39 +12,39 @@ const JOBS_MAX: usize = 50;
 const ADDS_DEFAULT: usize = 100;
 const ADDS_MAX: usize = 1_000;
 
-pub fn stats(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn stats(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     Ok(Request::Monitor(Monitor::Stats))
 }
 
-pub fn prometheus(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn prometheus(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     Ok(Request::Monitor(Monitor::Prometheus))
 }
 
-pub fn storage_status(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn storage_status(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     Ok(Request::Monitor(Monitor::StorageStatus))
 }
 
-pub fn compact_memory(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn compact_memory(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     Ok(Request::Monitor(Monitor::CompactMemory))
 }
 
-pub fn overview(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn overview(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     Ok(Request::Monitor(Monitor::Overview))
 }
 
-pub fn queues(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn queues(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     Ok(Request::Monitor(Monitor::Queues))
 }
 
-pub fn queue(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn queue(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     let limit = fields.count("jobsLimit")?.unwrap_or(JOBS_DEFAULT).min(JOBS_MAX);
     let jobs = fields.is_set("includeJobs")?.then_some(limit);
     Ok(Request::Monitor(Monitor::Queue { queue, jobs }))
 }
 
-pub fn adds(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    let queue = match fields.filled_text("queue")? {
+pub fn adds(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    let queue = match fields.non_empty_text("queue")? {
         Some(_) => Some(names::queue(fields)?),
         None => None,
     };
@@ -59,10 +59,10 @@ pub fn adds(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 }
 
 /// Validates the fields even though nothing is removed, so that a client bug shows up here and not first on another server.
-pub fn trim_events(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn trim_events(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     names::queue(fields)?;
-    let most = fields.raw("maxLength").map(Raw::value).and_then(Value::integer);
-    match most {
+    let max = fields.raw("maxLength").map(Raw::value).and_then(Value::integer);
+    match max {
         Some(0..=9_007_199_254_740_991) => Ok(Request::Monitor(Monitor::TrimEvents)),
         Some(_) | None => Err(DecodeError::invalid("maxLength must be a non-negative safe integer")),
     }

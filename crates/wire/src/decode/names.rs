@@ -6,7 +6,7 @@ use crate::canonical::CanonicalError;
 use crate::json_size::json_units;
 use crate::limits::{NAME_CHARS_MAX, PAYLOAD_JSON_UNITS_MAX};
 use crate::msgpack::{Raw, Value};
-use crate::readable::readable;
+use crate::normalize::normalize;
 use crate::request::DecodeError;
 use onceover_engine::api::worker_command::Claim;
 use onceover_engine::model::add_notes::LongInteger;
@@ -83,13 +83,13 @@ pub fn payload(raw: Raw<'_>) -> Payload {
 
 /// Copies the payload of an add, and appends its long integers to `long`.
 pub fn add_payload(raw: Raw<'_>, long: &mut Vec<LongInteger>) -> Payload {
-    Arc::from(&*readable(raw, long))
+    Arc::from(&*normalize(raw, long))
 }
 
 /// Reads `id` and `token`. An empty token counts as missing.
 pub fn claim(fields: &Fields<'_>) -> Result<Claim> {
     let id = fields.job_id("id")?;
-    let token = fields.filled_text("token")?.map(str::to_owned);
+    let token = fields.non_empty_text("token")?.map(str::to_owned);
     Ok(Claim { id, token })
 }
 

@@ -1,7 +1,7 @@
 //! Decodes read-only queries for jobs, states, results, counts, logs, keys and metrics.
 
 use super::fields::Fields;
-use super::{Hints, Result, engine, names};
+use super::{DecodeContext, Result, engine, names};
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, Monitor, Request};
 use crate::schema::numbers as n;
@@ -16,33 +16,33 @@ const WAIT_TIMEOUT_DEFAULT: Millis = Millis(30_000);
 /// The default number of jobs or keys per page.
 const PAGE_DEFAULT: usize = 100;
 
-pub fn job(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn job(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::GetJob { id: fields.job_id("id")? }))
 }
 
-pub fn job_by_custom_id(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn job_by_custom_id(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::GetJobByCustomId { id: fields.job_id("customId")? }))
 }
 
-pub fn state(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn state(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::GetState { id: fields.job_id("id")? }))
 }
 
-pub fn result(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn result(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::GetResult { id: fields.job_id("id")? }))
 }
 
-pub fn progress(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn progress(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::GetProgress { id: fields.job_id("id")? }))
 }
 
-pub fn wait(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn wait(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let id = fields.job_id("id")?;
     let timeout = fields.millis(&n::WAIT_TIMEOUT)?.unwrap_or(WAIT_TIMEOUT_DEFAULT);
     engine(Command::WaitJob { id, timeout })
 }
 
-pub fn jobs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn jobs(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     let mut states = Vec::new();
     let mut unknown = false;
@@ -66,9 +66,9 @@ pub fn jobs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 
 /// Reads `state` as a string or an array of strings. Nil, an empty string and an empty array all give an empty list.
 fn state_texts<'a>(fields: &Fields<'a>) -> Result<Vec<&'a str>> {
-    match fields.given("state") {
+    match fields.non_nil("state") {
         Some(Value::Array(_)) => fields.texts("state"),
-        None | Some(_) => Ok(fields.filled_text("state")?.into_iter().collect()),
+        None | Some(_) => Ok(fields.non_empty_text("state")?.into_iter().collect()),
     }
 }
 
@@ -79,19 +79,19 @@ fn list_state(text: &str) -> Option<ListState> {
     }
 }
 
-pub fn job_counts(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn job_counts(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::GetJobCounts { queue: names::queue(fields)? }))
 }
 
-pub fn counts_per_priority(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn counts_per_priority(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::GetCountsPerPriority { queue: names::queue(fields)? }))
 }
 
-pub fn count(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn count(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::Count { queue: names::queue(fields)? }))
 }
 
-pub fn logs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn logs(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Query(Query::GetLogs {
         id: fields.job_id("id")?,
         start: fields.count("start")?.unwrap_or(0),
@@ -99,7 +99,7 @@ pub fn logs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     }))
 }
 
-pub fn deduplication_job_id(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn deduplication_job_id(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     engine(Command::Query(Query::GetDeduplicationJobId { queue, key: deduplication_key(fields)? }))
 }
@@ -114,8 +114,8 @@ pub fn deduplication_key(fields: &Fields<'_>) -> Result<Arc<str>> {
     }
 }
 
-pub fn deduplication_keys(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    let queue = match fields.filled_text("queue")? {
+pub fn deduplication_keys(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    let queue = match fields.non_empty_text("queue")? {
         Some(_) => Some(names::queue(fields)?),
         None => None,
     };
@@ -132,17 +132,17 @@ pub fn deduplication_keys(fields: &Fields<'_>, _: &mut Hints) -> Result<Request>
 }
 
 /// Requests the broker's totals if both `queue` and `type` are missing, and otherwise the metrics of one queue.
-pub fn metrics(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    let kind = fields.given("type");
-    if fields.given("queue").is_none() {
+pub fn metrics(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    let kind = fields.non_nil("type");
+    if fields.non_nil("queue").is_none() {
         return match kind {
             None => Ok(Request::Monitor(Monitor::Metrics)),
             Some(_) => Err(DecodeError::invalid("Metrics queue is required")),
         };
     }
     let queue = names::queue(fields)?;
-    let start = place(fields, "start", 0)?.unwrap_or(0);
-    let end = place(fields, "end", -1)?;
+    let start = series_index(fields, "start", 0)?.unwrap_or(0);
+    let end = series_index(fields, "end", -1)?;
     let failed = match kind {
         None | Some(Value::Str(b"completed")) => false,
         Some(Value::Str(b"failed")) => true,
@@ -152,10 +152,10 @@ pub fn metrics(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 }
 
 /// Reads an index into a metrics series. Returns `None` for -1, where that is allowed.
-fn place(fields: &Fields<'_>, name: &str, least: i64) -> Result<Option<usize>> {
+fn series_index(fields: &Fields<'_>, name: &str, min: i64) -> Result<Option<usize>> {
     let Some(value) = fields.raw(name).map(Raw::value) else { return Ok(None) };
     match value.integer() {
-        Some(number) if number >= least => Ok(usize::try_from(number).ok()),
+        Some(number) if number >= min => Ok(usize::try_from(number).ok()),
         Some(_) | None => Err(fields.must_be(name, "a non-negative safe integer")),
     }
 }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// Reads `repeat`. The engine validates the time zone name, because it has the time zone rules.
 pub fn repeat(fields: &Fields<'_>) -> Result<Option<Repeat>> {
     let Some(options) = fields.map("repeat", "repeat.")? else { return Ok(None) };
-    if options.given("every").is_some() == options.given("pattern").is_some() {
+    if options.non_nil("every").is_some() == options.non_nil("pattern").is_some() {
         return Err(DecodeError::invalid("repeat requires exactly one of every or pattern"));
     }
     let timing = timing(&options)?;
@@ -22,17 +22,17 @@ pub fn repeat(fields: &Fields<'_>) -> Result<Option<Repeat>> {
         limit: options.integer(&n::REPEAT_LIMIT)?.map(|limit| limit as u64),
         count: options.integer(&n::REPEAT_COUNT)?.unwrap_or(0) as u64,
         immediately: options.flag("immediately")?,
-        start: moment(&options, &n::REPEAT_START)?,
-        end: moment(&options, &n::REPEAT_END)?,
+        start: timestamp(&options, &n::REPEAT_START)?,
+        end: timestamp(&options, &n::REPEAT_END)?,
         offset: offset(&options)?,
         job_id: options.ident("jobId")?.filter(|id| !id.is_empty()).map(|id| Arc::from(&*id)),
     }))
 }
 
 fn timing(options: &Fields<'_>) -> Result<Timing> {
-    let bad = |why| DecodeError::invalid(format!("Invalid repeat pattern: {why}"));
-    let zone = options.filled_text("tz")?;
-    if options.given("pattern").is_some() {
+    let bad = |reason| DecodeError::invalid(format!("Invalid repeat pattern: {reason}"));
+    let zone = options.non_empty_text("tz")?;
+    if options.non_nil("pattern").is_some() {
         let text = options.text("pattern")?.unwrap_or_default();
         return Pattern::parse(text, zone).map(Timing::Calendar).map_err(bad);
     }
@@ -50,12 +50,12 @@ fn offset(options: &Fields<'_>) -> Result<Millis> {
     offset.map_err(|_| options.must_be(name, &format!("between {min} and {max}")))
 }
 
-fn moment(options: &Fields<'_>, field: &Number) -> Result<Option<Timestamp>> {
+fn timestamp(options: &Fields<'_>, field: &Number) -> Result<Option<Timestamp>> {
     options.timestamp(field).map_err(|_| options.must_be(field.name, "a finite timestamp"))
 }
 
 /// Rejects a repeating job with a custom ID, which its successor could not reuse, or with links, which it would not inherit.
-pub fn check_alone(rare: &RareOptions, has_custom_id: bool) -> Result<()> {
+pub fn check_no_id_or_links(rare: &RareOptions, has_custom_id: bool) -> Result<()> {
     if has_custom_id {
         let text = "repeat jobs cannot use JobOptions.jobId; use repeat.jobId instead";
         return Err(DecodeError::invalid(text));

@@ -1,7 +1,7 @@
 //! Decodes the commands for deduplication rules (docs/dedup.md, "Rules").
 
 use super::fields::Fields;
-use super::{Hints, Result, engine, names};
+use super::{DecodeContext, Result, engine, names};
 use crate::msgpack::Value;
 use crate::request::{DecodeError, Request};
 use crate::schema::numbers as n;
@@ -49,7 +49,7 @@ fn check_names(fields: &Fields<'_>) -> Result<()> {
             return Err(DecodeError::invalid(format!("Unknown rule field `{name}`. Did you mean `{option}`?")));
         }
         let is_wrapper = matches!(&*name, "rule" | "data" | "config" | "options" | "dedup" | "deduplication");
-        if is_wrapper && matches!(fields.given(&name), Some(Value::Map(_))) {
+        if is_wrapper && matches!(fields.non_nil(&name), Some(Value::Map(_))) {
             return Err(DecodeError::invalid(format!(
                 "Unknown rule field `{name}`. Put the rule's fields at the top level."
             )));
@@ -58,13 +58,13 @@ fn check_names(fields: &Fields<'_>) -> Result<()> {
     Ok(())
 }
 
-pub fn set(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn set(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     check_names(fields)?;
     let parts = fields.texts("same")?.into_iter().map(Arc::from).collect();
     let rule = DeduplicationRule {
         queue,
-        same: fields.given("same").map(|_| parts),
+        same: fields.non_nil("same").map(|_| parts),
         ttl: fields.millis(&n::RULE_TTL)?,
         extend: fields.is_set("extend")?,
         replace: fields.is_set("replace")?,
@@ -74,14 +74,14 @@ pub fn set(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Rule(RuleCommand::Set(Arc::new(rule))))
 }
 
-pub fn get(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn get(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Rule(RuleCommand::Get { queue: names::queue(fields)? }))
 }
 
-pub fn list(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn list(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Rule(RuleCommand::List))
 }
 
-pub fn remove(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn remove(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Rule(RuleCommand::Remove { queue: names::queue(fields)? }))
 }

@@ -5,7 +5,7 @@
 
 use super::fields::Fields;
 use super::unknown::{self, Nested};
-use super::{Hints, Result, add, engine, names};
+use super::{DecodeContext, Result, add, engine, names};
 use crate::limits::SCHEDULE_NAME_CHARS_MAX;
 use crate::request::{DecodeError, Request};
 use crate::schema::numbers as n;
@@ -16,15 +16,15 @@ use onceover_engine::time::Millis;
 use onceover_engine::time::calendar::Pattern;
 use std::sync::Arc;
 
-pub fn save(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
+pub fn save(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
     let name = name(fields)?;
     let queue = names::queue(fields)?;
     if let Some(raw) = fields.raw("data") {
         names::check_payload(raw)?;
     }
     let mut long = Vec::new();
-    let (job_name, data) = add::name_and_data(fields, "jobName", None, &mut long, hints)?;
-    let timezone = fields.filled_text("timezone")?;
+    let (job_name, data) = add::name_and_data(fields, "jobName", None, &mut long, ctx)?;
+    let timezone = fields.non_empty_text("timezone")?;
     let (timing, also_every) = timing(fields, timezone)?;
     let limit = fields.integer(&n::SCHEDULE_LIMIT)?;
     let prevent_overlap = fields.flag("preventOverlap")?;
@@ -51,24 +51,24 @@ pub fn save(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
         dedup_key,
     };
     let immediately = fields.is_set("immediately")?;
-    unknown::of_schedule(fields, hints);
+    unknown::of_schedule(fields, ctx);
     let takes_back = prevent_overlap == Some(true);
-    ask(ScheduleCommand::Save(Box::new(SaveSchedule { rule: Arc::new(rule), data, immediately, takes_back })))
+    request(ScheduleCommand::Save(Box::new(SaveSchedule { rule: Arc::new(rule), data, immediately, takes_back })))
 }
 
-pub fn get(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    ask(ScheduleCommand::Get { name: name(fields)? })
+pub fn get(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    request(ScheduleCommand::Get { name: name(fields)? })
 }
 
-pub fn list(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    ask(ScheduleCommand::List)
+pub fn list(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    request(ScheduleCommand::List)
 }
 
-pub fn delete(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    ask(ScheduleCommand::Delete { name: name(fields)? })
+pub fn delete(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    request(ScheduleCommand::Delete { name: name(fields)? })
 }
 
-fn ask(request: ScheduleCommand) -> Result<Request> {
+fn request(request: ScheduleCommand) -> Result<Request> {
     engine(Command::Schedule(request))
 }
 
@@ -87,10 +87,11 @@ fn timing(fields: &Fields<'_>, timezone: Option<&str>) -> Result<(Timing, Option
         Ok(every) => every.map(Millis),
         Err(_) => return Err(DecodeError::invalid(NOT_POSITIVE)),
     };
-    match (fields.filled_text("schedule")?, every) {
+    match (fields.non_empty_text("schedule")?, every) {
         (Some(text), every) => {
             let pattern = Pattern::parse(text, timezone);
-            let pattern = pattern.map_err(|why| DecodeError::invalid(format!("Invalid cron expression: {why}")))?;
+            let pattern =
+                pattern.map_err(|reason| DecodeError::invalid(format!("Invalid cron expression: {reason}")))?;
             Ok((Timing::Calendar(pattern), every))
         }
         (None, Some(every)) => Ok((Timing::Every(every), None)),

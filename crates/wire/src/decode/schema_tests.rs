@@ -1,6 +1,6 @@
 //! Compares the fields that the decoder reads with the table in `schema`.
 
-use super::{COMMANDS, Fields, Hints};
+use super::{COMMANDS, DecodeContext, Fields};
 use crate::msgpack::{Raw, Value};
 use crate::schema::{Field, Kind, fields_of, unknown_options};
 use crate::testing::pack;
@@ -72,9 +72,14 @@ fn run(command: &str, request: &Json) -> Result<(), String> {
     let (_, decode) = COMMANDS.iter().find(|(name, _)| *name == command).expect("the command exists");
     let frame = pack(request);
     let fields = Fields::of_frame(&frame).unwrap().unwrap();
-    let mut hints =
-        Hints { protocol2: false, batch_max: usize::MAX, put_off: false, spec: None, unknown_options: Vec::new() };
-    decode(&fields, &mut hints).map(drop).map_err(|error| error.text)
+    let mut ctx = DecodeContext {
+        protocol2: false,
+        batch_max: usize::MAX,
+        deferred: false,
+        spec: None,
+        unknown_options: Vec::new(),
+    };
+    decode(&fields, &mut ctx).map(drop).map_err(|error| error.text)
 }
 
 #[test]

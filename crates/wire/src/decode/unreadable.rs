@@ -9,7 +9,7 @@ use crate::msgpack::{Raw, Reader, Value};
 use crate::request::{DecodeError, Decoded, ReqId};
 
 /// Builds the result for a frame whose fields could not be read because of `error`.
-pub fn refused(frame: &[u8], error: DecodeError) -> Decoded {
+pub fn invalid_fields(frame: &[u8], error: DecodeError) -> Decoded {
     let (mut req_id, mut cause) = (None, None);
     let mut reader = Reader::new(frame);
     let count = if let Ok(Token::Map(count)) = reader.token() { count } else { 0 };
@@ -22,10 +22,10 @@ pub fn refused(frame: &[u8], error: DecodeError) -> Decoded {
         match member.pair() {
             Ok((Some(b"reqId"), value)) if !value.is_undefined() => req_id = Some(ReqId::new(value.bytes())),
             Ok(_) => {}
-            Err(why) => {
+            Err(reason) => {
                 let name =
                     if let Ok(Token::Str(name)) = Reader::new(name).token() { name } else { &b"the request"[..] };
-                cause = Some(DecodeError::invalid(format!("{} {why}", String::from_utf8_lossy(name))));
+                cause = Some(DecodeError::invalid(format!("{} {reason}", String::from_utf8_lossy(name))));
             }
         }
     }
@@ -33,7 +33,7 @@ pub fn refused(frame: &[u8], error: DecodeError) -> Decoded {
 }
 
 /// Builds the result for a value that is not a map: a bad frame if it is malformed or falsy in JavaScript, otherwise a bad command.
-pub fn no_map(frame: &[u8]) -> Decoded {
+pub fn not_a_map(frame: &[u8]) -> Decoded {
     without_command(match Raw::parse(frame).map(Raw::value) {
         Err(_) | Ok(Value::Absent | Value::Nil | Value::Bool(false) | Value::Int(0) | Value::Str([])) => {
             DecodeError::bad_frame()
@@ -45,7 +45,7 @@ pub fn no_map(frame: &[u8]) -> Decoded {
 }
 
 /// Builds the result for a map whose `cmd` is missing or falsy in JavaScript.
-pub fn no_name(fields: &Fields<'_>) -> Decoded {
+pub fn missing_command(fields: &Fields<'_>) -> Decoded {
     let req_id = fields.raw("reqId").filter(|raw| matches!(raw.value(), Value::Str(_)));
     Decoded { req_id: req_id.map(|raw| ReqId::new(raw.bytes())), ..without_command(DecodeError::bad_command()) }
 }

@@ -1,7 +1,7 @@
 //! Decodes the webhook commands. This module classifies the URL's host, and the engine decides whether it may be called.
 
 use super::fields::Fields;
-use super::{Hints, Result, engine, names};
+use super::{DecodeContext, Result, engine, names};
 use crate::reach;
 use crate::request::{DecodeError, Request};
 use onceover_engine::api::command::{Command, NewWebhook, WebhookCommand};
@@ -12,14 +12,14 @@ use url::Url;
 const URL_CHARS_MAX: usize = 2_048;
 const SECRET_BYTES_MAX: usize = 1_024;
 
-pub fn add(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn add(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let url = fields.text("url")?.unwrap_or_default();
-    let reach = reach_of(url)?;
-    let queue = match fields.filled_text("queue")? {
+    let reach = classify_url(url)?;
+    let queue = match fields.non_empty_text("queue")? {
         Some(_) => Some(names::queue(fields)?),
         None => None,
     };
-    let secret = fields.filled_text("secret")?;
+    let secret = fields.non_empty_text("secret")?;
     if secret.is_some_and(|secret| secret.len() > SECRET_BYTES_MAX) {
         return Err(fields.must_be("secret", &format!("at most {SECRET_BYTES_MAX} bytes")));
     }
@@ -34,7 +34,7 @@ pub fn add(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 }
 
 /// Validates a URL in bunqueue's order and with its messages, and classifies its host.
-fn reach_of(url: &str) -> Result<Reach> {
+fn classify_url(url: &str) -> Result<Reach> {
     if url.is_empty() {
         return Err(DecodeError::invalid("Webhook URL is required"));
     }
@@ -49,12 +49,12 @@ fn reach_of(url: &str) -> Result<Reach> {
     if !url.username().is_empty() || url.password().is_some() {
         return Err(DecodeError::invalid("Webhook URL must not contain a user name or password"));
     }
-    url.host().map(|host| reach::of_host(&host)).ok_or_else(|| DecodeError::invalid("Invalid URL format"))
+    url.host().map(|host| reach::classify_host(&host)).ok_or_else(|| DecodeError::invalid("Invalid URL format"))
 }
 
 /// Reads `events`, removing duplicates and keeping the order.
 fn events(fields: &Fields<'_>) -> Result<Vec<WebhookEvent>> {
-    if fields.given("events").is_none() {
+    if fields.non_nil("events").is_none() {
         return Err(fields.required("events"));
     }
     let (mut events, mut unknown) = (Vec::new(), Vec::new());
@@ -72,16 +72,16 @@ fn events(fields: &Fields<'_>) -> Result<Vec<WebhookEvent>> {
     Err(DecodeError::invalid(format!("Invalid webhook event(s): {}. Valid: {valid}", unknown.join(", "))))
 }
 
-pub fn remove(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn remove(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let id = Arc::from(&*fields.required_ident("webhookId")?);
     engine(Command::Webhook(WebhookCommand::Remove { id }))
 }
 
-pub fn list(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn list(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Webhook(WebhookCommand::List))
 }
 
-pub fn set_enabled(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn set_enabled(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let id = Arc::from(&*fields.required_ident("id")?);
     let enabled = fields.flag("enabled")?.ok_or_else(|| fields.required("enabled"))?;
     engine(Command::Webhook(WebhookCommand::SetEnabled { id, enabled }))

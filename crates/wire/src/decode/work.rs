@@ -2,7 +2,7 @@
 
 use super::fields::{Fields, utf8};
 use super::names::{self, claim};
-use super::{Hints, Result, engine, group};
+use super::{DecodeContext, Result, engine, group};
 use crate::canonical::canonical_json;
 use crate::msgpack::{Array, Raw, Value};
 use crate::request::{DecodeError, Request};
@@ -18,17 +18,17 @@ const LOCK_TTL_DEFAULT: Millis = Millis(30_000);
 /// The size limit for the JSON form of a `FAIL` error that is not a string.
 const ERROR_JSON_BYTES_MAX: usize = 64 * 1024;
 
-pub fn pull(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    engine(Command::Pull(take(fields, 1, false)?))
+pub fn pull(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    engine(Command::Pull(pull_options(fields, 1, false)?))
 }
 
-pub fn pull_bulk(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    let pull = take(fields, 1, true)?;
+pub fn pull_bulk(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    let pull = pull_options(fields, 1, true)?;
     let count = fields.number(&n::PULL_COUNT)?.ok_or_else(|| fields.required("count"))?;
     engine(Command::Pull(Pull { count: count.ceil() as u32, ..pull }))
 }
 
-fn take(fields: &Fields<'_>, count: u32, bulk: bool) -> Result<Pull> {
+fn pull_options(fields: &Fields<'_>, count: u32, bulk: bool) -> Result<Pull> {
     let queue = names::queue(fields)?;
     let timeout = fields.millis(&n::PULL_TIMEOUT)?.unwrap_or_default();
     Ok(Pull {
@@ -36,22 +36,22 @@ fn take(fields: &Fields<'_>, count: u32, bulk: bool) -> Result<Pull> {
         count,
         bulk,
         timeout,
-        owner: fields.filled_text("owner")?.map(Arc::from),
+        owner: fields.non_empty_text("owner")?.map(Arc::from),
         lock_ttl: fields.millis(&n::LOCK_TTL)?.unwrap_or(LOCK_TTL_DEFAULT),
         detach: fields.is_set("detach")?,
-        group: group::wants(fields)?,
+        group: group::group_options(fields)?,
     })
 }
 
-pub fn ack(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn ack(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let Claim { id, token } = claim(fields)?;
     let result = fields.raw("result").map(names::payload);
     // Unlike the job option, this accepts only `true`, so that an unexpected value cannot discard a result.
-    let remove = fields.given("removeOnComplete") == Some(Value::Bool(true));
+    let remove = fields.non_nil("removeOnComplete") == Some(Value::Bool(true));
     engine(Command::Ack(Ack { id, token, result, remove }))
 }
 
-pub fn ack_bulk(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn ack_bulk(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let ids = fields.required_list("ids")?;
     let beside = |name: &str| -> Result<Vec<Option<Raw<'_>>>> {
         let list = fields.list(name)?;
@@ -72,15 +72,15 @@ pub fn ack_bulk(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::AckBulk { acks })
 }
 
-pub fn fail(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn fail(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let Claim { id, token } = claim(fields)?;
     engine(Command::Fail(Fail {
         id,
         token,
         error: fields.raw("error").and_then(error_text),
-        unrecoverable: fields.given("unrecoverable") == Some(Value::Bool(true)),
+        unrecoverable: fields.non_nil("unrecoverable") == Some(Value::Bool(true)),
         stack: stack(fields),
-        remove: fields.given("removeOnFail") == Some(Value::Bool(true)),
+        remove: fields.non_nil("removeOnFail") == Some(Value::Bool(true)),
     }))
 }
 
@@ -95,7 +95,7 @@ fn error_text(raw: Raw<'_>) -> Option<String> {
 
 /// Reads the first 100 strings of `stack`, trims them and drops empty ones.
 fn stack(fields: &Fields<'_>) -> Vec<String> {
-    let Some(Value::Array(lines)) = fields.given("stack") else { return Vec::new() };
+    let Some(Value::Array(lines)) = fields.non_nil("stack") else { return Vec::new() };
     let texts = lines.iter().filter_map(|line| match line.value() {
         Value::Str(text) => Some(String::from_utf8_lossy(text).trim().to_owned()),
         _ => None,
@@ -103,19 +103,19 @@ fn stack(fields: &Fields<'_>) -> Vec<String> {
     texts.take(STACK_LINES_MAX).filter(|line| !line.is_empty()).collect()
 }
 
-pub fn job_heartbeat(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn job_heartbeat(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::JobHeartbeat(renewal(fields)?))
 }
 
-pub fn extend_lock(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn extend_lock(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::ExtendLock(renewal(fields)?))
 }
 
-pub fn job_heartbeat_bulk(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn job_heartbeat_bulk(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::JobHeartbeatBulk { renewals: renewals(fields)? })
 }
 
-pub fn extend_locks(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn extend_locks(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::ExtendLocks { renewals: renewals(fields)? })
 }
 
@@ -144,8 +144,8 @@ fn renewals(fields: &Fields<'_>) -> Result<Vec<Renewal>> {
 
 /// Pads or truncates an array to the length of the ID list. Missing elements are `None`.
 fn parallel(list: Option<Array<'_>>, length: usize) -> Vec<Option<Raw<'_>>> {
-    let given = list.into_iter().flat_map(Array::iter).map(Some);
-    given.chain(std::iter::repeat(None)).take(length).collect()
+    let entries = list.into_iter().flat_map(Array::iter).map(Some);
+    entries.chain(std::iter::repeat(None)).take(length).collect()
 }
 
 fn job_ids<'a>(fields: &Fields<'a>, ids: Array<'a>) -> Result<Vec<JobId>> {
@@ -166,19 +166,19 @@ fn token(fields: &Fields<'_>, raw: Option<Raw<'_>>) -> Result<Option<String>> {
     }
 }
 
-pub fn register_worker(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn register_worker(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::RegisterWorker(WorkerInfo {
         worker_id: fields.ident("workerId")?.map(|id| id.into_owned()),
-        name: fields.prose("name")?.unwrap_or_default(),
+        name: fields.lossy_text("name")?.unwrap_or_default(),
         queues: fields.texts("queues")?.into_iter().map(Arc::from).collect(),
         concurrency: fields.number(&n::WORKER_CONCURRENCY)?.unwrap_or(1.0) as u32,
-        hostname: fields.prose("hostname")?.unwrap_or_else(|| "unknown".to_owned()),
+        hostname: fields.lossy_text("hostname")?.unwrap_or_else(|| "unknown".to_owned()),
         pid: natural(fields, &n::WORKER_PID)?.unwrap_or(0),
         started_at: fields.timestamp(&n::WORKER_STARTED_AT)?,
     }))
 }
 
-pub fn worker_heartbeat(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn worker_heartbeat(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::WorkerHeartbeat {
         id: fields.required_ident("id")?.into_owned(),
         active_jobs: natural(fields, &n::WORKER_ACTIVE_JOBS)?,
@@ -187,11 +187,11 @@ pub fn worker_heartbeat(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     })
 }
 
-pub fn unregister_worker(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn unregister_worker(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::UnregisterWorker { id: fields.required_ident("workerId")?.into_owned() })
 }
 
-pub fn list_workers(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn list_workers(_: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::ListWorkers)
 }
 

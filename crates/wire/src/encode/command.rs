@@ -27,7 +27,7 @@ pub fn batch_entry(job: &Job, data: Option<&[u8]>, key: Option<&KeyEntry>, now: 
     object(|map| {
         write_id(map.key("customId"), &job.id);
         map.str("name", &job.spec.name);
-        given(map, "data", data, write::raw);
+        write_optional(map, "data", data, write::raw);
         // Without `durable`, bunqueue responds before it writes.
         map.bool("durable", true);
         map.int("priority", i64::from(job.priority));
@@ -42,7 +42,7 @@ pub fn batch_entry(job: &Job, data: Option<&[u8]>, key: Option<&KeyEntry>, now: 
         }
         if let Some(key) = key {
             map.str("uniqueKey", &key.key);
-            given(&mut map.map("dedup"), "ttl", key.expires_at().map(|end| end.since(now)), millis);
+            write_optional(&mut map.map("dedup"), "ttl", key.expires_at().map(|end| end.since(now)), millis);
         }
     })
 }
@@ -56,22 +56,27 @@ pub fn cron(schedule: &Schedule) -> BytesMut {
         map.str("name", &rule.name);
         map.str("queue", &spec.queue);
         map.str("jobName", &spec.name);
-        given(map, "data", schedule.data.as_deref(), write::raw);
+        write_optional(map, "data", schedule.data.as_deref(), write::raw);
         match &rule.timing {
             Timing::Every(every) => millis(map.key("repeatEvery"), *every),
             Timing::Calendar(pattern) => map.str("schedule", pattern.text()),
         }
-        given(map, "timezone", rule.timezone.as_deref(), write::str);
-        given(map, "maxLimit", rule.limit.map(|limit| limit.saturating_sub(schedule.executions) as i64), write::int);
+        write_optional(map, "timezone", rule.timezone.as_deref(), write::str);
+        write_optional(
+            map,
+            "maxLimit",
+            rule.limit.map(|limit| limit.saturating_sub(schedule.executions) as i64),
+            write::int,
+        );
         map.int("priority", i64::from(spec.priority));
         map.bool("skipMissedOnRestart", rule.skip_missed_on_restart);
         map.bool("skipIfNoWorker", rule.skip_if_no_worker);
         let prevents_overlap = spec.rare.as_ref().is_some_and(|rare| rare.drop_if_lost);
         map.bool("preventOverlap", prevents_overlap);
-        given(map, "uniqueKey", rule.dedup_key.as_deref().filter(|_| !prevents_overlap), write::str);
-        given(map, "dedup", rule.dedup_key.as_ref().map(|_| &spec.dedup), |out, dedup| {
+        write_optional(map, "uniqueKey", rule.dedup_key.as_deref().filter(|_| !prevents_overlap), write::str);
+        write_optional(map, "dedup", rule.dedup_key.as_ref().map(|_| &spec.dedup), |out, dedup| {
             let mut map = MapWriter::begin(out);
-            given(&mut map, "ttl", dedup.ttl, millis);
+            write_optional(&mut map, "ttl", dedup.ttl, millis);
             map.bool("extend", dedup.extend);
             map.bool("replace", dedup.replace);
         });
@@ -91,31 +96,31 @@ fn job_options(map: &mut MapWriter<'_>, spec: &JobSpec, attempts_used: u32) {
     map.bool("removeOnComplete", spec.remove_on_complete);
     map.bool("removeOnFail", spec.remove_on_fail);
     if let Some(rare) = &spec.rare {
-        given(map, "timeout", rare.timeout, millis);
-        given(map, "stallTimeout", rare.stall_timeout, millis);
+        write_optional(map, "timeout", rare.timeout, millis);
+        write_optional(map, "stallTimeout", rare.stall_timeout, millis);
     }
 }
 
 fn rare_options(map: &mut MapWriter<'_>, rare: &RareOptions) {
     map.strs("tags", &rare.tags);
-    given(map, "ttl", rare.ttl, millis);
-    given(map, "groupId", rare.group.as_ref().map(|group| &*group.id), write::str);
-    given(map, "repeat", rare.repeat.as_ref(), repeat);
-    given(map, "stackTraceLimit", rare.stack_trace_limit.map(i64::from), write::int);
-    given(map, "keepLogs", rare.keep_logs, write::number);
-    given(map, "sizeLimit", rare.size_limit, write::number);
-    given(map, "debounceId", rare.debounce_id.as_deref(), write::str);
-    given(map, "debounceTtl", rare.debounce_ttl, write::number);
+    write_optional(map, "ttl", rare.ttl, millis);
+    write_optional(map, "groupId", rare.group.as_ref().map(|group| &*group.id), write::str);
+    write_optional(map, "repeat", rare.repeat.as_ref(), repeat);
+    write_optional(map, "stackTraceLimit", rare.stack_trace_limit.map(i64::from), write::int);
+    write_optional(map, "keepLogs", rare.keep_logs, write::number);
+    write_optional(map, "sizeLimit", rare.size_limit, write::number);
+    write_optional(map, "debounceId", rare.debounce_id.as_deref(), write::str);
+    write_optional(map, "debounceTtl", rare.debounce_ttl, write::number);
 }
 
-fn object(members: impl FnOnce(&mut MapWriter<'_>)) -> BytesMut {
+fn object(fields: impl FnOnce(&mut MapWriter<'_>)) -> BytesMut {
     let mut out = BytesMut::new();
-    members(&mut MapWriter::begin(&mut out));
+    fields(&mut MapWriter::begin(&mut out));
     out
 }
 
 /// Omits a missing value, because bunqueue treats nil as a value.
-fn given<T>(map: &mut MapWriter<'_>, key: &str, value: Option<T>, write: impl FnOnce(&mut BytesMut, T)) {
+fn write_optional<T>(map: &mut MapWriter<'_>, key: &str, value: Option<T>, write: impl FnOnce(&mut BytesMut, T)) {
     if let Some(value) = value {
         write(map.key(key), value);
     }

@@ -8,8 +8,8 @@ use onceover_engine::api::reply::{ChildFailure, ChildValue, FlowReply};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Blob;
 
-pub fn answer(map: &mut MapWriter<'_>, answer: &FlowReply, ctx: EncodeCtx) {
-    match answer {
+pub fn response(map: &mut MapWriter<'_>, response: &FlowReply, ctx: EncodeCtx) {
+    match response {
         FlowReply::Pushed(records) => {
             map.map("data").list("jobs", records.iter(), |out, record| job::record(out, record, Extras::None, ctx));
         }

@@ -38,7 +38,7 @@ static NO_OPTIONS: LazyLock<RareOptions> = LazyLock::new(RareOptions::default);
 static NO_STATE: LazyLock<RareState> = LazyLock::new(RareState::default);
 
 /// The record has three runs of keys for rare options and state. Each function writes one run.
-const RARE_RUNS: [fn(&mut MapWriter<'_>, &Rare<'_>); 3] = [spans, keeping_and_relations, messages];
+const RARE_RUNS: [fn(&mut MapWriter<'_>, &Rare<'_>); 3] = [durations, retention_and_links, messages];
 
 /// The three runs for a job without rare options or state. They are constant, so they are encoded once.
 static PLAIN_RUNS: LazyLock<[Pairs; 3]> = LazyLock::new(|| {
@@ -98,8 +98,8 @@ fn identity(map: &mut MapWriter<'_>, job: &Job, ctx: EncodeCtx) {
     write_id(map.key("id"), &job.id);
     map.str("queue", &job.spec.queue);
     map.str("name", &job.spec.name);
-    let marked = markers::marked(job);
-    match (marked.as_ref().unwrap_or(&job.data), ctx.protocol2) {
+    let with_markers = markers::with_current_markers(job);
+    match (with_markers.as_ref().unwrap_or(&job.data), ctx.protocol2) {
         (Blob::InMemory(data), false) => map.raw("data", data),
         (Blob::InMemory(data), true) => envelope::restore(map.key("data"), &job.spec.name, Some(data)),
         (Blob::Absent, true) => envelope::restore(map.key("data"), &job.spec.name, None),
@@ -125,7 +125,7 @@ fn schedule(map: &mut MapWriter<'_>, record: &JobRecord) {
     map.number("progress", if done { 100.0 } else { job.progress });
 }
 
-fn spans(map: &mut MapWriter<'_>, rare: &Rare<'_>) {
+fn durations(map: &mut MapWriter<'_>, rare: &Rare<'_>) {
     map.or_nil("ttl", rare.options.ttl, millis);
     map.or_nil("timeout", rare.options.timeout, millis);
     map.or_nil("stallTimeout", rare.options.stall_timeout, millis);
@@ -152,7 +152,7 @@ pub(super) fn backoff_config(out: &mut BytesMut, backoff: Backoff) {
     }
 }
 
-fn keeping_and_relations(map: &mut MapWriter<'_>, rare: &Rare<'_>) {
+fn retention_and_links(map: &mut MapWriter<'_>, rare: &Rare<'_>) {
     let options = rare.options;
     let stack_trace_limit = options.stack_trace_limit.unwrap_or(STACK_TRACE_LIMIT_DEFAULT);
     map.int("stackTraceLimit", i64::from(stack_trace_limit));

@@ -10,12 +10,12 @@ use onceover_engine::time::Millis;
 /// The value that clients read as "no limit".
 const NO_LIMIT: Millis = Millis(-2);
 
-pub fn standing(data: &mut MapWriter<'_>, standing: &LimitsReply) {
+pub fn limits(data: &mut MapWriter<'_>, reply: &LimitsReply) {
     let mut limits = data.map("limits");
-    limits.or_nil("rateLimit", standing.rate, rate);
-    wait(&mut limits, "rateLimitTtl", standing.wait);
-    limits.or_nil("concurrencyLimit", standing.concurrency, |out, most| write::int(out, most as i64));
-    limits.bool("maxed", standing.maxed);
+    limits.or_nil("rateLimit", reply.rate, rate);
+    wait(&mut limits, "rateLimitTtl", reply.wait);
+    limits.or_nil("concurrencyLimit", reply.concurrency, |out, max| write::int(out, max as i64));
+    limits.bool("maxed", reply.maxed);
 }
 
 pub fn rate(out: &mut BytesMut, rate: Rate) {

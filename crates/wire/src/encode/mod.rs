@@ -5,7 +5,6 @@
 
 pub mod command;
 mod event;
-mod figures;
 mod flow;
 mod group;
 mod job;
@@ -13,6 +12,7 @@ mod limit;
 mod reply;
 mod rule;
 mod schedule;
+mod stats;
 mod webhook;
 
 use crate::frame::write_frame;
@@ -27,7 +27,7 @@ use onceover_engine::time::Timestamp;
 pub use event::{encode_event, encode_unsubscribed};
 
 /// The bunqueue version whose protocol this crate implements.
-pub const SPOKEN_VERSION: &str = "2.9.5";
+pub const BUNQUEUE_VERSION: &str = "2.9.5";
 
 /// Per-connection state that affects encoding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -38,29 +38,29 @@ pub struct EncodeCtx {
 
 /// Appends the response to an engine command.
 pub fn encode_reply(out: &mut BytesMut, req_id: Option<&ReqId>, reply: &Reply, ctx: EncodeCtx) {
-    answer(out, req_id, |map| reply::reply(map, reply, ctx));
+    response(out, req_id, |map| reply::reply(map, reply, ctx));
 }
 
 /// Appends `{ok: false, error}`.
 pub fn encode_error(out: &mut BytesMut, req_id: Option<&ReqId>, text: &str) {
-    answer(out, req_id, |map| reply::refusal(map, text));
+    response(out, req_id, |map| reply::error(map, text));
 }
 
 /// Appends the response to `Hello`. Clients expect bunqueue's name and a matching version.
 pub fn encode_hello(out: &mut BytesMut, req_id: Option<&ReqId>) {
-    answer(out, req_id, |map| {
+    response(out, req_id, |map| {
         map.bool("ok", true);
         map.int("protocolVersion", 3);
         map.strs("capabilities", &["pipelining", "separate-job-name"]);
         map.str("server", "bunqueue");
-        map.str("version", SPOKEN_VERSION);
+        map.str("version", BUNQUEUE_VERSION);
         map.str("implementation", "onceover");
     });
 }
 
 /// Appends a response with `ok` followed by the fields of `body`, which must be an object.
-pub fn encode_figures(out: &mut BytesMut, req_id: Option<&ReqId>, body: &serde_json::Value) {
-    answer(out, req_id, |map| {
+pub fn encode_json_response(out: &mut BytesMut, req_id: Option<&ReqId>, body: &serde_json::Value) {
+    response(out, req_id, |map| {
         map.bool("ok", true);
         for (name, value) in body.as_object().into_iter().flatten() {
             write_json(map.key(name), value);
@@ -69,7 +69,7 @@ pub fn encode_figures(out: &mut BytesMut, req_id: Option<&ReqId>, body: &serde_j
 }
 
 pub fn encode_pong(out: &mut BytesMut, req_id: Option<&ReqId>, now: Timestamp) {
-    answer(out, req_id, |map| {
+    response(out, req_id, |map| {
         map.bool("ok", true);
         let mut data = map.map("data");
         data.bool("pong", true);
@@ -78,7 +78,7 @@ pub fn encode_pong(out: &mut BytesMut, req_id: Option<&ReqId>, now: Timestamp) {
 }
 
 /// Writes one frame containing one map, with the request ID last. A response that is too large for a frame becomes an error.
-fn answer(out: &mut BytesMut, req_id: Option<&ReqId>, write: impl FnOnce(&mut MapWriter<'_>)) {
+fn response(out: &mut BytesMut, req_id: Option<&ReqId>, write: impl FnOnce(&mut MapWriter<'_>)) {
     let written = write_frame(out, |out| {
         let mut map = MapWriter::begin(out);
         write(&mut map);

@@ -1,7 +1,7 @@
 //! Encodes the responses to engine commands.
 
 use super::job::{self, Extras, millis, time};
-use super::{EncodeCtx, figures, flow, group, limit, rule, schedule, webhook, write_id, write_ids};
+use super::{EncodeCtx, flow, group, limit, rule, schedule, stats, webhook, write_id, write_ids};
 use crate::msgpack::EXT_UNDEFINED;
 use crate::msgpack::write::{self, MapWriter};
 use bytes::BytesMut;
@@ -14,7 +14,7 @@ use onceover_engine::time::Timestamp;
 /// JavaScript's `undefined`.
 const UNDEFINED: [u8; 3] = [0xd4, EXT_UNDEFINED as u8, 0];
 
-pub fn refusal(map: &mut MapWriter<'_>, text: &str) {
+pub fn error(map: &mut MapWriter<'_>, text: &str) {
     map.bool("ok", false);
     map.str("error", text);
 }
@@ -34,12 +34,12 @@ pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
         Reply::DataOk => map.map("data").bool("ok", true),
         Reply::Renewed { count } => renewed(&mut map.map("data"), *count),
         Reply::Count(count) | Reply::Imported { keys: count, .. } => map.int("count", *count as i64),
-        Reply::Worker(worker) => figures::worker(&mut map.map("data"), worker),
+        Reply::Worker(worker) => stats::worker(&mut map.map("data"), worker),
         Reply::WorkerRemoved => map.map("data").bool("removed", true),
         Reply::Workers { workers, processed, failed, now } => {
-            figures::workers(&mut map.map("data"), workers, [*processed, *failed], *now);
+            stats::workers(&mut map.map("data"), workers, [*processed, *failed], *now);
         }
-        Reply::Webhook(answer) => webhook::answer(map, answer),
+        Reply::Webhook(response) => webhook::response(map, response),
         Reply::Job(record) => job::record(map.key("job"), record, Extras::StateAndOutcome, ctx),
         Reply::JobByCustomId(record) => job::record(map.key("job"), record, Extras::Outcome, ctx),
         Reply::Jobs(records) => jobs(map, records, Extras::StateAndOutcome, ctx),
@@ -59,8 +59,8 @@ pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
             map.number("progress", *progress);
             map.or_nil("message", message.as_deref(), write::str);
         }
-        Reply::Counts(counts) => figures::counts(&mut map.map("counts"), counts),
-        Reply::PriorityCounts { queue, counts } => figures::priority_counts(map, queue, counts),
+        Reply::Counts(counts) => stats::counts(&mut map.map("counts"), counts),
+        Reply::PriorityCounts { queue, counts } => stats::priority_counts(map, queue, counts),
         Reply::Waited { key: _, completed, result, failed } => {
             map.bool("completed", *completed);
             blob(map, "result", result);
@@ -74,20 +74,20 @@ pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
         Reply::KeysRemoved(count) => map.map("data").int("count", *count as i64),
         Reply::Removed(removed) => map.map("data").bool("removed", *removed),
         Reply::Keys { keys, total, now, next } => page_of_keys(&mut map.map("data"), keys, *total, *now, *next),
-        Reply::Flow(about) => flow::answer(map, about, ctx),
+        Reply::Flow(action) => flow::response(map, action, ctx),
         Reply::Moved => map.map("data").bool("moved", true),
         Reply::Paused(paused) => map.bool("paused", *paused),
         Reply::Cleaned(ids) => cleaned(map, ids),
         Reply::Queues(queues) => map.strs("queues", queues),
         Reply::Dlq(records) => dead_letters(map, records, ctx),
-        Reply::DlqStats { queue, stats } => figures::dlq_stats(&mut map.map("data"), queue, stats),
-        Reply::Limits(standing) => limit::standing(&mut map.map("data"), standing),
-        Reply::Group(answer) => group::answer(map, answer),
-        Reply::StallConfig(config) => figures::stall_config(&mut map.map("config"), config),
-        Reply::Rule(answer) => rule::answer(&mut map.map("data"), answer),
-        Reply::Schedule(answer) => schedule::answer(map, answer),
-        Reply::DlqConfig(config) => figures::dlq_config(&mut map.map("config"), config),
-        Reply::Totals { totals, counts } => figures::broker_totals(map, totals, counts),
+        Reply::DlqStats { queue, stats } => stats::dlq_stats(&mut map.map("data"), queue, stats),
+        Reply::Limits(limits) => limit::limits(&mut map.map("data"), limits),
+        Reply::Group(response) => group::response(map, response),
+        Reply::StallConfig(config) => stats::stall_config(&mut map.map("config"), config),
+        Reply::Rule(response) => rule::response(&mut map.map("data"), response),
+        Reply::Schedule(response) => schedule::response(map, response),
+        Reply::DlqConfig(config) => stats::dlq_config(&mut map.map("config"), config),
+        Reply::Totals { totals, counts } => stats::broker_totals(map, totals, counts),
     }
 }
 

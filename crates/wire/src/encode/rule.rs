@@ -6,8 +6,8 @@ use bytes::BytesMut;
 use onceover_engine::api::reply::RuleReply;
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
 
-pub fn answer(data: &mut MapWriter<'_>, answer: &RuleReply) {
-    match answer {
+pub fn response(data: &mut MapWriter<'_>, response: &RuleReply) {
+    match response {
         RuleReply::One(found) => data.or_nil("rule", found.as_deref(), rule),
         RuleReply::All(rules) => data.list("rules", rules.iter(), |out, one| rule(out, one)),
     }

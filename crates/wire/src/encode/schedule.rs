@@ -6,14 +6,14 @@ use bytes::BytesMut;
 use onceover_engine::api::reply::ScheduleReply;
 use onceover_engine::model::schedule::{Schedule, Timing};
 
-pub fn answer(map: &mut MapWriter<'_>, answer: &ScheduleReply) {
-    match answer {
-        ScheduleReply::One(schedule) => one(map.key("cron"), schedule),
-        ScheduleReply::All(schedules) => map.list("crons", schedules.iter(), one),
+pub fn response(map: &mut MapWriter<'_>, response: &ScheduleReply) {
+    match response {
+        ScheduleReply::One(schedule) => write_schedule(map.key("cron"), schedule),
+        ScheduleReply::All(schedules) => map.list("crons", schedules.iter(), write_schedule),
     }
 }
 
-fn one(out: &mut BytesMut, schedule: &Schedule) {
+fn write_schedule(out: &mut BytesMut, schedule: &Schedule) {
     let rule = &*schedule.rule;
     let (pattern, every) = match &rule.timing {
         Timing::Calendar(pattern) => (Some(&**pattern.text()), rule.also_every),

@@ -2,7 +2,7 @@
 //!
 //! The parent module states the guarantees. The `decode` module, not this one, decides which values a field accepts.
 
-use super::{ANSWER_LEVELS_MAX, DEPTH_MAX, EXT_UNDEFINED, Malformed};
+use super::{DEPTH_MAX, EXT_UNDEFINED, Malformed, RESPONSE_LEVELS_MAX};
 use crate::canonical::base64;
 use crate::long_integer;
 use crate::moment::{MOMENT, to_iso};
@@ -117,7 +117,7 @@ impl<'a> Reader<'a> {
     /// [`Malformed`] as for [`Reader::raw`], or if the key is invalid.
     #[inline]
     pub fn pair(&mut self) -> Result<(Option<&'a [u8]>, Raw<'a>), Malformed> {
-        let name = match self.short_text() {
+        let name = match self.fixstr() {
             Some(name) => Some(name),
             None => self.other_key()?,
         };
@@ -126,7 +126,7 @@ impl<'a> Reader<'a> {
 
     /// Reads a fixstr (at most 31 bytes, like all field names). Returns `None` without advancing if the next value is anything else.
     #[inline]
-    pub fn short_text(&mut self) -> Option<&'a [u8]> {
+    pub fn fixstr(&mut self) -> Option<&'a [u8]> {
         let (tag @ 0xa0..=0xbf, rest) = self.rest.split_first()? else { return None };
         let (text, rest) = rest.split_at_checked(usize::from(tag & 0x1f))?;
         self.rest = rest;
@@ -160,7 +160,7 @@ impl<'a> Reader<'a> {
     /// Validates one value. `depth_left` bounds the recursion, regardless of the input.
     #[inline]
     fn walk(&mut self, depth_left: usize) -> Result<(), Malformed> {
-        match self.short_text() {
+        match self.fixstr() {
             Some(_) => Ok(()),
             None => self.walk_other(depth_left),
         }
@@ -175,7 +175,7 @@ impl<'a> Reader<'a> {
         };
         let depth_left = depth_left.checked_sub(1).ok_or(Malformed::Depth)?;
         for _ in 0..count {
-            if is_map && self.short_text().is_none() {
+            if is_map && self.fixstr().is_none() {
                 self.other_key()?;
             }
             self.walk(depth_left)?;
@@ -274,7 +274,7 @@ impl<'a> Raw<'a> {
     /// # Errors
     /// Same as [`Raw::parse`].
     pub fn parse_answer(bytes: &'a [u8]) -> Result<Self, Malformed> {
-        Raw::parse_within(bytes, DEPTH_MAX + ANSWER_LEVELS_MAX)
+        Raw::parse_within(bytes, DEPTH_MAX + RESPONSE_LEVELS_MAX)
     }
 
     fn parse_within(bytes: &'a [u8], depth_max: usize) -> Result<Self, Malformed> {
@@ -406,7 +406,7 @@ impl<'a> Map<'a> {
     pub fn iter(self) -> impl Iterator<Item = (Cow<'a, [u8]>, Raw<'a>)> {
         let mut reader = Reader::new(self.body);
         (0..self.count).map(move |_| {
-            let key = reader.short_text().map(Cow::Borrowed).or_else(|| key_text(reader.token().ok()?));
+            let key = reader.fixstr().map(Cow::Borrowed).or_else(|| key_text(reader.token().ok()?));
             (key.expect("keys of a walked map have a text form"), walked(&mut reader))
         })
     }

@@ -135,8 +135,8 @@ pub fn begin_map(out: &mut BytesMut) -> usize {
 }
 
 /// Fills in the length of an array or a map.
-pub fn end(out: &mut BytesMut, begun: usize, count: u32) {
-    out[begun..begun + 4].copy_from_slice(&count.to_be_bytes());
+pub fn end(out: &mut BytesMut, start: usize, count: u32) {
+    out[start..start + 4].copy_from_slice(&count.to_be_bytes());
 }
 
 pub fn strs<T: AsRef<str>>(out: &mut BytesMut, texts: &[T]) {

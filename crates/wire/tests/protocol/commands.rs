@@ -4,8 +4,8 @@
 //! Set `UPDATE_SNAPSHOTS=1` to rewrite the file.
 
 use crate::bad_fields::table;
-use crate::bench::pack;
 use crate::changes::{STATES, in_state};
+use crate::test_broker::pack;
 use onceover_wire::decode;
 use onceover_wire::decode::command_names;
 use onceover_wire::request::DecodeErrorKind;
@@ -96,7 +96,8 @@ fn states_of(request: &Json) -> String {
         return String::new();
     }
     // No response means that the request is parked.
-    let accepts = |state: &str| in_state(state).ask_bytes(&pack(request)).is_none_or(|answer| answer["ok"] == true);
+    let accepts =
+        |state: &str| in_state(state).send_bytes(&pack(request)).is_none_or(|response| response["ok"] == true);
     let states: Vec<&str> = STATES.into_iter().filter(|state| *state != "unknown" && accepts(state)).collect();
     let matters = !states.is_empty() && states.len() < STATES.len() - 1;
     if matters { states.join(", ") } else { String::new() }

@@ -1,18 +1,18 @@
 //! Tests delivery order, delays, parked pulls, and the release of jobs on disconnect (docs/protocol.md, "Connections").
 
-use crate::bench::{Bench, text};
+use crate::test_broker::{TestBroker, text};
 use serde_json::{Value as Json, json};
 
 /// Pulls the jobs from queue `q` and returns their custom IDs in order.
-fn drained(bench: &mut Bench) -> String {
-    let answer = bench.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 100}));
-    let ids = answer["jobs"].as_array().expect("a list").iter().map(|job| text(&job["id"]));
+fn drained(broker: &mut TestBroker) -> String {
+    let response = broker.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 100}));
+    let ids = response["jobs"].as_array().expect("a list").iter().map(|job| text(&job["id"]));
     ids.collect::<Vec<_>>().join(" ")
 }
 
 #[test]
-fn jobs_come_by_priority_then_the_newest_lifo_then_by_moment_then_by_insertion() {
-    let mut bench = Bench::new();
+fn jobs_are_ordered_by_priority_lifo_run_time_and_insertion() {
+    let mut broker = TestBroker::new();
     for (id, fields) in [
         ("z", json!({})),
         ("y", json!({})),
@@ -21,82 +21,82 @@ fn jobs_come_by_priority_then_the_newest_lifo_then_by_moment_then_by_insertion()
         ("lifo1", json!({"lifo": true})),
         ("lifo2", json!({"lifo": true})),
         ("highlifo", json!({"priority": 5, "lifo": true})),
-        ("early", json!({"timestamp": crate::bench::START - 10})),
+        ("early", json!({"timestamp": crate::test_broker::START - 10})),
         ("later", json!({"delay": 1, "priority": 9})),
         ("most", json!({"priority": 1_000_000})),
         ("least", json!({"priority": -1_000_000})),
     ] {
-        bench.push(crate::bench::merged(json!({"jobId": id}), fields));
+        broker.push(crate::test_broker::merged(json!({"jobId": id}), fields));
     }
-    assert_eq!(drained(&mut bench), "most highlifo high lifo2 lifo1 early z y low least");
-    bench.at(1);
-    assert_eq!(drained(&mut bench), "later");
+    assert_eq!(drained(&mut broker), "most highlifo high lifo2 lifo1 early z y low least");
+    broker.at(1);
+    assert_eq!(drained(&mut broker), "later");
 }
 
 #[test]
-fn a_changed_priority_and_lifo_count_at_once() {
-    let mut bench = Bench::new();
+fn priority_and_lifo_changes_apply_immediately() {
+    let mut broker = TestBroker::new();
     for id in ["a", "b", "c"] {
-        bench.push(json!({"jobId": id}));
+        broker.push(json!({"jobId": id}));
     }
-    bench.ok(&json!({"cmd": "ChangePriority", "id": "c", "priority": 1}));
-    bench.ok(&json!({"cmd": "ChangePriority", "id": "b", "priority": 0, "lifo": true}));
-    assert_eq!(drained(&mut bench), "c b a");
+    broker.ok(&json!({"cmd": "ChangePriority", "id": "c", "priority": 1}));
+    broker.ok(&json!({"cmd": "ChangePriority", "id": "b", "priority": 0, "lifo": true}));
+    assert_eq!(drained(&mut broker), "c b a");
 }
 
 #[test]
-fn a_delayed_job_is_visible_exactly_at_its_moment_and_wakes_who_waits() {
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "a", "delay": 400}));
-    assert_eq!(bench.state("a"), "delayed");
-    assert_eq!(bench.at(399).pull(json!({})).0, "");
-    bench.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 1000}));
-    bench.through(5_000);
-    let (conn, answer) = bench.late.remove(0);
+fn a_delayed_job_is_ready_on_time_and_wakes_a_parked_pull() {
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "a", "delay": 400}));
+    assert_eq!(broker.state("a"), "delayed");
+    assert_eq!(broker.at(399).pull(json!({})).0, "");
+    broker.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 1000}));
+    broker.advance_to(5_000);
+    let (conn, response) = broker.parked_responses.remove(0);
     assert_eq!(
-        (conn, &answer["job"]["id"], &answer["job"]["startedAt"]),
-        (2, &json!("a"), &json!((crate::bench::START + 400) as f64))
+        (conn, &response["job"]["id"], &response["job"]["startedAt"]),
+        (2, &json!("a"), &json!((crate::test_broker::START + 400) as f64))
     );
     // A delayed job that is now due comes before a job that was added later and is due later.
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "soon", "delay": 10}));
-    bench.at(5).push(json!({"jobId": "later", "delay": 6}));
-    bench.at(20).push(json!({"jobId": "now"}));
-    assert_eq!(drained(&mut bench), "soon later now");
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "soon", "delay": 10}));
+    broker.at(5).push(json!({"jobId": "later", "delay": 6}));
+    broker.at(20).push(json!({"jobId": "now"}));
+    assert_eq!(drained(&mut broker), "soon later now");
 }
 
 /// Creates a queue with no ready job. Its only job, if any, is `a`.
-fn nothing_ready(what: &str) -> Bench {
-    let mut bench = Bench::new();
-    let add = |more: Json| crate::bench::merged(json!({"jobId": "a", "backoff": 50, "maxAttempts": 3}), more);
+fn nothing_ready(what: &str) -> TestBroker {
+    let mut broker = TestBroker::new();
+    let add = |more: Json| crate::test_broker::merged(json!({"jobId": "a", "backoff": 50, "maxAttempts": 3}), more);
     match what {
         "no job" => {}
-        "delayed" => drop(bench.push(add(json!({"delay": 50})))),
+        "delayed" => drop(broker.push(add(json!({"delay": 50})))),
         "active" => {
-            bench.push(add(json!({})));
-            bench.pull(json!({}));
+            broker.push(add(json!({})));
+            broker.pull(json!({}));
         }
         "leased" => {
-            bench.push(add(json!({})));
-            bench.lock(500);
+            broker.push(add(json!({})));
+            broker.lock(500);
         }
         "completed" | "failed" => {
-            bench.push(add(json!({"maxAttempts": 1})));
-            bench.pull(json!({}));
-            bench.ok(&json!({"cmd": if what == "failed" { "FAIL" } else { "ACK" }, "id": "a"}));
+            broker.push(add(json!({"maxAttempts": 1})));
+            broker.pull(json!({}));
+            broker.ok(&json!({"cmd": if what == "failed" { "FAIL" } else { "ACK" }, "id": "a"}));
         }
         "blocked" => {
-            bench.push(json!({"jobId": "first"}));
-            bench.pull(json!({}));
-            bench.push(add(json!({"dependsOn": ["first"]})));
+            broker.push(json!({"jobId": "first"}));
+            broker.pull(json!({}));
+            broker.push(add(json!({"dependsOn": ["first"]})));
         }
         "paused" => {
-            bench.push(add(json!({})));
-            bench.ok(&json!({"cmd": "Pause", "queue": "q"}));
+            broker.push(add(json!({})));
+            broker.ok(&json!({"cmd": "Pause", "queue": "q"}));
         }
         _ => panic!("unknown: {what}"),
     }
-    bench
+    broker
 }
 
 #[test]
@@ -123,32 +123,34 @@ fn everything_that_makes_a_job_ready_wakes_a_parked_pull() {
         ("failed", of_job("MoveToWait"), 0),
         ("completed", of_queue("RetryCompleted"), 0),
     ];
-    for (what, asked, time) in cases {
-        let mut bench = nothing_ready(what);
-        bench.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 60_000}));
-        assert!(bench.late.is_empty(), "{what}: nothing is there yet");
-        let answer = asked.as_ref().map(|asked| bench.ok(asked));
-        bench.through(time);
-        let answers: Vec<_> = bench.late.iter().map(|(conn, answer)| (*conn, text(&answer["job"]["id"]))).collect();
-        assert_eq!(answers, [(2, "a".to_owned())], "{what}, {asked:?}: {answer:?}");
+    for (what, request, time) in cases {
+        let mut broker = nothing_ready(what);
+        broker.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 60_000}));
+        assert!(broker.parked_responses.is_empty(), "{what}: nothing is there yet");
+        let response = request.as_ref().map(|request| broker.ok(request));
+        broker.advance_to(time);
+        let responses: Vec<_> =
+            broker.parked_responses.iter().map(|(conn, response)| (*conn, text(&response["job"]["id"]))).collect();
+        assert_eq!(responses, [(2, "a".to_owned())], "{what}, {request:?}: {response:?}");
     }
-    let mut bench = nothing_ready("active");
-    bench.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 60_000}));
-    bench.drop_conn(1);
-    assert_eq!(bench.late.len(), 1, "the end of its connection");
+    let mut broker = nothing_ready("active");
+    broker.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 60_000}));
+    broker.drop_conn(1);
+    assert_eq!(broker.parked_responses.len(), 1, "the end of its connection");
 }
 
 #[test]
-fn parked_pulls_are_served_in_order_and_end_with_their_time() {
-    let mut bench = Bench::new();
-    bench.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 100, "owner": "w"}));
-    bench.park(3, &json!({"cmd": "PULLB", "queue": "q", "timeout": 300, "count": 5}));
-    bench.park(4, &json!({"cmd": "PULL", "queue": "q", "timeout": 500}));
-    assert!(bench.through(99).late.is_empty());
-    let (conn, answer) = bench.through(100).late.remove(0);
-    assert_eq!((conn, answer), (2, json!({"ok": true, "job": null, "token": null})));
-    bench.ok(&json!({"cmd": "PUSHB", "queue": "q", "jobs": [{"customId": "a"}, {"customId": "b"}, {"customId": "c"}]}));
-    let late = std::mem::take(&mut bench.late);
+fn parked_pulls_are_served_in_order_and_time_out() {
+    let mut broker = TestBroker::new();
+    broker.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 100, "owner": "w"}));
+    broker.park(3, &json!({"cmd": "PULLB", "queue": "q", "timeout": 300, "count": 5}));
+    broker.park(4, &json!({"cmd": "PULL", "queue": "q", "timeout": 500}));
+    assert!(broker.advance_to(99).parked_responses.is_empty());
+    let (conn, response) = broker.advance_to(100).parked_responses.remove(0);
+    assert_eq!((conn, response), (2, json!({"ok": true, "job": null, "token": null})));
+    broker
+        .ok(&json!({"cmd": "PUSHB", "queue": "q", "jobs": [{"customId": "a"}, {"customId": "b"}, {"customId": "c"}]}));
+    let late = std::mem::take(&mut broker.parked_responses);
     assert_eq!(
         late.iter().map(|(conn, _)| *conn).collect::<Vec<_>>(),
         [3],
@@ -156,44 +158,44 @@ fn parked_pulls_are_served_in_order_and_end_with_their_time() {
     );
     assert_eq!(late[0].1["jobs"].as_array().map(Vec::len), Some(3));
     assert!(late[0].1.get("tokens").is_none(), "no owner, no tokens");
-    let (conn, answer) = bench.through(500).late.remove(0);
-    assert_eq!((conn, answer), (4, json!({"ok": true, "job": null})));
+    let (conn, response) = broker.advance_to(500).parked_responses.remove(0);
+    assert_eq!((conn, response), (4, json!({"ok": true, "job": null})));
 }
 
 #[test]
-fn a_bulk_pull_answers_with_what_is_there_and_a_token_for_each() {
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "a"}));
-    bench.push(json!({"jobId": "b"}));
-    let answer = bench.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 5, "owner": "w", "timeout": 1000}));
-    let tokens: Vec<String> = answer["tokens"].as_array().expect("tokens").iter().map(text).collect();
-    assert_eq!((answer["jobs"].as_array().map(Vec::len), tokens.len()), (Some(2), 2));
+fn a_bulk_pull_returns_the_ready_jobs_with_a_token_each() {
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "a"}));
+    broker.push(json!({"jobId": "b"}));
+    let response = broker.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 5, "owner": "w", "timeout": 1000}));
+    let tokens: Vec<String> = response["tokens"].as_array().expect("tokens").iter().map(text).collect();
+    assert_eq!((response["jobs"].as_array().map(Vec::len), tokens.len()), (Some(2), 2));
     assert!(tokens[0] != tokens[1] && tokens.iter().all(|token| token.len() == 36));
-    bench.ok(&json!({"cmd": "ACK", "id": answer["jobs"][1]["id"], "token": tokens[1]}));
+    broker.ok(&json!({"cmd": "ACK", "id": response["jobs"][1]["id"], "token": tokens[1]}));
     assert_eq!(
-        bench.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 1.2, "owner": "w"})),
+        broker.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 1.2, "owner": "w"})),
         json!({"ok": true, "jobs": [], "tokens": []})
     );
     assert_eq!(
-        bench.ok(&json!({"cmd": "PULL", "queue": "never", "owner": ""})),
+        broker.ok(&json!({"cmd": "PULL", "queue": "never", "owner": ""})),
         json!({"ok": true, "job": null}),
         "an empty owner is none"
     );
 }
 
 #[test]
-fn a_paused_queue_gives_nothing() {
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "a"}));
-    bench.ok(&json!({"cmd": "Pause", "queue": "q"}));
-    assert_eq!(bench.pull(json!({})).0, "");
-    bench.push(json!({"jobId": "b"}));
-    bench.ok(&json!({"cmd": "Resume", "queue": "q"}));
-    assert_eq!(drained(&mut bench), "a b");
+fn a_paused_queue_delivers_nothing() {
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "a"}));
+    broker.ok(&json!({"cmd": "Pause", "queue": "q"}));
+    assert_eq!(broker.pull(json!({})).0, "");
+    broker.push(json!({"jobId": "b"}));
+    broker.ok(&json!({"cmd": "Resume", "queue": "q"}));
+    assert_eq!(drained(&mut broker), "a b");
 }
 
 #[test]
-fn a_connections_jobs_go_back_as_they_were_unless_the_lease_or_the_stall_detection_decides() {
+fn a_disconnect_requeues_jobs_unless_a_lock_or_stall_detection_applies() {
     for (pull, renew, after) in [
         (json!({"owner": "w"}), false, "waiting"),
         (json!({"owner": "w"}), true, "active"),
@@ -202,81 +204,81 @@ fn a_connections_jobs_go_back_as_they_were_unless_the_lease_or_the_stall_detecti
         (json!({"detach": true}), false, "active"),
         (json!({"detach": true, "owner": "w"}), false, "waiting"),
     ] {
-        let mut bench = Bench::new();
-        bench.push(json!({"jobId": "a", "delay": 5}));
-        bench.at(10);
-        let (_, token) = bench.pull(pull.clone());
+        let mut broker = TestBroker::new();
+        broker.push(json!({"jobId": "a", "delay": 5}));
+        broker.at(10);
+        let (_, token) = broker.pull(pull.clone());
         if renew {
             // Renew over another connection, because a renewal belongs to the lease.
-            bench.conn(9).ok(&json!({"cmd": "JobHeartbeat", "id": "a", "token": token}));
+            broker.conn(9).ok(&json!({"cmd": "JobHeartbeat", "id": "a", "token": token}));
         }
-        bench.events();
-        bench.at(20).drop_conn(1);
-        assert_eq!(bench.state("a"), after, "{pull} renewed: {renew}");
-        let job = bench.job("a");
-        assert_eq!((&job["attempts"], &job["stallCount"], bench.events().len()), (&json!(0), &json!(0), 0), "{pull}");
+        broker.events();
+        broker.at(20).drop_conn(1);
+        assert_eq!(broker.state("a"), after, "{pull} renewed: {renew}");
+        let job = broker.job("a");
+        assert_eq!((&job["attempts"], &job["stallCount"], broker.events().len()), (&json!(0), &json!(0), 0), "{pull}");
         if after == "waiting" {
-            let moments =
+            let times =
                 json!([job["runAt"], job["startedAt"], job["lastHeartbeat"], job["timeline"].as_array().map(Vec::len)]);
-            let wanted = [(crate::bench::START + 5) as f64, (crate::bench::START + 20) as f64];
-            assert_eq!(moments, json!([wanted[0], null, wanted[1], 2]), "{pull}: the old place, no further entry");
-            let refusal = bench.refusal(&json!({"cmd": "ACK", "id": "a", "token": token}));
-            assert_eq!(refusal, "Job not found or not in processing state: a");
+            let expected = [(crate::test_broker::START + 5) as f64, (crate::test_broker::START + 20) as f64];
+            assert_eq!(times, json!([expected[0], null, expected[1], 2]), "{pull}: the old place, no further entry");
+            let rejection = broker.error(&json!({"cmd": "ACK", "id": "a", "token": token}));
+            assert_eq!(rejection, "Job not found or not in processing state: a");
         }
     }
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "a"}));
-    bench.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 1, "detach": true}));
-    assert_eq!(bench.drop_conn(1).state("a"), "waiting", "a bulk pull cannot detach");
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "a"}));
+    broker.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 1, "detach": true}));
+    assert_eq!(broker.drop_conn(1).state("a"), "waiting", "a bulk pull cannot detach");
 }
 
 #[test]
-fn parked_pulls_go_with_their_connection() {
-    let mut bench = Bench::new();
-    bench.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 1000}));
-    bench.drop_conn(2);
-    bench.push(json!({"jobId": "a"}));
-    assert_eq!((bench.state("a").as_str(), bench.through(2_000).late.len()), ("waiting", 0));
+fn parked_pulls_are_dropped_with_their_connection() {
+    let mut broker = TestBroker::new();
+    broker.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 1000}));
+    broker.drop_conn(2);
+    broker.push(json!({"jobId": "a"}));
+    assert_eq!((broker.state("a").as_str(), broker.advance_to(2_000).parked_responses.len()), ("waiting", 0));
 }
 
 #[test]
-fn a_job_that_is_not_taken_in_time_is_dropped_at_the_next_millisecond() {
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "a", "ttl": 100}));
-    bench.push(json!({"jobId": "late", "ttl": 100, "delay": 300}));
-    bench.push(json!({"jobId": "taken", "ttl": 0}));
-    assert_eq!(bench.at(100).state("a"), "waiting");
-    bench.events();
-    bench.at(101);
-    assert_eq!([bench.state("a"), bench.state("late"), bench.state("taken")], ["unknown", "unknown", "unknown"]);
-    assert_eq!((bench.counts()["waiting"].clone(), bench.order()), (json!(0), "reply reply reply reply".to_owned()));
+fn a_job_is_dropped_one_millisecond_after_its_ttl() {
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "a", "ttl": 100}));
+    broker.push(json!({"jobId": "late", "ttl": 100, "delay": 300}));
+    broker.push(json!({"jobId": "taken", "ttl": 0}));
+    assert_eq!(broker.at(100).state("a"), "waiting");
+    broker.events();
+    broker.at(101);
+    assert_eq!([broker.state("a"), broker.state("late"), broker.state("taken")], ["unknown", "unknown", "unknown"]);
+    assert_eq!((broker.counts()["waiting"].clone(), broker.order()), (json!(0), "reply reply reply reply".to_owned()));
     // An active job does not expire, but it does if it returns to the queue after its TTL.
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "a", "ttl": 100}));
-    bench.pull(json!({}));
-    assert_eq!(bench.at(200).state("a"), "active");
-    bench.ok(&json!({"cmd": "MoveToWait", "id": "a"}));
-    assert_eq!(bench.state("a"), "unknown");
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "a", "ttl": 100}));
+    broker.pull(json!({}));
+    assert_eq!(broker.at(200).state("a"), "active");
+    broker.ok(&json!({"cmd": "MoveToWait", "id": "a"}));
+    assert_eq!(broker.state("a"), "unknown");
 }
 
 #[test]
 fn a_job_that_has_expired_when_it_is_added_reaches_no_worker() {
-    let mut bench = Bench::new();
-    bench.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 1000}));
-    bench.push(json!({"jobId": "a", "ttl": 100, "timestamp": crate::bench::START - 101}));
-    assert!(bench.late.is_empty());
-    assert_eq!((bench.pull(json!({})).0, bench.state("a")), (String::new(), "unknown".to_owned()));
+    let mut broker = TestBroker::new();
+    broker.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 1000}));
+    broker.push(json!({"jobId": "a", "ttl": 100, "timestamp": crate::test_broker::START - 101}));
+    assert!(broker.parked_responses.is_empty());
+    assert_eq!((broker.pull(json!({})).0, broker.state("a")), (String::new(), "unknown".to_owned()));
 }
 
 #[test]
-fn a_pull_of_many_long_payloads_brings_fewer_and_the_others_stay() {
-    let mut bench = Bench::new();
+fn a_pull_of_large_payloads_returns_fewer_jobs() {
+    let mut broker = TestBroker::new();
     let data = "x".repeat(1024 * 1024);
     for _ in 0..20 {
-        bench.push(json!({"data": data}));
+        broker.push(json!({"data": data}));
     }
-    let brought = |bench: &mut Bench| {
-        bench.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 20}))["jobs"].as_array().expect("a list").len()
+    let pulled = |broker: &mut TestBroker| {
+        broker.ok(&json!({"cmd": "PULLB", "queue": "q", "count": 20}))["jobs"].as_array().expect("a list").len()
     };
-    assert_eq!((brought(&mut bench), brought(&mut bench), brought(&mut bench)), (16, 4, 0));
+    assert_eq!((pulled(&mut broker), pulled(&mut broker), pulled(&mut broker)), (16, 4, 0));
 }

@@ -2,12 +2,12 @@
 //!
 //! The fields of `failed`, `stalled`, `progress`, `completed` and `delayed` are tested with the commands that cause them.
 
-use crate::bench::Bench;
+use crate::test_broker::TestBroker;
 use serde_json::{Value as Json, json};
 
 #[test]
-fn each_command_and_its_events_in_order_before_the_answer() {
-    let mut bench = Bench::new();
+fn each_command_emits_its_events_before_its_response() {
+    let mut broker = TestBroker::new();
     let steps = [
         (json!({"cmd": "PUSH", "queue": "q", "jobId": "a", "uniqueKey": "k"}), "pushed reply"),
         (json!({"cmd": "PUSH", "queue": "q", "uniqueKey": "k"}), "duplicated reply"),
@@ -51,46 +51,46 @@ fn each_command_and_its_events_in_order_before_the_answer() {
         (json!({"cmd": "Clean", "queue": "q", "grace": 0, "state": "failed"}), "reply"),
         (json!({"cmd": "Obliterate", "queue": "q"}), "reply"),
     ];
-    for (request, wanted) in steps {
-        bench.ok(&request);
-        assert_eq!(bench.order(), wanted, "{request}");
+    for (request, expected) in steps {
+        broker.ok(&request);
+        assert_eq!(broker.order(), expected, "{request}");
     }
 }
 
 #[test]
-fn a_parked_pull_is_answered_after_the_events_and_the_answer_that_brought_its_job() {
-    let mut bench = Bench::new();
-    bench.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 100}));
-    bench.push(json!({"jobId": "a"}));
-    assert_eq!(bench.order(), "pushed reply pulled");
-    assert_eq!(bench.late.len(), 1);
+fn a_parked_pull_returns_after_the_events_and_response_of_its_add() {
+    let mut broker = TestBroker::new();
+    broker.park(2, &json!({"cmd": "PULL", "queue": "q", "timeout": 100}));
+    broker.push(json!({"jobId": "a"}));
+    assert_eq!(broker.order(), "pushed reply pulled");
+    assert_eq!(broker.parked_responses.len(), 1);
 }
 
 #[test]
-fn a_refusal_and_a_question_are_no_events() {
-    let mut bench = Bench::new();
-    bench.push(json!({"uniqueKey": "k", "dedup": {"ttl": 500}}));
-    bench.pull(json!({}));
-    bench.order();
-    bench.refusal(&json!({"cmd": "PUSH", "queue": "q", "uniqueKey": "k", "dedup": {"ttl": 500, "extend": true}}));
-    bench.refusal(&json!({"cmd": "ACK", "id": "nowhere"}));
-    for question in ["GetJobs", "GetJobCounts", "Count", "Dlq", "IsPaused"] {
-        bench.ok(&json!({"cmd": question, "queue": "q"}));
+fn rejections_and_queries_emit_no_events() {
+    let mut broker = TestBroker::new();
+    broker.push(json!({"uniqueKey": "k", "dedup": {"ttl": 500}}));
+    broker.pull(json!({}));
+    broker.order();
+    broker.error(&json!({"cmd": "PUSH", "queue": "q", "uniqueKey": "k", "dedup": {"ttl": 500, "extend": true}}));
+    broker.error(&json!({"cmd": "ACK", "id": "nowhere"}));
+    for query in ["GetJobs", "GetJobCounts", "Count", "Dlq", "IsPaused"] {
+        broker.ok(&json!({"cmd": query, "queue": "q"}));
     }
-    assert_eq!(bench.order().replace("reply", "").trim(), "");
+    assert_eq!(broker.order().replace("reply", "").trim(), "");
 }
 
 #[test]
-fn members_of_the_events_about_adds_and_queues() {
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "a", "uniqueKey": "k"}));
-    bench.push(json!({"uniqueKey": "k"}));
-    bench.push(json!({"jobId": "a"}));
-    bench.push(json!({"jobId": "b", "uniqueKey": "k", "dedup": {"replace": true}}));
-    bench.pull(json!({}));
-    bench.ok(&json!({"cmd": "Pause", "queue": "q"}));
-    bench.ok(&json!({"cmd": "Resume", "queue": "q"}));
-    let wanted: Vec<Json> = vec![
+fn fields_of_add_and_queue_events() {
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "a", "uniqueKey": "k"}));
+    broker.push(json!({"uniqueKey": "k"}));
+    broker.push(json!({"jobId": "a"}));
+    broker.push(json!({"jobId": "b", "uniqueKey": "k", "dedup": {"replace": true}}));
+    broker.pull(json!({}));
+    broker.ok(&json!({"cmd": "Pause", "queue": "q"}));
+    broker.ok(&json!({"cmd": "Resume", "queue": "q"}));
+    let expected: Vec<Json> = vec![
         json!({"eventType": "pushed", "jobId": "a"}),
         json!({"eventType": "duplicated", "jobId": "a", "deduplicationId": "k", "strategy": "default"}),
         json!({"eventType": "duplicated", "jobId": "a", "strategy": "jobId"}),
@@ -100,16 +100,16 @@ fn members_of_the_events_about_adds_and_queues() {
         json!({"eventType": "paused", "jobId": ""}),
         json!({"eventType": "resumed", "jobId": ""}),
     ];
-    assert_eq!(bench.events(), wanted);
+    assert_eq!(broker.events(), expected);
 }
 
 #[test]
-fn time_alone_brings_no_events_but_failures_and_stalls() {
-    let mut bench = Bench::new();
-    bench.push(json!({"jobId": "a", "delay": 50, "uniqueKey": "k", "dedup": {"ttl": 70}}));
-    bench.push(json!({"jobId": "b", "ttl": 60}));
-    bench.events();
-    bench.through(9_000);
-    assert_eq!((bench.state("a"), bench.state("b")), ("waiting".to_owned(), "unknown".to_owned()));
-    assert_eq!(bench.events(), Vec::<Json>::new());
+fn timers_emit_only_failure_and_stall_events() {
+    let mut broker = TestBroker::new();
+    broker.push(json!({"jobId": "a", "delay": 50, "uniqueKey": "k", "dedup": {"ttl": 70}}));
+    broker.push(json!({"jobId": "b", "ttl": 60}));
+    broker.events();
+    broker.advance_to(9_000);
+    assert_eq!((broker.state("a"), broker.state("b")), ("waiting".to_owned(), "unknown".to_owned()));
+    assert_eq!(broker.events(), Vec::<Json>::new());
 }

@@ -1,7 +1,7 @@
 //! Tests flows (docs/queues.md, "Flows"): creating them atomically, leaf first or by joining, the effect of children and their failures on
 //! parents, and link changes.
 
-use crate::bench::{Bench, merged, text};
+use crate::test_broker::{TestBroker, merged, text};
 use serde_json::{Value as Json, json};
 
 /// Builds a flow job, with the markers that clients put in its payload.
@@ -38,112 +38,112 @@ pub fn tree(of_a: Json, of_b: Json) -> Json {
 }
 
 /// Pulls a job and returns its ID, or an empty string if there is none.
-pub fn take(bench: &mut Bench, queue: &str) -> String {
-    text(&bench.ok(&json!({"cmd": "PULL", "queue": queue}))["job"]["id"])
+pub fn take(broker: &mut TestBroker, queue: &str) -> String {
+    text(&broker.ok(&json!({"cmd": "PULL", "queue": queue}))["job"]["id"])
 }
 
-pub fn complete(bench: &mut Bench, queue: &str, id: &str, more: Json) {
-    assert_eq!(take(bench, queue), id);
-    bench.ok(&merged(json!({"cmd": "ACK", "id": id, "result": {"of": id}}), more));
+pub fn complete(broker: &mut TestBroker, queue: &str, id: &str, more: Json) {
+    assert_eq!(take(broker, queue), id);
+    broker.ok(&merged(json!({"cmd": "ACK", "id": id, "result": {"of": id}}), more));
 }
 
 /// Pulls a job and fails it permanently.
-pub fn fail(bench: &mut Bench, queue: &str, id: &str) {
-    assert_eq!(take(bench, queue), id);
-    bench.ok(&json!({"cmd": "FAIL", "id": id, "error": "no luck", "unrecoverable": true}));
+pub fn fail(broker: &mut TestBroker, queue: &str, id: &str) {
+    assert_eq!(take(broker, queue), id);
+    broker.ok(&json!({"cmd": "FAIL", "id": id, "error": "no luck", "unrecoverable": true}));
 }
 
-pub fn values(bench: &mut Bench, id: &str) -> Json {
-    bench.ok(&json!({"cmd": "GetChildrenValues", "id": id}))["data"]["values"].clone()
+pub fn values(broker: &mut TestBroker, id: &str) -> Json {
+    broker.ok(&json!({"cmd": "GetChildrenValues", "id": id}))["data"]["values"].clone()
 }
 
-pub fn failures(bench: &mut Bench, cmd: &str, id: &str) -> Json {
-    bench.ok(&json!({"cmd": cmd, "id": id}))["values"].clone()
+pub fn failures(broker: &mut TestBroker, cmd: &str, id: &str) -> Json {
+    broker.ok(&json!({"cmd": cmd, "id": id}))["values"].clone()
 }
 
 #[test]
-fn a_flow_is_made_at_once_and_runs_leaf_first() {
-    let mut bench = Bench::new();
-    let made = bench.ok(&tree(json!({}), json!({"customId": "b", "priority": 4})));
-    let ids: Vec<String> = made["data"]["jobs"].as_array().unwrap().iter().map(|job| text(&job["id"])).collect();
+fn a_flow_is_created_atomically_and_runs_leaf_first() {
+    let mut broker = TestBroker::new();
+    let created = broker.ok(&tree(json!({}), json!({"customId": "b", "priority": 4})));
+    let ids: Vec<String> = created["data"]["jobs"].as_array().unwrap().iter().map(|job| text(&job["id"])).collect();
     assert_eq!(ids, ["a", "b", "p"]);
-    assert_eq!(made["data"]["jobs"][0]["customId"], json!(null));
-    assert_eq!(made["data"]["jobs"][1]["customId"], json!("b"));
-    assert_eq!(made["data"]["jobs"][2]["dependsOn"], json!(["a", "b"]));
-    assert_eq!(made["data"]["jobs"][0]["parentId"], json!("p"));
-    assert_eq!(bench.order(), "pushed pushed pushed reply");
-    assert_eq!(bench.state("p"), "waiting-children");
-    assert_eq!(values(&mut bench, "p"), json!({}));
-    complete(&mut bench, "q2", "a", json!({}));
-    assert_eq!(bench.state("p"), "waiting-children");
-    complete(&mut bench, "q", "b", json!({}));
-    assert_eq!(bench.state("p"), "waiting");
-    assert_eq!(take(&mut bench, "q"), "p");
+    assert_eq!(created["data"]["jobs"][0]["customId"], json!(null));
+    assert_eq!(created["data"]["jobs"][1]["customId"], json!("b"));
+    assert_eq!(created["data"]["jobs"][2]["dependsOn"], json!(["a", "b"]));
+    assert_eq!(created["data"]["jobs"][0]["parentId"], json!("p"));
+    assert_eq!(broker.order(), "pushed pushed pushed reply");
+    assert_eq!(broker.state("p"), "waiting-children");
+    assert_eq!(values(&mut broker, "p"), json!({}));
+    complete(&mut broker, "q2", "a", json!({}));
+    assert_eq!(broker.state("p"), "waiting-children");
+    complete(&mut broker, "q", "b", json!({}));
+    assert_eq!(broker.state("p"), "waiting");
+    assert_eq!(take(&mut broker, "q"), "p");
     let both = json!({"q2:a": {"of": "a"}, "q:b": {"of": "b"}});
-    assert_eq!(values(&mut bench, "p"), both);
-    bench.ok(&json!({"cmd": "ACK", "id": "p"}));
-    assert_eq!(values(&mut bench, "p"), both, "what is kept can be read afterwards, too");
-    assert_eq!(bench.ok(&push(&[]))["data"]["jobs"], json!([]));
+    assert_eq!(values(&mut broker, "p"), both);
+    broker.ok(&json!({"cmd": "ACK", "id": "p"}));
+    assert_eq!(values(&mut broker, "p"), both, "what is kept can be read afterwards, too");
+    assert_eq!(broker.ok(&push(&[]))["data"]["jobs"], json!([]));
 }
 
 #[test]
-fn a_parent_that_is_delayed_or_prioritized_is_so_after_its_children() {
+fn a_parent_keeps_its_delay_and_priority_after_its_children() {
     for (more, state) in [(json!({"delay": 5_000}), "delayed"), (json!({"priority": 2}), "prioritized")] {
-        let mut bench = Bench::new();
-        bench.ok(&push(&[node("a", "q", Some(("p", "q")), &[], json!({})), node("p", "q", None, &["a"], more)]));
-        complete(&mut bench, "q", "a", json!({}));
-        assert_eq!(bench.state("p"), state);
+        let mut broker = TestBroker::new();
+        broker.ok(&push(&[node("a", "q", Some(("p", "q")), &[], json!({})), node("p", "q", None, &["a"], more)]));
+        complete(&mut broker, "q", "a", json!({}));
+        assert_eq!(broker.state("p"), state);
     }
 }
 
 /// Adds a child before its parent is known, as the Python, Rust and PHP clients do.
-fn pending(bench: &mut Bench, id: &str, more: Json) {
+fn pending(broker: &mut TestBroker, id: &str, more: Json) {
     let data = json!({"v": id, "__parentId": "pending", "__parentQueue": "q"});
-    bench.push(merged(json!({"jobId": id, "queue": "q2", "parentId": "pending", "data": data}), more));
+    broker.push(merged(json!({"jobId": id, "queue": "q2", "parentId": "pending", "data": data}), more));
 }
 
-fn parent_of(bench: &mut Bench, children: &[&str]) {
+fn parent_of(broker: &mut TestBroker, children: &[&str]) {
     let data = json!({"__childrenIds": children});
-    bench.push(json!({"jobId": "p", "data": data, "childrenIds": children, "dependsOn": children}));
+    broker.push(json!({"jobId": "p", "data": data, "childrenIds": children, "dependsOn": children}));
     for child in children {
-        bench.ok(&json!({"cmd": "UpdateParent", "childId": child, "parentId": "p"}));
+        broker.ok(&json!({"cmd": "UpdateParent", "childId": child, "parentId": "p"}));
     }
 }
 
 #[test]
-fn a_tree_can_be_made_leaf_first() {
-    let mut bench = Bench::new();
-    pending(&mut bench, "a", json!({}));
-    pending(&mut bench, "b", json!({}));
-    assert_eq!(bench.job("a")["parentId"], json!("pending"));
-    parent_of(&mut bench, &["a", "b"]);
+fn a_flow_can_be_built_leaf_first() {
+    let mut broker = TestBroker::new();
+    pending(&mut broker, "a", json!({}));
+    pending(&mut broker, "b", json!({}));
+    assert_eq!(broker.job("a")["parentId"], json!("pending"));
+    parent_of(&mut broker, &["a", "b"]);
     for child in ["a", "b"] {
-        let job = bench.job(child);
+        let job = broker.job(child);
         assert_eq!(
             (&job["parentId"], &job["data"]),
             (&json!("p"), &json!({"v": child, "__parentId": "p", "__parentQueue": "q"}))
         );
     }
-    complete(&mut bench, "q2", "a", json!({}));
-    assert_eq!(take(&mut bench, "q"), "");
-    complete(&mut bench, "q2", "b", json!({}));
-    assert_eq!(take(&mut bench, "q"), "p");
-    assert_eq!(values(&mut bench, "p"), json!({"q2:a": {"of": "a"}, "q2:b": {"of": "b"}}));
+    complete(&mut broker, "q2", "a", json!({}));
+    assert_eq!(take(&mut broker, "q"), "");
+    complete(&mut broker, "q2", "b", json!({}));
+    assert_eq!(take(&mut broker, "q"), "p");
+    assert_eq!(values(&mut broker, "p"), json!({"q2:a": {"of": "a"}, "q2:b": {"of": "b"}}));
 }
 
 #[test]
-fn a_child_may_end_before_its_parent_is_named() {
+fn a_child_may_complete_before_its_parent_is_set() {
     for remove in [false, true] {
-        let mut bench = Bench::new();
-        pending(&mut bench, "a", json!({"removeOnComplete": remove}));
-        complete(&mut bench, "q2", "a", json!({}));
-        assert_eq!(bench.state("a"), "completed", "the parent must hear of it first");
-        parent_of(&mut bench, &["a"]);
-        assert_eq!(bench.state("a"), if remove { "unknown" } else { "completed" });
-        assert_eq!(take(&mut bench, "q"), "p");
-        assert_eq!(values(&mut bench, "p"), json!({"q2:a": {"of": "a"}}));
-        bench.ok(&json!({"cmd": "ACK", "id": "p"}));
-        assert_eq!(values(&mut bench, "p"), if remove { json!({}) } else { json!({"q2:a": {"of": "a"}}) });
+        let mut broker = TestBroker::new();
+        pending(&mut broker, "a", json!({"removeOnComplete": remove}));
+        complete(&mut broker, "q2", "a", json!({}));
+        assert_eq!(broker.state("a"), "completed", "the parent must hear of it first");
+        parent_of(&mut broker, &["a"]);
+        assert_eq!(broker.state("a"), if remove { "unknown" } else { "completed" });
+        assert_eq!(take(&mut broker, "q"), "p");
+        assert_eq!(values(&mut broker, "p"), json!({"q2:a": {"of": "a"}}));
+        broker.ok(&json!({"cmd": "ACK", "id": "p"}));
+        assert_eq!(values(&mut broker, "p"), if remove { json!({}) } else { json!({"q2:a": {"of": "a"}}) });
     }
 }
 
@@ -151,22 +151,22 @@ const POLICIES: [&str; 4] =
     ["failParentOnFailure", "continueParentOnFailure", "ignoreDependencyOnFailure", "removeDependencyOnFailure"];
 
 #[test]
-fn a_child_may_fail_before_its_parent_is_named() {
+fn a_child_may_fail_before_its_parent_is_set() {
     for policy in POLICIES {
         for remove in [false, true] {
-            let mut bench = Bench::new();
-            pending(&mut bench, "a", json!({policy: true, "removeOnFail": remove}));
-            fail(&mut bench, "q2", "a");
-            assert_eq!(bench.state("a"), "failed");
-            parent_of(&mut bench, &["a"]);
-            assert_eq!(bench.state("a"), if remove { "unknown" } else { "failed" }, "{policy}");
-            assert_eq!(bench.state("p"), if policy == POLICIES[0] { "failed" } else { "waiting" }, "{policy}");
+            let mut broker = TestBroker::new();
+            pending(&mut broker, "a", json!({policy: true, "removeOnFail": remove}));
+            fail(&mut broker, "q2", "a");
+            assert_eq!(broker.state("a"), "failed");
+            parent_of(&mut broker, &["a"]);
+            assert_eq!(broker.state("a"), if remove { "unknown" } else { "failed" }, "{policy}");
+            assert_eq!(broker.state("p"), if policy == POLICIES[0] { "failed" } else { "waiting" }, "{policy}");
         }
     }
 }
 
 #[test]
-fn what_a_childs_failure_means_is_up_to_its_policy() {
+fn a_childs_policy_decides_the_effect_of_its_failure() {
     let error = json!({"q2:a": "no luck"});
     for (policy, after, failed, ignored) in [
         ("none", "waiting-children", json!({}), json!({})),
@@ -175,32 +175,32 @@ fn what_a_childs_failure_means_is_up_to_its_policy() {
         ("ignoreDependencyOnFailure", "waiting-children", json!({}), error),
         ("removeDependencyOnFailure", "waiting-children", json!({}), json!({})),
     ] {
-        let mut bench = Bench::new();
-        bench.ok(&tree(if policy == "none" { json!({}) } else { json!({policy: true}) }, json!({})));
-        bench.events();
-        fail(&mut bench, "q2", "a");
-        assert_eq!(bench.state("p"), after, "{policy}");
+        let mut broker = TestBroker::new();
+        broker.ok(&tree(if policy == "none" { json!({}) } else { json!({policy: true}) }, json!({})));
+        broker.events();
+        fail(&mut broker, "q2", "a");
+        assert_eq!(broker.state("p"), after, "{policy}");
         for restart in [false, true] {
             if restart {
-                bench.restart(1_000);
-                assert_eq!(bench.state("p"), after, "{policy} after a restart");
+                broker.restart(1_000);
+                assert_eq!(broker.state("p"), after, "{policy} after a restart");
             }
-            assert_eq!(failures(&mut bench, "GetFailedChildrenValues", "p"), failed, "{policy}");
-            assert_eq!(failures(&mut bench, "GetIgnoredChildrenFailures", "p"), ignored, "{policy}");
+            assert_eq!(failures(&mut broker, "GetFailedChildrenValues", "p"), failed, "{policy}");
+            assert_eq!(failures(&mut broker, "GetIgnoredChildrenFailures", "p"), ignored, "{policy}");
         }
         if policy == "failParentOnFailure" {
-            assert_eq!(bench.job("p")["failedReason"], json!("Child job a failed: no luck"));
-            let dead = bench.ok(&json!({"cmd": "Dlq", "queue": "q"}))["entries"][0].clone();
+            assert_eq!(broker.job("p")["failedReason"], json!("Child job a failed: no luck"));
+            let dead = broker.ok(&json!({"cmd": "Dlq", "queue": "q"}))["entries"][0].clone();
             assert_eq!((&dead["reason"], &dead["job"]["id"]), (&json!("unknown"), &json!("p")));
             continue;
         }
-        complete(&mut bench, "q", "b", json!({}));
+        complete(&mut broker, "q", "b", json!({}));
         let freed = if policy == "none" { "waiting-children" } else { "waiting" };
-        assert_eq!(bench.state("p"), freed, "{policy}");
+        assert_eq!(broker.state("p"), freed, "{policy}");
         if policy == "none" {
-            bench.ok(&json!({"cmd": "RetryDlq", "queue": "q2"}));
-            complete(&mut bench, "q2", "a", json!({}));
-            assert_eq!(bench.state("p"), "waiting", "a retried child counts");
+            broker.ok(&json!({"cmd": "RetryDlq", "queue": "q2"}));
+            complete(&mut broker, "q2", "a", json!({}));
+            assert_eq!(broker.state("p"), "waiting", "a retried child counts");
         }
     }
 }
@@ -208,14 +208,14 @@ fn what_a_childs_failure_means_is_up_to_its_policy() {
 #[test]
 fn the_events_of_a_parent_whose_child_failed() {
     let of = |policy: &str| {
-        let mut bench = Bench::new();
+        let mut broker = TestBroker::new();
         let parent = Some(("p", "q"));
-        bench
+        broker
             .ok(&push(&[node("a", "q2", parent, &[], json!({policy: true})), node("p", "q", None, &["a"], json!({}))]));
-        take(&mut bench, "q2");
-        bench.events();
-        bench.ok(&json!({"cmd": "FAIL", "id": "a", "error": "no luck", "unrecoverable": true}));
-        let events = bench.events();
+        take(&mut broker, "q2");
+        broker.events();
+        broker.ok(&json!({"cmd": "FAIL", "id": "a", "error": "no luck", "unrecoverable": true}));
+        let events = broker.events();
         (events[1].clone(), events.last().cloned())
     };
     let waiting = json!({"eventType": "waiting", "jobId": "p", "prev": "waiting-children"});
@@ -229,8 +229,8 @@ fn the_events_of_a_parent_whose_child_failed() {
 }
 
 #[test]
-fn a_failure_goes_up_a_tree_of_any_depth() {
-    let mut bench = Bench::new();
+fn a_failure_propagates_to_any_depth() {
+    let mut broker = TestBroker::new();
     let depth = 3_000;
     let name = |at: usize| format!("n{at}");
     let jobs: Vec<Json> = (0..depth)
@@ -242,50 +242,50 @@ fn a_failure_goes_up_a_tree_of_any_depth() {
             node(&name(at), "q", parent, children, more)
         })
         .collect();
-    bench.fast(&push(&jobs));
-    assert_eq!(take(&mut bench, "q"), "n0");
-    bench.ok(&json!({"cmd": "FAIL", "id": "n0", "error": "e", "unrecoverable": true}));
-    assert_eq!(bench.counts()["failed"], json!(depth));
+    broker.fast(&push(&jobs));
+    assert_eq!(take(&mut broker, "q"), "n0");
+    broker.ok(&json!({"cmd": "FAIL", "id": "n0", "error": "e", "unrecoverable": true}));
+    assert_eq!(broker.counts()["failed"], json!(depth));
 }
 
 #[test]
-fn results_stay_for_the_parent_when_their_jobs_are_gone() {
+fn results_are_retained_for_the_parent_after_child_removal() {
     for how in ["option", "ack", "retention"] {
-        let mut bench = Bench::with(onceover_engine::EngineConfig {
+        let mut broker = TestBroker::with(onceover_engine::EngineConfig {
             completed_max: if how == "retention" { 1 } else { 100 },
             ..onceover_engine::EngineConfig::default()
         });
-        bench.ok(&tree(json!({"removeOnComplete": how == "option"}), json!({})));
-        complete(&mut bench, "q2", "a", json!({"removeOnComplete": how == "ack"}));
-        complete(&mut bench, "q", "b", json!({}));
-        assert_eq!(bench.state("a"), "unknown", "{how}");
+        broker.ok(&tree(json!({"removeOnComplete": how == "option"}), json!({})));
+        complete(&mut broker, "q2", "a", json!({"removeOnComplete": how == "ack"}));
+        complete(&mut broker, "q", "b", json!({}));
+        assert_eq!(broker.state("a"), "unknown", "{how}");
         let both = json!({"q2:a": {"of": "a"}, "q:b": {"of": "b"}});
-        assert_eq!(values(&mut bench, "p"), both, "{how}");
-        assert_eq!(take(&mut bench, "q"), "p");
-        assert_eq!(values(&mut bench, "p"), both, "{how}");
+        assert_eq!(values(&mut broker, "p"), both, "{how}");
+        assert_eq!(take(&mut broker, "q"), "p");
+        assert_eq!(values(&mut broker, "p"), both, "{how}");
     }
 }
 
 #[test]
 fn clean_spares_what_a_blocked_parent_needs() {
-    let mut bench = Bench::new();
-    bench.ok(&tree(json!({}), json!({})));
-    complete(&mut bench, "q2", "a", json!({}));
+    let mut broker = TestBroker::new();
+    broker.ok(&tree(json!({}), json!({})));
+    complete(&mut broker, "q2", "a", json!({}));
     let clean = json!({"cmd": "Clean", "queue": "q2", "grace": 0, "state": "completed"});
-    assert_eq!(bench.ok(&clean)["ids"], json!([]));
-    complete(&mut bench, "q", "b", json!({}));
-    assert_eq!(bench.ok(&clean)["ids"], json!(["a"]));
-    assert_eq!(values(&mut bench, "p"), json!({"q2:a": {"of": "a"}, "q:b": {"of": "b"}}));
+    assert_eq!(broker.ok(&clean)["ids"], json!([]));
+    complete(&mut broker, "q", "b", json!({}));
+    assert_eq!(broker.ok(&clean)["ids"], json!(["a"]));
+    assert_eq!(values(&mut broker, "p"), json!({"q2:a": {"of": "a"}, "q:b": {"of": "b"}}));
 }
 
 #[test]
-fn a_restart_changes_nothing_in_a_tree() {
-    let mut bench = Bench::new();
-    bench.ok(&tree(json!({}), json!({})));
-    complete(&mut bench, "q2", "a", json!({}));
-    bench.restart(1_000);
-    assert_eq!(bench.state("p"), "waiting-children");
-    complete(&mut bench, "q", "b", json!({}));
-    assert_eq!(take(&mut bench, "q"), "p");
-    assert_eq!(bench.job("a")["parentId"], json!("p"));
+fn a_restart_changes_nothing_in_a_flow() {
+    let mut broker = TestBroker::new();
+    broker.ok(&tree(json!({}), json!({})));
+    complete(&mut broker, "q2", "a", json!({}));
+    broker.restart(1_000);
+    assert_eq!(broker.state("p"), "waiting-children");
+    complete(&mut broker, "q", "b", json!({}));
+    assert_eq!(take(&mut broker, "q"), "p");
+    assert_eq!(broker.job("a")["parentId"], json!("p"));
 }

@@ -4,21 +4,20 @@
 //! Tested elsewhere: add validation (`decode_add_tests`), keys (the deduplication vectors) and sockets (`onceover-broker`).
 
 mod bad_fields;
-mod bench;
 mod changes;
 mod clocks;
 mod commands;
+mod completion;
 mod dead_letters;
 mod delivery;
 mod differences;
-mod ending;
 mod events;
 mod flow_links;
-mod flow_refusals;
+mod flow_rejections;
 mod flows;
 mod groups;
-mod leases;
 mod limits;
+mod locks;
 mod newer_clients;
 mod php;
 mod queries;
@@ -28,4 +27,5 @@ mod retry;
 mod schedules;
 mod series;
 mod stuck_keys;
+mod test_broker;
 mod webhooks;

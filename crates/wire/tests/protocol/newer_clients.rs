@@ -1,6 +1,6 @@
 //! The job options that bunqueue's clients send since 2.9.7, and options that the broker does not know.
 
-use crate::bench::{Bench, merged, pack};
+use crate::test_broker::{TestBroker, merged, pack};
 use onceover_engine::api::command::Command;
 use onceover_wire::decode;
 use onceover_wire::request::Request;
@@ -32,13 +32,13 @@ fn option_values_are_stored_as_bunqueue_stores_them() {
         ),
         (json!({"uniqueKey": "k", "dedup": {"ttl": 100}}), "deduplicationTtl", json!(100)),
     ] {
-        let mut bench = Bench::new();
-        let id = bench.push(options.clone());
-        assert_eq!(bench.job(&id)[field], stored, "{options}");
+        let mut broker = TestBroker::new();
+        let id = broker.push(options.clone());
+        assert_eq!(broker.job(&id)[field], stored, "{options}");
         let input = merged(json!({"data": {}}), options.clone());
         if options["uniqueKey"].is_null() {
-            bench.ok(&json!({"cmd": "PUSHF", "jobs": [{"id": "flow", "queue": "q", "input": input}]}));
-            assert_eq!(bench.job("flow")[field], stored, "{options} in a flow");
+            broker.ok(&json!({"cmd": "PUSHF", "jobs": [{"id": "flow", "queue": "q", "input": input}]}));
+            assert_eq!(broker.job("flow")[field], stored, "{options} in a flow");
         }
     }
 }
@@ -52,11 +52,11 @@ fn max_delay_caps_the_backoff_and_can_raise_the_default_cap() {
         (json!({"type": "exponential", "delay": HOUR}), HOUR..=HOUR),
         (json!({"type": "exponential", "delay": HOUR, "maxDelay": 24.0 * HOUR}), HOUR + 1.0..=3.0 * HOUR),
     ] {
-        let mut bench = Bench::new();
-        bench.push(json!({"backoff": backoff}));
-        let (id, token) = bench.lock(5_000);
-        bench.ok(&json!({"cmd": "FAIL", "id": id, "token": token, "error": "down"}));
-        let job = bench.job(&id);
+        let mut broker = TestBroker::new();
+        broker.push(json!({"backoff": backoff}));
+        let (id, token) = broker.lock(5_000);
+        broker.ok(&json!({"cmd": "FAIL", "id": id, "token": token, "error": "down"}));
+        let job = broker.job(&id);
         let wait = job["runAt"].as_f64().unwrap() - job["createdAt"].as_f64().unwrap();
         assert!(waits.contains(&wait), "{backoff}: {wait}");
         assert_eq!(job["backoffConfig"]["maxDelay"].as_f64(), backoff["maxDelay"].as_f64());

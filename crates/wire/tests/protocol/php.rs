@@ -3,7 +3,7 @@
 //! That client cannot run here, so its frames are reproduced: unset options are omitted, an empty array is a list even where a map is
 //! meant, numeric IDs arrive as integers, and every `reqId` starts with `php-`.
 
-use crate::bench::{Bench, merged, pack, text};
+use crate::test_broker::{TestBroker, merged, pack, text};
 use onceover_wire::decode;
 use onceover_wire::request::Request;
 use serde_json::{Value as Json, json};
@@ -125,10 +125,10 @@ fn with_token(mut frame: Json, token: &str) -> Json {
 }
 
 #[test]
-fn every_command_of_the_php_client_is_answered() {
-    let mut bench = Bench::new();
+fn every_php_client_command_is_supported() {
+    let mut broker = TestBroker::new();
     let mut token = String::new();
-    let mut asked = 0;
+    let mut sent = 0;
     for frame in frames().into_iter().chain(frames_of_queues()) {
         let frame = as_php(with_token(frame, &token));
         let decoded = decode(&pack(&frame));
@@ -139,35 +139,35 @@ fn every_command_of_the_php_client_is_answered() {
             Ok(_) => continue,
             Err(error) => panic!("{frame}: {error}"),
         }
-        let answer = bench.ask(&frame);
+        let response = broker.send(&frame);
         // bunqueue 2.9.5 also returns "not found" errors, and the client tolerates them.
-        let not_there = text(&answer["error"]).to_lowercase().contains("not found");
-        assert!(answer["ok"] == true || not_there, "{frame}: {answer}");
-        if let Some(given) = answer["tokens"][0].as_str() {
+        let not_there = text(&response["error"]).to_lowercase().contains("not found");
+        assert!(response["ok"] == true || not_there, "{frame}: {response}");
+        if let Some(given) = response["tokens"][0].as_str() {
             token = given.to_owned();
         }
-        asked += 1;
+        sent += 1;
     }
-    assert!(asked > 45, "{asked}");
-    assert_eq!(bench.ok(&json!({"cmd": "ListQueues"}))["queues"], json!([]));
+    assert!(sent > 45, "{sent}");
+    assert_eq!(broker.ok(&json!({"cmd": "ListQueues"}))["queues"], json!([]));
 }
 
 #[test]
-fn its_worker_reads_what_it_needs() {
-    let mut bench = Bench::new();
+fn the_php_worker_gets_the_fields_it_needs() {
+    let mut broker = TestBroker::new();
     let frames = frames();
     let of = |cmd: &str| frames.iter().find(|frame| frame["cmd"] == cmd).expect("it is sent").clone();
-    bench.ok(&of("PUSH"));
-    assert_eq!(bench.ok(&of("RegisterWorker"))["data"]["workerId"], WORKER);
-    let pulled = bench.ok(&of("PULLB"));
+    broker.ok(&of("PUSH"));
+    assert_eq!(broker.ok(&of("RegisterWorker"))["data"]["workerId"], WORKER);
+    let pulled = broker.ok(&of("PULLB"));
     assert_eq!(
         (pulled["jobs"].as_array().map(Vec::len), pulled["tokens"].as_array().map(Vec::len)),
         (Some(1), Some(1))
     );
     let token = text(&pulled["tokens"][0]);
-    let renewed = bench.ok(&with_token(of("JobHeartbeatB"), &token));
+    let renewed = broker.ok(&with_token(of("JobHeartbeatB"), &token));
     assert_eq!(renewed["data"]["count"], 1, "the id came as an integer");
     // The client treats any `data` other than `applied: false` as invalid.
-    assert_eq!(bench.ok(&with_token(of("ACK"), &token)), json!({"ok": true}));
-    assert_eq!(bench.ok(&of("GetResult"))["result"], json!([]));
+    assert_eq!(broker.ok(&with_token(of("ACK"), &token)), json!({"ok": true}));
+    assert_eq!(broker.ok(&of("GetResult"))["result"], json!([]));
 }

@@ -1,44 +1,44 @@
 //! Repeating jobs that are named with `repeat.jobId`.
 
-use crate::bench::{Bench, merged};
+use crate::test_broker::{TestBroker, merged};
 use serde_json::{Value as Json, json};
 
 fn series(more: Json) -> Json {
     merged(json!({"data": {"v": 1}, "repeat": {"every": 1_000, "jobId": "report"}}), more)
 }
 
-fn unfinished(bench: &mut Bench) -> Vec<Json> {
+fn unfinished(broker: &mut TestBroker) -> Vec<Json> {
     let request = json!({"cmd": "GetJobs", "queue": "q", "state": ["waiting", "delayed", "active"]});
-    bench.ok(&request)["jobs"].as_array().expect("jobs is a list").clone()
+    broker.ok(&request)["jobs"].as_array().expect("jobs is a list").clone()
 }
 
-fn complete(bench: &mut Bench, (id, token): (String, String)) {
-    bench.ok(&json!({"cmd": "ACK", "id": id, "token": token}));
+fn complete(broker: &mut TestBroker, (id, token): (String, String)) {
+    broker.ok(&json!({"cmd": "ACK", "id": id, "token": token}));
 }
 
 #[test]
 fn adding_a_series_again_returns_its_current_run() {
-    let mut bench = Bench::new();
-    let first = bench.push(series(json!({})));
-    assert_eq!(bench.push(series(json!({}))), first);
-    let active = bench.lock(5_000);
-    assert_eq!(bench.push(series(json!({}))), first);
-    complete(&mut bench, active);
-    let second = bench.push(series(json!({})));
+    let mut broker = TestBroker::new();
+    let first = broker.push(series(json!({})));
+    assert_eq!(broker.push(series(json!({}))), first);
+    let active = broker.lock(5_000);
+    assert_eq!(broker.push(series(json!({}))), first);
+    complete(&mut broker, active);
+    let second = broker.push(series(json!({})));
     assert_ne!(second, first);
-    assert_eq!(unfinished(&mut bench).len(), 1);
-    assert_eq!(bench.state(&second), "delayed");
+    assert_eq!(unfinished(&mut broker).len(), 1);
+    assert_eq!(broker.state(&second), "delayed");
 }
 
 #[test]
 fn other_names_and_unnamed_series_are_independent() {
-    let mut bench = Bench::new();
+    let mut broker = TestBroker::new();
     for repeat in
         [json!({"every": 5, "jobId": "a"}), json!({"every": 5, "jobId": "b"}), json!({"every": 5}), json!({"every": 5})]
     {
-        bench.push(json!({"repeat": repeat}));
+        broker.push(json!({"repeat": repeat}));
     }
-    assert_eq!(unfinished(&mut bench).len(), 4);
+    assert_eq!(unfinished(&mut broker).len(), 4);
 }
 
 #[test]
@@ -47,12 +47,12 @@ fn a_changed_definition_replaces_the_series() {
         [json!({"data": {"v": 2}}), json!({"repeat": {"every": 60_000, "jobId": "report"}}), json!({"maxAttempts": 9})];
     for change in changes {
         for is_active in [false, true] {
-            let mut bench = Bench::new();
-            bench.push(series(json!({})));
-            let active = is_active.then(|| bench.lock(5_000));
-            let new = bench.push(series(change.clone()));
-            active.into_iter().for_each(|run| complete(&mut bench, run));
-            let ids: Vec<Json> = unfinished(&mut bench).iter().map(|job| job["id"].clone()).collect();
+            let mut broker = TestBroker::new();
+            broker.push(series(json!({})));
+            let active = is_active.then(|| broker.lock(5_000));
+            let new = broker.push(series(change.clone()));
+            active.into_iter().for_each(|run| complete(&mut broker, run));
+            let ids: Vec<Json> = unfinished(&mut broker).iter().map(|job| job["id"].clone()).collect();
             assert_eq!(ids, [json!(new)], "{change}, active: {is_active}");
         }
     }
@@ -60,9 +60,9 @@ fn a_changed_definition_replaces_the_series() {
 
 #[test]
 fn a_series_that_has_ended_can_be_started_again() {
-    let mut bench = Bench::new();
-    let first = bench.push(series(json!({})));
-    bench.ok(&json!({"cmd": "Cancel", "id": first}));
-    assert_ne!(bench.push(series(json!({}))), first);
-    assert_eq!(unfinished(&mut bench).len(), 1);
+    let mut broker = TestBroker::new();
+    let first = broker.push(series(json!({})));
+    broker.ok(&json!({"cmd": "Cancel", "id": first}));
+    assert_ne!(broker.push(series(json!({}))), first);
+    assert_eq!(unfinished(&mut broker).len(), 1);
 }

@@ -19,12 +19,12 @@ use std::sync::Arc;
 pub const START: i64 = 1_700_000_000_000;
 
 /// A test broker and its recorded output.
-pub struct Bench {
+pub struct TestBroker {
     pub engine: Engine,
     now: i64,
     conn: u64,
     /// Responses to parked requests, each with its connection number.
-    pub late: Vec<(u64, Json)>,
+    pub parked_responses: Vec<(u64, Json)>,
     /// Events since they were last taken, in order. The string `"reply"` marks the position of a response.
     events: Vec<Json>,
     config: EngineConfig,
@@ -34,27 +34,28 @@ pub struct Bench {
     checked: bool,
 }
 
-impl Bench {
-    pub fn new() -> Bench {
-        Bench::with(EngineConfig::default())
+impl TestBroker {
+    pub fn new() -> TestBroker {
+        TestBroker::with(EngineConfig::default())
     }
 
-    pub fn with(config: EngineConfig) -> Bench {
+    pub fn with(config: EngineConfig) -> TestBroker {
         let engine = Engine::new(config.clone(), 7);
-        let (late, events, rows) = (Vec::new(), Vec::new(), Snapshot::default());
-        let mut bench = Bench { engine, now: START, conn: 1, late, events, config, rows, checked: true };
-        bench.at(0);
-        bench
+        let (parked_responses, events, rows) = (Vec::new(), Vec::new(), Snapshot::default());
+        let mut broker =
+            TestBroker { engine, now: START, conn: 1, parked_responses, events, config, rows, checked: true };
+        broker.at(0);
+        broker
     }
 
     /// Sends subsequent requests over this connection.
-    pub fn conn(&mut self, conn: u64) -> &mut Bench {
+    pub fn conn(&mut self, conn: u64) -> &mut TestBroker {
         self.conn = conn;
         self
     }
 
     /// Sets the clock to `millis` after the start.
-    pub fn at(&mut self, millis: i64) -> &mut Bench {
+    pub fn at(&mut self, millis: i64) -> &mut TestBroker {
         self.now = START + millis;
         let mut effects = Effects::default();
         self.engine.tick(Timestamp(self.now), &mut effects);
@@ -63,7 +64,7 @@ impl Bench {
     }
 
     /// Advances the clock as the core does, stopping at every deadline on the way.
-    pub fn through(&mut self, millis: i64) -> &mut Bench {
+    pub fn advance_to(&mut self, millis: i64) -> &mut TestBroker {
         while let Some(next) = self.engine.next_deadline().filter(|next| next.0 <= START + millis) {
             self.at(next.0 - START);
         }
@@ -71,13 +72,13 @@ impl Bench {
     }
 
     /// Sends a request that must get an immediate response.
-    pub fn ask(&mut self, request: &Json) -> Json {
+    pub fn send(&mut self, request: &Json) -> Json {
         let payload = pack(request);
-        self.ask_bytes(&payload).unwrap_or_else(|| panic!("{request} was parked"))
+        self.send_bytes(&payload).unwrap_or_else(|| panic!("{request} was parked"))
     }
 
     /// Sends an encoded request. Returns `None` if it is parked.
-    pub fn ask_bytes(&mut self, payload: &[u8]) -> Option<Json> {
+    pub fn send_bytes(&mut self, payload: &[u8]) -> Option<Json> {
         let decoded = decode(payload);
         let req_id = decoded.req_id;
         match decoded.result {
@@ -98,54 +99,54 @@ impl Bench {
         }
     }
 
-    /// Sends a request that must be parked. Its response appears in `late` under `conn`.
-    pub fn park(&mut self, conn: u64, request: &Json) -> &mut Bench {
+    /// Sends a request that must be parked. Its response appears in `parked_responses` under `conn`.
+    pub fn park(&mut self, conn: u64, request: &Json) -> &mut TestBroker {
         let was = std::mem::replace(&mut self.conn, conn);
-        let answer = self.ask_bytes(&pack(request));
-        assert_eq!(answer, None, "{request} was answered at once");
+        let response = self.send_bytes(&pack(request));
+        assert_eq!(response, None, "{request} was answered at once");
         self.conn = was;
         self
     }
 
     /// Sends a request that must fail, and returns the error message.
-    pub fn refusal(&mut self, request: &Json) -> String {
-        let answer = self.ask(request);
-        assert_eq!(answer["ok"], false, "{request} was accepted: {answer}");
-        answer["error"].as_str().expect("a refusal has a text").to_owned()
+    pub fn error(&mut self, request: &Json) -> String {
+        let response = self.send(request);
+        assert_eq!(response["ok"], false, "{request} was accepted: {response}");
+        response["error"].as_str().expect("a refusal has a text").to_owned()
     }
 
     /// Sends a request that must succeed.
     pub fn ok(&mut self, request: &Json) -> Json {
-        let answer = self.ask(request);
-        assert_eq!(answer["ok"], true, "{request}: {answer}");
-        answer
+        let response = self.send(request);
+        assert_eq!(response["ok"], true, "{request}: {response}");
+        response
     }
 
     /// Returns a job's result. The broker sends a missing result as `undefined`.
     pub fn result(&mut self, id: &str) -> Option<Json> {
-        let answer = self.ok(&json!({"cmd": "GetResult", "id": id}));
-        assert_eq!(answer["id"], id);
-        answer.get("result").filter(|result| **result != json!({"$undefined": true})).cloned()
+        let response = self.ok(&json!({"cmd": "GetResult", "id": id}));
+        assert_eq!(response["id"], id);
+        response.get("result").filter(|result| **result != json!({"$undefined": true})).cloned()
     }
 
     /// Sends a request that must succeed. Skips the invariant check and discards the events, which are slow with many jobs.
     pub fn fast(&mut self, request: &Json) -> Json {
         self.checked = false;
-        let answer = self.ok(request);
+        let response = self.ok(request);
         self.checked = true;
-        answer
+        response
     }
 
     /// Adds a job to queue `q` with extra fields, and returns its ID.
     pub fn push(&mut self, fields: Json) -> String {
-        let answer = self.ok(&merged(json!({"cmd": "PUSH", "queue": "q"}), fields));
-        text(&answer["id"])
+        let response = self.ok(&merged(json!({"cmd": "PUSH", "queue": "q"}), fields));
+        text(&response["id"])
     }
 
     /// Pulls from queue `q` with extra fields. Returns the job's ID and token, which are both empty if there is no job.
     pub fn pull(&mut self, fields: Json) -> (String, String) {
-        let answer = self.ok(&merged(json!({"cmd": "PULL", "queue": "q"}), fields));
-        (text(&answer["job"]["id"]), text(&answer["token"]))
+        let response = self.ok(&merged(json!({"cmd": "PULL", "queue": "q"}), fields));
+        (text(&response["job"]["id"]), text(&response["token"]))
     }
 
     /// Pulls a job with a lock of `ttl` milliseconds.
@@ -165,7 +166,7 @@ impl Bench {
         self.ok(&json!({"cmd": "GetJobCounts", "queue": "q"}))["counts"].clone()
     }
 
-    pub fn drop_conn(&mut self, conn: u64) -> &mut Bench {
+    pub fn drop_conn(&mut self, conn: u64) -> &mut TestBroker {
         let mut effects = Effects::default();
         self.engine.disconnect(Timestamp(self.now), ConnId(conn), &mut effects);
         self.take(effects, None);
@@ -173,7 +174,7 @@ impl Bench {
     }
 
     /// Simulates a crash, and a restart after `down` milliseconds.
-    pub fn restart(&mut self, down: i64) -> &mut Bench {
+    pub fn restart(&mut self, down: i64) -> &mut TestBroker {
         self.now += down;
         let mut effects = Effects::default();
         write(&mut self.rows, &self.engine);
@@ -185,7 +186,7 @@ impl Bench {
     }
 
     /// Corrects a clock that has been ahead by `by` ms since it showed `since`.
-    pub fn set_right(&mut self, since: i64, by: i64) -> &mut Bench {
+    pub fn correct_clock(&mut self, since: i64, by: i64) -> &mut TestBroker {
         self.now -= by;
         self.engine.correct_clock(Timestamp(self.now), Timestamp(since), Millis(by));
         self.at(self.now - START)
@@ -202,22 +203,22 @@ impl Bench {
         std::mem::take(&mut self.events).iter().map(word).collect::<Vec<_>>().join(" ")
     }
 
-    fn take(&mut self, effects: Effects, asked: Option<u64>) -> Option<Json> {
+    fn take(&mut self, effects: Effects, request_id: Option<u64>) -> Option<Json> {
         if self.checked {
             self.engine.check(Timestamp(self.now));
         }
-        let mut answer = None;
+        let mut response = None;
         for output in effects.outputs {
             let mut out = BytesMut::new();
             match output {
                 Output::Reply { to, reply } => {
                     encode_reply(&mut out, None, &reply, EncodeCtx::default());
                     let Origin::Client { conn, .. } = to else { panic!("an answer to a client") };
-                    if asked.is_some() && answer.is_none() && conn == ConnId(self.conn) {
-                        answer = Some(unframe(&out));
+                    if request_id.is_some() && response.is_none() && conn == ConnId(self.conn) {
+                        response = Some(unframe(&out));
                         self.events.push(json!("reply"));
                     } else {
-                        self.late.push((conn.0, unframe(&out)));
+                        self.parked_responses.push((conn.0, unframe(&out)));
                     }
                 }
                 Output::Event(_) if !self.checked => {}
@@ -233,7 +234,7 @@ impl Bench {
                 Output::RuleChanged(_) => {}
             }
         }
-        answer
+        response
     }
 }
 

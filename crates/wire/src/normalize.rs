@@ -14,8 +14,8 @@ use onceover_engine::model::add_notes::LongInteger;
 use std::borrow::Cow;
 
 /// Returns the payload, rewritten if some client could not decode it. Appends the long integers that it replaces to `long`.
-pub fn readable<'a>(payload: Raw<'a>, long: &mut Vec<LongInteger>) -> Cow<'a, [u8]> {
-    if is_readable(&mut Reader::new(payload.bytes())) {
+pub fn normalize<'a>(payload: Raw<'a>, long: &mut Vec<LongInteger>) -> Cow<'a, [u8]> {
+    if is_normalized(&mut Reader::new(payload.bytes())) {
         return Cow::Borrowed(payload.bytes());
     }
     let mut out = BytesMut::with_capacity(payload.bytes().len());
@@ -24,21 +24,21 @@ pub fn readable<'a>(payload: Raw<'a>, long: &mut Vec<LongInteger>) -> Cow<'a, [u
 }
 
 /// Checks the next value. Its depth was already validated when it was first parsed.
-fn is_readable(reader: &mut Reader<'_>) -> bool {
-    if let Some(text) = reader.short_text() {
+fn is_normalized(reader: &mut Reader<'_>) -> bool {
+    if let Some(text) = reader.fixstr() {
         return is_text(text);
     }
     match reader.token() {
         Ok(Token::Str(text)) => is_text(text),
         Ok(Token::Ext(kind, bytes)) => is_known(kind, bytes),
-        Ok(Token::Array(count)) => (0..count).all(|_| is_readable(reader)),
-        Ok(Token::Map(count)) => (0..count).all(|_| is_name(reader) && is_readable(reader)),
+        Ok(Token::Array(count)) => (0..count).all(|_| is_normalized(reader)),
+        Ok(Token::Map(count)) => (0..count).all(|_| is_name(reader) && is_normalized(reader)),
         _ => true,
     }
 }
 
 fn is_name(reader: &mut Reader<'_>) -> bool {
-    match reader.short_text() {
+    match reader.fixstr() {
         Some(text) => is_text(text),
         None => matches!(reader.token(), Ok(Token::Str(text)) if is_text(text)),
     }
@@ -72,14 +72,14 @@ fn rewrite(reader: &mut Reader<'_>, out: &mut BytesMut, long: &mut Vec<LongInteg
             write::array(out, count as usize);
             (0..count).for_each(|_| rewrite(reader, out, long));
         }
-        Ok(Token::Map(count)) => rewrite_members(reader, count, out, long),
+        Ok(Token::Map(count)) => rewrite_fields(reader, count, out, long),
         _ => out.put_slice(&before[..before.len() - reader.rest().len()]),
     }
 }
 
 /// Rewrites a map, omitting `undefined` fields.
-fn rewrite_members(reader: &mut Reader<'_>, count: u32, out: &mut BytesMut, long: &mut Vec<LongInteger>) {
-    let begun = write::begin_map(out);
+fn rewrite_fields(reader: &mut Reader<'_>, count: u32, out: &mut BytesMut, long: &mut Vec<LongInteger>) {
+    let start = write::begin_map(out);
     let mut written = 0;
     for _ in 0..count {
         let key = reader.token().ok().and_then(key_text).unwrap_or_default();
@@ -91,28 +91,28 @@ fn rewrite_members(reader: &mut Reader<'_>, count: u32, out: &mut BytesMut, long
         rewrite(reader, out, long);
         written += 1;
     }
-    write::end(out, begun, written);
+    write::end(out, start, written);
 }
 
 #[cfg(test)]
 mod readable_tests {
-    use super::{Cow, Raw, readable};
+    use super::{Cow, Raw, normalize};
     use crate::testing::{pack, unpack};
     use serde_json::json;
 
     #[test]
-    fn what_all_can_read_stays_as_it_is() {
+    fn portable_values_are_unchanged() {
         let payload = pack(&json!({"é": [1, null, {"a": "b"}]}));
         let extension = [0x81, 0xa1, b'a', 0xd6, 0xff, 1, 2, 3, 4];
         for bytes in [&payload[..], &extension, &[0xc4, 2, 0xff, 0xfe]] {
             assert!(
-                matches!(readable(Raw::parse(bytes).unwrap(), &mut Vec::new()), Cow::Borrowed(same) if same == bytes)
+                matches!(normalize(Raw::parse(bytes).unwrap(), &mut Vec::new()), Cow::Borrowed(same) if same == bytes)
             );
         }
     }
 
     #[test]
-    fn what_some_cannot_read_is_written_as_json_has_it() {
+    fn non_portable_values_take_their_json_form() {
         let undefined = json!({"$undefined": true});
         for (sent, read) in [
             (pack(&json!({"a": undefined, "b": [undefined, 1]})), json!({"b": [null, 1]})),
@@ -126,14 +126,14 @@ mod readable_tests {
             (b"\x81\xd6\xff\0\0\0\0\x01".to_vec(), json!({"1970-01-01T00:00:00.000Z": 1})),
             (b"\x92\xd4\xff\xff\x07".to_vec(), json!([null, 7])),
         ] {
-            assert_eq!(unpack(&readable(Raw::parse(&sent).unwrap(), &mut Vec::new())), read, "{sent:02x?}");
+            assert_eq!(unpack(&normalize(Raw::parse(&sent).unwrap(), &mut Vec::new())), read, "{sent:02x?}");
         }
     }
 
     #[test]
-    fn what_stands_beside_it_is_copied() {
+    fn sibling_values_are_copied() {
         // A timestamp next to a map with a numeric key.
         let sent = b"\x92\x81\x01\x02\xd6\xff\x01\x02\x03\x04";
-        assert!(readable(Raw::parse(sent).unwrap(), &mut Vec::new()).ends_with(&sent[4..]));
+        assert!(normalize(Raw::parse(sent).unwrap(), &mut Vec::new()).ends_with(&sent[4..]));
     }
 }

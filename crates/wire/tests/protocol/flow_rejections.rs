@@ -1,7 +1,7 @@
 //! Tests that each invalid `PUSHF` returns its error message and creates no job (docs/queues.md, "Flows").
 
-use crate::bench::{Bench, merged};
 use crate::flows::{complete, fail, node, push, tree};
+use crate::test_broker::{TestBroker, merged};
 use serde_json::{Value as Json, json};
 
 fn one(more: Json) -> Json {
@@ -9,15 +9,15 @@ fn one(more: Json) -> Json {
 }
 
 fn check(cases: impl IntoIterator<Item = (Json, String)>) {
-    let mut bench = Bench::new();
+    let mut broker = TestBroker::new();
     for (request, text) in cases {
-        assert_eq!(bench.refusal(&request), text, "{request}");
+        assert_eq!(broker.error(&request), text, "{request}");
     }
-    assert_eq!(bench.ok(&json!({"cmd": "ListQueues"}))["queues"], json!([]), "nothing was made");
+    assert_eq!(broker.ok(&json!({"cmd": "ListQueues"}))["queues"], json!([]), "nothing was made");
 }
 
 #[test]
-fn a_job_of_a_flow_has_its_form() {
+fn flow_jobs_are_validated() {
     let with_id = |id: Json| push(&[merged(node("x", "q", None, &[], json!({})), json!({"id": id}))]);
     let raw = |job: Json| push(&[job]);
     let long = "x".repeat(1_025);
@@ -55,7 +55,7 @@ fn a_job_of_a_flow_has_its_form() {
 }
 
 #[test]
-fn the_options_of_a_job_of_a_flow_have_their_bounds() {
+fn flow_job_options_are_range_checked() {
     let mut cases = Vec::new();
     for flag in ["lifo", "removeOnComplete", "removeOnFail", "durable", "failParentOnFailure"] {
         cases.push((one(json!({flag: 2})), format!("{flag} must be a boolean")));
@@ -70,7 +70,7 @@ fn the_options_of_a_job_of_a_flow_have_their_bounds() {
 }
 
 #[test]
-fn the_links_of_a_flow_make_trees() {
+fn flow_links_must_form_trees() {
     let parent = Some(("p", "q"));
     let two = |of_a: Json, of_p: Json| push(&[node("a", "q", parent, &[], of_a), node("p", "q", None, &["a"], of_p)]);
     let s = str::to_owned;
@@ -110,31 +110,31 @@ fn the_links_of_a_flow_make_trees() {
 }
 
 #[test]
-fn a_taken_id_refuses_the_whole_flow() {
+fn an_id_in_use_rejects_the_whole_flow() {
     for ending in ["waiting", "completed", "failed", "removed", "waited for"] {
-        let mut bench = Bench::new();
-        bench.push(json!({"jobId": "b", "maxAttempts": 1, "removeOnComplete": ending == "removed"}));
+        let mut broker = TestBroker::new();
+        broker.push(json!({"jobId": "b", "maxAttempts": 1, "removeOnComplete": ending == "removed"}));
         match ending {
-            "completed" | "removed" => complete(&mut bench, "q", "b", json!({})),
-            "failed" => fail(&mut bench, "q", "b"),
+            "completed" | "removed" => complete(&mut broker, "q", "b", json!({})),
+            "failed" => fail(&mut broker, "q", "b"),
             "waited for" => {
-                bench.push(json!({"dependsOn": ["b"], "jobId": "waits"}));
-                bench.ok(&json!({"cmd": "Cancel", "id": "b"}));
+                broker.push(json!({"dependsOn": ["b"], "jobId": "waits"}));
+                broker.ok(&json!({"cmd": "Cancel", "id": "b"}));
             }
             _ => {}
         }
-        assert_eq!(bench.refusal(&tree(json!({}), json!({}))), "Flow job b already exists", "{ending}");
-        assert_eq!((bench.state("a"), bench.state("p")), ("unknown".to_owned(), "unknown".to_owned()), "{ending}");
+        assert_eq!(broker.error(&tree(json!({}), json!({}))), "Flow job b already exists", "{ending}");
+        assert_eq!((broker.state("a"), broker.state("p")), ("unknown".to_owned(), "unknown".to_owned()), "{ending}");
     }
 }
 
 #[test]
-fn a_flow_that_fills_a_group_beyond_its_size_is_refused() {
+fn a_flow_that_overfills_a_group_is_rejected() {
     let member = |id: &str| node(id, "q", None, &[], json!({"groupId": "g", "groupMaxSize": 2}));
-    let mut bench = Bench::new();
-    bench.push(json!({"groupId": "g"}));
+    let mut broker = TestBroker::new();
+    broker.push(json!({"groupId": "g"}));
     let text = "Group g has reached its maximum size of 2";
-    assert_eq!(bench.refusal(&push(&[member("x"), member("y")])), text);
-    assert_eq!(bench.state("x"), "unknown");
-    bench.ok(&push(&[member("x")]));
+    assert_eq!(broker.error(&push(&[member("x"), member("y")])), text);
+    assert_eq!(broker.state("x"), "unknown");
+    broker.ok(&push(&[member("x")]));
 }

@@ -1,22 +1,22 @@
 //! Decodes commands that list, retry, remove and configure dead letters (docs/queues.md, "Dead letters").
 
 use super::fields::Fields;
-use super::{Hints, Result, engine, names};
+use super::{DecodeContext, Result, engine, names};
 use crate::request::Request;
 use crate::schema::numbers as n;
 use onceover_engine::api::command::{ChunkedCommand, Command, DeadLetterCommand, DlqFilter, DlqPatch};
 
-pub fn list(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn list(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     let filter = filter(fields)?.unwrap_or_default();
-    letters(DeadLetterCommand::List { queue, count: fields.count("count")?, filter })
+    request(DeadLetterCommand::List { queue, count: fields.count("count")?, filter })
 }
 
-pub fn stats(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    letters(DeadLetterCommand::Stats { queue: names::queue(fields)? })
+pub fn stats(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    request(DeadLetterCommand::Stats { queue: names::queue(fields)? })
 }
 
-pub fn retry(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn retry(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Chunked(ChunkedCommand::RetryDlq {
         queue: names::queue(fields)?,
         id: names::optional_job_id(fields, "jobId")?,
@@ -25,20 +25,20 @@ pub fn retry(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     }))
 }
 
-pub fn purge(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn purge(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     engine(Command::Chunked(ChunkedCommand::PurgeDlq { queue: names::queue(fields)? }))
 }
 
-pub fn remove(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    letters(DeadLetterCommand::Remove { queue: names::queue(fields)?, id: fields.job_id("jobId")? })
+pub fn remove(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    request(DeadLetterCommand::Remove { queue: names::queue(fields)?, id: fields.job_id("jobId")? })
 }
 
-pub fn config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
-    letters(DeadLetterCommand::Config { queue: names::queue(fields)? })
+pub fn config(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    request(DeadLetterCommand::Config { queue: names::queue(fields)? })
 }
 
 /// Raises numbers to their minimum, as bunqueue 2.9.5 does. A nil `maxAge` means no expiry, which differs from omitting it.
-pub fn set_config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
+pub fn set_config(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let queue = names::queue(fields)?;
     let config = fields.map("config", "config.")?.ok_or_else(|| fields.required("config"))?;
     let count = |field| Ok(config.number(field)?.map(|number| number as u32));
@@ -53,25 +53,25 @@ pub fn set_config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
         max_age,
         max_entries: count(&n::MAX_ENTRIES)?,
     };
-    letters(DeadLetterCommand::Configure { queue, patch })
+    request(DeadLetterCommand::Configure { queue, patch })
 }
 
 /// Reads `filter`. Zero and empty strings mean "not set", as in bunqueue 2.9.5.
 fn filter(fields: &Fields<'_>) -> Result<Option<DlqFilter>> {
     let Some(filter) = fields.map("filter", "filter.")? else { return Ok(None) };
-    let moment = |field| Ok(filter.timestamp(field)?.filter(|at| at.0 != 0));
+    let time = |field| Ok(filter.timestamp(field)?.filter(|at| at.0 != 0));
     let limit = filter.count("limit")?.filter(|limit| *limit > 0);
     // Nothing can match these flags: jobs that are due for a retry or have expired are handled before any query runs.
     let none_can_match = filter.is_set("retriable")? | filter.is_set("expired")?;
     Ok(Some(DlqFilter {
-        reason: filter.filled_text("reason")?.map(str::to_owned),
-        older_than: moment(&n::OLDER_THAN)?,
-        newer_than: moment(&n::NEWER_THAN)?,
+        reason: filter.non_empty_text("reason")?.map(str::to_owned),
+        older_than: time(&n::OLDER_THAN)?,
+        newer_than: time(&n::NEWER_THAN)?,
         offset: filter.count("offset")?.unwrap_or(0),
         limit: if none_can_match { Some(0) } else { limit },
     }))
 }
 
-fn letters(request: DeadLetterCommand) -> Result<Request> {
+fn request(request: DeadLetterCommand) -> Result<Request> {
     engine(Command::Dead(request))
 }
