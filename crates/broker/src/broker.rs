@@ -13,15 +13,15 @@ use crate::common::time_zone::zones;
 use crate::core::message::Message;
 use crate::core::{AnyCore, Core};
 use crate::handle::{BrokerHandle, BrokerStatus, Shared};
-use crate::net::listener::{Listener, Rules};
+use crate::net::listener::{Listener, ListenerConfig};
 use crate::net::tls::{self, Tls};
 use crate::net::{self};
-use crate::observe::change_hints::{Hints, pass_on};
+use crate::observe::change_hints::{Hints, forward_hints};
 use crate::scheduler::core_thread;
 use crate::scheduler::inbox::Inbox;
 use crate::scheduler::mailbox::Mailbox;
 use crate::scheduler::turn_runner::{ThreadEnd, TurnRunner};
-use crate::webhook::delivery::Courier;
+use crate::webhook::delivery::WebhookDispatcher;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::rule_set::RuleSet;
@@ -40,7 +40,7 @@ const NET_THREADS: usize = 2;
 /// Stack size of threads that handle payloads. In an unoptimized build, the most deeply nested payload needs more than the default.
 pub const STACK_BYTES: usize = 8 * 1024 * 1024;
 /// How often shutdown checks whether the last connection has closed.
-const STOP_LOOK_EVERY: Duration = Duration::from_millis(2);
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// A broker in this process. Dropping it stops it.
 pub struct Broker {
@@ -80,7 +80,7 @@ impl Broker {
         runtime.worker_threads(NET_THREADS).thread_name("onceover-net").thread_stack_size(STACK_BYTES);
         let mut core = open_core(Box::new(storage), engine_config(&config), config.time)?;
         core.set_explainer(config.explainer);
-        let Parts { runtime, core, thread } = Parts::of(config, core, file, runtime)?;
+        let UnstartedBroker { runtime, core, thread } = UnstartedBroker::of(config, core, file, runtime)?;
         let handle = thread.handle.clone();
         let core = thread::Builder::new()
             .name("onceover-core".to_owned())
@@ -130,10 +130,10 @@ impl Broker {
         let _ = core.join();
         let hooks = std::mem::take(&mut self.handle.shared().state().stop_hooks);
         hooks.into_iter().for_each(|hook| hook());
-        self.handle.shared().state().data.place.let_go();
+        self.handle.shared().state().data.location.remove_if_temporary();
         let deadline = Instant::now() + STOP_TIMEOUT;
-        while self.handle.shared().listener.is_used() && Instant::now() < deadline {
-            thread::sleep(STOP_LOOK_EVERY);
+        while self.handle.shared().listener.has_connections() && Instant::now() < deadline {
+            thread::sleep(STOP_POLL_INTERVAL);
         }
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
@@ -148,39 +148,39 @@ impl Drop for Broker {
 }
 
 /// A broker whose core has not started yet.
-pub(crate) struct Parts {
+pub(crate) struct UnstartedBroker {
     pub(crate) runtime: Runtime,
     pub(crate) core: AnyCore,
     pub(crate) thread: CoreThread,
 }
 
-impl Parts {
+impl UnstartedBroker {
     pub(crate) fn of(
         config: BrokerConfig,
         mut core: AnyCore,
         file: PathBuf,
         mut runtime: runtime::Builder,
-    ) -> Result<Parts, StartError> {
+    ) -> Result<UnstartedBroker, StartError> {
         let tls = config.tls.clone().map(Tls::new).transpose()?.map(Arc::new);
         let engine = core.engine().config().clone();
         tracing::info!(own = %engine.zones.own.name(), rules = %engine.zones.rules, "time zones");
         let runtime = runtime.enable_all().build().map_err(StartError::System)?;
         let (inbox, mailbox) = Inbox::new();
-        let (wanted, found) = net::peer_process::channel();
-        let rules = Rules {
+        let (lookups, found) = net::peer_process::channel();
+        let rules = ListenerConfig {
             access: Arc::new(Access::new(&config.auth_tokens)),
-            rule_book: core.publisher.rule_book.clone(),
+            rule_cache: core.publisher.rule_cache.clone(),
             tls,
             conns_max: open_files::connections_max(config.connections_max),
             connection: config.connection,
         };
-        let listener = Arc::new(Listener::new(inbox.clone(), rules, wanted));
+        let listener = Arc::new(Listener::new(inbox.clone(), rules, lookups));
         let hints = Arc::new(Hints::default());
         let (sender, receiver) = watch::channel(0);
-        runtime.spawn(pass_on(Arc::clone(&hints), sender));
+        runtime.spawn(forward_hints(Arc::clone(&hints), sender));
         let to_core = inbox.clone();
         // If the core has stopped, there is nothing to refresh.
-        runtime.spawn(net::peer_process::find_all(found, move || to_core.send(Message::ChangedOutside).unwrap_or(())));
+        runtime.spawn(net::peer_process::find_all(found, move || to_core.send(Message::ExternalChange).unwrap_or(())));
         let shared = Shared::new(inbox, listener, runtime.handle().clone(), receiver, engine, file, &config);
         core.publisher.event_feed = shared.event_feed.clone();
         core.clock_offset = shared.clock_offset.clone();
@@ -188,13 +188,13 @@ impl Parts {
         let report = move |called| {
             let command = Box::new(Command::Webhook(called));
             // If the core has stopped, the result is not counted.
-            let _ = to_core.send(Message::Act { command, answer: oneshot::channel().0 });
+            let _ = to_core.send(Message::Execute { command, respond_to: oneshot::channel().0 });
         };
-        let courier = Courier::new(runtime.handle().clone(), Arc::new(report), config.webhooks);
-        core.publisher.courier = Some(courier);
+        let dispatcher = WebhookDispatcher::new(runtime.handle().clone(), Arc::new(report), config.webhooks);
+        core.publisher.dispatcher = Some(dispatcher);
         let handle = BrokerHandle::new(shared);
         let thread = CoreThread { mailbox, hints, handle };
-        Ok(Parts { runtime, core, thread })
+        Ok(UnstartedBroker { runtime, core, thread })
     }
 }
 

@@ -3,9 +3,9 @@
 use crate::broker::{engine_config, random_seed};
 use crate::common::clock::TimeSource;
 use crate::common::config::BrokerConfig;
-use crate::common::error::{CoreFailure, DataError, StartError};
+use crate::common::error::{CoreError, DataError, StartError};
 use crate::common::progress::Progress;
-use crate::core::message::{Message, Opening, Switch};
+use crate::core::message::{CoreOpener, Message, Switch};
 use crate::core::{AnyCore, Core};
 use crate::handle::BrokerHandle;
 use onceover_engine::EngineConfig;
@@ -91,16 +91,16 @@ impl BrokerHandle {
         let (file, engine, time, broker) = (self.data_file(), self.0.engine.clone(), self.0.time, self.clone());
         let (outcome_sender, outcome) = oneshot::channel();
         let announce = self.data_replacer();
-        let next: Opening = Box::new(move || {
+        let next: CoreOpener = Box::new(move || {
             announce();
-            let (reserve, draft) = prepared;
+            let (reserve, temp) = prepared;
             drop(reserve);
             // Checked again, because a busy core may reach this message long after it was sent.
             let (core, outcome) = if progress.is_canceled() {
-                drop(draft);
+                drop(temp);
                 (reopen(&file, &engine, time)?, Err(DataError::Canceled))
             } else {
-                exchange(&file, draft, &engine, time)?
+                swap_file(&file, temp, &engine, time)?
             };
             if outcome.is_ok() {
                 broker.renew_data_id();
@@ -109,8 +109,8 @@ impl BrokerHandle {
             let _ = outcome_sender.send(outcome);
             Ok(core)
         });
-        let (answer, switched) = oneshot::channel();
-        self.0.inbox.send(Message::Switch(Box::new(Switch { next, answer }))).map_err(|_| self.down())?;
+        let (respond_to, switched) = oneshot::channel();
+        self.0.inbox.send(Message::Switch(Box::new(Switch { next, respond_to }))).map_err(|_| self.down())?;
         switched.await.map_err(|_| self.down())?;
         outcome.await.map_err(|_| self.down())?
     }
@@ -125,15 +125,15 @@ fn prepare(
 ) -> Result<(SpaceReservation, TempDatabase), StartError> {
     let prepare = || {
         let reserve = SpaceReservation::beside(file)?;
-        let draft = match backup {
-            Some(backup) => checked_draft(backup, file, engine, time)?,
+        let temp = match backup {
+            Some(backup) => checked_copy(backup, file, engine, time)?,
             None => {
-                let draft = TempDatabase::empty(file);
-                open_file(draft.path(), engine, time)?.close()?;
-                draft
+                let temp = TempDatabase::empty(file);
+                open_file(temp.path(), engine, time)?.close()?;
+                temp
             }
         };
-        Ok((reserve, draft))
+        Ok((reserve, temp))
     };
     prepare().map_err(|error| match error {
         // The original names a temporary file.
@@ -146,12 +146,12 @@ fn prepare(
 
 /// Replaces the file and opens it, or reopens the previous one if that fails. Runs on the core's thread, after it has closed
 /// the database.
-fn exchange(
+fn swap_file(
     file: &Path,
     next: TempDatabase,
     engine: &EngineConfig,
     time: TimeSource,
-) -> Result<(AnyCore, Outcome), CoreFailure> {
+) -> Result<(AnyCore, Outcome), CoreError> {
     let previous = match onceover_store::exchange(file, Some(next)) {
         Ok(previous) => previous.unwrap_or_default(),
         Err(error) => return Ok((reopen(file, engine, time)?, Err(error.into()))),
@@ -159,7 +159,7 @@ fn exchange(
     match open_file(file, engine.clone(), time) {
         Ok(core) => Ok((core, Ok(previous))),
         Err(error) => {
-            onceover_store::undo_replace(&previous, file).map_err(CoreFailure::Store)?;
+            onceover_store::undo_replace(&previous, file).map_err(CoreError::Store)?;
             Ok((reopen(file, engine, time)?, Err(StartError::from(error).into())))
         }
     }
@@ -167,11 +167,11 @@ fn exchange(
 
 /// Opens the previous database again. If another program has just filled the disk, exclusive access still works, because it
 /// keeps the log's index in memory.
-fn reopen(file: &Path, engine: &EngineConfig, time: TimeSource) -> Result<AnyCore, CoreFailure> {
+fn reopen(file: &Path, engine: &EngineConfig, time: TimeSource) -> Result<AnyCore, CoreError> {
     match open_file(file, engine.clone(), time) {
-        Err(CoreFailure::Store(StoreError::Full { .. })) => {
+        Err(CoreError::Store(StoreError::Full { .. })) => {
             tracing::warn!("the disk is full, so other programs cannot read the database until the broker restarts");
-            let store = SqliteStore::open_as(file, |_| Access::Exclusive).map_err(CoreFailure::Store)?;
+            let store = SqliteStore::open_as(file, |_| Access::Exclusive).map_err(CoreError::Store)?;
             Core::open(Box::new(store), engine.clone(), random_seed(), time.now())
         }
         opened => opened,
@@ -184,21 +184,21 @@ fn reopen(file: &Path, engine: &EngineConfig, time: TimeSource) -> Result<AnyCor
 /// # Errors
 /// The backup cannot be used, or a broker has the database open. Nothing was changed.
 pub fn restore_offline(backup: &Path, file: &Path, config: &BrokerConfig) -> Result<Option<PathBuf>, StartError> {
-    let draft = checked_draft(backup, file, engine_config(config), config.time)?;
-    Ok(onceover_store::exchange(file, Some(draft))?)
+    let temp = checked_copy(backup, file, engine_config(config), config.time)?;
+    Ok(onceover_store::exchange(file, Some(temp))?)
 }
 
 /// Copies a backup, and loads the copy to check that its rows are consistent.
-fn checked_draft(
+fn checked_copy(
     backup: &Path,
     file: &Path,
     engine: EngineConfig,
     time: TimeSource,
 ) -> Result<TempDatabase, StartError> {
     let check = || {
-        let draft = TempDatabase::from_backup(backup, file)?;
-        open_file(draft.path(), engine, time)?.close()?;
-        Ok(draft)
+        let temp = TempDatabase::from_backup(backup, file)?;
+        open_file(temp.path(), engine, time)?.close()?;
+        Ok(temp)
     };
     check().map_err(|error| blame_backup(error, backup))
 }
@@ -209,7 +209,7 @@ fn blame_backup(error: StartError, backup: &Path) -> StartError {
     let program = onceover_store::program();
     let (cause, advice) = match error {
         StartError::Data(StoreError::Corrupt { what, .. } | StoreError::Inconsistent { what, .. })
-        | StartError::Rows(CoreFailure::Rows { message: what }) => {
+        | StartError::Rows(CoreError::Rows { message: what }) => {
             (format!("the backup is corrupt ({what})"), "Choose another backup.".to_owned())
         }
         StartError::Data(StoreError::ForeignFile { what, .. }) => {
@@ -233,7 +233,7 @@ fn blame_backup(error: StartError, backup: &Path) -> StartError {
 }
 
 /// Opens a core on a database. Blocks while the rows are loaded.
-pub(crate) fn open_file(file: &Path, engine: EngineConfig, time: TimeSource) -> Result<AnyCore, CoreFailure> {
-    let store = SqliteStore::open(file).map_err(CoreFailure::Store)?;
+pub(crate) fn open_file(file: &Path, engine: EngineConfig, time: TimeSource) -> Result<AnyCore, CoreError> {
+    let store = SqliteStore::open(file).map_err(CoreError::Store)?;
     Core::open(Box::new(store), engine, random_seed(), time.now())
 }

@@ -7,10 +7,10 @@ use crate::common::error::{BrokerDown, ListenError};
 use crate::common::limits::{TURN_BYTES_MAX, TURN_COMMANDS_MAX};
 use crate::common::open_files;
 use crate::core::batch::Chunk;
-use crate::core::message::{AlarmMessage, Answered, InvalidAdd, Message};
+use crate::core::message::{AlertMessage, Answered, InvalidAdd, Message};
 use crate::core::size::Size;
 use crate::load::run::{self, RunPlan, RunStats, Runs, StartRunError};
-use crate::net::listener::{Listener, admit_inside};
+use crate::net::listener::{Listener, admit_tunneled};
 use crate::observe::core_view::CoreView;
 use crate::observe::event_feed::EventFeed;
 use crate::scheduler::inbox::Inbox;
@@ -33,7 +33,7 @@ use tokio::runtime;
 use tokio::sync::{oneshot, watch};
 
 /// The chunk size for batches that arrive over HTTP.
-const HTTP_PART: Size = Size { commands: TURN_COMMANDS_MAX, bytes: TURN_BYTES_MAX };
+const HTTP_CHUNK: Size = Size { commands: TURN_COMMANDS_MAX, bytes: TURN_BYTES_MAX };
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BrokerStatus {
@@ -84,9 +84,9 @@ pub(crate) struct Shared {
 }
 
 pub(crate) struct State {
-    pub(crate) open: Option<Open>,
+    pub(crate) open: Option<ActiveListener>,
     /// The last requested listen address. `error` is the result of that attempt.
-    pub(crate) wanted: SocketAddr,
+    pub(crate) requested_addr: SocketAddr,
     pub(crate) error: Option<ListenError>,
     pub(crate) ended: Option<BrokerStatus>,
     pub(crate) data: Data,
@@ -97,13 +97,13 @@ pub(crate) struct State {
 #[derive(Clone)]
 pub(crate) struct Data {
     /// The location as it was requested.
-    pub(crate) place: DataPlace,
+    pub(crate) location: DataPlace,
     /// The file path, for display.
     pub(crate) file: PathBuf,
 }
 
 /// An active listen address.
-pub(crate) struct Open {
+pub(crate) struct ActiveListener {
     pub(crate) addr: SocketAddr,
     /// Never used to send. Dropping the senders closes the listeners.
     pub(crate) close: Vec<oneshot::Sender<()>>,
@@ -126,27 +126,27 @@ impl BrokerHandle {
         match (&state.ended, &state.open) {
             (Some(ended), _) => ended.clone(),
             (None, Some(open)) => BrokerStatus::Listening { addr: open.addr },
-            (None, None) => BrokerStatus::NotListening { wanted: state.wanted, error: state.error.clone() },
+            (None, None) => BrokerStatus::NotListening { wanted: state.requested_addr, error: state.error.clone() },
         }
     }
 
-    /// Runs a query on the core between two turns. `question` must be fast, because it blocks all other work.
+    /// Runs a query on the core between two turns. `query` must be fast, because it blocks all other work.
     ///
     /// # Errors
     /// The broker has stopped, or the query panicked.
     pub async fn view<T: Send + 'static>(
         &self,
-        question: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
+        query: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
     ) -> Result<T, BrokerDown> {
-        let (answer, answered) = oneshot::channel();
+        let (response, responded) = oneshot::channel();
         let view = move |core: &CoreView<'_>| {
             // Queries are read-only, so a panic leaves the core intact and must not stop the broker.
-            let result = catch_unwind(AssertUnwindSafe(|| question(core))).map_err(|_| faulty());
+            let result = catch_unwind(AssertUnwindSafe(|| query(core))).map_err(|_| panic_error());
             // The caller may have stopped waiting.
-            let _ = answer.send((core.revision, result));
+            let _ = response.send((core.revision, result));
         };
         self.0.inbox.send(Message::View(Box::new(view))).map_err(|_| self.down())?;
-        let (revision, result) = answered.await.map_err(|_| self.down())?;
+        let (revision, result) = responded.await.map_err(|_| self.down())?;
         self.0.revision.fetch_max(revision, Ordering::Relaxed);
         result
     }
@@ -156,7 +156,11 @@ impl BrokerHandle {
     /// # Errors
     /// The broker has stopped, or the work panicked.
     pub async fn aside<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, BrokerDown> {
-        self.0.runtime.spawn_blocking(work).await.map_err(|error| if error.is_panic() { faulty() } else { self.down() })
+        self.0
+            .runtime
+            .spawn_blocking(work)
+            .await
+            .map_err(|error| if error.is_panic() { panic_error() } else { self.down() })
     }
 
     /// Runs a task on the broker's runtime. The task continues if the returned future is dropped.
@@ -181,16 +185,16 @@ impl BrokerHandle {
     /// Works like [`BrokerHandle::act`], but also returns the command's metadata. The command is queued before this returns, so that
     /// commands started together share a commit.
     pub fn begin(&self, command: Command) -> impl Future<Output = Answered> + Send + use<> {
-        let (answer, answered) = oneshot::channel();
-        self.sent(Message::Act { command: self.with_keys(command), answer }, answered)
+        let (respond_to, responded) = oneshot::channel();
+        self.sent(Message::Execute { command: self.with_keys(command), respond_to }, responded)
     }
 
-    /// Works like [`BrokerHandle::act`] for an HTTP client, and also returns the result of `tell` for each add. Splits a batch into chunks,
+    /// Works like [`BrokerHandle::act`] for an HTTP client, and also returns the result of `map_record` for each add. Splits a batch into chunks,
     /// as for TCP, so that other clients are served in between.
     pub async fn act_for_client<T>(
         &self,
         command: Command,
-        tell: impl Fn(&AddRecord) -> T,
+        map_record: impl Fn(&AddRecord) -> T,
     ) -> (Result<Reply, BrokerDown>, Vec<T>) {
         let batch = match command {
             Command::PushBulk { adds } => Chunk::all(adds).map_err(|adds| Command::PushBulk { adds }),
@@ -200,24 +204,24 @@ impl BrokerHandle {
             Ok(batch) => batch,
             Err(command) => {
                 let Answered { reply, decided, .. } = self.for_client(command, None).await;
-                return (reply, decided.iter().map(tell).collect());
+                return (reply, decided.iter().map(map_record).collect());
             }
         };
-        let (mut added, mut told) = (Vec::new(), Vec::new());
+        let (mut added, mut mapped) = (Vec::new(), Vec::new());
         loop {
-            let place = Some((batch.before, batch.of));
-            let part = batch.cut(HTTP_PART).map(|part| part.adds);
-            let is_last = part.is_none();
-            let adds = part.unwrap_or_else(|| std::mem::take(&mut batch.adds)).into();
-            let Answered { reply, decided, .. } = self.for_client(Command::PushBulk { adds }, place).await;
-            told.extend(decided.iter().map(&tell));
+            let position = Some((batch.before, batch.total));
+            let chunk = batch.split_off(HTTP_CHUNK).map(|chunk| chunk.adds);
+            let is_last = chunk.is_none();
+            let adds = chunk.unwrap_or_else(|| std::mem::take(&mut batch.adds)).into();
+            let Answered { reply, decided, .. } = self.for_client(Command::PushBulk { adds }, position).await;
+            mapped.extend(decided.iter().map(&map_record));
             match reply {
-                Ok(Reply::AddedBulk(part)) => added.extend(part),
+                Ok(Reply::AddedBulk(chunk)) => added.extend(chunk),
                 // Adds before a rejected one are kept, and the rest are skipped.
-                refused => return (refused, told),
+                rejected => return (rejected, mapped),
             }
             if is_last {
-                return (Ok(Reply::AddedBulk(added)), told);
+                return (Ok(Reply::AddedBulk(added)), mapped);
             }
         }
     }
@@ -225,54 +229,58 @@ impl BrokerHandle {
     /// Records an invalid HTTP add in the add log and the history, and waits until it is visible there. `text` is the error that
     /// the client receives. Does nothing if the broker has stopped.
     pub async fn log_invalid_add(&self, add: RefusedAdd, text: String) {
-        let (answer, answered) = oneshot::channel();
-        self.sent(Message::InvalidAdd(Box::new(InvalidAdd { text, add, answer })), answered).await;
+        let (respond_to, responded) = oneshot::channel();
+        self.sent(Message::InvalidAdd(Box::new(InvalidAdd { text, add, respond_to })), responded).await;
     }
 
     /// Returns the connection limit of the HTTP interface.
     #[must_use]
     pub fn http_connections_max(&self) -> usize {
-        open_files::http_connections_max(self.0.listener.rules.conns_max)
+        open_files::http_connections_max(self.0.listener.config.conns_max)
     }
 
-    fn for_client(&self, command: Command, place: Option<(u32, u32)>) -> impl Future<Output = Answered> + Send + use<> {
-        let (answer, answered) = oneshot::channel();
-        self.sent(Message::Http { command: self.with_keys(command), place, answer }, answered)
+    fn for_client(
+        &self,
+        command: Command,
+        batch_position: Option<(u32, u32)>,
+    ) -> impl Future<Output = Answered> + Send + use<> {
+        let (respond_to, responded) = oneshot::channel();
+        self.sent(Message::Http { command: self.with_keys(command), batch_position, respond_to }, responded)
     }
 
     /// Applies the queue's deduplication rule to an add, for a dry run in the engine.
     #[must_use]
     pub fn under_rule(&self, add: Add) -> Add {
-        self.0.listener.rules.rule_book.applied_to(add)
+        self.0.listener.config.rule_cache.applied_to(add)
     }
 
     fn with_keys(&self, mut command: Command) -> Box<Command> {
-        self.0.listener.rules.rule_book.give_keys_to(&mut command);
+        self.0.listener.config.rule_cache.assign_command_keys(&mut command);
         Box::new(command)
     }
 
-    /// Serves a client whose frames are tunneled through another protocol. Write the client's frames to the returned stream. `ends` holds
+    /// Serves a client whose frames are tunneled through another protocol. Write the client's frames to the returned stream. `addrs` holds
     /// the client's address and the local address, and `token` is the token that the client presented. Returns `None` at the connection
     /// limit.
     #[must_use]
-    pub fn connect_inside(&self, ends: (SocketAddr, SocketAddr), token: &str) -> Option<DuplexStream> {
+    pub fn connect_inside(&self, addrs: (SocketAddr, SocketAddr), token: &str) -> Option<DuplexStream> {
         let _inside = self.0.runtime.enter();
-        admit_inside(&self.0.listener, ends, token)
+        admit_tunneled(&self.0.listener, addrs, token)
     }
 
     fn sent(
         &self,
         message: Message,
-        answered: oneshot::Receiver<Answered>,
+        responded: oneshot::Receiver<Answered>,
     ) -> impl Future<Output = Answered> + Send + use<> {
-        // A stopped core drops the message, and with it the sender of `answered`.
+        // A stopped core drops the message, and with it the sender of `responded`.
         let _ = self.0.inbox.send(message);
         let broker = self.clone();
         async move {
             let down = |_| Answered { reply: Err(broker.down()), revision: 0, add_seq: None, decided: Vec::new() };
-            let answered = answered.await.unwrap_or_else(down);
-            broker.0.revision.fetch_max(answered.revision, Ordering::Relaxed);
-            answered
+            let responded = responded.await.unwrap_or_else(down);
+            broker.0.revision.fetch_max(responded.revision, Ordering::Relaxed);
+            responded
         }
     }
 
@@ -307,9 +315,9 @@ impl BrokerHandle {
     }
 
     /// Calls the webhooks that subscribe to alerts.
-    pub fn raise_alarm(&self, alarm: RaisedAlarm) {
+    pub fn raise_alarm(&self, alert: RaisedAlarm) {
         // If the core has stopped, no webhooks are called.
-        let _ = self.0.inbox.send(Message::Alarm(Box::new(AlarmMessage::Raised(alarm))));
+        let _ = self.0.inbox.send(Message::Alert(Box::new(AlertMessage::Raised(alert))));
     }
 
     /// Saves in the database whether alerts with this cause are muted.
@@ -317,12 +325,12 @@ impl BrokerHandle {
     /// # Errors
     /// The broker has stopped, or the database cannot be written.
     pub async fn mute_alarm(&self, cause: &'static str, muted: bool) -> Result<(), BrokerDown> {
-        let (answer, answered) = oneshot::channel();
+        let (respond_to, responded) = oneshot::channel();
         self.0
             .inbox
-            .send(Message::Alarm(Box::new(AlarmMessage::Mute { cause, muted, answer })))
+            .send(Message::Alert(Box::new(AlertMessage::Mute { cause, muted, respond_to })))
             .map_err(|_| self.down())?;
-        answered.await.map_err(|_| self.down())?.map_err(|error| BrokerDown::Storage { message: error.to_string() })
+        responded.await.map_err(|_| self.down())?.map_err(|error| BrokerDown::Storage { message: error.to_string() })
     }
 
     /// Runs `work` repeatedly, with `pause` between runs, until the broker stops.
@@ -343,7 +351,7 @@ impl BrokerHandle {
     /// Notifies all UIs of a change that was made outside the core.
     pub fn changed_outside(&self) {
         // If the core has stopped, there is nothing to refresh.
-        let _ = self.0.inbox.send(Message::ChangedOutside);
+        let _ = self.0.inbox.send(Message::ExternalChange);
     }
 
     /// Returns the revision of the latest response to the UI. It includes the effects of all earlier actions.
@@ -391,7 +399,7 @@ impl BrokerHandle {
 }
 
 /// Returns the error for a query or task that panicked.
-fn faulty() -> BrokerDown {
+fn panic_error() -> BrokerDown {
     BrokerDown::Failed {
         message: "The request caused an internal error in the broker. See the log for details.".to_owned(),
         remedy: "The broker is still running.".to_owned(),
@@ -408,8 +416,9 @@ impl Shared {
         file: PathBuf,
         config: &BrokerConfig,
     ) -> Shared {
-        let (wanted, data) = (config.addr(), Data { place: config.data.clone(), file });
-        let state = Mutex::new(State { open: None, wanted, error: None, ended: None, data, stop_hooks: Vec::new() });
+        let (requested_addr, data) = (config.addr(), Data { location: config.data.clone(), file });
+        let state =
+            Mutex::new(State { open: None, requested_addr, error: None, ended: None, data, stop_hooks: Vec::new() });
         let switching = tokio::sync::Mutex::new(());
         Shared {
             inbox,
@@ -433,7 +442,7 @@ impl Shared {
     /// Stops accepting connections.
     pub(crate) fn close_listener(&self) {
         let open = self.state().open.take();
-        open.map(Open::close);
+        open.map(ActiveListener::close);
     }
 
     /// Closes the listener, and records why the core stopped.

@@ -8,10 +8,10 @@ use crate::common::config::DataPlace;
 use crate::common::error::{DataError, ListenError, StartError, TlsError, TokensError};
 use crate::common::loopback::bind_beside;
 use crate::core::message::{Message, Switch};
-use crate::handle::{BrokerHandle, Data, Open, Shared, State};
+use crate::handle::{ActiveListener, BrokerHandle, Data, Shared, State};
 use crate::net::certificate::Certificate;
 use crate::net::listener::{accept, bind, try_bind};
-use crate::net::tls::{NoTls, handshake};
+use crate::net::tls::{HandshakeError, handshake};
 use onceover_store::{SqliteStore, is_same};
 use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
@@ -32,16 +32,16 @@ impl BrokerHandle {
     pub fn listen(&self, addr: SocketAddr) -> Result<SocketAddr, ListenError> {
         let mut state = self.0.state();
         if state.ended.is_some() {
-            return Err(ListenError::Ended { addr });
+            return Err(ListenError::Stopped { addr });
         }
         if let Some(open) = state.open.as_ref().filter(|open| open.addr == addr) {
             return Ok(open.addr);
         }
         let mut opened = self.0.open(addr);
         if matches!(opened, Err(ListenError::InUse { .. })) && state.has_port(addr.port()) {
-            opened = self.0.open_instead(&mut state, addr);
+            opened = self.0.rebind(&mut state, addr);
         }
-        state.wanted = addr;
+        state.requested_addr = addr;
         state.error = opened.as_ref().err().cloned();
         let open = opened?;
         let bound = open.addr;
@@ -52,13 +52,13 @@ impl BrokerHandle {
     /// Returns the valid tokens. If there are none, any client may connect. Show these secrets only to users who may change them.
     #[must_use]
     pub fn auth_tokens(&self) -> Vec<String> {
-        self.0.listener.rules.access.tokens()
+        self.0.listener.config.access.tokens()
     }
 
     /// Returns whether `token` grants client access. Always true if no tokens are set.
     #[must_use]
     pub fn lets_in(&self, token: Option<&str>) -> bool {
-        self.0.listener.rules.access.lets_in(token)
+        self.0.listener.config.access.accepts_token(token)
     }
 
     /// Replaces the tokens, and immediately disconnects clients that authenticated with a removed one. Setting the first token disconnects
@@ -72,35 +72,35 @@ impl BrokerHandle {
         let state = self.0.state();
         match &state.open {
             Some(open) if tokens.is_empty() && !open.addr.ip().is_loopback() => {
-                return Err(TokensError::StillOpen { addr: open.addr });
+                return Err(TokensError::PubliclyReachable { addr: open.addr });
             }
             Some(_) | None => {}
         }
-        self.0.listener.rules.access.replace(tokens);
+        self.0.listener.config.access.replace(tokens);
         // If the core has stopped, no clients are left.
-        let _ = self.0.inbox.send(Message::AccessChanged(Arc::clone(&self.0.listener.rules.access)));
+        let _ = self.0.inbox.send(Message::AccessChanged(Arc::clone(&self.0.listener.config.access)));
         Ok(())
     }
 
     /// Returns whether clients must use TLS. This cannot change at runtime.
     #[must_use]
     pub fn uses_tls(&self) -> bool {
-        self.0.listener.rules.tls.is_some()
+        self.0.listener.config.tls.is_some()
     }
 
     /// Returns the certificate details for a link to this broker, or `None` without TLS.
     #[must_use]
     pub fn certificate(&self) -> Option<Certificate> {
-        self.0.listener.rules.tls.as_ref()?.certificate()
+        self.0.listener.config.tls.as_ref()?.certificate()
     }
 
     /// Performs the TLS handshake for a connection on another port, such as the HTTP port. Returns `None` if there is no certificate or the
     /// handshake fails.
     pub async fn speak_tls(&self, socket: TcpStream) -> Option<impl AsyncRead + AsyncWrite + Unpin + Send + use<>> {
-        let acceptor = self.0.listener.rules.tls.as_ref()?.acceptor().await;
+        let acceptor = self.0.listener.config.tls.as_ref()?.acceptor().await;
         match handshake(&acceptor, socket).await {
             Ok(stream) => Some(stream),
-            Err(NoTls { problem, .. }) => {
+            Err(HandshakeError { problem, .. }) => {
                 tracing::debug!("TLS connection failed: {}", problem.map(|problem| problem.text).unwrap_or_default());
                 None
             }
@@ -112,13 +112,13 @@ impl BrokerHandle {
     /// # Errors
     /// The files are invalid. New connections keep using the previous certificate.
     pub fn renew_certificate(&self) -> Result<(), TlsError> {
-        self.0.listener.rules.tls.as_ref().map_or(Ok(()), |tls| tls.read_again())
+        self.0.listener.config.tls.as_ref().map_or(Ok(()), |tls| tls.reload())
     }
 
     /// Returns the database location as it was requested.
     #[must_use]
     pub fn data_place(&self) -> DataPlace {
-        self.0.state().data.place.clone()
+        self.0.state().data.location.clone()
     }
 
     /// Switches to another database. Answers pending requests from the previous one, then closes the clients' connections, as a restart
@@ -126,15 +126,15 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// The new database cannot be used. The broker keeps the current one.
-    pub async fn open_data(&self, place: DataPlace) -> Result<(), DataError> {
+    pub async fn open_data(&self, location: DataPlace) -> Result<(), DataError> {
         self.expect_file()?;
         let _alone = self.0.switching.lock().await;
         let before = self.0.state().data.clone();
-        if is_same(&before.file, &place.file()) {
-            self.0.state().data.place = place;
+        if is_same(&before.file, &location.file()) {
+            self.0.state().data.location = location;
             return Ok(());
         }
-        let (path, engine, time) = (place.file(), self.0.engine.clone(), self.0.time);
+        let (path, engine, time) = (location.file(), self.0.engine.clone(), self.0.time);
         let open = move || {
             let store = SqliteStore::open(&path)?;
             let file = store.file().to_owned();
@@ -142,19 +142,19 @@ impl BrokerHandle {
         };
         // The runtime shuts down only with the broker.
         let opened = self.0.runtime.spawn_blocking(open).await.map_err(|_| self.down())?;
-        let (core, file) = opened.inspect_err(|_| place.let_go())?;
-        let (answer, answered) = oneshot::channel();
+        let (core, file) = opened.inspect_err(|_| location.remove_if_temporary())?;
+        let (respond_to, responded) = oneshot::channel();
         let announce = self.data_replacer();
         let next = Box::new(|| {
             announce();
             Ok(core)
         });
-        let switch = Message::Switch(Box::new(Switch { next, answer }));
+        let switch = Message::Switch(Box::new(Switch { next, respond_to }));
         self.0.inbox.send(switch).map_err(|_| self.down())?;
-        answered.await.map_err(|_| self.down())?;
-        self.0.state().data = Data { place, file };
+        responded.await.map_err(|_| self.down())?;
+        self.0.state().data = Data { location, file };
         self.renew_data_id();
-        before.place.let_go();
+        before.location.remove_if_temporary();
         Ok(())
     }
 }
@@ -165,10 +165,10 @@ impl State {
     }
 }
 
-impl Open {
+impl ActiveListener {
     /// Closes the listeners, waits until the address is free, and returns it.
     pub(crate) fn close(self) -> SocketAddr {
-        let Open { addr, close, closed } = self;
+        let ActiveListener { addr, close, closed } = self;
         drop(close);
         // Nothing is ever sent. This waits for the senders to be dropped.
         let _ = closed.recv_timeout(CLOSE_TIMEOUT);
@@ -177,8 +177,8 @@ impl Open {
 }
 
 impl Shared {
-    fn open(&self, addr: SocketAddr) -> Result<Open, ListenError> {
-        if !addr.ip().is_loopback() && self.listener.rules.access.is_open() {
+    fn open(&self, addr: SocketAddr) -> Result<ActiveListener, ListenError> {
+        if !addr.ip().is_loopback() && self.listener.config.access.is_open() {
             return Err(ListenError::NeedsToken { addr });
         }
         let _inside = self.runtime.enter();
@@ -195,12 +195,12 @@ impl Shared {
             });
             close
         });
-        Ok(Open { addr: bound, close: accepting.collect(), closed })
+        Ok(ActiveListener { addr: bound, close: accepting.collect(), closed })
     }
 
     /// Listens on an address whose port this broker already holds, for example to switch from loopback to all addresses.
-    fn open_instead(&self, state: &mut State, addr: SocketAddr) -> Result<Open, ListenError> {
-        let before = state.open.take().map(Open::close);
+    fn rebind(&self, state: &mut State, addr: SocketAddr) -> Result<ActiveListener, ListenError> {
+        let before = state.open.take().map(ActiveListener::close);
         self.open(addr).inspect_err(|_| {
             // Reopen the previous address. If another program has just taken it, the status reports that.
             state.open = before.and_then(|before| self.open(before).ok());

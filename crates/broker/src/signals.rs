@@ -9,7 +9,7 @@ use std::io;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asked {
     /// Shut down gracefully.
-    End,
+    Shutdown,
     /// Reload files. By convention, this is the meaning of SIGHUP for a service without a terminal.
     ReadAgain,
 }
@@ -59,9 +59,9 @@ impl Signals {
             }
         };
         tokio::select! {
-            _ = interrupt.recv() => Asked::End,
-            _ = terminate.recv() => Asked::End,
-            _ = hung_up => if *has_terminal { Asked::End } else { Asked::ReadAgain },
+            _ = interrupt.recv() => Asked::Shutdown,
+            _ = terminate.recv() => Asked::Shutdown,
+            _ = hung_up => if *has_terminal { Asked::Shutdown } else { Asked::ReadAgain },
         }
     }
 }
@@ -107,6 +107,6 @@ impl Signals {
             _ = self.log_off.recv() => {}
             _ = self.shut_down.recv() => {}
         }
-        Asked::End
+        Asked::Shutdown
     }
 }

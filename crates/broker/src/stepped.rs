@@ -1,9 +1,9 @@
 //! A broker without threads or a database, for benchmarks. Its turns run on the caller's thread while the caller waits for a response, and
 //! each advances the clock by 1ms. This makes the instruction count of a query measurable and reproducible.
 
-use crate::broker::{Parts, engine_config};
+use crate::broker::{UnstartedBroker, engine_config};
 use crate::common::config::{BrokerConfig, DataPlace};
-use crate::common::error::{CoreFailure, StartError};
+use crate::common::error::{CoreError, StartError};
 use crate::core::message::Message;
 use crate::core::{AnyCore, Core};
 use crate::handle::BrokerHandle;
@@ -24,7 +24,7 @@ use tokio::runtime::{Builder, Runtime};
 
 /// IDs and timestamps are the same in every run, because the cost of formatting them depends on their values.
 const SEED: u64 = 1;
-const BEGINNING: Timestamp = Timestamp(1_800_000_000_000);
+const START: Timestamp = Timestamp(1_800_000_000_000);
 
 /// A broker that does nothing between turns. It stores nothing, does not listen, and cannot switch databases.
 pub struct Stepped {
@@ -45,12 +45,13 @@ impl Stepped {
     pub fn new() -> Result<Stepped, StartError> {
         let config = BrokerConfig::new(DataPlace::File(PathBuf::new()));
         let engine = EngineConfig { hash_seed: u128::from(SEED), ..engine_config(&config) };
-        let mut core: AnyCore = Core::open(Box::new(Nowhere) as Box<dyn Storage>, engine, SEED, BEGINNING)?;
+        let mut core: AnyCore = Core::open(Box::new(NullStorage) as Box<dyn Storage>, engine, SEED, START)?;
         // Latency depends on the machine's load, and a slow add gets an extra note, which takes instructions to write.
         core.records_latency = false;
-        let Parts { runtime, core, thread } = Parts::of(config, core, PathBuf::new(), Builder::new_current_thread())?;
+        let UnstartedBroker { runtime, core, thread } =
+            UnstartedBroker::of(config, core, PathBuf::new(), Builder::new_current_thread())?;
         let (mailbox, handle) = (thread.mailbox, thread.handle);
-        Ok(Stepped { core, mailbox, outbox: Outbox::default(), now: BEGINNING, handle, _runtime: runtime })
+        Ok(Stepped { core, mailbox, outbox: Outbox::default(), now: START, handle, _runtime: runtime })
     }
 
     /// Returns a handle whose queries and commands are processed only during [`Stepped::wait`].
@@ -59,15 +60,15 @@ impl Stepped {
         self.handle.clone()
     }
 
-    /// Runs turns until `answer` is ready.
+    /// Runs turns until `response` is ready.
     ///
     /// # Errors
     /// A turn failed.
-    pub fn wait<T>(&mut self, answer: impl Future<Output = T>) -> Result<T, CoreFailure> {
-        let mut answer = pin!(answer);
+    pub fn wait<T>(&mut self, response: impl Future<Output = T>) -> Result<T, CoreError> {
+        let mut response = pin!(response);
         loop {
-            if let Poll::Ready(answer) = answer.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
-                return Ok(answer);
+            if let Poll::Ready(response) = response.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+                return Ok(response);
             }
             let mut arrived = VecDeque::new();
             self.mailbox.take(&mut arrived);
@@ -76,7 +77,7 @@ impl Stepped {
     }
 
     /// Runs turns until the core has taken all messages.
-    fn turns(&mut self, mut messages: Vec<Message>) -> Result<(), CoreFailure> {
+    fn turns(&mut self, mut messages: Vec<Message>) -> Result<(), CoreError> {
         loop {
             self.now = self.now.plus(Millis(1));
             self.core.turn(self.now, &mut messages, &mut self.outbox)?;
@@ -88,9 +89,9 @@ impl Stepped {
 }
 
 /// Stores nothing, so that only the work in memory is counted.
-struct Nowhere;
+struct NullStorage;
 
-impl Storage for Nowhere {
+impl Storage for NullStorage {
     fn load(&mut self) -> Result<Snapshot, StoreError> {
         Ok(Snapshot::default())
     }

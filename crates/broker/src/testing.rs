@@ -2,7 +2,7 @@
 
 use crate::broker::random_seed;
 use crate::common::config::DataPlace;
-use crate::common::error::{CoreFailure, TestingError};
+use crate::common::error::{CoreError, TestingError};
 use crate::core::AnyCore;
 use crate::core::message::{Control, Message};
 use crate::handle::BrokerHandle;
@@ -78,7 +78,7 @@ impl BrokerHandle {
     /// Returns whether the broker keeps its data in memory only. This never changes while it runs.
     #[must_use]
     pub fn is_ephemeral(&self) -> bool {
-        self.0.state().data.place == DataPlace::Memory
+        self.0.state().data.location == DataPlace::Memory
     }
 
     /// Returns how far the clock is ahead of real time, or `None` unless the broker is ephemeral.
@@ -142,7 +142,7 @@ impl BrokerHandle {
     /// Runs a request on the core, after everything that arrived before it.
     async fn control<T: Send + 'static>(
         &self,
-        request: impl FnOnce(&mut AnyCore, Timestamp, &mut Outbox) -> Result<Result<T, TestingError>, CoreFailure>
+        request: impl FnOnce(&mut AnyCore, Timestamp, &mut Outbox) -> Result<Result<T, TestingError>, CoreError>
         + Send
         + 'static,
     ) -> Result<T, TestingError> {

@@ -1,7 +1,7 @@
 //! Measures the memory of the whole process, so this test must be the only one in its executable.
 
 #![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used)] // A failed step is a failed test.
+#![allow(clippy::unwrap_used)] // A failed step should fail the test.
 
 #[allow(dead_code)] // The socket tests use the rest.
 #[path = "sockets/kit.rs"]
@@ -18,7 +18,7 @@ fn resident_bytes() -> usize {
 }
 
 #[test]
-fn a_subscriber_that_never_reads_costs_a_bounded_amount_and_nobody_waits_for_it() {
+fn a_subscriber_that_never_reads_uses_bounded_memory_and_blocks_no_one() {
     const EVENTS: usize = 300_000;
     const TOGETHER: usize = 2_000;
     let broker = start(&SimDisk::default(), &[]);

@@ -1,6 +1,6 @@
 //! Client authentication, with tokens that can change while clients are connected.
 //!
-//! Once [`Access::replace`] has returned, [`Access::admits`] rejects every client that authenticated with a removed token, or that
+//! Once [`Access::replace`] has returned, [`Access::is_still_authorized`] rejects every client that authenticated with a removed token, or that
 //! connected without one before the first token was set, regardless of concurrent requests. Tokens are compared in constant time.
 
 use crate::common::client::Client;
@@ -36,11 +36,11 @@ pub enum TokenError {
     },
 }
 
-/// How a client was admitted: not yet (`OUTSIDE`), with no token required (`OPEN`), or by the token with this number.
+/// How a client was admitted: not yet (`UNAUTHENTICATED`), with no token required (`OPEN`), or by the token with this number.
 #[derive(Debug, Default)]
 pub struct Admission(AtomicU64);
 
-const OUTSIDE: u64 = 0;
+const UNAUTHENTICATED: u64 = 0;
 const OPEN: u64 = 1;
 const FIRST_TOKEN: u64 = 2;
 
@@ -105,17 +105,17 @@ impl Access {
     }
 
     /// Admits a new client. Returns true if it may send requests now: no token is required, or it has already authenticated.
-    pub fn enter(&self, client: &Client) -> bool {
+    pub fn admit(&self, client: &Client) -> bool {
         // Record the admission under the lock, so that it is visible after any later replacement of the list.
         let list = self.list();
         let shown = client.admission.get();
         let admission = match list.tokens.iter().find(|token| token.number == shown) {
             Some(token) => token.number,
             None if list.tokens.is_empty() => OPEN,
-            None => OUTSIDE,
+            None => UNAUTHENTICATED,
         };
         client.admission.set(admission);
-        admission != OUTSIDE
+        admission != UNAUTHENTICATED
     }
 
     /// Checks a client's token. A wrong token does not undo an earlier success.
@@ -140,7 +140,7 @@ impl Access {
 
     /// Checks a token without admitting a client.
     #[must_use]
-    pub fn lets_in(&self, token: Option<&str>) -> bool {
+    pub fn accepts_token(&self, token: Option<&str>) -> bool {
         let list = self.list();
         // Always compare all tokens, to avoid a timing leak.
         let guess = token.unwrap_or_default().as_bytes();
@@ -150,10 +150,10 @@ impl Access {
 
     /// Returns whether a client may stay connected: its admission is still valid, or it has yet to authenticate.
     #[must_use]
-    pub fn admits(&self, client: &Client) -> bool {
+    pub fn is_still_authorized(&self, client: &Client) -> bool {
         let list = self.list();
         match client.admission.get() {
-            OUTSIDE => true,
+            UNAUTHENTICATED => true,
             OPEN => list.tokens.is_empty(),
             number => list.tokens.iter().any(|token| token.number == number),
         }

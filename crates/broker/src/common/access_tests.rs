@@ -12,32 +12,32 @@ fn list(tokens: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn a_client_stays_for_as_long_as_what_let_it_in_holds() {
+fn a_client_stays_authorized_while_its_token_is_valid() {
     let access = Access::new(&list(&["a", "b"]));
-    let (by_a, by_b, nobody) = (client(), client(), client());
-    assert!([&by_a, &by_b, &nobody].iter().all(|client| !access.enter(client)));
+    let (by_a, by_b, anonymous) = (client(), client(), client());
+    assert!([&by_a, &by_b, &anonymous].iter().all(|client| !access.admit(client)));
     assert!(access.authenticate(&by_a, "a") && access.authenticate(&by_b, "b"));
-    assert!(!access.authenticate(&nobody, "c"));
+    assert!(!access.authenticate(&anonymous, "c"));
     assert!(!access.authenticate(&by_b, "c"), "a wrong token is refused");
-    assert!(access.admits(&by_b), "and undoes nothing");
+    assert!(access.is_still_authorized(&by_b), "and undoes nothing");
     access.replace(&list(&["b", "c"]));
-    assert!(!access.admits(&by_a), "its token has gone");
-    assert!(access.admits(&by_b));
-    assert!(access.admits(&nobody), "it may still show a token");
+    assert!(!access.is_still_authorized(&by_a), "its token has gone");
+    assert!(access.is_still_authorized(&by_b));
+    assert!(access.is_still_authorized(&anonymous), "it may still show a token");
     access.replace(&list(&["a", "b"]));
-    assert!(!access.admits(&by_a), "a token that comes back is a new one");
+    assert!(!access.is_still_authorized(&by_a), "a token that comes back is a new one");
 }
 
 #[test]
-fn the_first_token_ends_the_time_without() {
+fn the_first_token_ends_open_access() {
     let access = Access::default();
     let early = client();
-    assert!(access.is_open() && access.enter(&early));
+    assert!(access.is_open() && access.admit(&early));
     assert!(access.authenticate(&early, "anything"), "who has a token is let in as well");
     access.replace(&list(&["a"]));
-    assert!(!access.is_open() && !access.admits(&early));
+    assert!(!access.is_open() && !access.is_still_authorized(&early));
     access.replace(&[]);
-    assert!(access.admits(&early));
+    assert!(access.is_still_authorized(&early));
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn a_token_given_twice_counts_once() {
 }
 
 #[test]
-fn tokens_of_no_use_are_named_by_their_number() {
+fn invalid_tokens_are_reported_by_position() {
     let text = |tokens: &[&str]| check_tokens(&list(tokens)).map_or_else(|error| error.to_string(), |()| String::new());
     assert_eq!(text(&["a", "Ünïcode-tökén"]), "");
     assert_eq!(text(&["a", ""]), "token 2 is empty.");

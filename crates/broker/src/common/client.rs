@@ -29,10 +29,10 @@ pub struct RunMark {
 }
 
 /// The problem label for an invalid token.
-pub(crate) const REFUSED_AUTH: &str = "invalid token";
+pub(crate) const INVALID_TOKEN: &str = "invalid token";
 
 /// The problem label for a client that exceeds the rate limit.
-pub(crate) const TOO_FAST: &str = "rate limit";
+pub(crate) const RATE_LIMITED: &str = "rate limit";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transport {
@@ -64,7 +64,7 @@ pub struct Client {
     pub(crate) admission: Admission,
     process: OnceLock<Process>,
     run: OnceLock<RunMark>,
-    has_left: AtomicBool,
+    disconnected: AtomicBool,
 }
 
 /// The client's process, if the operating system reports it.
@@ -85,12 +85,12 @@ impl Client {
             admission: Admission::default(),
             process: OnceLock::new(),
             run: OnceLock::new(),
-            has_left: AtomicBool::new(false),
+            disconnected: AtomicBool::new(false),
         }
     }
 
     #[must_use]
-    pub(crate) fn inside_a_websocket(self) -> Client {
+    pub(crate) fn with_websocket_transport(self) -> Client {
         Client { transport: Transport::WebSocket, ..self }
     }
 
@@ -101,13 +101,13 @@ impl Client {
     }
 
     /// Sets the client's process. Later calls have no effect.
-    pub fn found(&self, process: Process) {
+    pub fn set_process(&self, process: Process) {
         // The process behind a connection does not change.
         let _ = self.process.set(process);
     }
 
     /// Returns whether both connections come from the same process, or from the same IP address if neither process is known.
-    pub(crate) fn is_of_the_program_of(&self, other: &Client) -> bool {
+    pub(crate) fn is_same_process(&self, other: &Client) -> bool {
         let pid = |client: &Client| client.process().map(|process| process.pid);
         self.peer.ip() == other.peer.ip() && pid(self) == pid(other)
     }
@@ -117,19 +117,19 @@ impl Client {
         self.run.get().copied()
     }
 
-    pub fn belongs_to(&self, mark: RunMark) {
+    pub fn set_run(&self, tag: RunMark) {
         // Called once, before the connection is served.
-        let _ = self.run.set(mark);
+        let _ = self.run.set(tag);
     }
 
-    pub fn leaves(&self) {
-        self.has_left.store(true, Ordering::Relaxed);
+    pub fn mark_disconnected(&self) {
+        self.disconnected.store(true, Ordering::Relaxed);
     }
 
     /// Returns whether the connection is open. May remain true for a few milliseconds after it closes.
     #[must_use]
-    pub fn is_there(&self) -> bool {
-        !self.has_left.load(Ordering::Relaxed)
+    pub fn is_connected(&self) -> bool {
+        !self.disconnected.load(Ordering::Relaxed)
     }
 
     /// Returns a label such as `node #3`, with the address instead of the name if the process is unknown.

@@ -26,19 +26,19 @@ fn back(seconds: i64, since: i64) -> Option<Jump> {
 }
 
 #[test]
-fn it_follows_the_wall() {
+fn follows_the_wall_clock() {
     let quiet = [(100_001, 1, 0), (100_007, 7, 0), (100_010, 8, 0)];
     assert_eq!(steps(&quiet), [(100_001, None), (100_007, None), (100_010, None)], "two seconds are drift");
 }
 
 #[test]
-fn it_takes_no_seconds_back() {
+fn does_not_go_back_by_a_few_seconds() {
     let seconds = [(99_995, 1, 0), (99_996, 2, 0), (100_020, 20, 0)];
     assert_eq!(steps(&seconds), [(100_001, None), (100_002, None), (100_020, None)]);
 }
 
 #[test]
-fn one_that_was_ahead_from_the_start_is_put_right() {
+fn a_clock_that_started_ahead_is_corrected() {
     let right = [(100_050, 50, 0), (92_860, 60, 0), (92_861, 61, 0)];
     assert_eq!(steps(&right), [(100_050, None), (92_860, back(7_200, 100_000)), (92_861, None)]);
     let twice = [(92_860, 60, 0), (92_000, 100, 0)];
@@ -46,7 +46,7 @@ fn one_that_was_ahead_from_the_start_is_put_right() {
 }
 
 #[test]
-fn one_that_was_set_ahead_is_put_right_since_then() {
+fn a_clock_set_ahead_is_corrected_from_that_time() {
     let for_a_while = [(103_610, 10, 0), (103_620, 20, 0), (100_030, 30, 0)];
     assert_eq!(steps(&for_a_while), [(103_610, ahead(3_600)), (103_620, None), (100_030, back(3_600, 103_610))]);
     let by_more = [(103_610, 10, 0), (92_830, 30, 0)];
@@ -54,7 +54,7 @@ fn one_that_was_set_ahead_is_put_right_since_then() {
 }
 
 #[test]
-fn a_machine_that_slept_had_the_right_time_meanwhile() {
+fn sleep_is_not_a_clock_error() {
     let slept = [(128_810, 10, 28_800), (121_620, 20, 28_800)];
     assert_eq!(steps(&slept), [(128_810, ahead(28_800)), (121_620, back(7_200, 100_000))]);
 }

@@ -81,10 +81,10 @@ pub enum DataPlace {
 }
 
 impl DataPlace {
-    /// Returns `Memory` if the path is `:memory:`, and `place(path)` otherwise.
+    /// Returns `Memory` if the path is `:memory:`, and `location(path)` otherwise.
     #[must_use]
-    pub fn from_path(path: PathBuf, place: fn(PathBuf) -> DataPlace) -> DataPlace {
-        if path.as_os_str() == MEMORY_PATH { DataPlace::Memory } else { place(path) }
+    pub fn from_path(path: PathBuf, location: fn(PathBuf) -> DataPlace) -> DataPlace {
+        if path.as_os_str() == MEMORY_PATH { DataPlace::Memory } else { location(path) }
     }
 
     /// Returns a location for disposable data: a new folder inside the system's temporary folder.
@@ -94,7 +94,7 @@ impl DataPlace {
     }
 
     /// Deletes the folder if it is temporary. Call this after the broker has closed the database.
-    pub(crate) fn let_go(&self) {
+    pub(crate) fn remove_if_temporary(&self) {
         let DataPlace::Temporary(folder) = self else { return };
         if let Err(error) = std::fs::remove_dir_all(folder)
             && error.kind() != std::io::ErrorKind::NotFound
@@ -194,7 +194,7 @@ pub enum ConfigError {
     #[error(
         "{given} is set, but {missing} is not. TLS requires both a certificate and its key, so set both or neither."
     )]
-    HalfTls {
+    IncompleteTls {
         /// The name of the setting that is present.
         given: &'static str,
         missing: &'static str,
@@ -304,7 +304,7 @@ pub fn parse_host(name: &'static str, value: &str) -> Result<IpAddr, ConfigError
 /// # Errors
 /// Only one file is set.
 pub fn tls_files(cert: Option<NamedFile>, key: Option<NamedFile>) -> Result<Option<TlsFiles>, ConfigError> {
-    let half = |given: NamedFile, missing| Err(ConfigError::HalfTls { given: given.setting, missing });
+    let half = |given: NamedFile, missing| Err(ConfigError::IncompleteTls { given: given.setting, missing });
     let of_flags = |file: &NamedFile| file.setting.starts_with("--");
     match (cert, key) {
         (None, None) => Ok(None),

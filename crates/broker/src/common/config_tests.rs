@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn tls_takes_both_files_or_none() {
+fn tls_requires_both_files_or_none() {
     let named = |setting| Some(NamedFile { setting, path: "x.pem".into() });
     let text =
         |cert, key| tls_files(cert, key).map_or_else(|error| error.to_string(), |files| files.is_some().to_string());
@@ -20,7 +20,7 @@ fn tls_takes_both_files_or_none() {
 }
 
 #[test]
-fn hosts_and_windows() {
+fn hosts_and_deduplication_windows() {
     assert_eq!(parse_host("HOST", "localhost"), Ok("127.0.0.1".parse().unwrap()));
     assert_eq!(parse_host("HOST", "::1"), Ok("::1".parse().unwrap()));
 }

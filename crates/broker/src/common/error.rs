@@ -17,7 +17,7 @@ pub enum StartError {
     Data(StoreError),
     /// The database rows are inconsistent.
     #[error("{0}")]
-    Rows(CoreFailure),
+    Rows(CoreError),
     /// The file that was to be restored is not a usable backup.
     #[error("cannot restore {file}: {cause}. {advice} The database was not changed.", file = .file.display())]
     Backup {
@@ -58,18 +58,18 @@ impl From<StoreError> for StartError {
     }
 }
 
-impl From<CoreFailure> for StartError {
-    fn from(failure: CoreFailure) -> StartError {
+impl From<CoreError> for StartError {
+    fn from(failure: CoreError) -> StartError {
         match failure {
-            CoreFailure::Store(error) => error.into(),
-            CoreFailure::Rows { .. } => StartError::Rows(failure),
+            CoreError::Store(error) => error.into(),
+            CoreError::Rows { .. } => StartError::Rows(failure),
         }
     }
 }
 
 /// A database error that the core cannot recover from.
 #[derive(Debug, thiserror::Error)]
-pub enum CoreFailure {
+pub enum CoreError {
     /// The database cannot be read or written.
     #[error("{0}")]
     Store(StoreError),
@@ -116,7 +116,7 @@ pub enum ListenError {
     },
     /// The broker has stopped.
     #[error("cannot listen on {addr}: the broker has stopped. Restart it.")]
-    Ended {
+    Stopped {
         /// The requested address.
         addr: SocketAddr,
     },
@@ -139,7 +139,7 @@ pub enum TokensError {
         "cannot remove the last token while the broker listens on {addr}, which is reachable from other machines. \
          Listen on 127.0.0.1 first."
     )]
-    StillOpen {
+    PubliclyReachable {
         /// The current listen address.
         addr: SocketAddr,
     },

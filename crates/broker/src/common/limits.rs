@@ -13,11 +13,11 @@ pub const INTERACTIVE_COMMANDS_MAX: usize = 16;
 /// The maximum size of a message that has this priority.
 pub const INTERACTIVE_BYTES_MAX: usize = 64 * 1024;
 /// Turns stay short for this long after the last request of an interactive client.
-pub const INTERACTIVE_LATELY: Duration = Duration::from_millis(100);
+pub const SHORT_TURN_PERIOD: Duration = Duration::from_millis(100);
 /// An interactive client that sent a request within this time gets as much time after a turn with bulk work as that turn took.
-pub const INTERACTIVE_JUST_NOW: Duration = Duration::from_millis(20);
+pub const INTERACTIVE_PAUSE_PERIOD: Duration = Duration::from_millis(20);
 /// No pause follows a turn shorter than this. Clients do not notice such a turn, and sleeping after each would cost more.
-pub const REST_AFTER: Duration = Duration::from_micros(100);
+pub const PAUSE_THRESHOLD: Duration = Duration::from_micros(100);
 /// Frame bytes per turn, so that a flood cannot delay other responses for long.
 pub const TURN_BYTES_MAX: usize = 1024 * 1024;
 /// Frame bytes per turn while there is an interactive client.
@@ -46,12 +46,12 @@ pub const SHORT_BATCH_JOBS_MAX: usize = 1_000;
 /// Bytes of partially received large frames, across all connections.
 pub const UNFINISHED_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// The increment in which a partially received frame reserves space.
-pub const UNFINISHED_STEP_BYTES: usize = 1024 * 1024;
+pub const PARTIAL_FRAME_STEP_BYTES: usize = 1024 * 1024;
 /// How long a large frame may take to arrive while others need its space. The largest frame takes 500ms on a fast network, and a tenth of
 /// that on the same machine.
 pub const UNFINISHED_PATIENCE: Duration = Duration::from_secs(2);
 /// Bytes of a large frame that a connection reads before it yields to others.
-pub const READ_ON_BYTES: usize = 512 * 1024;
+pub const YIELD_AFTER_BYTES: usize = 512 * 1024;
 /// A message to the core ends once its frames exceed this size, so that a turn can stop near its limit.
 pub const MESSAGE_BYTES_MAX: usize = 256 * 1024;
 /// Frames per message to the core, so that a turn can stop near its limit.
@@ -76,9 +76,9 @@ pub const FILES_RESERVED: usize = 64;
 /// Concurrent HTTP connections, including event streams and WebSockets.
 pub const HTTP_CONNECTIONS_MAX: usize = 2_500;
 /// HTTP connections that are allowed even if the open file limit is low.
-pub const HTTP_CONNECTIONS_LEAST: usize = FILES_RESERVED / 2;
+pub const HTTP_CONNECTIONS_MIN: usize = FILES_RESERVED / 2;
 /// Connections over the limit that can be sent an error at the same time. Further ones are closed without a response.
-pub const TURNED_AWAY_MAX: usize = 32;
+pub const REJECTING_MAX: usize = 32;
 /// The listen backlog: connections that the operating system queues until they are accepted.
 pub const BACKLOG_MAX: u32 = 1_024;
 /// Connections accepted between two pauses. Allows at most 16,000 per second, so the last in a full backlog waits about 100ms.
@@ -90,7 +90,7 @@ pub const PARTIAL_FRAME_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a client's TLS handshake may take.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// When the broker closes a connection, the time allowed for sending the last response, and again for draining its input.
-pub const LAST_WORDS_TIMEOUT: Duration = Duration::from_secs(2);
+pub const GRACEFUL_CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delay between a disconnect and the release of the connection's jobs. If a worker is killed together with the broker, its jobs stay
 /// active in the database, so the restart counts the attempt. The delay is too short for clients to notice.
 pub const RELEASE_AFTER: Duration = Duration::from_millis(20);
@@ -119,7 +119,7 @@ pub const MINUTES_TOGETHER_MAX: usize = 500_000;
 /// Queues with a chart of the last minute, 500 bytes each.
 pub const LAST_MINUTE_QUEUES_MAX: usize = 500;
 /// Items buffered for a subscriber to the event feed. A subscriber that falls further behind misses some.
-pub const NEWS_MAX: usize = 8_192;
+pub const FEED_ITEMS_MAX: usize = 8_192;
 /// Pending calls per webhook, including those in progress.
 pub const WEBHOOK_CALLS_MAX: usize = 1_000;
 /// Bytes of pending payloads per webhook.
@@ -139,7 +139,7 @@ pub const PROBLEM_FRAME_BYTES_MAX: usize = 256;
 /// Bytes kept of client-supplied text that is only displayed, such as a command name or an error.
 pub const SHOWN_TEXT_BYTES_MAX: usize = 1_024;
 /// The minimum interval between change hints to the UI.
-pub const HINT_EVERY: Duration = Duration::from_millis(100);
+pub const HINT_INTERVAL: Duration = Duration::from_millis(100);
 /// The delay of a change hint if only connection counters have changed.
 pub const QUIET_HINT_AFTER: Duration = Duration::from_secs(1);
 /// How long shutdown waits for connections to write their last responses.

@@ -4,7 +4,7 @@ use super::*;
 use tokio::net::TcpSocket;
 
 #[tokio::test]
-async fn a_port_is_served_while_somebody_listens() {
+async fn a_port_is_served_while_it_has_a_listener() {
     // The port stays bound throughout, so that no other test can take it.
     let everywhere = TcpSocket::new_v4().unwrap();
     everywhere.bind((Ipv4Addr::UNSPECIFIED, 0).into()).unwrap();

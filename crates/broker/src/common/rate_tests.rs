@@ -16,7 +16,7 @@ fn counts_the_last_full_seconds() {
 }
 
 #[test]
-fn a_pause_longer_than_the_memory_forgets_everything() {
+fn a_long_pause_resets_the_rate() {
     let mut rate = Rate::default();
     rate.add(Timestamp(1_000), 10);
     rate.add(Timestamp(100_000), 5);

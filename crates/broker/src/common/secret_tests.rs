@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn only_the_very_same_text_is_the_same() {
+fn only_identical_secrets_match() {
     let cases = [
         ("abc", "abc", true),
         ("abc", "abd", false),

@@ -15,9 +15,9 @@ const FOLDERS: [&str; 3] = ["/usr/share/zoneinfo", "/usr/share/lib/zoneinfo", "/
 /// Files in the database folder whose first line ends with the database version.
 const VERSION_FILES: [&str; 2] = ["tzdata.zi", "+VERSION"];
 /// A POSIX rule: daylight saving time from the second Sunday of March to the first Sunday of November.
-const SUMMER_TIME: &str = ",M3.2.0,M11.1.0";
+const DEFAULT_DST_RULE: &str = ",M3.2.0,M11.1.0";
 /// The interval between checks for changes.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The system's time zone database.
 struct System {
@@ -63,19 +63,19 @@ pub fn zones() -> Zones {
         }
     };
     let zones = Zones::new(Zone::utc(), &rules, named);
-    Zones { own: own(&zones), ..zones }
+    Zones { own: local_zone(&zones), ..zones }
 }
 
 /// Returns the local time zone: `TZ` if set, otherwise the system's, otherwise UTC, as in other programs.
-fn own(zones: &Zones) -> Zone {
-    let asked = std::env::var("TZ").ok().map(|text| text.trim().trim_start_matches(':').to_owned());
+fn local_zone(zones: &Zones) -> Zone {
+    let requested = std::env::var("TZ").ok().map(|text| text.trim().trim_start_matches(':').to_owned());
     if let Ok(rules) = TimeZone::try_system() {
         let name = rules.iana_name().map(str::to_owned);
-        return Zone::new(&name.or(asked).unwrap_or_else(|| LOCALTIME.to_owned()), rules);
+        return Zone::new(&name.or(requested).unwrap_or_else(|| LOCALTIME.to_owned()), rules);
     }
-    let Some(name) = asked else { return Zone::utc() };
+    let Some(name) = requested else { return Zone::utc() };
     // `TZ` may name a daylight saving time without its dates, as in `CET-1CEST`. Use the C library's default dates then.
-    let named = zones.find(&name).or_else(|| TimeZone::posix(&format!("{name}{SUMMER_TIME}")).ok());
+    let named = zones.find(&name).or_else(|| TimeZone::posix(&format!("{name}{DEFAULT_DST_RULE}")).ok());
     if let Some(rules) = named {
         return Zone::new(&name, rules);
     }
@@ -86,19 +86,19 @@ fn own(zones: &Zones) -> Zone {
 /// Detects changes to the machine's time zone or time zone database.
 #[derive(Debug)]
 pub struct ZoneWatch {
-    looked: Instant,
+    checked_at: Instant,
     /// The files that change with the zone and with the rules.
     files: [PathBuf; 2],
-    seen: [Option<Mark>; 2],
+    versions: [Option<FileVersion>; 2],
     is_reload_requested: bool,
 }
 
 /// A file version that changes on every write, and when the file is replaced. On Unix, it consists of the inode and the change time in
 /// seconds and nanoseconds.
 #[cfg(unix)]
-type Mark = (u64, i64, i64);
+type FileVersion = (u64, i64, i64);
 #[cfg(not(unix))]
-type Mark = std::time::SystemTime;
+type FileVersion = std::time::SystemTime;
 
 impl ZoneWatch {
     /// Starts watching from the current settings.
@@ -111,26 +111,26 @@ impl ZoneWatch {
         let folder = folders().find(has_files).unwrap_or_else(|| PathBuf::from(FOLDERS[0]));
         let files = [own, folder.join(VERSION_FILES[0])];
         ZoneWatch {
-            looked: Instant::now(),
-            seen: files.each_ref().map(|file| mark(file)),
+            checked_at: Instant::now(),
+            versions: files.each_ref().map(|file| file_version(file)),
             files,
             is_reload_requested: false,
         }
     }
 
-    /// Makes the next [`ZoneWatch::look`] return the zones, changed or not.
-    pub fn look_anew(&mut self) {
+    /// Makes the next [`ZoneWatch::poll`] return the zones, changed or not.
+    pub fn request_reload(&mut self) {
         self.is_reload_requested = true;
     }
 
     /// Returns the zones if they have changed since the last check. Checks at most once per second, unless a reload is requested.
-    pub fn look(&mut self, at: Instant) -> Option<Zones> {
-        if !self.is_reload_requested && at.saturating_duration_since(self.looked) < LOOK_EVERY {
+    pub fn poll(&mut self, at: Instant) -> Option<Zones> {
+        if !self.is_reload_requested && at.saturating_duration_since(self.checked_at) < POLL_INTERVAL {
             return None;
         }
-        self.looked = at;
-        let before = std::mem::replace(&mut self.seen, self.files.each_ref().map(|file| mark(file)));
-        let has_changed = before != self.seen;
+        self.checked_at = at;
+        let before = std::mem::replace(&mut self.versions, self.files.each_ref().map(|file| file_version(file)));
+        let has_changed = before != self.versions;
         (std::mem::take(&mut self.is_reload_requested) || has_changed).then(|| {
             jiff::tz::db().reset();
             jiff::tz::reset_system_time_zone_cache();
@@ -150,13 +150,13 @@ impl Default for ZoneWatch {
 }
 
 #[cfg(unix)]
-fn mark(file: &Path) -> Option<Mark> {
+fn file_version(file: &Path) -> Option<FileVersion> {
     use std::os::unix::fs::MetadataExt;
     let found = fs::metadata(file).ok()?;
     Some((found.ino(), found.ctime(), found.ctime_nsec()))
 }
 
 #[cfg(not(unix))]
-fn mark(file: &Path) -> Option<Mark> {
+fn file_version(file: &Path) -> Option<FileVersion> {
     fs::metadata(file).ok()?.modified().ok()
 }

@@ -21,7 +21,7 @@ pub struct Chunk {
     /// The number of adds that precede this chunk in the batch.
     pub before: u32,
     /// The number of adds in the whole batch.
-    pub of: u32,
+    pub total: u32,
     /// No other chunk follows.
     pub last: bool,
     /// The rule that assigned the adds' keys, if their queue has one.
@@ -36,26 +36,26 @@ impl Chunk {
         if adds.iter().any(depends) {
             return Err(adds);
         }
-        let of = u32::try_from(adds.len()).unwrap_or(u32::MAX);
-        Ok(Chunk { adds: adds.into(), before: 0, of, last: true, rule: None })
+        let total = u32::try_from(adds.len()).unwrap_or(u32::MAX);
+        Ok(Chunk { adds: adds.into(), before: 0, total, last: true, rule: None })
     }
 
-    /// Splits off the first adds that fit in `most`, but at least one. Returns `None` if that would be all of them.
-    pub fn cut(&mut self, most: Size) -> Option<Chunk> {
+    /// Splits off the first adds that fit in `max`, but at least one. Returns `None` if that would be all of them.
+    pub fn split_off(&mut self, max: Size) -> Option<Chunk> {
         let size = |add: &Add| Size { commands: 1, bytes: add.data.as_ref().map_or(0, |data| data.len()) };
-        let fitting = most.fitting(self.adds.iter().map(size)).max(1);
+        let fitting = max.fitting(self.adds.iter().map(size)).max(1);
         if fitting >= self.adds.len() {
             return None;
         }
         let adds: VecDeque<Add> = self.adds.drain(..fitting).collect();
-        let first = Chunk { adds, before: self.before, of: self.of, last: false, rule: self.rule.clone() };
+        let first = Chunk { adds, before: self.before, total: self.total, last: false, rule: self.rule.clone() };
         self.before += fitting as u32;
         Some(first)
     }
 }
 
 /// Converts the positions in add records from the chunk, which is all that the engine sees, to the batch that the client sent.
-pub fn count_in_whole(effects: &mut Effects, origin: Origin, (before, of): (u32, u32)) {
+pub fn offset_batch_positions(effects: &mut Effects, origin: Origin, (before, of): (u32, u32)) {
     let own = effects.adds.iter_mut().filter(|record| record.origin == origin);
     own.filter_map(|record| record.bulk.as_mut()).for_each(|(at, size)| (*at, *size) = (*at + before, of));
 }
@@ -63,12 +63,12 @@ pub fn count_in_whole(effects: &mut Effects, origin: Origin, (before, of): (u32,
 /// Batches that have chunks outstanding.
 #[derive(Default)]
 pub struct Batches {
-    begun: HashMap<(ConnId, u64), Begun>,
+    states: HashMap<(ConnId, u64), BatchState>,
 }
 
-enum Begun {
+enum BatchState {
     Admitted(Vec<Added>),
-    Refused,
+    Rejected,
 }
 
 impl Batches {
@@ -77,11 +77,11 @@ impl Batches {
         &mut self,
         now: Timestamp,
         (conn, request): (ConnId, u64),
-        Chunk { adds, before, of, last, rule }: Chunk,
+        Chunk { adds, before, total, last, rule }: Chunk,
         engine: &mut Engine,
         effects: &mut Effects,
     ) {
-        if self.goes_on(conn, request, last) {
+        if self.should_continue(conn, request, last) {
             let origin = Origin::Client { conn, request };
             let adds = Command::PushBulk { adds: adds.into() };
             let command = match rule {
@@ -89,66 +89,66 @@ impl Batches {
                 None => adds,
             };
             engine.handle(now, origin, command, effects);
-            count_in_whole(effects, origin, (before, of));
-            self.answered(conn, request, last, &mut effects.outputs);
+            offset_batch_positions(effects, origin, (before, total));
+            self.on_response(conn, request, last, &mut effects.outputs);
         }
     }
 
     /// Rejects a chunk, and the rest of its batch, without applying it. Returns true if the batch still needs its error response.
-    pub fn refuse(&mut self, conn: ConnId, request: u64, part: &Chunk) -> bool {
-        let is_answer = self.goes_on(conn, request, part.last);
-        if is_answer && part.last {
-            self.begun.remove(&(conn, request));
-        } else if is_answer {
-            self.begun.insert((conn, request), Begun::Refused);
+    pub fn reject(&mut self, conn: ConnId, request: u64, chunk: &Chunk) -> bool {
+        let is_response = self.should_continue(conn, request, chunk.last);
+        if is_response && chunk.last {
+            self.states.remove(&(conn, request));
+        } else if is_response {
+            self.states.insert((conn, request), BatchState::Rejected);
         }
-        is_answer
+        is_response
     }
 
     /// Returns whether the next chunk of a batch should be applied.
-    fn goes_on(&mut self, conn: ConnId, request: u64, last: bool) -> bool {
-        let refused = matches!(self.begun.get(&(conn, request)), Some(Begun::Refused));
-        if refused && last {
-            self.begun.remove(&(conn, request));
+    fn should_continue(&mut self, conn: ConnId, request: u64, last: bool) -> bool {
+        let rejected = matches!(self.states.get(&(conn, request)), Some(BatchState::Rejected));
+        if rejected && last {
+            self.states.remove(&(conn, request));
         }
-        !refused
+        !rejected
     }
 
     /// Removes a chunk's response from `outputs`, and replaces it with the batch's response once that is known.
-    fn answered(&mut self, conn: ConnId, request: u64, last: bool, outputs: &mut Vec<Output>) {
+    fn on_response(&mut self, conn: ConnId, request: u64, last: bool, outputs: &mut Vec<Output>) {
         let origin = Origin::Client { conn, request };
-        let is_answer = |output: &Output| matches!(output, Output::Reply { to, .. } if *to == origin);
-        let Some(at) = outputs.iter().rposition(is_answer) else { return };
+        let is_response = |output: &Output| matches!(output, Output::Reply { to, .. } if *to == origin);
+        let Some(at) = outputs.iter().rposition(is_response) else { return };
         let Output::Reply { reply: Reply::AddedBulk(added), .. } = &mut outputs[at] else {
             // A rejection is the response to the whole batch.
             let before = if last {
-                self.begun.remove(&(conn, request))
+                self.states.remove(&(conn, request))
             } else {
-                self.begun.insert((conn, request), Begun::Refused)
+                self.states.insert((conn, request), BatchState::Rejected)
             };
             drop(before);
             return;
         };
         let added = std::mem::take(added);
-        let mut all = match self.begun.remove(&(conn, request)) {
-            Some(Begun::Admitted(before)) => before,
-            Some(Begun::Refused) | None => Vec::new(),
+        let mut all = match self.states.remove(&(conn, request)) {
+            Some(BatchState::Admitted(before)) => before,
+            Some(BatchState::Rejected) | None => Vec::new(),
         };
         all.extend(added);
         if last {
             outputs[at] = Output::Reply { to: origin, reply: Reply::AddedBulk(all) };
         } else {
             outputs.remove(at);
-            self.begun.insert((conn, request), Begun::Admitted(all));
+            self.states.insert((conn, request), BatchState::Admitted(all));
         }
     }
 
     pub fn forget(&mut self, conn: ConnId) {
-        self.begun.retain(|(of, _), _| *of != conn);
+        self.states.retain(|(of, _), _| *of != conn);
     }
 
     pub fn clear(&mut self) {
-        self.begun.clear();
+        self.states.clear();
     }
 }
 

@@ -5,7 +5,7 @@
 //! the same connection may not. Timers wait indefinitely. No connection is closed.
 
 use super::Core;
-use crate::common::error::{BrokerDown, CoreFailure};
+use crate::common::error::{BrokerDown, CoreError};
 use crate::common::limits::{FILE_WAIT, TURN_BYTES_MAX, TURN_COMMANDS_MAX};
 use crate::core::message::{CoreRequest, Message, sender};
 use crate::core::new_entry::{NewEntry, mark_not_stored};
@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 /// [`FILE_WAIT`] in the engine's time.
-const PATIENCE: Millis = Millis(FILE_WAIT.as_millis() as i64);
+const LOCK_TIMEOUT_MS: Millis = Millis(FILE_WAIT.as_millis() as i64);
 /// The longest pause between attempts to take the lock. Below this, the pause equals the time waited so far.
 const PAUSE_MAX: Millis = Millis(50);
 
@@ -36,9 +36,9 @@ pub(super) struct Busy {
     /// When to retry even without a new message.
     next_try: Timestamp,
     /// The error of the last attempt.
-    why: String,
+    error: String,
     /// How long a message waits before it is rejected. Zero unless the error is a lock conflict.
-    patience: Millis,
+    timeout: Millis,
     /// Messages with their arrival times, oldest first.
     waiting: VecDeque<(Timestamp, Message)>,
     /// The connections that have a message in `waiting`.
@@ -50,14 +50,14 @@ impl Busy {
         !self.conns.is_empty() && self.conns.contains(&conn)
     }
 
-    pub(super) fn wait(&mut self, came: Timestamp, message: Message) {
+    pub(super) fn wait(&mut self, arrived_at: Timestamp, message: Message) {
         self.conns.extend(sender(&message));
-        self.waiting.push_back((came, message));
+        self.waiting.push_back((arrived_at, message));
     }
 
     /// Takes all waiting messages if writing is possible or the oldest has timed out.
     fn take(&mut self, now: Timestamp, may_write: bool) -> VecDeque<(Timestamp, Message)> {
-        let is_over = |(came, _): &(Timestamp, Message)| now.since(*came) >= self.patience;
+        let is_over = |(arrived_at, _): &(Timestamp, Message)| now.since(*arrived_at) >= self.timeout;
         if !may_write && !self.waiting.front().is_some_and(is_over) {
             return VecDeque::new();
         }
@@ -94,7 +94,7 @@ impl<S: Storage> Core<S> {
         let taken = self.storage.begin();
         turn.may_write = Some(taken.is_ok());
         match taken {
-            Ok(()) => turn.regained = self.busy.since.take().is_some(),
+            Ok(()) => turn.write_recovered = self.busy.since.take().is_some(),
             Err(error) => self.cannot_write(now, turn, &error),
         }
         turn.may_write == Some(true)
@@ -103,10 +103,10 @@ impl<S: Storage> Core<S> {
     fn cannot_write(&mut self, now: Timestamp, turn: &mut Turn, error: &StoreError) {
         let waited = now.since(*self.busy.since.get_or_insert(now));
         self.busy.next_try = now.plus(waited.clamp(Millis(1), PAUSE_MAX));
-        self.busy.patience = if matches!(error, StoreError::Busy { .. }) { PATIENCE } else { Millis(0) };
-        self.busy.why = error.to_string();
-        if waited >= self.busy.patience {
-            if self.notices.trouble().is_none() {
+        self.busy.timeout = if matches!(error, StoreError::Busy { .. }) { LOCK_TIMEOUT_MS } else { Millis(0) };
+        self.busy.error = error.to_string();
+        if waited >= self.busy.timeout {
+            if self.notices.write_error().is_none() {
                 tracing::error!(%error, "cannot write to the database");
                 turn.end.changed = true;
             }
@@ -126,61 +126,61 @@ impl<S: Storage> Core<S> {
     }
 
     /// Commits the changes made during startup. If another program holds the write lock, leaves them to the first turns.
-    pub(super) fn keep_restored(&mut self, durable: bool) -> Result<(), CoreFailure> {
+    pub(super) fn commit_restored(&mut self, durable: bool) -> Result<(), CoreError> {
         if !self.engine.has_changes() {
             return Ok(());
         }
         match self.storage.begin() {
             Err(StoreError::Busy { .. }) => Ok(()),
-            begun => begun.and_then(|()| self.commit(durable)).map_err(CoreFailure::Store),
+            result => result.and_then(|()| self.commit(durable)).map_err(CoreError::Store),
         }
     }
 
     /// Runs due timers, if the write lock is available.
-    pub(super) fn catch_up(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
+    pub(super) fn run_timers(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
         let is_due = self.next_deadline().is_some_and(|at| at.is_due(now)) || self.engine.has_changes();
         if !(is_due || self.busy.since.is_some()) || self.may_write(now, turn) {
-            turn.end.went_on = self.engine.tick(now, &mut turn.effects);
+            turn.end.ran_chunk = self.engine.tick(now, &mut turn.effects);
         } else {
             self.engine.expire_parked(now, &mut turn.effects);
         }
-        self.take_effects(turn, outbox, None);
+        self.route_effects(turn, outbox, None);
     }
 
     /// Serves as many waiting messages as fit in a turn, ahead of newer ones.
     pub(super) fn serve_waiting(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
         let mut waiting = self.busy.take(now, turn.may_write == Some(true));
-        let mut room = Size { commands: TURN_COMMANDS_MAX, bytes: TURN_BYTES_MAX };
-        while room.is_some()
+        let mut remaining = Size { commands: TURN_COMMANDS_MAX, bytes: TURN_BYTES_MAX };
+        while remaining.is_some()
             && !turn.is_over(outbox)
-            && let Some((came, message)) = waiting.pop_front()
+            && let Some((arrived_at, message)) = waiting.pop_front()
         {
-            room = room.without(Size::of(&message));
-            if let Some(rest) = self.serve(now, came, message, turn, outbox) {
-                waiting.push_front((came, rest));
+            remaining = remaining.without(Size::of(&message));
+            if let Some(rest) = self.serve(now, arrived_at, message, turn, outbox) {
+                waiting.push_front((arrived_at, rest));
             }
         }
-        waiting.into_iter().for_each(|(came, message)| self.busy.wait(came, message));
+        waiting.into_iter().for_each(|(arrived_at, message)| self.busy.wait(arrived_at, message));
     }
 
-    /// Applies a message that arrived at `came`, or makes it wait. Returns its remainder if the turn ends partway through it.
+    /// Applies a message that arrived at `arrived_at`, or makes it wait. Returns its remainder if the turn ends partway through it.
     pub(super) fn serve(
         &mut self,
         now: Timestamp,
-        came: Timestamp,
+        arrived_at: Timestamp,
         message: Message,
         turn: &mut Turn,
         outbox: &mut Outbox,
     ) -> Option<Message> {
-        turn.came = came;
+        turn.arrived_at = arrived_at;
         if let Message::HungUp(conn) | Message::Disconnected(conn) = &message
             && self.busy.has(*conn)
         {
-            self.busy.wait(came, message);
+            self.busy.wait(arrived_at, message);
             return None;
         }
         let writes = match &message {
-            Message::Act { command, .. } | Message::Http { command, .. } => !command.is_read_only(),
+            Message::Execute { command, .. } | Message::Http { command, .. } => !command.is_read_only(),
             Message::Disconnected(conn) => self.engine.has_delivered(*conn),
             Message::Stop => true,
             // Frames are checked individually.
@@ -188,87 +188,89 @@ impl<S: Storage> Core<S> {
             | Message::Connected { .. }
             | Message::HungUp(_)
             | Message::Problem(..)
-            | Message::ChangedOutside
+            | Message::ExternalChange
             | Message::InvalidAdd(_)
             | Message::ClearLog
-            | Message::Alarm(_)
+            | Message::Alert(_)
             | Message::View(_)
             | Message::AccessChanged(_)
             | Message::Switch(_)
             | Message::Control(_) => false,
         };
         if writes && !self.may_write(now, turn) {
-            self.put_off(now, message, turn);
+            self.defer(now, message, turn);
             return None;
         }
         self.apply(now, message, turn, outbox)
     }
 
     /// Returns whether the current message has timed out waiting for the lock.
-    pub(super) fn gives_up(&self, now: Timestamp, turn: &Turn) -> bool {
-        turn.may_write == Some(false) && now.since(turn.came) >= self.busy.patience
+    pub(super) fn has_timed_out(&self, now: Timestamp, turn: &Turn) -> bool {
+        turn.may_write == Some(false) && now.since(turn.arrived_at) >= self.busy.timeout
     }
 
     /// Defers a message that needs the unavailable write lock, or gives up if it has timed out.
-    fn put_off(&mut self, now: Timestamp, message: Message, turn: &mut Turn) {
+    fn defer(&mut self, now: Timestamp, message: Message, turn: &mut Turn) {
         let is_http = matches!(message, Message::Http { .. });
         match message {
-            Message::Act { command, answer } | Message::Http { command, answer, .. } if self.gives_up(now, turn) => {
-                self.calls_ever += 1;
-                let call = self.calls_ever;
+            Message::Execute { command, respond_to } | Message::Http { command, respond_to, .. }
+                if self.has_timed_out(now, turn) =>
+            {
+                self.last_call_id += 1;
+                let call = self.last_call_id;
                 turn.http.extend(is_http.then(|| (call, Vec::new())));
-                self.log_refused(now, Origin::Inspector { call }, command.adds().collect(), None, turn);
-                self.calls.insert(call, answer);
-                turn.answers.push((call, Err(BrokerDown::Storage { message: self.busy.why.clone() })));
+                self.log_rejected(now, Origin::Inspector { call }, command.adds().collect(), None, turn);
+                self.calls.insert(call, respond_to);
+                turn.responses.push((call, Err(BrokerDown::Storage { message: self.busy.error.clone() })));
             }
-            Message::Stop if self.gives_up(now, turn) => {
+            Message::Stop if self.has_timed_out(now, turn) => {
                 tracing::error!(
                     "cannot return active jobs to their queues, so each loses one attempt: {}",
-                    self.busy.why
+                    self.busy.error
                 );
                 turn.end.stop = true;
             }
             // A disconnect cannot be rejected.
-            message => self.busy.wait(turn.came, message),
+            message => self.busy.wait(turn.arrived_at, message),
         }
     }
 
     /// Rejects a frame that has timed out, without applying it.
-    pub(super) fn refuse(
+    pub(super) fn reject(
         &mut self,
         now: Timestamp,
         (conn, request): (ConnId, u64),
-        ask: &CoreRequest,
+        core_request: &CoreRequest,
         read_at: Instant,
         turn: &mut Turn,
         outbox: &mut Outbox,
     ) {
-        let (adds, is_answered) = match ask {
-            CoreRequest::Chunk(part) => (part.adds.iter().collect(), !self.batches.refuse(conn, request, part)),
+        let (adds, has_response) = match core_request {
+            CoreRequest::Chunk(chunk) => (chunk.adds.iter().collect(), !self.batches.reject(conn, request, chunk)),
             CoreRequest::Engine(command) => (command.adds().collect(), false),
             CoreRequest::Hello
             | CoreRequest::Ping
-            | CoreRequest::Confirm
+            | CoreRequest::AuthOk
             | CoreRequest::Subscribe(_)
             | CoreRequest::Unsubscribe
             | CoreRequest::Monitor(_)
-            | CoreRequest::Refuse(_) => (Vec::new(), false),
+            | CoreRequest::Reject(_) => (Vec::new(), false),
         };
-        self.log_refused(now, Origin::Client { conn, request }, adds, Some(read_at), turn);
-        if !is_answered {
+        self.log_rejected(now, Origin::Client { conn, request }, adds, Some(read_at), turn);
+        if !has_response {
             self.conns.error(conn);
-            outbox.push(conn, Out::Refused { request, text: self.refusal() });
+            outbox.push(conn, Out::Refused { request, text: self.rejection() });
         }
     }
 
-    fn log_refused(&self, now: Timestamp, origin: Origin, adds: Vec<&Add>, read_at: Option<Instant>, turn: &mut Turn) {
+    fn log_rejected(&self, now: Timestamp, origin: Origin, adds: Vec<&Add>, read_at: Option<Instant>, turn: &mut Turn) {
         let decided = |add| NewEntry::decided(AddRecord { origin, ..self.engine.dry_run(now, add) }, read_at);
-        let mut refused: Vec<NewEntry> = adds.into_iter().map(decided).collect();
-        mark_not_stored(&mut refused, &self.refusal());
-        turn.adds.append(&mut refused);
+        let mut rejected: Vec<NewEntry> = adds.into_iter().map(decided).collect();
+        mark_not_stored(&mut rejected, &self.rejection());
+        turn.adds.append(&mut rejected);
     }
 
-    fn refusal(&self) -> Arc<str> {
-        format!("Storage error: {}", self.busy.why).into()
+    fn rejection(&self) -> Arc<str> {
+        format!("Storage error: {}", self.busy.error).into()
     }
 }

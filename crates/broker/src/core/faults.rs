@@ -45,7 +45,7 @@ impl<S: Storage> Core<S> {
         remove_last_reply(effects, origin);
         match origin {
             Origin::Client { conn, .. } => outbox.push(conn, Out::Close),
-            Origin::Inspector { call } => turn.answers.push((call, Err(BrokerDown::ResponseDropped))),
+            Origin::Inspector { call } => turn.responses.push((call, Err(BrokerDown::ResponseDropped))),
             Origin::Internal => {}
         }
     }
@@ -57,7 +57,7 @@ impl<S: Storage> Core<S> {
             return;
         }
         let mut command = Command::Push { add: as_sent(add.clone()), replay_of: None };
-        self.publisher.rule_book.give_keys_to(&mut command);
+        self.publisher.rule_cache.assign_command_keys(&mut command);
         let first_new = effects.adds.len();
         self.engine.handle(at, origin, command, effects);
         remove_last_reply(effects, origin);

@@ -2,11 +2,11 @@
 
 use super::Core;
 use crate::common::client::Client;
-use crate::core::message::{CoreRequest, Frame, Frames, Message, Refusal};
+use crate::core::message::{CoreRequest, Frame, Frames, Message, RejectedFrame};
 use crate::core::new_entry::{NewEntry, mark_replay};
 use crate::core::staging::stage;
 use crate::core::turn::Turn;
-use crate::observe::add_log::{LoggedAdd, RefusedEntry};
+use crate::observe::add_log::{InvalidEntry, LoggedAdd};
 use crate::observe::connections::FrameTally;
 use crate::observe::monitor;
 use crate::outbox::{Out, Outbox};
@@ -40,21 +40,21 @@ impl<S: Storage> Core<S> {
         {
             if (is_behind || turn.may_write != Some(true)) && ask.writes() && (is_behind || !self.may_write(now, turn))
             {
-                match self.gives_up(now, turn) {
-                    true => self.refuse(now, (conn, request), &ask, read_at, turn, outbox),
+                match self.has_timed_out(now, turn) {
+                    true => self.reject(now, (conn, request), &ask, read_at, turn, outbox),
                     false => waiting.push(Frame { request, cmd, ask }),
                 }
                 continue;
             }
-            // A large payload is written one piece per turn. Its frame waits for the last piece.
+            // A large payload is written one chunk per turn. Its frame waits for the last chunk.
             if turn.stages(stage(&mut self.storage, &ask)) {
                 staging = Some(Frame { request, cmd, ask });
                 break;
             }
             turn.requests.push((conn, request));
-            tally.frames += u64::from(!matches!(&ask, CoreRequest::Chunk(part) if !part.last));
+            tally.frames += u64::from(!matches!(&ask, CoreRequest::Chunk(chunk) if !chunk.last));
             tally.last_cmd = cmd;
-            self.ask(now, (&client, request, read_at), ask, &mut tally, turn, outbox);
+            self.execute_frame(now, (&client, request, read_at), ask, &mut tally, turn, outbox);
         }
         let waits = !waiting.is_empty();
         let frames: Vec<Frame> = waiting.into_iter().chain(staging).chain(frames).collect();
@@ -62,13 +62,13 @@ impl<S: Storage> Core<S> {
             outbox.push(conn, Out::Close);
         }
         if tally.frames > 0 {
-            turn.timed.push(tally.timed(read_at));
+            turn.latency_samples.push(tally.latency_sample(read_at));
             self.conns.frames(conn, now, tally);
             turn.end.counted = true;
         }
         let left = (!frames.is_empty()).then_some(Frames { conn, frames, bytes, read_at, last, permit });
         if waits {
-            left.into_iter().for_each(|left| self.busy.wait(turn.came, Message::Frames(left)));
+            left.into_iter().for_each(|left| self.busy.wait(turn.arrived_at, Message::Frames(left)));
             return None;
         }
         left
@@ -76,55 +76,55 @@ impl<S: Storage> Core<S> {
 
     /// Executes a frame that is ready to run.
     #[inline]
-    fn ask(
+    fn execute_frame(
         &mut self,
         now: Timestamp,
         (client, request, read_at): (&Arc<Client>, u64, Instant),
-        ask: CoreRequest,
+        core_request: CoreRequest,
         tally: &mut FrameTally,
         turn: &mut Turn,
         outbox: &mut Outbox,
     ) {
         let conn = client.conn;
-        match ask {
+        match core_request {
             CoreRequest::Hello => outbox.push(conn, Out::Hello { request }),
             CoreRequest::Ping => outbox.push(conn, Out::Pong { request, now }),
-            CoreRequest::Confirm => outbox.push(conn, Out::Reply { request, reply: Reply::Ok }),
+            CoreRequest::AuthOk => outbox.push(conn, Out::Reply { request, reply: Reply::Ok }),
             CoreRequest::Subscribe(queue) => {
                 outbox.push(conn, Out::Reply { request, reply: self.subscribe(conn, Some(queue)) });
             }
             CoreRequest::Unsubscribe => outbox.push(conn, Out::Reply { request, reply: self.subscribe(conn, None) }),
-            CoreRequest::Chunk(part) => {
-                tally.adds += u64::from(part.last);
-                self.batches.take(now, (conn, request), *part, &mut self.engine, &mut turn.effects);
-                self.take_effects(turn, outbox, Some(read_at));
+            CoreRequest::Chunk(chunk) => {
+                tally.adds += u64::from(chunk.last);
+                self.batches.take(now, (conn, request), *chunk, &mut self.engine, &mut turn.effects);
+                self.route_effects(turn, outbox, Some(read_at));
             }
             CoreRequest::Engine(mut command) => {
                 mark_replay(&mut command, client);
                 tally.count(&command);
-                self.carry_out(now, Origin::Client { conn, request }, command, turn);
-                self.take_effects(turn, outbox, Some(read_at));
+                self.execute(now, Origin::Client { conn, request }, command, turn);
+                self.route_effects(turn, outbox, Some(read_at));
             }
-            CoreRequest::Monitor(question) => {
-                let body = monitor::answer(&self.view(now), &question);
+            CoreRequest::Monitor(query) => {
+                let body = monitor::answer(&self.view(now), &query);
                 outbox.push(conn, Out::Figures { request, body: Arc::new(body) });
-                self.publisher.monitored(now, &question, turn.effects.notices_enabled);
+                self.publisher.monitored(now, &query, turn.effects.notices_enabled);
             }
-            CoreRequest::Refuse(refusal) => {
+            CoreRequest::Reject(rejection) => {
                 tally.errors += 1;
-                let text = self.refused(now, client, request, *refusal, read_at, turn);
+                let text = self.rejected(now, client, request, *rejection, read_at, turn);
                 outbox.push(conn, Out::Refused { request, text });
             }
         }
     }
 
     /// Logs a frame that was rejected before it reached the engine. Returns the error message for the response.
-    fn refused(
+    fn rejected(
         &mut self,
         now: Timestamp,
         client: &Arc<Client>,
         request: u64,
-        Refusal { text, add, problem }: Refusal,
+        RejectedFrame { text, add, problem }: RejectedFrame,
         read_at: Instant,
         turn: &mut Turn,
     ) -> Arc<str> {
@@ -135,14 +135,14 @@ impl<S: Storage> Core<S> {
         }
         if let Some(add) = add {
             let origin = Origin::Client { conn: client.conn, request };
-            let entry = RefusedEntry { at: now, origin, text: text.clone(), add: *add };
+            let entry = InvalidEntry { at: now, origin, text: text.clone(), add: *add };
             turn.adds.push(NewEntry { add: LoggedAdd::Refused(Box::new(entry)), read_at: Some(read_at) });
         }
         text.into()
     }
 
     /// Runs a command in the engine. Unless this turn holds the write lock, the engine does not run due timers.
-    pub(super) fn carry_out(&mut self, now: Timestamp, origin: Origin, command: Command, turn: &mut Turn) {
+    pub(super) fn execute(&mut self, now: Timestamp, origin: Origin, command: Command, turn: &mut Turn) {
         match turn.may_write {
             Some(true) => self.engine.handle(now, origin, command, &mut turn.effects),
             Some(false) | None => self.engine.handle_without_timers(now, origin, command, &mut turn.effects),

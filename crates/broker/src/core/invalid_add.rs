@@ -4,7 +4,7 @@ use super::Core;
 use crate::core::message::InvalidAdd;
 use crate::core::new_entry::NewEntry;
 use crate::core::turn::Turn;
-use crate::observe::add_log::{LoggedAdd, RefusedEntry};
+use crate::observe::add_log::{InvalidEntry, LoggedAdd};
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::Origin;
 use onceover_engine::time::Timestamp;
@@ -14,13 +14,13 @@ use std::time::Instant;
 impl<S: Storage> Core<S> {
     /// Logs the add as an HTTP call, which is answered at the end of the turn. Does not need the database's write lock.
     pub(super) fn log_invalid_add(&mut self, now: Timestamp, invalid: InvalidAdd, turn: &mut Turn) {
-        let InvalidAdd { text, add, answer } = invalid;
-        self.calls_ever += 1;
-        let call = self.calls_ever;
-        self.calls.insert(call, answer);
+        let InvalidAdd { text, add, respond_to } = invalid;
+        self.last_call_id += 1;
+        let call = self.last_call_id;
+        self.calls.insert(call, respond_to);
         turn.http.insert(call, Vec::new());
-        let entry = RefusedEntry { at: now, origin: Origin::Inspector { call }, text, add };
+        let entry = InvalidEntry { at: now, origin: Origin::Inspector { call }, text, add };
         turn.adds.push(NewEntry { add: LoggedAdd::Refused(Box::new(entry)), read_at: Some(Instant::now()) });
-        turn.answers.push((call, Ok(Reply::Ok)));
+        turn.responses.push((call, Ok(Reply::Ok)));
     }
 }

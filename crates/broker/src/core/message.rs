@@ -2,7 +2,7 @@
 
 use crate::common::access::Access;
 use crate::common::client::{Client, Problem};
-use crate::common::error::{BrokerDown, CoreFailure};
+use crate::common::error::{BrokerDown, CoreError};
 use crate::core::AnyCore;
 use crate::core::batch::Chunk;
 use crate::observe::core_view::CoreView;
@@ -39,26 +39,26 @@ pub enum Message {
     /// A client was rejected, or caused a protocol problem outside a frame.
     Problem(Arc<Client>, Problem),
     /// Something that the UI shows has changed outside the core: a client's process, the listen address, the database or a setting.
-    ChangedOutside,
+    ExternalChange,
     /// A command from the UI.
-    Act {
+    Execute {
         command: Box<Command>,
         /// Receives the response after the commit.
-        answer: oneshot::Sender<Answered>,
+        respond_to: oneshot::Sender<Answered>,
     },
     /// A command from the HTTP API.
     Http {
         command: Box<Command>,
         /// For a chunk of a batch, the number of preceding adds and the total number of adds.
-        place: Option<(u32, u32)>,
+        batch_position: Option<(u32, u32)>,
         /// Receives the response after the commit.
-        answer: oneshot::Sender<Answered>,
+        respond_to: oneshot::Sender<Answered>,
     },
     /// An add that the HTTP API has rejected, for the add log.
     InvalidAdd(Box<InvalidAdd>),
     /// Clear the add log.
     ClearLog,
-    Alarm(Box<AlarmMessage>),
+    Alert(Box<AlertMessage>),
     /// A query from the UI.
     View(View),
     /// The tokens have changed. Disconnect the clients that have lost access.
@@ -78,7 +78,7 @@ pub struct InvalidAdd {
     /// The fields that could be read.
     pub add: RefusedAdd,
     /// Notified once the add is in the log.
-    pub answer: oneshot::Sender<Answered>,
+    pub respond_to: oneshot::Sender<Answered>,
 }
 
 /// The response to a command from the UI or the HTTP API.
@@ -95,16 +95,16 @@ pub struct Answered {
 }
 
 /// Opens the next core, on the core's thread, after the previous database is closed. An error stops the broker.
-pub type Opening = Box<dyn FnOnce() -> Result<AnyCore, CoreFailure> + Send>;
+pub type CoreOpener = Box<dyn FnOnce() -> Result<AnyCore, CoreError> + Send>;
 
 /// Runs between two turns, at the broker's current time. An error stops the broker.
-pub type Control = Box<dyn FnOnce(&mut AnyCore, Timestamp, &mut Outbox) -> Result<(), CoreFailure> + Send>;
+pub type Control = Box<dyn FnOnce(&mut AnyCore, Timestamp, &mut Outbox) -> Result<(), CoreError> + Send>;
 
 /// A request to switch to another database.
 pub struct Switch {
-    pub next: Opening,
+    pub next: CoreOpener,
     /// Notified once the new core is running.
-    pub answer: oneshot::Sender<()>,
+    pub respond_to: oneshot::Sender<()>,
 }
 
 /// Frames that arrived together.
@@ -135,7 +135,7 @@ pub enum CoreRequest {
     Hello,
     Ping,
     /// `Auth` with a valid token. The response is `{ok: true}`.
-    Confirm,
+    AuthOk,
     /// `SubscribeEvents`. Replaces any previous subscription.
     Subscribe(Arc<str>),
     /// `UnsubscribeEvents`.
@@ -146,7 +146,7 @@ pub enum CoreRequest {
     /// A monitoring query.
     Monitor(Box<Monitor>),
     /// A rejected frame, which only gets an error response.
-    Refuse(Box<Refusal>),
+    Reject(Box<RejectedFrame>),
 }
 
 impl CoreRequest {
@@ -157,17 +157,17 @@ impl CoreRequest {
             CoreRequest::Chunk(_) => true,
             CoreRequest::Hello
             | CoreRequest::Ping
-            | CoreRequest::Confirm
+            | CoreRequest::AuthOk
             | CoreRequest::Subscribe(_)
             | CoreRequest::Unsubscribe
             | CoreRequest::Monitor(_)
-            | CoreRequest::Refuse(_) => false,
+            | CoreRequest::Reject(_) => false,
         }
     }
 }
 
 /// A frame that is answered with an error without reaching the engine.
-pub struct Refusal {
+pub struct RejectedFrame {
     /// The error message for the response.
     pub text: String,
     /// The fields of the frame's add that could be read.
@@ -183,11 +183,11 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
         Message::Frames(frames) => Some(frames.conn),
         Message::HungUp(conn) | Message::Disconnected(conn) => Some(*conn),
         Message::Problem(..)
-        | Message::ChangedOutside
+        | Message::ExternalChange
         | Message::InvalidAdd(_)
         | Message::ClearLog
-        | Message::Alarm(_)
-        | Message::Act { .. }
+        | Message::Alert(_)
+        | Message::Execute { .. }
         | Message::Http { .. }
         | Message::View(_)
         | Message::AccessChanged(_)
@@ -199,9 +199,9 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
 
 /// A request from the alert monitor.
 #[derive(Debug)]
-pub enum AlarmMessage {
+pub enum AlertMessage {
     /// Call the webhooks for an alert.
     Raised(RaisedAlarm),
     /// Mute or unmute the alerts with this cause.
-    Mute { cause: &'static str, muted: bool, answer: oneshot::Sender<Result<(), StoreError>> },
+    Mute { cause: &'static str, muted: bool, respond_to: oneshot::Sender<Result<(), StoreError>> },
 }

@@ -5,11 +5,12 @@
 //! storage error, all connections are closed as in a restart, and the engine is reloaded from the database. The core has no thread, socket
 //! or clock, so a simulation can drive it. The caller passes in the time.
 
-mod alarms;
+mod alerts;
 pub(crate) mod batch;
 mod busy;
 mod faults;
 mod frames;
+mod handover;
 mod invalid_add;
 pub mod message;
 mod new_entry;
@@ -20,7 +21,6 @@ pub mod rule_book;
 pub(crate) mod size;
 mod staging;
 mod subscribers;
-mod succession;
 mod testing;
 mod time;
 pub(crate) mod turn;
@@ -28,15 +28,15 @@ mod undo;
 
 use self::busy::Busy;
 use crate::common::clock::ClockOffset;
-use crate::common::error::{BrokerDown, CoreFailure};
+use crate::common::error::{BrokerDown, CoreError};
 use crate::common::explainer::Explainer;
 use crate::core::batch::Batches;
 use crate::core::message::{Answered, Message, View};
-use crate::core::new_entry::{NewEntry, as_answered, owner_data};
-use crate::core::payloads::{fill_or_refuse, fill_reply};
+use crate::core::new_entry::{NewEntry, as_seen_by_sender, owner_data};
+use crate::core::payloads::{load_or_reject, load_reply_payloads};
 use crate::core::publish::Publisher;
 use crate::core::restore::restored;
-use crate::core::rule_book::RuleBook;
+use crate::core::rule_book::RuleCache;
 use crate::core::staging::stage_command;
 use crate::core::subscribers::Subscribers;
 use crate::core::turn::Turn;
@@ -46,9 +46,9 @@ use crate::observe::connections::ConnTable;
 use crate::observe::core_view::CoreView;
 use crate::observe::health::HealthNotices;
 use crate::observe::history::History;
-use crate::observe::kept_log;
 use crate::observe::last_minute::LastMinute;
-use crate::outbox::{Cut, Out, Outbox};
+use crate::observe::saved_add_log;
+use crate::outbox::{CloseReason, Out, Outbox};
 use onceover_engine::api::effects::Output;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::{ConnId, Origin};
@@ -69,7 +69,7 @@ pub struct Core<S: Storage> {
     opened_at: Timestamp,
     pub(crate) clock_offset: ClockOffset,
     pub(crate) records_latency: bool,
-    activity: Activity,
+    add_log: Activity,
     last_minute: LastMinute,
     history: History,
     notices: HealthNotices,
@@ -80,7 +80,7 @@ pub struct Core<S: Storage> {
     pub(crate) publisher: Publisher,
     /// Commands from the UI and the HTTP API that await a response, by call number.
     calls: HashMap<u64, oneshot::Sender<Answered>>,
-    calls_ever: u64,
+    last_call_id: u64,
     revision: u64,
 }
 
@@ -89,7 +89,7 @@ impl<S: Storage> Core<S> {
     ///
     /// # Errors
     /// The database cannot be read or written, or its rows are inconsistent.
-    pub fn open(mut storage: S, config: EngineConfig, seed: u64, now: Timestamp) -> Result<Core<S>, CoreFailure> {
+    pub fn open(mut storage: S, config: EngineConfig, seed: u64, now: Timestamp) -> Result<Core<S>, CoreError> {
         let (engine, effects) = restored(&mut storage, config, seed, now, false)?;
         let mut core = Core {
             storage,
@@ -98,7 +98,7 @@ impl<S: Storage> Core<S> {
             opened_at: now,
             clock_offset: ClockOffset::default(),
             records_latency: true,
-            activity: Activity::default(),
+            add_log: Activity::default(),
             last_minute: LastMinute::default(),
             history: History::new(now),
             notices: HealthNotices::default(),
@@ -108,19 +108,19 @@ impl<S: Storage> Core<S> {
             busy: Busy::default(),
             publisher: Publisher::default(),
             calls: HashMap::new(),
-            calls_ever: 0,
+            last_call_id: 0,
             revision: 0,
         };
-        core.keep_restored(effects.durable)?;
+        core.commit_restored(effects.durable)?;
         match core.storage.take_add_log() {
-            Ok(texts) => kept_log::begin(&mut core.activity, &texts),
+            Ok(texts) => saved_add_log::restore(&mut core.add_log, &texts),
             Err(error) => tracing::warn!(%error, "cannot load the add log; starting with an empty one"),
         }
-        core.tell_rules();
-        core.history.count_ends(&effects.finished);
+        core.sync_rule_cache();
+        core.history.count_outcomes(&effects.finished);
         for record in effects.adds {
             core.history.of(&record.add.spec.queue).count_adds(record.decision.code, 1);
-            core.activity.record(now, LoggedAdd::Decided(Box::new(record)), AddSource::Broker, 0);
+            core.add_log.record(now, LoggedAdd::Decided(Box::new(record)), AddSource::Broker, 0);
         }
         Ok(core)
     }
@@ -136,10 +136,10 @@ impl<S: Storage> Core<S> {
         now: Timestamp,
         inbox: &mut Vec<Message>,
         outbox: &mut Outbox,
-    ) -> Result<TurnEnd, CoreFailure> {
+    ) -> Result<TurnEnd, CoreError> {
         let mut turn = Turn { effects: self.publisher.effects(), ..Turn::default() };
         self.sample(now);
-        self.catch_up(now, &mut turn, outbox);
+        self.run_timers(now, &mut turn, outbox);
         self.serve_waiting(now, &mut turn, outbox);
         // Dropping a message releases its permit, so the inbox counts only messages that are not applied yet.
         let mut messages = inbox.drain(..);
@@ -152,7 +152,7 @@ impl<S: Storage> Core<S> {
         let left: Vec<Message> = rest.into_iter().chain(messages).collect();
         inbox.extend(left.into_iter().filter(|_| !turn.end.stop));
         turn.end.changed |= self.engine.has_changes() || !turn.adds.is_empty();
-        turn.end.went_on |= turn.did_much();
+        turn.end.ran_chunk |= turn.did_bulk_work();
         let has_changes = self.engine.has_changes();
         let committed = match turn.failed.take() {
             Some(error) => Err(error),
@@ -160,8 +160,8 @@ impl<S: Storage> Core<S> {
             None => Ok(()),
         };
         if committed.is_ok() && turn.may_write != Some(false) {
-            let is_fine = has_changes || turn.regained;
-            turn.end.changed |= self.notices.look_after(now, &mut self.storage, is_fine);
+            let is_fine = has_changes || turn.write_recovered;
+            turn.end.changed |= self.notices.check_storage(now, &mut self.storage, is_fine);
         }
         turn.end.changed |= committed.is_err();
         if turn.end.changed || turn.end.counted {
@@ -171,21 +171,21 @@ impl<S: Storage> Core<S> {
             Ok(()) => self.finish(now, &mut turn, outbox),
             Err(error) => self.undo(now, &mut turn, outbox, &error)?,
         }
-        self.conns.forget_gone();
-        self.see_to_alarms(now, std::mem::take(&mut turn.alarms));
-        self.answer_views(now, std::mem::take(&mut turn.views));
+        self.conns.prune_disconnected();
+        self.handle_alerts(now, std::mem::take(&mut turn.alerts));
+        self.respond_to_views(now, std::mem::take(&mut turn.views));
         Ok(turn.end)
     }
 
     /// Returns the time until a turn must check the storage, even if there is no other work.
     #[must_use]
-    pub fn looks_after_storage_in(&self) -> Option<Duration> {
+    pub fn next_storage_check_in(&self) -> Option<Duration> {
         self.storage.next_maintenance_in()
     }
 
     /// Sets the maximum number of jobs per chunk of a bulk command. `None` suspends chunked work.
-    pub fn pace_chunked(&mut self, most: Option<usize>) {
-        self.engine.pace_chunked(most);
+    pub fn pace_chunked(&mut self, max: Option<usize>) {
+        self.engine.pace_chunked(max);
     }
 
     /// Returns a number that increases with every turn that changes something.
@@ -201,8 +201,8 @@ impl<S: Storage> Core<S> {
 
     /// Returns the deduplication rules, for callers that submit adds.
     #[must_use]
-    pub fn rule_book(&self) -> &RuleBook {
-        &self.publisher.rule_book
+    pub fn rule_book(&self) -> &RuleCache {
+        &self.publisher.rule_cache
     }
 
     #[must_use]
@@ -211,8 +211,8 @@ impl<S: Storage> Core<S> {
     }
 
     #[must_use]
-    pub fn activity(&self) -> &Activity {
-        &self.activity
+    pub fn add_log(&self) -> &Activity {
+        &self.add_log
     }
 
     /// Checkpoints and closes the database.
@@ -220,25 +220,25 @@ impl<S: Storage> Core<S> {
     /// # Errors
     /// The database cannot be written. Committed data is still safe.
     pub fn close(mut self) -> Result<(), StoreError> {
-        self.keep_records();
+        self.save_records();
         Box::new(self.storage).close()
     }
 
     /// Saves the history and the add log for the next start.
-    fn keep_records(&mut self) {
+    fn save_records(&mut self) {
         self.history.save_all(&mut self.storage);
-        if let Err(error) = self.storage.save_add_log(&kept_log::texts(&self.activity)) {
+        if let Err(error) = self.storage.save_add_log(&saved_add_log::serialize(&self.add_log)) {
             tracing::warn!(%error, "cannot save the add log; it will be empty after the next start");
         }
     }
 
     /// Applies a message. Returns its remainder if the turn ends partway through it.
     fn apply(&mut self, now: Timestamp, message: Message, turn: &mut Turn, outbox: &mut Outbox) -> Option<Message> {
-        let (is_http, place) = match &message {
-            Message::Http { place, .. } => (true, *place),
+        let (is_http, position) = match &message {
+            Message::Http { batch_position, .. } => (true, *batch_position),
             _ => (false, None),
         };
-        if let Message::Act { command, .. } | Message::Http { command, .. } = &message
+        if let Message::Execute { command, .. } | Message::Http { command, .. } = &message
             && turn.stages(stage_command(&mut self.storage, command))
         {
             return Some(message);
@@ -253,7 +253,7 @@ impl<S: Storage> Core<S> {
             Message::Frames(frames) => return self.frames(now, frames, turn, outbox).map(Message::Frames),
             Message::HungUp(conn) => {
                 self.engine.hang_up(now, conn, &mut turn.effects);
-                self.take_effects(turn, outbox, None);
+                self.route_effects(turn, outbox, None);
                 turn.end.changed = true;
             }
             Message::Disconnected(conn) => {
@@ -264,30 +264,30 @@ impl<S: Storage> Core<S> {
                 self.conns.problem(now, client, problem);
                 turn.end.changed = true;
             }
-            Message::ChangedOutside => turn.end.changed = true,
+            Message::ExternalChange => turn.end.changed = true,
             Message::AccessChanged(access) => {
-                let outsiders = self.conns.iter().filter(|info| !access.admits(&info.client));
-                outsiders.for_each(|info| outbox.cut(info.client.conn, Cut::Outsider));
+                let outsiders = self.conns.iter().filter(|info| !access.is_still_authorized(&info.client));
+                outsiders.for_each(|info| outbox.close(info.client.conn, CloseReason::AccessRevoked));
             }
             // The turn runner removes these first, because a core cannot replace itself.
             Message::Switch(_) | Message::Control(_) => {}
             Message::ClearLog => {
-                self.activity.clear();
+                self.add_log.clear();
                 turn.end.changed = true;
             }
-            Message::Act { command, answer } | Message::Http { command, answer, .. } => {
-                self.calls_ever += 1;
-                let call = self.calls_ever;
-                self.calls.insert(call, answer);
+            Message::Execute { command, respond_to } | Message::Http { command, respond_to, .. } => {
+                self.last_call_id += 1;
+                let call = self.last_call_id;
+                self.calls.insert(call, respond_to);
                 turn.http.extend(is_http.then(|| (call, Vec::new())));
-                self.carry_out(now, Origin::Inspector { call }, *command, turn);
-                if let Some(place) = place {
-                    batch::count_in_whole(&mut turn.effects, Origin::Inspector { call }, place);
+                self.execute(now, Origin::Inspector { call }, *command, turn);
+                if let Some(position) = position {
+                    batch::offset_batch_positions(&mut turn.effects, Origin::Inspector { call }, position);
                 }
-                self.take_effects(turn, outbox, Some(Instant::now()));
+                self.route_effects(turn, outbox, Some(Instant::now()));
             }
             Message::InvalidAdd(invalid) => self.log_invalid_add(now, *invalid, turn),
-            Message::Alarm(alarm) => turn.alarms.push(*alarm),
+            Message::Alert(alert) => turn.alerts.push(*alert),
             Message::View(view) => turn.views.push(view),
             Message::Stop => {
                 // Release jobs as on a disconnect, so that a clean shutdown does not cost them an attempt.
@@ -315,7 +315,7 @@ impl<S: Storage> Core<S> {
             // The connection holds no jobs to release.
             Some(false) | None => self.engine.hang_up(now, conn, &mut turn.effects),
         }
-        self.take_effects(turn, outbox, None);
+        self.route_effects(turn, outbox, None);
         if let Some(client) = self.conns.client(conn) {
             self.publisher.client(now, &client, "client:disconnected", turn.effects.notices_enabled);
         }
@@ -323,7 +323,7 @@ impl<S: Storage> Core<S> {
     }
 
     /// Routes the effects of an engine step. Called after every step, so that a subscription covers exactly the later events.
-    fn take_effects(&mut self, turn: &mut Turn, outbox: &mut Outbox, read_at: Option<Instant>) {
+    fn route_effects(&mut self, turn: &mut Turn, outbox: &mut Outbox, read_at: Option<Instant>) {
         if self.engine.has_faults() {
             self.inject_faults(turn, outbox);
         }
@@ -335,10 +335,10 @@ impl<S: Storage> Core<S> {
                     }
                     outbox.push(conn, Out::Reply { request, reply });
                 }
-                Output::Reply { to: Origin::Inspector { call }, reply } => turn.answers.push((call, Ok(reply))),
+                Output::Reply { to: Origin::Inspector { call }, reply } => turn.responses.push((call, Ok(reply))),
                 // No caller waits for the broker's own adds.
                 Output::Reply { to: Origin::Internal, .. } => {}
-                Output::RuleChanged(queue) => self.publisher.rule_book.update(&queue, self.engine.rule_of(&queue)),
+                Output::RuleChanged(queue) => self.publisher.rule_cache.update(&queue, self.engine.rule_of(&queue)),
                 Output::Event(event) => {
                     self.publisher.event(&self.engine, &event, turn.effects.notices_enabled);
                     let subscribers = self.subscribers.of(&event.queue);
@@ -363,8 +363,8 @@ impl<S: Storage> Core<S> {
     }
 
     /// Copies the engine's rules to the rule book. Called again if a turn is undone.
-    fn tell_rules(&self) {
-        self.publisher.rule_book.set(self.engine.rules());
+    fn sync_rule_cache(&self) {
+        self.publisher.rule_cache.set(self.engine.rules());
     }
 
     fn commit(&mut self, durable: bool) -> Result<(), StoreError> {
@@ -378,29 +378,29 @@ impl<S: Storage> Core<S> {
     /// Sends responses and events, and updates the add log and history. Called after the commit.
     fn finish(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
         let Core { storage, engine, .. } = self;
-        for conn in outbox.release_filled(|out| fill_or_refuse(out, storage, engine)) {
+        for conn in outbox.release_filled(|out| load_or_reject(out, storage, engine)) {
             tracing::warn!(conn = conn.0, "connection closed: the client is not reading its responses");
         }
-        self.publisher.release(now, &self.engine, &self.storage, &turn.timed);
-        self.last_minute.leave(now, &turn.effects);
+        self.publisher.release(now, &self.engine, &self.storage, &turn.latency_samples);
+        self.last_minute.remove_queues(now, &turn.effects);
         self.record_adds(now, turn);
-        self.answer_calls(turn);
-        self.history.count_ends(&turn.effects.finished);
+        self.respond_to_calls(turn);
+        self.history.count_outcomes(&turn.effects.finished);
         self.history.save_some(now, &mut self.storage);
     }
 
     /// Responds to UI and HTTP calls. Must run after the adds are logged, so that each response can include its sequence number.
-    fn answer_calls(&mut self, turn: &mut Turn) {
-        for (call, reply) in turn.answers.drain(..) {
-            let Some(answer) = self.calls.remove(&call) else { continue };
+    fn respond_to_calls(&mut self, turn: &mut Turn) {
+        for (call, reply) in turn.responses.drain(..) {
+            let Some(response) = self.calls.remove(&call) else { continue };
             let reply = reply.and_then(|mut reply| {
-                let filled = fill_reply(&mut reply, &self.storage);
+                let filled = load_reply_payloads(&mut reply, &self.storage);
                 filled.map(|()| reply).map_err(|error| BrokerDown::Storage { message: error.to_string() })
             });
             let add_seq = turn.logged.iter().find(|(of, _)| *of == call).map(|(_, seq)| *seq);
             // The caller may have stopped waiting. Its command has taken effect anyway.
             let decided = turn.http.remove(&call).unwrap_or_default();
-            let _ = answer.send(Answered { reply, revision: self.revision, add_seq, decided });
+            let _ = response.send(Answered { reply, revision: self.revision, add_seq, decided });
         }
     }
 
@@ -409,7 +409,7 @@ impl<S: Storage> Core<S> {
         for NewEntry { add, read_at } in adds {
             let origin = match &add {
                 LoggedAdd::Decided(record) => record.origin,
-                LoggedAdd::Refused(refused) => refused.origin,
+                LoggedAdd::Refused(rejected) => rejected.origin,
             };
             self.count_add(&add);
             let source = match origin {
@@ -425,11 +425,11 @@ impl<S: Storage> Core<S> {
                 && let Some(decided) = turn.http.get_mut(&call)
                 && !faults::is_duplicate(record)
             {
-                decided.push(as_answered(record));
+                decided.push(as_seen_by_sender(record));
             }
             let took = read_at.filter(|_| self.records_latency).map_or(0, |at| released.duration_since(at).as_micros());
             let (took, owner_data) = (u64::try_from(took).unwrap_or(u64::MAX), owner_data(&self.engine, &add));
-            let seq = self.activity.record_with_owner_data(now, add, source, took, owner_data);
+            let seq = self.add_log.record_with_owner_data(now, add, source, took, owner_data);
             if let Origin::Inspector { call } = origin {
                 turn.logged.push((call, seq));
             }
@@ -440,28 +440,28 @@ impl<S: Storage> Core<S> {
         let (tally, decision) = match add {
             LoggedAdd::Decided(record) => (self.history.of(&record.add.spec.queue), record.decision.code),
             // An invalid add may name a queue that does not exist.
-            LoggedAdd::Refused(refused) => match refused.add.queue.as_deref() {
+            LoggedAdd::Refused(rejected) => match rejected.add.queue.as_deref() {
                 Some(queue) if self.engine.lists_queue(queue) => {
                     (self.history.of(&queue.into()), DecisionCode::RejectedInvalid)
                 }
-                Some(_) | None => (self.history.of_no_queue(), DecisionCode::RejectedInvalid),
+                Some(_) | None => (self.history.global_tally(), DecisionCode::RejectedInvalid),
             },
         };
         tally.count_adds(decision, 1);
     }
 
-    fn answer_views(&self, now: Timestamp, views: Vec<View>) {
+    fn respond_to_views(&self, now: Timestamp, views: Vec<View>) {
         if views.is_empty() {
             return;
         }
         let view = self.view(now);
-        for answer in views {
-            answer(&view);
+        for response in views {
+            response(&view);
         }
     }
 
     pub(crate) fn set_explainer(&mut self, explainer: Option<Explainer>) {
-        self.activity.explainer = explainer;
+        self.add_log.explainer = explainer;
     }
 
     fn view(&self, now: Timestamp) -> CoreView<'_> {
@@ -469,12 +469,12 @@ impl<S: Storage> Core<S> {
             now,
             revision: self.revision,
             engine: &self.engine,
-            activity: &self.activity,
+            activity: &self.add_log,
             last_minute: &self.last_minute,
-            trouble: self.notices.trouble().map(|trouble| trouble.error.as_str()),
+            trouble: self.notices.write_error().map(|write_error| write_error.error.as_str()),
             notices: &self.notices,
             connections: &self.conns,
-            figures: &self.publisher.figures,
+            metrics: &self.publisher.metrics,
             streams: self.publisher.event_feed.streams(),
             store_bytes: self.storage.file_bytes(),
             history: &self.history,

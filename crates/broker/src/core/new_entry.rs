@@ -49,7 +49,7 @@ pub(crate) fn mark_not_stored(adds: &mut [NewEntry], text: &str) {
 }
 
 /// Returns the record as the add's sender should see it. A dry-run rule never changes the response.
-pub(crate) fn as_answered(record: &AddRecord) -> AddRecord {
+pub(crate) fn as_seen_by_sender(record: &AddRecord) -> AddRecord {
     let mut record = record.clone();
     if record.decision.code == DecisionCode::CreatedMarked {
         record.decision.code = DecisionCode::Created;
@@ -63,16 +63,16 @@ pub(crate) fn as_answered(record: &AddRecord) -> AddRecord {
 
 /// Marks an add from a load run as a replay, although it arrived as an ordinary add.
 pub(crate) fn mark_replay(command: &mut Command, client: &Client) {
-    let mark = |replay_of: &mut Option<u64>| {
-        if let Some(mark) = client.run() {
-            *replay_of = mark.origin;
+    let set_replay = |replay_of: &mut Option<u64>| {
+        if let Some(set_replay) = client.run() {
+            *replay_of = set_replay.origin;
         }
     };
     match command {
-        Command::Push { replay_of, .. } => mark(replay_of),
+        Command::Push { replay_of, .. } => set_replay(replay_of),
         Command::UnderRule { adds, .. } => {
             if let Command::Push { replay_of, .. } = &mut **adds {
-                mark(replay_of);
+                set_replay(replay_of);
             }
         }
         _ => {}

@@ -12,11 +12,11 @@ use onceover_store::{BlobKind, Storage, StoreError};
 use std::sync::Arc;
 
 /// Loads the on-disk parts of `out`. If that fails, replaces a reply with an error.
-pub fn fill_or_refuse(out: &mut Out, storage: &dyn Storage, engine: &Engine) {
-    if let Err(why) = fill_out(out, storage, engine) {
-        let text = match &why {
-            Unfilled::TooLong => why.to_string(),
-            Unfilled::Storage(error) => {
+pub fn load_or_reject(out: &mut Out, storage: &dyn Storage, engine: &Engine) {
+    if let Err(reason) = load_payloads(out, storage, engine) {
+        let text = match &reason {
+            LoadError::TooLong => reason.to_string(),
+            LoadError::Storage(error) => {
                 tracing::error!(%error, "cannot read a payload");
                 format!("Storage error: {error}")
             }
@@ -27,10 +27,10 @@ pub fn fill_or_refuse(out: &mut Out, storage: &dyn Storage, engine: &Engine) {
     }
 }
 
-fn fill_out(out: &mut Out, storage: &dyn Storage, engine: &Engine) -> Result<(), Unfilled> {
+fn load_payloads(out: &mut Out, storage: &dyn Storage, engine: &Engine) -> Result<(), LoadError> {
     match out {
-        Out::Reply { reply, .. } => fill_reply(reply, storage),
-        Out::Event(event) => Ok(fill_event(event, storage, engine)?),
+        Out::Reply { reply, .. } => load_reply_payloads(reply, storage),
+        Out::Event(event) => Ok(load_event(event, storage, engine)?),
         Out::Figures { .. } => Ok(()),
         Out::Refused { .. } | Out::Hello { .. } | Out::Pong { .. } | Out::Unsubscribed { .. } | Out::Close => Ok(()),
     }
@@ -40,22 +40,22 @@ fn fill_out(out: &mut Out, storage: &dyn Storage, engine: &Engine) -> Result<(),
 ///
 /// # Errors
 /// The database cannot be read, or a job list exceeds the maximum response size.
-pub fn fill_reply(reply: &mut Reply, storage: &dyn Storage) -> Result<(), Unfilled> {
+pub fn load_reply_payloads(reply: &mut Reply, storage: &dyn Storage) -> Result<(), LoadError> {
     match reply {
-        Reply::Pulled { job: Some(job), .. } => Ok(fill_record(&mut job.record, storage)?),
-        Reply::PulledBulk { jobs, .. } => fill_records(jobs.iter_mut().map(|job| &mut job.record), storage),
-        Reply::Job(record) | Reply::JobByCustomId(record) => Ok(fill_record(record, storage)?),
-        Reply::Jobs(records) | Reply::Dlq(records) => fill_records(records.iter_mut(), storage),
+        Reply::Pulled { job: Some(job), .. } => Ok(load_record(&mut job.record, storage)?),
+        Reply::PulledBulk { jobs, .. } => load_records(jobs.iter_mut().map(|job| &mut job.record), storage),
+        Reply::Job(record) | Reply::JobByCustomId(record) => Ok(load_record(record, storage)?),
+        Reply::Jobs(records) | Reply::Dlq(records) => load_records(records.iter_mut(), storage),
         Reply::Result { key: Some(key), result, .. } | Reply::Waited { key: Some(key), result, .. } => {
-            Ok(fill(result, || storage.result(*key))?)
+            Ok(load_blob(result, || storage.result(*key))?)
         }
-        Reply::Flow(FlowReply::Pushed(records)) => fill_records(records.iter_mut(), storage),
+        Reply::Flow(FlowReply::Pushed(records)) => load_records(records.iter_mut(), storage),
         Reply::Flow(FlowReply::Values(values)) => {
-            fill_all(values.iter_mut().map(|child| (BlobKind::Result, child.key, &mut child.value)), storage)
+            load_all(values.iter_mut().map(|child| (BlobKind::Result, child.key, &mut child.value)), storage)
         }
         Reply::Flow(FlowReply::Failures(failures)) => {
             let bytes: usize = failures.iter().map(|child| child.error.len()).sum();
-            if bytes > ANSWER_BYTES_MAX { Err(Unfilled::TooLong) } else { Ok(()) }
+            if bytes > ANSWER_BYTES_MAX { Err(LoadError::TooLong) } else { Ok(()) }
         }
         Reply::Flow(FlowReply::Detached(_))
         | Reply::Pulled { job: None, .. }
@@ -102,7 +102,7 @@ pub fn fill_reply(reply: &mut Reply, storage: &dyn Storage) -> Result<(), Unfill
 
 /// Why a response's payloads could not be loaded.
 #[derive(Debug, thiserror::Error)]
-pub enum Unfilled {
+pub enum LoadError {
     /// The database cannot be read.
     #[error(transparent)]
     Storage(#[from] StoreError),
@@ -111,32 +111,32 @@ pub enum Unfilled {
     TooLong,
 }
 
-fn fill_records<'a>(records: impl Iterator<Item = &'a mut JobRecord>, storage: &dyn Storage) -> Result<(), Unfilled> {
+fn load_records<'a>(records: impl Iterator<Item = &'a mut JobRecord>, storage: &dyn Storage) -> Result<(), LoadError> {
     let blobs = records.flat_map(|record| {
         let Job { key, data, result, .. } = &mut record.job;
         [(BlobKind::Payload, *key, data), (BlobKind::Result, *key, result)]
     });
-    fill_all(blobs, storage)
+    load_all(blobs, storage)
 }
 
-fn fill_all<'a>(
+fn load_all<'a>(
     blobs: impl Iterator<Item = (BlobKind, Generation, &'a mut Blob)>,
     storage: &dyn Storage,
-) -> Result<(), Unfilled> {
-    let (mut bytes, mut wanted, mut empty) = (0, Vec::new(), Vec::new());
+) -> Result<(), LoadError> {
+    let (mut bytes, mut requested, mut empty) = (0, Vec::new(), Vec::new());
     for (what, job, blob) in blobs {
         match blob {
             Blob::InMemory(here) => bytes += here.len(),
             Blob::Absent => {}
             Blob::OnDisk => {
-                wanted.push((what, job));
+                requested.push((what, job));
                 empty.push(blob);
             }
         }
     }
     let mut empty = empty.into_iter();
-    if !wanted.is_empty() {
-        storage.read(&wanted, &mut |found| {
+    if !requested.is_empty() {
+        storage.read(&requested, &mut |found| {
             bytes += found.as_ref().map_or(0, |found| found.len());
             if let Some(blob) = empty.next() {
                 *blob = Blob::from(found);
@@ -144,20 +144,20 @@ fn fill_all<'a>(
             bytes <= ANSWER_BYTES_MAX
         })?;
     }
-    if bytes > ANSWER_BYTES_MAX { Err(Unfilled::TooLong) } else { Ok(()) }
+    if bytes > ANSWER_BYTES_MAX { Err(LoadError::TooLong) } else { Ok(()) }
 }
 
-fn fill_record(record: &mut JobRecord, storage: &dyn Storage) -> Result<(), StoreError> {
+fn load_record(record: &mut JobRecord, storage: &dyn Storage) -> Result<(), StoreError> {
     let job: Generation = record.job.key;
-    fill(&mut record.job.data, || storage.payload(job))?;
-    fill(&mut record.job.result, || storage.result(job))
+    load_blob(&mut record.job.data, || storage.payload(job))?;
+    load_blob(&mut record.job.result, || storage.result(job))
 }
 
 /// Loads an event's payload. Only `Failed` has a payload that may be on disk.
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn fill_event(event: &mut Arc<Event>, storage: &dyn Storage, engine: &Engine) -> Result<(), StoreError> {
+pub fn load_event(event: &mut Arc<Event>, storage: &dyn Storage, engine: &Engine) -> Result<(), StoreError> {
     if !matches!(event.kind, EventKind::Failed { data: Some(Blob::OnDisk), .. }) {
         return Ok(());
     }
@@ -170,7 +170,7 @@ pub fn fill_event(event: &mut Arc<Event>, storage: &dyn Storage, engine: &Engine
     Ok(())
 }
 
-fn fill(
+fn load_blob(
     blob: &mut Blob,
     read: impl FnOnce() -> Result<Option<onceover_engine::model::job_spec::Payload>, StoreError>,
 ) -> Result<(), StoreError> {

@@ -1,11 +1,11 @@
 //! Publishes feed events, webhook calls and metrics. Like responses, they are held until the turn is committed.
 
-use crate::common::client::{Client, Problem, REFUSED_AUTH, TOO_FAST};
-use crate::core::payloads::fill_event;
-use crate::core::rule_book::RuleBook;
+use crate::common::client::{Client, INVALID_TOKEN, Problem, RATE_LIMITED};
+use crate::core::payloads::load_event;
+use crate::core::rule_book::RuleCache;
 use crate::observe::event_feed::{EventFeed, FeedItem, without_data};
-use crate::observe::metrics::{Metrics, Timed};
-use crate::webhook::delivery::Courier;
+use crate::observe::metrics::{LatencySample, Metrics};
+use crate::webhook::delivery::WebhookDispatcher;
 use onceover_engine::Engine;
 use onceover_engine::api::effects::Effects;
 use onceover_engine::api::event::Event;
@@ -20,43 +20,43 @@ use std::sync::Arc;
 pub(crate) struct Publisher {
     pub(crate) event_feed: EventFeed,
     /// Assigns rule keys to adds.
-    pub(crate) rule_book: RuleBook,
+    pub(crate) rule_cache: RuleCache,
     /// Metrics since startup.
-    pub(crate) figures: Metrics,
-    told: Vec<FeedItem>,
+    pub(crate) metrics: Metrics,
+    pending_items: Vec<FeedItem>,
     /// Calls webhooks. `None` for a core without sockets.
-    pub(crate) courier: Option<Courier>,
-    to_call: Vec<Arc<Event>>,
+    pub(crate) dispatcher: Option<WebhookDispatcher>,
+    webhook_events: Vec<Arc<Event>>,
 }
 
 impl Publisher {
     /// Returns empty effects for a new turn.
     pub(crate) fn effects(&self) -> Effects {
-        Effects { notices_enabled: self.event_feed.is_watched(), ..Effects::default() }
+        Effects { notices_enabled: self.event_feed.has_subscribers(), ..Effects::default() }
     }
 
     /// Queues an event for the feed and for webhooks.
     pub(crate) fn event(&mut self, engine: &Engine, event: &Event, watched: bool) {
         if watched {
-            self.told.push(FeedItem::Event(without_data(event)));
+            self.pending_items.push(FeedItem::Event(without_data(event)));
         }
-        let Some(courier) = &mut self.courier else { return };
-        courier.learn(engine);
-        if courier.wants(event) {
-            self.to_call.push(Arc::new(event.clone()));
+        let Some(dispatcher) = &mut self.dispatcher else { return };
+        dispatcher.sync_webhooks(engine);
+        if dispatcher.is_subscribed(event) {
+            self.webhook_events.push(Arc::new(event.clone()));
         }
     }
 
     /// Queues the turn's dashboard events.
     pub(crate) fn notices(&mut self, effects: &mut Effects) {
-        self.told.extend(effects.notices.drain(..).map(FeedItem::Notice));
+        self.pending_items.extend(effects.notices.drain(..).map(FeedItem::Notice));
     }
 
     /// Queues the dashboard event for a monitoring command, if it has one.
-    pub(crate) fn monitored(&mut self, now: Timestamp, question: &Monitor, watched: bool) {
-        if watched && *question == Monitor::CompactMemory {
+    pub(crate) fn monitored(&mut self, now: Timestamp, query: &Monitor, watched: bool) {
+        if watched && *query == Monitor::CompactMemory {
             let notice = DashboardEvent { at: now, name: "memory:compacted", fields: Vec::new() };
-            self.told.push(FeedItem::Notice(notice));
+            self.pending_items.push(FeedItem::Notice(notice));
         }
     }
 
@@ -64,46 +64,46 @@ impl Publisher {
     pub(crate) fn client(&mut self, now: Timestamp, client: &Client, name: &'static str, watched: bool) {
         if watched {
             let fields = vec![client_id(client.conn), ("transport", client.transport.as_str().into())];
-            self.told.push(FeedItem::Notice(DashboardEvent { at: now, name, fields }));
+            self.pending_items.push(FeedItem::Notice(DashboardEvent { at: now, name, fields }));
         }
     }
 
     /// Queues a dashboard event for an authentication or rate limit problem.
     pub(crate) fn problem(&mut self, now: Timestamp, conn: ConnId, problem: &Problem, watched: bool) {
         let name = match problem.label {
-            REFUSED_AUTH => "auth:failed",
-            TOO_FAST => "ratelimit:hit",
+            INVALID_TOKEN => "auth:failed",
+            RATE_LIMITED => "ratelimit:hit",
             _ => return,
         };
         if watched {
-            self.told.push(FeedItem::Notice(DashboardEvent { at: now, name, fields: vec![client_id(conn)] }));
+            self.pending_items.push(FeedItem::Notice(DashboardEvent { at: now, name, fields: vec![client_id(conn)] }));
         }
     }
 
     /// Publishes everything that the committed turn has queued.
-    pub(crate) fn release(&mut self, now: Timestamp, engine: &Engine, storage: &dyn Storage, timed: &[Timed]) {
-        if let Some(courier) = &mut self.courier {
-            for mut event in self.to_call.drain(..) {
+    pub(crate) fn release(&mut self, now: Timestamp, engine: &Engine, storage: &dyn Storage, timed: &[LatencySample]) {
+        if let Some(dispatcher) = &mut self.dispatcher {
+            for mut event in self.webhook_events.drain(..) {
                 // A call without its payload is better than no call.
-                if let Err(error) = fill_event(&mut event, storage, engine) {
+                if let Err(error) = load_event(&mut event, storage, engine) {
                     tracing::error!(%error, "cannot read a payload");
                 }
-                courier.call(&event);
+                dispatcher.call(&event);
             }
-            courier.learn(engine);
+            dispatcher.sync_webhooks(engine);
         }
-        self.figures.turned(now, engine.totals(), timed);
-        self.told.drain(..).for_each(|told| self.event_feed.tell(told));
+        self.metrics.record_turn(now, engine.totals(), timed);
+        self.pending_items.drain(..).for_each(|item| self.event_feed.publish(item));
     }
 
     /// Discards everything that is queued, before the engine is reloaded or replaced.
     pub(crate) fn discard(&mut self, engine: &Engine) {
-        self.told.clear();
-        self.to_call.clear();
-        if let Some(courier) = &mut self.courier {
-            courier.forget();
+        self.pending_items.clear();
+        self.webhook_events.clear();
+        if let Some(dispatcher) = &mut self.dispatcher {
+            dispatcher.invalidate();
         }
-        self.figures.engine_ends(engine.worker_totals());
+        self.metrics.retire_engine(engine.worker_totals());
     }
 }
 

@@ -1,6 +1,6 @@
 //! Restores the engine from the database.
 
-use crate::common::error::CoreFailure;
+use crate::common::error::CoreError;
 use onceover_engine::api::effects::Effects;
 use onceover_engine::model::rows::{RestoreError, Snapshot};
 use onceover_engine::time::Timestamp;
@@ -17,18 +17,18 @@ pub(crate) fn restored<S: Storage>(
     seed: u64,
     now: Timestamp,
     is_reload: bool,
-) -> Result<(Engine, Effects), CoreFailure> {
-    let mut read = || -> Result<(EngineLoader, LoadOutcome), CoreFailure> {
-        let mut restoring = EngineLoader::new(config.clone(), seed, now);
-        restoring.take(Snapshot { is_reload, ..Snapshot::default() });
-        let loaded = storage.load_batches(&mut |part| restoring.take(part)).map_err(CoreFailure::Store)?;
-        Ok((restoring, loaded))
+) -> Result<(Engine, Effects), CoreError> {
+    let mut read = || -> Result<(EngineLoader, LoadOutcome), CoreError> {
+        let mut loader = EngineLoader::new(config.clone(), seed, now);
+        loader.take(Snapshot { is_reload, ..Snapshot::default() });
+        let loaded = storage.load_batches(&mut |batch| loader.take(batch)).map_err(CoreError::Store)?;
+        Ok((loader, loaded))
     };
-    let restoring = match read()? {
-        (restoring, LoadOutcome::Complete) => restoring,
+    let loader = match read()? {
+        (loader, LoadOutcome::Complete) => loader,
         (_, LoadOutcome::SetAside) => read()?.0,
     };
     let mut effects = Effects::default();
-    let engine = restoring.finish(&mut effects).map_err(|RestoreError { message }| CoreFailure::Rows { message })?;
+    let engine = loader.finish(&mut effects).map_err(|RestoreError { message }| CoreError::Rows { message })?;
     Ok((engine, effects))
 }

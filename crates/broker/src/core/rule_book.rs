@@ -17,15 +17,15 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 /// Shared by all code that decodes adds.
 #[derive(Clone, Default)]
-pub struct RuleBook(Arc<Book>);
+pub struct RuleCache(Arc<Rules>);
 
 #[derive(Default)]
-struct Book {
+struct Rules {
     has_rules: AtomicBool,
     by_queue: RwLock<HashMap<Arc<str>, Arc<DeduplicationRule>>>,
 }
 
-impl RuleBook {
+impl RuleCache {
     /// Replaces all rules.
     pub(crate) fn set(&self, rules: Vec<Arc<DeduplicationRule>>) {
         let has_rules = !rules.is_empty();
@@ -59,28 +59,28 @@ impl RuleBook {
     pub fn give_keys(&self, frames: &mut [Frame]) {
         for Frame { ask, .. } in frames {
             match ask {
-                CoreRequest::Engine(command) => self.give_keys_to(command),
-                CoreRequest::Chunk(part) => {
-                    let Chunk { adds, rule, .. } = &mut **part;
-                    *rule = self.give_keys_to_all(adds.make_contiguous());
+                CoreRequest::Engine(command) => self.assign_command_keys(command),
+                CoreRequest::Chunk(chunk) => {
+                    let Chunk { adds, rule, .. } = &mut **chunk;
+                    *rule = self.assign_all_keys(adds.make_contiguous());
                 }
                 CoreRequest::Hello
                 | CoreRequest::Ping
-                | CoreRequest::Confirm
+                | CoreRequest::AuthOk
                 | CoreRequest::Subscribe(_)
                 | CoreRequest::Unsubscribe
                 | CoreRequest::Monitor(_)
-                | CoreRequest::Refuse(_) => {}
+                | CoreRequest::Reject(_) => {}
             }
         }
     }
 
     /// Assigns rule keys to the adds in `command`.
-    pub(crate) fn give_keys_to(&self, command: &mut Command) {
+    pub(crate) fn assign_command_keys(&self, command: &mut Command) {
         if !self.has_rules() || !matches!(command, Command::Push { .. } | Command::PushBulk { .. }) {
             return;
         }
-        if let Some(rule) = self.give_keys_to_all(command.adds_mut()) {
+        if let Some(rule) = self.assign_all_keys(command.adds_mut()) {
             let adds = std::mem::replace(command, Command::PushBulk { adds: Vec::new() });
             *command = Command::UnderRule { rule, adds: Box::new(adds) };
         }
@@ -90,20 +90,20 @@ impl RuleBook {
     pub(crate) fn applied_to(&self, mut add: Add) -> Add {
         let all = std::slice::from_mut(&mut add);
         if let Some(rule) = self.rule_for(all).filter(|rule| !rule.mark) {
-            give_keys_of(&rule, all);
+            assign_rule_keys(&rule, all);
             rule.apply_options(&mut add);
         }
         add
     }
 
-    fn give_keys_to_all(&self, adds: &mut [Add]) -> Option<Arc<DeduplicationRule>> {
+    fn assign_all_keys(&self, adds: &mut [Add]) -> Option<Arc<DeduplicationRule>> {
         let rule = self.rule_for(adds)?;
-        give_keys_of(&rule, adds);
+        assign_rule_keys(&rule, adds);
         Some(rule)
     }
 }
 
-fn give_keys_of(rule: &DeduplicationRule, adds: &mut [Add]) {
+fn assign_rule_keys(rule: &DeduplicationRule, adds: &mut [Add]) {
     for add in adds.iter_mut().filter(|add| is_for(add)) {
         let data = add.data.as_deref().map(|data| exact_payload(add, data));
         let key = rule_key(rule, &add.spec.name, data.as_deref());

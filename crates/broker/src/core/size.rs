@@ -21,11 +21,11 @@ impl Size {
             Message::Connected { .. }
             | Message::Disconnected(_)
             | Message::Problem(..)
-            | Message::ChangedOutside
+            | Message::ExternalChange
             | Message::InvalidAdd(_)
             | Message::ClearLog
-            | Message::Alarm(_)
-            | Message::Act { .. }
+            | Message::Alert(_)
+            | Message::Execute { .. }
             | Message::Http { .. }
             | Message::View(_)
             | Message::AccessChanged(_)
@@ -56,10 +56,10 @@ impl Size {
 
     /// Returns how many of the leading `sizes` fit together.
     pub fn fitting(self, sizes: impl Iterator<Item = Size>) -> usize {
-        let mut room = self;
+        let mut remaining = self;
         let fits = |size: &Size| {
-            let fits = room.covers(*size);
-            room = room.without(*size);
+            let fits = remaining.covers(*size);
+            remaining = remaining.without(*size);
             fits
         };
         sizes.take_while(fits).count()
@@ -73,7 +73,7 @@ impl Size {
 
 pub(crate) fn commands_of(frame: &Frame) -> usize {
     let jobs = match &frame.ask {
-        CoreRequest::Chunk(part) => part.adds.len(),
+        CoreRequest::Chunk(chunk) => chunk.adds.len(),
         CoreRequest::Engine(command) => match command.batch() {
             Batch::Adds(adds) => adds.len(),
             Batch::Flow(jobs) => jobs.len(),
@@ -83,11 +83,11 @@ pub(crate) fn commands_of(frame: &Frame) -> usize {
         },
         CoreRequest::Hello
         | CoreRequest::Ping
-        | CoreRequest::Confirm
+        | CoreRequest::AuthOk
         | CoreRequest::Subscribe(_)
         | CoreRequest::Unsubscribe
         | CoreRequest::Monitor(_)
-        | CoreRequest::Refuse(_) => 1,
+        | CoreRequest::Reject(_) => 1,
     };
     jobs.max(1)
 }

@@ -1,25 +1,25 @@
-//! Writes a large payload one piece per turn, before the engine sees its command. Writing 10 MiB in one commit would block all clients.
+//! Writes a large payload one chunk per turn, before the engine sees its command. Writing 10 MiB in one commit would block all clients.
 
 use crate::core::message::CoreRequest;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::job_spec::Add;
 use onceover_store::{Storage, StoreError};
 
-/// Writes the next piece of the payloads that `ask` adds. Returns true when nothing is left to write.
+/// Writes the next chunk of the payloads that `request` adds. Returns true when nothing is left to write.
 ///
 /// # Errors
 /// The database cannot be written.
-pub fn stage(storage: &mut impl Storage, ask: &CoreRequest) -> Result<bool, StoreError> {
-    match ask {
-        CoreRequest::Chunk(part) => stage_all(storage, part.adds.iter()),
+pub fn stage(storage: &mut impl Storage, request: &CoreRequest) -> Result<bool, StoreError> {
+    match request {
+        CoreRequest::Chunk(chunk) => stage_all(storage, chunk.adds.iter()),
         CoreRequest::Engine(command) => stage_command(storage, command),
         CoreRequest::Hello
         | CoreRequest::Ping
-        | CoreRequest::Confirm
+        | CoreRequest::AuthOk
         | CoreRequest::Subscribe(_)
         | CoreRequest::Unsubscribe
         | CoreRequest::Monitor(_)
-        | CoreRequest::Refuse(_) => Ok(true),
+        | CoreRequest::Reject(_) => Ok(true),
     }
 }
 

@@ -2,7 +2,7 @@
 //! change.
 
 use super::AnyCore;
-use crate::common::error::{BrokerDown, CoreFailure, TestingError};
+use crate::common::error::{BrokerDown, CoreError, TestingError};
 use crate::common::limits::{CLOCK_OFFSET_MAX, CLOCK_STEP_MAX, FAULTS_MAX};
 use crate::core::turn::Turn;
 use crate::observe::health::HealthNotices;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 const DEADLINES_PER_COMMIT: usize = 4_096;
 
 /// The outer error stops the broker. The inner one refuses the request.
-type Outcome = Result<Result<(), TestingError>, CoreFailure>;
+type Outcome = Result<Result<(), TestingError>, CoreError>;
 
 impl AnyCore {
     /// Deletes all data and returns the clock to real time. Connections, subscriptions, workers and waiting pulls are kept.
@@ -32,12 +32,12 @@ impl AnyCore {
         let now = before.minus(self.clock_offset.get());
         self.clock_offset.set(Millis(0));
         self.publisher.discard(&self.engine);
-        self.publisher.figures.reset();
+        self.publisher.metrics.reset();
         let mut turn = self.new_turn();
         self.seed = seed;
         self.engine.reset(before, now, seed, &mut turn.effects);
-        self.tell_rules();
-        self.activity.reset();
+        self.sync_rule_cache();
+        self.add_log.reset();
         self.conns.reset(now);
         (self.last_minute, self.history) = (LastMinute::default(), History::new(now));
         self.notices = HealthNotices::default();
@@ -66,10 +66,10 @@ impl AnyCore {
                 sampled_at = at;
             }
             step.run(&mut self.engine, at, &mut turn.effects);
-            self.take_effects(&mut turn, outbox, None);
+            self.route_effects(&mut turn, outbox, None);
             // Counted now, so that the charts show them at the right time.
             self.record_adds(at, &mut turn);
-            self.history.count_ends(&std::mem::take(&mut turn.effects.finished));
+            self.history.count_outcomes(&std::mem::take(&mut turn.effects.finished));
             deadlines += 1;
             if deadlines % DEADLINES_PER_COMMIT == 0 {
                 let full = std::mem::replace(&mut turn, self.new_turn());
@@ -97,9 +97,9 @@ impl AnyCore {
     }
 
     /// Commits and sends the responses. An in-memory commit fails only if the system is out of memory.
-    fn complete_turn(&mut self, now: Timestamp, mut turn: Turn, outbox: &mut Outbox) -> Result<(), CoreFailure> {
-        self.take_effects(&mut turn, outbox, None);
-        self.commit(false).map_err(CoreFailure::Store)?;
+    fn complete_turn(&mut self, now: Timestamp, mut turn: Turn, outbox: &mut Outbox) -> Result<(), CoreError> {
+        self.route_effects(&mut turn, outbox, None);
+        self.commit(false).map_err(CoreError::Store)?;
         self.revision += 1;
         self.finish(now, &mut turn, outbox);
         Ok(())

@@ -27,7 +27,7 @@ impl<S: Storage> Core<S> {
             Jump::Ahead(by) => self.engine.apply_clock_jump(by),
             Jump::Back { by, since } => {
                 self.engine.correct_clock(now, since.plus(self.clock_offset.get()), by);
-                self.last_minute.begin_anew(now);
+                self.last_minute.reset(now);
                 self.history.set_back(now, by, &mut self.storage);
             }
         }

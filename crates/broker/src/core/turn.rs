@@ -2,9 +2,9 @@
 
 use crate::common::error::BrokerDown;
 use crate::common::limits::{INTERACTIVE_COMMANDS_MAX, TURN_JOBS_MAX};
-use crate::core::message::{AlarmMessage, View};
+use crate::core::message::{AlertMessage, View};
 use crate::core::new_entry::NewEntry;
-use crate::observe::metrics::Timed;
+use crate::observe::metrics::LatencySample;
 use crate::outbox::Outbox;
 use onceover_engine::api::effects::{AddRecord, Effects};
 use onceover_engine::api::reply::Reply;
@@ -23,7 +23,7 @@ pub struct TurnEnd {
     /// The commit failed, and the engine was reloaded from the database.
     pub undone: bool,
     /// The turn processed a chunk of a bulk command.
-    pub went_on: bool,
+    pub ran_chunk: bool,
     /// A stop was requested.
     pub stop: bool,
 }
@@ -37,26 +37,26 @@ pub(crate) struct Turn {
     /// Entries for the add log.
     pub(crate) adds: Vec<NewEntry>,
     /// Responses to UI and HTTP calls, by call number.
-    pub(crate) answers: Vec<(u64, Result<Reply, BrokerDown>)>,
+    pub(crate) responses: Vec<(u64, Result<Reply, BrokerDown>)>,
     /// The call number and sequence number of each logged add from a call.
     pub(crate) logged: Vec<(u64, u64)>,
     /// Read-only queries, which run after the commit.
     pub(crate) views: Vec<View>,
     /// Alert messages, which are handled after the commit.
-    pub(crate) alarms: Vec<AlarmMessage>,
+    pub(crate) alerts: Vec<AlertMessage>,
     /// Samples for the latency metrics.
-    pub(crate) timed: Vec<Timed>,
+    pub(crate) latency_samples: Vec<LatencySample>,
     /// The decisions for the adds of HTTP calls, by call number.
     pub(crate) http: HashMap<u64, Vec<AddRecord>>,
     /// Whether the turn holds the write lock. `None` until something needs it.
     pub(crate) may_write: Option<bool>,
     /// The database has become writable again.
-    pub(crate) regained: bool,
+    pub(crate) write_recovered: bool,
     /// When the current message arrived.
-    pub(crate) came: Timestamp,
-    /// A piece of a payload was written, and more remain.
+    pub(crate) arrived_at: Timestamp,
+    /// A chunk of a payload was written, and more remain.
     pub(crate) is_staging: bool,
-    /// A piece of a payload could not be written. This is handled like a failed commit.
+    /// A chunk of a payload could not be written. This is handled like a failed commit.
     pub(crate) failed: Option<StoreError>,
     pub(crate) end: TurnEnd,
 }
@@ -66,14 +66,14 @@ impl Turn {
     /// proceeds, because the whole turn will be undone and the error reported.
     pub(crate) fn stages(&mut self, staged: Result<bool, StoreError>) -> bool {
         match staged {
-            Ok(whole) => self.is_staging = !whole,
+            Ok(all) => self.is_staging = !all,
             Err(error) => self.failed = Some(error),
         }
         self.is_staging
     }
 
     /// Returns whether the turn handled more jobs than an interactive client can request, usually in the first chunk of a bulk command.
-    pub(crate) fn did_much(&self) -> bool {
+    pub(crate) fn did_bulk_work(&self) -> bool {
         self.effects.bulk_jobs_changed > INTERACTIVE_COMMANDS_MAX
     }
 

@@ -1,7 +1,7 @@
 //! Undoes a turn whose commit failed.
 
 use super::Core;
-use crate::common::error::{BrokerDown, CoreFailure};
+use crate::common::error::{BrokerDown, CoreError};
 use crate::core::new_entry::{NewEntry, mark_not_stored};
 use crate::core::restore::restored;
 use crate::core::turn::Turn;
@@ -19,7 +19,7 @@ impl<S: Storage> Core<S> {
         turn: &mut Turn,
         outbox: &mut Outbox,
         error: &StoreError,
-    ) -> Result<(), CoreFailure> {
+    ) -> Result<(), CoreError> {
         self.notices.failed(now, error);
         tracing::error!(%error, commands = turn.requests.len(), "commit failed; reloading the queues from the database");
         outbox.discard();
@@ -38,8 +38,8 @@ impl<S: Storage> Core<S> {
         mark_not_stored(&mut turn.adds, &text);
         self.record_adds(now, turn);
         let failed = |call: &u64| (*call, Err(BrokerDown::Storage { message: error.to_string() }));
-        turn.answers = self.calls.keys().map(failed).collect();
-        self.answer_calls(turn);
+        turn.responses = self.calls.keys().map(failed).collect();
+        self.respond_to_calls(turn);
         turn.end.undone = true;
         // Use a new seed, so that IDs and tokens that were already sent are not generated again.
         self.seed = self.seed.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
@@ -47,7 +47,7 @@ impl<S: Storage> Core<S> {
         // The next turn commits the restored engine's changes, so that a full disk does not stop the broker here.
         let (engine, effects) = restored(&mut self.storage, config, self.seed, now, true)?;
         self.engine = engine;
-        self.tell_rules();
+        self.sync_rule_cache();
         turn.adds.extend(effects.adds.into_iter().map(|record| NewEntry::decided(record, None)));
         self.record_adds(now, turn);
         Ok(())

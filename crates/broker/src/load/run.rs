@@ -102,7 +102,7 @@ impl Runs {
     /// Stops a run. Returns false if no active run has this ID.
     pub fn stop(&self, id: u64) -> bool {
         let last = self.last().clone();
-        let Some(run) = last.filter(|run| run.mark.run == id && run.is_running()) else { return false };
+        let Some(run) = last.filter(|run| run.tag.run == id && run.is_running()) else { return false };
         // Unlike `send`, this stores the value even if no connection is waiting.
         run.stop.send_replace(true);
         true
@@ -111,9 +111,9 @@ impl Runs {
     fn begin(&self, plan: &RunPlan) -> Result<Arc<Run>, StartRunError> {
         let mut last = self.last();
         if let Some(running) = last.as_ref().filter(|run| run.is_running()) {
-            return Err(StartRunError::Busy(running.mark.run));
+            return Err(StartRunError::Busy(running.tag.run));
         }
-        let number = last.as_ref().map_or(1, |run| run.mark.run + 1);
+        let number = last.as_ref().map_or(1, |run| run.tag.run + 1);
         let run = Arc::new(Run::new(plan, number));
         *last = Some(Arc::clone(&run));
         Ok(run)
@@ -134,7 +134,7 @@ enum AddOutcome {
 }
 
 struct Run {
-    mark: RunMark,
+    tag: RunMark,
     times: u32,
     gap: Duration,
     connections: u32,
@@ -159,7 +159,7 @@ struct Tally {
 impl Run {
     fn new(plan: &RunPlan, number: u64) -> Run {
         Run {
-            mark: RunMark { run: number, origin: plan.origin },
+            tag: RunMark { run: number, origin: plan.origin },
             times: plan.times,
             gap: plan.gap,
             connections: plan.connections,
@@ -210,7 +210,7 @@ impl Run {
     fn stats(&self) -> RunStats {
         let tally = self.tally();
         let mut stats = RunStats {
-            mark: self.mark,
+            mark: self.tag,
             times: self.times,
             connections: self.connections,
             created: tally.created,
@@ -238,7 +238,7 @@ impl Run {
 /// Starts a run. Must be called inside a tokio runtime.
 pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Result<RunMark, StartRunError> {
     let run = runs.begin(&plan)?;
-    let (mark, listener) = (run.mark, Arc::clone(listener));
+    let (tag, listener) = (run.tag, Arc::clone(listener));
     tokio::spawn(async move {
         let command: Arc<[u8]> = plan.command.into();
         let mut connections = JoinSet::new();
@@ -254,13 +254,13 @@ pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Res
         let elapsed = run.started.elapsed();
         run.tally().elapsed = Some(elapsed);
     });
-    Ok(mark)
+    Ok(tag)
 }
 
 /// Opens one connection and sends adds until none is left, each after the response to the previous one.
 async fn send_adds(listener: &Listener, run: &Run, command: &[u8]) -> io::Result<()> {
-    let at_limit = || io::Error::other(format!("Too many connections (max {})", listener.rules.conns_max));
-    let mut stream = admit_run(listener, run.mark).ok_or_else(at_limit)?;
+    let at_limit = || io::Error::other(format!("Too many connections (max {})", listener.config.conns_max));
+    let mut stream = admit_run(listener, run.tag).ok_or_else(at_limit)?;
     let mut frame = BytesMut::new();
     write_frame(&mut frame, |out| out.extend_from_slice(command));
     while run.wait_for_next().await {

@@ -18,7 +18,7 @@ use x509_parser::prelude::{FromDer, GeneralName, X509Certificate, X509Version};
 const RENEW_BEFORE: Duration = Duration::from_secs(14 * 86_400);
 
 /// A snapshot of both files.
-pub struct Content {
+pub struct PemFiles {
     cert: Vec<u8>,
     key: Vec<u8>,
 }
@@ -32,23 +32,23 @@ pub struct Certificate {
 }
 
 /// The parsed certificate and key.
-pub struct Pair {
+pub struct CertifiedKey {
     /// The certificate, followed by its chain.
     pub certs: Vec<CertificateDer<'static>>,
     pub key: PrivateKeyDer<'static>,
     /// When the certificate expires.
-    pub ends: SystemTime,
+    pub expires_at: SystemTime,
 }
 
-impl Content {
+impl PemFiles {
     /// # Errors
     /// One of the files cannot be read.
-    pub fn read(files: &TlsFiles) -> Result<Content, TlsError> {
+    pub fn read(files: &TlsFiles) -> Result<PemFiles, TlsError> {
         let read = |file: &NamedFile| {
             std::fs::read(&file.path)
                 .map_err(|cause| TlsError::Unreadable { file: file.clone(), cause: cause.to_string() })
         };
-        Ok(Content { cert: read(&files.cert)?, key: read(&files.key)? })
+        Ok(PemFiles { cert: read(&files.cert)?, key: read(&files.key)? })
     }
 
     /// Returns a hash of both files, for detecting changes.
@@ -59,7 +59,7 @@ impl Content {
     }
 
     /// Returns the certificate's host and fingerprint, or `None` if it cannot be parsed.
-    pub fn for_links(&self) -> Option<Certificate> {
+    pub fn link_details(&self) -> Option<Certificate> {
         let cert = CertificateDer::pem_slice_iter(&lines(&self.cert)).next()?.ok()?;
         let (_, own) = X509Certificate::from_der(&cert).ok()?;
         let hosts = own.subject_alternative_name().ok().flatten();
@@ -70,7 +70,7 @@ impl Content {
 
     /// # Errors
     /// A file lacks the expected PEM block, or its content is unusable.
-    pub fn parse(&self, files: &TlsFiles) -> Result<Pair, TlsError> {
+    pub fn parse(&self, files: &TlsFiles) -> Result<CertifiedKey, TlsError> {
         let cert = lines(&self.cert);
         let certs: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&cert).collect();
         let certs = match certs {
@@ -87,7 +87,7 @@ impl Content {
             key: files.key.clone(),
             cause: cause.to_string(),
         };
-        let (version, ends_s) = {
+        let (version, expires_at_s) = {
             let (_, own) = X509Certificate::from_der(&certs[0]).map_err(|cause| unusable(&cause))?;
             (own.version(), own.validity().not_after.timestamp())
         };
@@ -96,8 +96,8 @@ impl Content {
                 &"the certificate has no extensions, and clients require subjectAltName to verify the host name",
             ));
         }
-        let ends = UNIX_EPOCH + Duration::from_secs(u64::try_from(ends_s).unwrap_or_default());
-        Ok(Pair { certs, key: secret, ends })
+        let expires_at = UNIX_EPOCH + Duration::from_secs(u64::try_from(expires_at_s).unwrap_or_default());
+        Ok(CertifiedKey { certs, key: secret, expires_at })
     }
 }
 
@@ -115,8 +115,8 @@ fn host(name: &GeneralName<'_>) -> Option<String> {
 }
 
 /// Returns a warning if the certificate has expired or expires soon.
-pub fn warning(ends: SystemTime, now: SystemTime) -> Option<String> {
-    match ends.duration_since(now) {
+pub fn warning(expires_at: SystemTime, now: SystemTime) -> Option<String> {
+    match expires_at.duration_since(now) {
         Err(_) => Some("the TLS certificate has expired, and clients will reject it. Renew it.".to_owned()),
         Ok(left) if left < RENEW_BEFORE => {
             let when = match left.as_secs() / 86_400 {

@@ -8,13 +8,13 @@
 use crate::common::access::Access;
 use crate::common::client::{Client, Problem};
 use crate::common::config::ConnSettings;
-use crate::common::limits::{LAST_WORDS_TIMEOUT, READ_BYTES, RELEASE_AFTER, WRITE_BYTES};
+use crate::common::limits::{GRACEFUL_CLOSE_TIMEOUT, READ_BYTES, RELEASE_AFTER, WRITE_BYTES};
 use crate::core::message::Message;
-use crate::core::rule_book::RuleBook;
+use crate::core::rule_book::RuleCache;
 use crate::net::in_flight::InFlight;
-use crate::net::partial_frames::Unfinished;
+use crate::net::partial_frames::PartialFrameBudget;
 use crate::net::reader::{ReadEnd, read_loop};
-use crate::outbox::{Cut, Out, ReplyReceiver, ReplySender, Weight};
+use crate::outbox::{CloseReason, Out, OutputSize, ReplyReceiver, ReplySender};
 use crate::scheduler::inbox::Inbox;
 use bytes::BytesMut;
 use onceover_wire::encode::{
@@ -38,10 +38,10 @@ pub struct Session {
     pub inbox: Inbox,
     pub access: Arc<Access>,
     /// Assigns rule keys to adds.
-    pub rule_book: RuleBook,
+    pub rule_cache: RuleCache,
     pub settings: ConnSettings,
     /// The budget for partially received frames, shared by all connections.
-    pub unfinished: Arc<Unfinished>,
+    pub frame_budget: Arc<PartialFrameBudget>,
 }
 
 /// A connection's transport. Statically dispatched, so that plain connections pay nothing for TLS.
@@ -85,11 +85,11 @@ impl Socket for DuplexStream {
 
 /// How a connection ends.
 #[derive(Debug, PartialEq, Eq)]
-enum End {
+enum Closing {
     /// The client has disconnected, or the core has stopped.
-    Gone,
+    Disconnected,
     /// The broker closes gracefully, so that the client receives everything that was written.
-    LastWords,
+    Graceful,
     /// The broker resets the connection, and unread data is dropped.
     Abort,
 }
@@ -98,16 +98,16 @@ enum End {
 pub async fn serve(mut socket: impl Socket, session: Session) {
     // Disable Nagle's algorithm, or each response would wait for the previous one's ACK. An error means that the client is gone.
     let _ = socket.tcp().map(|tcp| tcp.set_nodelay(true));
-    let (line, end) = ReplySender::new();
+    let (line, receiver) = ReplySender::new();
     let conn = session.client.conn;
     if session.inbox.send(Message::Connected { client: Arc::clone(&session.client), line }).is_err() {
         return;
     }
-    match exchange(&mut socket, &session, end).await {
-        End::Gone => {}
-        End::LastWords => last_words(&mut socket).await,
+    match exchange(&mut socket, &session, receiver).await {
+        Closing::Disconnected => {}
+        Closing::Graceful => close_gracefully(&mut socket).await,
         // An error means that the client is already gone.
-        End::Abort => drop(socket.tcp().map(TcpStream::set_zero_linger)),
+        Closing::Abort => drop(socket.tcp().map(TcpStream::set_zero_linger)),
     }
     drop(socket);
     // The core may have stopped.
@@ -117,52 +117,52 @@ pub async fn serve(mut socket: impl Socket, session: Session) {
 }
 
 /// Runs the read and write loops until the connection ends.
-async fn exchange(socket: &mut impl Socket, session: &Session, end: ReplyReceiver) -> End {
+async fn exchange(socket: &mut impl Socket, session: &Session, receiver: ReplyReceiver) -> Closing {
     let (read, write) = socket.halves();
-    let asked = InFlight::default();
-    let (backlog, attention) = (Arc::clone(&end.backlog), end.batches.attention());
-    let mut reading = std::pin::pin!(read_loop(read, session, &asked, &backlog, attention));
-    let mut writing = std::pin::pin!(write_loop(write, end, &asked));
-    let close_when = |all_written| if all_written { End::LastWords } else { End::Gone };
+    let in_flight = InFlight::default();
+    let (backlog, suppressor) = (Arc::clone(&receiver.backlog), receiver.batches.wake_suppressor());
+    let mut reading = std::pin::pin!(read_loop(read, session, &in_flight, &backlog, suppressor));
+    let mut writing = std::pin::pin!(write_loop(write, receiver, &in_flight));
+    let close_when = |all_written| if all_written { Closing::Graceful } else { Closing::Disconnected };
     tokio::select! {
         // Poll the reader first, so that responses from a turn that it runs inline are written before this task waits.
         biased;
         ended = &mut reading => match ended {
-            ReadEnd::Gone => End::Gone,
-            ReadEnd::Unfinished => {
+            ReadEnd::Disconnected => Closing::Disconnected,
+            ReadEnd::Stalled => {
                 report(session, "unfinished frame", "The client sent an incomplete frame. The connection was closed.");
-                End::Abort
+                Closing::Abort
             }
-            ReadEnd::Answered => close_when(timeout(LAST_WORDS_TIMEOUT, writing).await == Ok(true)),
+            ReadEnd::Unparsable => close_when(timeout(GRACEFUL_CLOSE_TIMEOUT, writing).await == Ok(true)),
         },
         all_written = &mut writing => close_when(all_written),
-        why = backlog.cut() => {
-            let (label, text) = match why {
-                Cut::Slow => ("slow reader", "The client is not reading its responses. The connection was closed."),
-                Cut::Unfinished => {
+        reason = backlog.closed() => {
+            let (label, text) = match reason {
+                CloseReason::Slow => ("slow reader", "The client is not reading its responses. The connection was closed."),
+                CloseReason::PartialFrame => {
                     ("unfinished frame", "The client was too slow to send a large frame while other clients needed the buffer space. \
                          The connection was closed.")
                 }
-                Cut::Outsider => {
+                CloseReason::AccessRevoked => {
                     ("access removed", "The client's access was revoked, and it needs a valid token to reconnect. The connection was closed.")
                 }
             };
             report(session, label, text);
-            End::Abort
+            Closing::Abort
         }
     }
 }
 
 /// Writes the core's output. Returns true if the core closed the connection, and false if the socket failed.
-async fn write_loop(mut socket: impl AsyncWrite + Unpin, mut end: ReplyReceiver, asked: &InFlight) -> bool {
+async fn write_loop(mut socket: impl AsyncWrite + Unpin, mut receiver: ReplyReceiver, in_flight: &InFlight) -> bool {
     let mut encoded = BytesMut::new();
-    let mut unsent = Weight::default();
-    while let Some(mut batch) = end.batches.recv().await {
+    let mut unsent = OutputSize::default();
+    while let Some(mut batch) = receiver.batches.recv().await {
         loop {
             let mut outs = batch.iter();
             let mut close = false;
             while outs.len() > 0 && !close {
-                close = encode(&mut outs, &mut encoded, &mut unsent, asked);
+                close = encode(&mut outs, &mut encoded, &mut unsent, in_flight);
                 if encoded.len() < WRITE_BYTES && !close {
                     continue;
                 }
@@ -170,20 +170,20 @@ async fn write_loop(mut socket: impl AsyncWrite + Unpin, mut end: ReplyReceiver,
                     return false;
                 }
                 encoded.clear();
-                end.backlog.written(std::mem::take(&mut unsent));
+                receiver.backlog.written(std::mem::take(&mut unsent));
             }
             if close {
                 return true;
             }
             // Combine small batches that are already waiting into one write.
-            let Some(next) = end.batches.try_recv() else { break };
+            let Some(next) = receiver.batches.try_recv() else { break };
             batch = next;
         }
         if write(&mut socket, &encoded).await.is_err() {
             return false;
         }
         encoded.clear();
-        end.backlog.written(std::mem::take(&mut unsent));
+        receiver.backlog.written(std::mem::take(&mut unsent));
         if encoded.capacity() > IDLE_BUFFER_BYTES_MAX {
             encoded = BytesMut::new();
         }
@@ -198,8 +198,8 @@ async fn write(socket: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> std::io:
 }
 
 /// Encodes frames until a write is due. Returns whether to close the connection.
-fn encode(outs: &mut Iter<'_, Out>, encoded: &mut BytesMut, unsent: &mut Weight, asked: &InFlight) -> bool {
-    let mut pending = asked.lock();
+fn encode(outs: &mut Iter<'_, Out>, encoded: &mut BytesMut, unsent: &mut OutputSize, in_flight: &InFlight) -> bool {
+    let mut pending = in_flight.lock();
     let ctx = EncodeCtx { protocol2: pending.protocol2 };
     let mut close = false;
     for out in outs {
@@ -219,14 +219,14 @@ fn encode(outs: &mut Iter<'_, Out>, encoded: &mut BytesMut, unsent: &mut Weight,
         }
     }
     drop(pending);
-    asked.answered();
+    in_flight.responded();
     close
 }
 
 /// Closes gracefully, so that the client receives everything that was written. Closing a socket with unread input resets it, and a reset
 /// makes the client's operating system discard unread data.
-pub async fn last_words(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) {
-    let until_gone = async {
+pub async fn close_gracefully(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) {
+    let until_closed = async {
         if socket.shutdown().await.is_err() {
             return;
         }
@@ -234,7 +234,7 @@ pub async fn last_words(socket: &mut (impl AsyncRead + AsyncWrite + Unpin)) {
         while matches!(socket.read(&mut unread).await, Ok(1..)) {}
     };
     // Give up if the client does not close its side in time.
-    let _ = timeout(LAST_WORDS_TIMEOUT, until_gone).await;
+    let _ = timeout(GRACEFUL_CLOSE_TIMEOUT, until_closed).await;
 }
 
 fn report(session: &Session, label: &'static str, text: &str) {

@@ -12,7 +12,7 @@ use tokio::sync::OwnedSemaphorePermit;
 /// `{cmd: "Ping"}` as a frame.
 const PING: &[u8] = b"\x00\x00\x00\x0a\x81\xa3cmd\xa4Ping";
 /// A timeout that only a failing test reaches.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Opens a connection. Returns the client's socket and both ends of the core's inbox.
 async fn pair(silence_max: Duration) -> (TcpStream, Inbox, Arc<Mailbox>) {
@@ -31,9 +31,9 @@ async fn client(inbox: &Inbox, conn: u64, silence_max: Duration) -> TcpStream {
         client,
         inbox: inbox.clone(),
         access: Arc::default(),
-        rule_book: Default::default(),
+        rule_cache: Default::default(),
         settings,
-        unfinished: Arc::default(),
+        frame_budget: Arc::default(),
     };
     tokio::spawn(serve(accepted, session));
     socket
@@ -49,7 +49,7 @@ async fn next(mailbox: &Mailbox) -> Message {
             }
         }
     };
-    timeout(PATIENCE, wait).await.expect("a message in time")
+    timeout(TIMEOUT, wait).await.expect("a message in time")
 }
 
 /// Lets a second of virtual time pass. The paused clock advances only when no task can run.
@@ -72,8 +72,8 @@ async fn frames(mailbox: &Mailbox) -> Frames {
 }
 
 #[tokio::test]
-async fn frames_of_one_read_come_together_in_any_chunking() {
-    let (mut socket, _inbox, mailbox) = pair(PATIENCE).await;
+async fn frames_from_one_read_are_sent_together() {
+    let (mut socket, _inbox, mailbox) = pair(TIMEOUT).await;
     let _line = connected(&mailbox).await;
     socket.write_all(&PING.repeat(3)).await.unwrap();
     let arrived = frames(&mailbox).await;
@@ -87,8 +87,8 @@ async fn frames_of_one_read_come_together_in_any_chunking() {
 }
 
 #[tokio::test]
-async fn many_frames_are_cut_into_messages() {
-    let (mut socket, _inbox, mailbox) = pair(PATIENCE).await;
+async fn many_frames_are_split_into_messages() {
+    let (mut socket, _inbox, mailbox) = pair(TIMEOUT).await;
     let _line = connected(&mailbox).await;
     let count = 2 * MESSAGE_FRAMES_MAX + 1;
     assert!(count * PING.len() < READ_BYTES, "all of it fits into one read");
@@ -104,9 +104,9 @@ async fn many_frames_are_cut_into_messages() {
 
 #[tokio::test]
 async fn a_full_inbox_stops_reading_until_there_is_room() {
-    let (mut socket, inbox, mailbox) = pair(PATIENCE).await;
+    let (mut socket, inbox, mailbox) = pair(TIMEOUT).await;
     let _line = connected(&mailbox).await;
-    let all = inbox.room_for(INBOX_BYTES_MAX).await;
+    let all = inbox.reserve(INBOX_BYTES_MAX).await;
     socket.write_all(PING).await.unwrap();
     run_until_idle().await;
     assert!(mailbox.next().is_none(), "a frame came into a full inbox");
@@ -116,7 +116,7 @@ async fn a_full_inbox_stops_reading_until_there_is_room() {
 }
 
 #[tokio::test]
-async fn silence_in_a_frame_ends_the_connection_and_silence_between_frames_does_not() {
+async fn only_a_stall_inside_a_frame_closes_the_connection() {
     let (mut socket, _inbox, mailbox) = pair(Duration::from_millis(100)).await;
     let _line = connected(&mailbox).await;
     socket.write_all(PING).await.unwrap();
@@ -133,10 +133,10 @@ async fn silence_in_a_frame_ends_the_connection_and_silence_between_frames_does_
 }
 
 #[tokio::test]
-async fn the_core_ends_a_connection_by_letting_go_of_its_line() {
-    let (mut socket, _inbox, mailbox) = pair(PATIENCE).await;
+async fn dropping_the_sender_closes_the_connection() {
+    let (mut socket, _inbox, mailbox) = pair(TIMEOUT).await;
     drop(connected(&mailbox).await);
-    assert_eq!(timeout(PATIENCE, socket.read(&mut [0])).await.unwrap().unwrap(), 0);
+    assert_eq!(timeout(TIMEOUT, socket.read(&mut [0])).await.unwrap().unwrap(), 0);
     drop(socket);
     assert!(matches!(next(&mailbox).await, Message::HungUp(ConnId(1))));
     assert!(matches!(next(&mailbox).await, Message::Disconnected(ConnId(1))));
@@ -151,8 +151,8 @@ fn batch(count: usize, jobs: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn a_long_frame_has_room_of_its_own_and_keeps_its_place() {
-    let (mut socket, inbox, mailbox) = pair(PATIENCE).await;
+async fn a_large_frame_has_its_own_budget_and_keeps_its_order() {
+    let (mut socket, inbox, mailbox) = pair(TIMEOUT).await;
     let _line = connected(&mailbox).await;
     let data =
         [&b"\x81\xa4data\xc6"[..], &(LARGE_FRAME_BYTES as u32).to_be_bytes(), &vec![7; LARGE_FRAME_BYTES]].concat();
@@ -162,26 +162,23 @@ async fn a_long_frame_has_room_of_its_own_and_keeps_its_place() {
     let order: Vec<u64> = arrived.iter().flat_map(|frames| &frames.frames).map(|frame| frame.request).collect();
     assert_eq!(order, [0, 1, 2]);
     assert!(arrived[1].bytes >= long.len() && arrived[1].permit.is_some());
-    assert!(
-        timeout(PATIENCE, inbox.room_for(INBOX_BYTES_MAX - 2 * PING.len())).await.is_ok(),
-        "short ones wait for it"
-    );
+    assert!(timeout(TIMEOUT, inbox.reserve(INBOX_BYTES_MAX - 2 * PING.len())).await.is_ok(), "short ones wait for it");
 }
 
 /// Occupies the only blocking thread. If the large frame were decoded on the network thread, it would arrive anyway.
 #[test]
-fn a_long_frame_is_decoded_where_it_holds_up_nobody() {
+fn a_large_frame_is_decoded_on_a_blocking_thread() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(1).build().unwrap();
     runtime.block_on(async {
         let (release, released) = std::sync::mpsc::channel::<()>();
         tokio::task::spawn_blocking(move || released.recv());
-        let (mut greedy, inbox, mailbox) = pair(PATIENCE).await;
+        let (mut greedy, inbox, mailbox) = pair(TIMEOUT).await;
         let _line = connected(&mailbox).await;
-        let mut modest = client(&inbox, 2, PATIENCE).await;
+        let mut small_client = client(&inbox, 2, TIMEOUT).await;
         let _other_line = connected(&mailbox).await;
         greedy.write_all(&batch(LARGE_FRAME_BYTES, &vec![0x80; LARGE_FRAME_BYTES])).await.unwrap();
         for _ in 0..100 {
-            modest.write_all(PING).await.unwrap();
+            small_client.write_all(PING).await.unwrap();
             assert_eq!(frames(&mailbox).await.conn, ConnId(2));
         }
         release.send(()).unwrap();
@@ -190,8 +187,8 @@ fn a_long_frame_is_decoded_where_it_holds_up_nobody() {
 }
 
 #[tokio::test]
-async fn a_batch_counts_with_the_memory_that_it_takes() {
-    let (mut socket, _inbox, mailbox) = pair(PATIENCE).await;
+async fn a_batch_is_charged_its_decoded_size() {
+    let (mut socket, _inbox, mailbox) = pair(TIMEOUT).await;
     let _line = connected(&mailbox).await;
     for count in [10, SHORT_BATCH_JOBS_MAX, SHORT_BATCH_JOBS_MAX + 1, 50_000] {
         let bytes = batch(count, &vec![0x80; count]);
@@ -201,7 +198,7 @@ async fn a_batch_counts_with_the_memory_that_it_takes() {
             let arrived = frames(&mailbox).await;
             jobs += match &arrived.frames[0].ask {
                 CoreRequest::Engine(_) => count,
-                CoreRequest::Chunk(part) => part.adds.len(),
+                CoreRequest::Chunk(chunk) => chunk.adds.len(),
                 _ => panic!("something else came"),
             };
             weight += arrived.bytes;
@@ -215,10 +212,10 @@ async fn a_batch_counts_with_the_memory_that_it_takes() {
 }
 
 #[tokio::test]
-async fn a_short_frame_that_grows_waits_for_the_room_that_it_takes() {
-    let (mut socket, inbox, mailbox) = pair(PATIENCE).await;
+async fn a_small_frame_that_expands_waits_for_inbox_space() {
+    let (mut socket, inbox, mailbox) = pair(TIMEOUT).await;
     let _line = connected(&mailbox).await;
-    let all = inbox.room_for(INBOX_BYTES_MAX - 10_000).await;
+    let all = inbox.reserve(INBOX_BYTES_MAX - 10_000).await;
     socket.write_all(&[PING, &batch(500, &[0x80; 500]), PING].concat()).await.unwrap();
     assert_eq!(frames(&mailbox).await.frames.len(), 1, "what fits goes first");
     run_until_idle().await;

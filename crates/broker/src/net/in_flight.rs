@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 #[derive(Default)]
 pub struct InFlight {
     pending: Mutex<Pending>,
-    answered: Notify,
+    responded: Notify,
 }
 
 /// The requests in flight, behind the lock.
@@ -30,7 +30,7 @@ pub struct Pending {
 
 impl InFlight {
     /// Registers a request that is being sent to the core.
-    pub fn ask(&self, request: u64, id: Option<ReqId>, protocol2: bool) {
+    pub fn register(&self, request: u64, id: Option<ReqId>, protocol2: bool) {
         let mut pending = self.lock();
         pending.protocol2 |= protocol2;
         pending.in_progress += 1;
@@ -54,9 +54,9 @@ impl InFlight {
     }
 
     /// Waits until another request can be sent.
-    pub async fn room(&self) {
+    pub async fn wait_for_capacity(&self) {
         while self.is_full() {
-            self.answered.notified().await;
+            self.responded.notified().await;
         }
     }
 
@@ -66,8 +66,8 @@ impl InFlight {
     }
 
     /// Wakes the reader after responses were encoded.
-    pub fn answered(&self) {
-        self.answered.notify_one();
+    pub fn responded(&self) {
+        self.responded.notify_one();
     }
 }
 

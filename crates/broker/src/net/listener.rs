@@ -4,14 +4,14 @@ use crate::common::access::Access;
 use crate::common::client::{Client, Problem, Process, RunMark};
 use crate::common::config::ConnSettings;
 use crate::common::error::ListenError;
-use crate::common::limits::{ACCEPT_PAUSE, ACCEPTS_AT_ONCE_MAX, BACKLOG_MAX, READ_BYTES, TURNED_AWAY_MAX};
+use crate::common::limits::{ACCEPT_PAUSE, ACCEPTS_AT_ONCE_MAX, BACKLOG_MAX, READ_BYTES, REJECTING_MAX};
 use crate::common::loopback::expect_free;
 use crate::core::message::Message;
-use crate::core::rule_book::RuleBook;
-use crate::net::connection::{Session, Socket, last_words, serve};
-use crate::net::partial_frames::Unfinished;
-use crate::net::peer_process::Wanted;
-use crate::net::tls::{NoTls, Tls, handshake};
+use crate::core::rule_book::RuleCache;
+use crate::net::connection::{Session, Socket, close_gracefully, serve};
+use crate::net::partial_frames::PartialFrameBudget;
+use crate::net::peer_process::LookupRequest;
+use crate::net::tls::{HandshakeError, Tls, handshake};
 use crate::scheduler::inbox::Inbox;
 use bytes::BytesMut;
 use onceover_engine::model::ids::ConnId;
@@ -27,28 +27,28 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 /// The pause after a failed accept. The system is out of file descriptors, so retrying immediately would only spin.
-const AFTER_FAILED_ACCEPT: Duration = Duration::from_millis(100);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How many ports above the requested one are tried to find a free port to suggest.
 const PORTS_TRIED: u16 = 20;
 
 /// What all connections share.
 pub struct Listener {
     pub inbox: Inbox,
-    pub rules: Rules,
+    pub config: ListenerConfig,
     /// Receives the clients whose process should be looked up.
-    pub wanted: UnboundedSender<Wanted>,
-    unfinished: Arc<Unfinished>,
-    room: Arc<Semaphore>,
+    pub lookups: UnboundedSender<LookupRequest>,
+    frame_budget: Arc<PartialFrameBudget>,
+    permits: Arc<Semaphore>,
     /// Permits for connections that are being rejected with a "too many connections" error.
-    room_outside: Arc<Semaphore>,
-    conns_ever: AtomicU64,
+    rejection_permits: Arc<Semaphore>,
+    total_connections: AtomicU64,
 }
 
 /// The settings that apply to all connections.
-pub struct Rules {
+pub struct ListenerConfig {
     pub access: Arc<Access>,
     /// Assigns rule keys to adds.
-    pub rule_book: RuleBook,
+    pub rule_cache: RuleCache,
     /// If set, clients must use TLS.
     pub tls: Option<Arc<Tls>>,
     /// The maximum number of concurrent connections.
@@ -58,24 +58,32 @@ pub struct Rules {
 
 impl Listener {
     #[must_use]
-    pub fn new(inbox: Inbox, rules: Rules, wanted: UnboundedSender<Wanted>) -> Listener {
-        let room = Arc::new(Semaphore::new(rules.conns_max));
-        let room_outside = Arc::new(Semaphore::new(TURNED_AWAY_MAX));
-        let unfinished = Arc::default();
-        Listener { inbox, rules, wanted, unfinished, room, room_outside, conns_ever: AtomicU64::new(0) }
+    pub fn new(inbox: Inbox, config: ListenerConfig, lookups: UnboundedSender<LookupRequest>) -> Listener {
+        let permits = Arc::new(Semaphore::new(config.conns_max));
+        let rejection_permits = Arc::new(Semaphore::new(REJECTING_MAX));
+        let frame_budget = Arc::default();
+        Listener {
+            inbox,
+            config,
+            lookups,
+            frame_budget,
+            permits,
+            rejection_permits,
+            total_connections: AtomicU64::new(0),
+        }
     }
 
     /// Returns whether any connection is open.
     #[must_use]
-    pub fn is_used(&self) -> bool {
-        self.room.available_permits() < self.rules.conns_max
+    pub fn has_connections(&self) -> bool {
+        self.permits.available_permits() < self.config.conns_max
     }
 
     /// Requests a lookup of the client's process. `local` is the broker's end of the connection.
-    fn look_for(&self, client: &Arc<Client>, local: io::Result<SocketAddr>) {
+    fn request_process_lookup(&self, client: &Arc<Client>, local: io::Result<SocketAddr>) {
         if let Ok(local) = local {
             // The lookup task ends only when the broker is stopping.
-            let _ = self.wanted.send(Wanted { client: Arc::clone(client), local });
+            let _ = self.lookups.send(LookupRequest { client: Arc::clone(client), local });
         }
     }
 
@@ -83,15 +91,15 @@ impl Listener {
         Session {
             client: Arc::clone(client),
             inbox: self.inbox.clone(),
-            access: Arc::clone(&self.rules.access),
-            rule_book: self.rules.rule_book.clone(),
-            settings: self.rules.connection,
-            unfinished: Arc::clone(&self.unfinished),
+            access: Arc::clone(&self.config.access),
+            rule_cache: self.config.rule_cache.clone(),
+            settings: self.config.connection,
+            frame_budget: Arc::clone(&self.frame_budget),
         }
     }
 
     fn next_conn(&self) -> ConnId {
-        ConnId(self.conns_ever.fetch_add(1, Ordering::Relaxed) + 1)
+        ConnId(self.total_connections.fetch_add(1, Ordering::Relaxed) + 1)
     }
 }
 
@@ -146,7 +154,7 @@ pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: one
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
-                tokio::time::sleep(AFTER_FAILED_ACCEPT).await;
+                tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
             }
         }
     }
@@ -161,15 +169,15 @@ pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: one
 
 fn admit(socket: TcpStream, peer: SocketAddr, listener: &Arc<Listener>) {
     let client = Arc::new(Client::new(listener.next_conn(), peer));
-    match Arc::clone(&listener.room).try_acquire_owned() {
-        Ok(place) => {
-            listener.look_for(&client, socket.local_addr());
-            tokio::spawn(serve_in(socket, client, Arc::clone(listener), place));
+    match Arc::clone(&listener.permits).try_acquire_owned() {
+        Ok(permit) => {
+            listener.request_process_lookup(&client, socket.local_addr());
+            tokio::spawn(serve_socket(socket, client, Arc::clone(listener), permit));
         }
-        Err(_full) => match Arc::clone(&listener.room_outside).try_acquire_owned() {
-            Ok(place) => {
-                listener.look_for(&client, socket.local_addr());
-                tokio::spawn(turn_away(socket, client, Arc::clone(listener), place));
+        Err(_full) => match Arc::clone(&listener.rejection_permits).try_acquire_owned() {
+            Ok(permit) => {
+                listener.request_process_lookup(&client, socket.local_addr());
+                tokio::spawn(reject(socket, client, Arc::clone(listener), permit));
             }
             // Sending an error has a cost too, and enough rejections are already being reported.
             Err(_crowd) => drop(socket),
@@ -179,28 +187,28 @@ fn admit(socket: TcpStream, peer: SocketAddr, listener: &Arc<Listener>) {
 
 /// Serves a client whose frames are tunneled, for example through a WebSocket from `peer` to `local` on which it presented `token`. Returns
 /// `None` at the connection limit.
-pub fn admit_inside(
+pub fn admit_tunneled(
     listener: &Arc<Listener>,
     (peer, local): (SocketAddr, SocketAddr),
     token: &str,
 ) -> Option<DuplexStream> {
-    let place = Arc::clone(&listener.room).try_acquire_owned().ok()?;
-    let client = Arc::new(Client::new(listener.next_conn(), peer).inside_a_websocket());
-    listener.rules.access.authenticate(&client, token);
-    listener.look_for(&client, Ok(local));
-    Some(serve_pipe(listener, client, place))
+    let permit = Arc::clone(&listener.permits).try_acquire_owned().ok()?;
+    let client = Arc::new(Client::new(listener.next_conn(), peer).with_websocket_transport());
+    listener.config.access.authenticate(&client, token);
+    listener.request_process_lookup(&client, Ok(local));
+    Some(serve_pipe(listener, client, permit))
 }
 
 /// Opens an authenticated in-process connection for a run. Returns `None` at the connection limit.
-pub(crate) fn admit_run(listener: &Listener, mark: RunMark) -> Option<DuplexStream> {
-    let permit = Arc::clone(&listener.room).try_acquire_owned().ok()?;
+pub(crate) fn admit_run(listener: &Listener, tag: RunMark) -> Option<DuplexStream> {
+    let permit = Arc::clone(&listener.permits).try_acquire_owned().ok()?;
     let client = Arc::new(Client::new(listener.next_conn(), (Ipv4Addr::LOCALHOST, 0).into()));
-    client.belongs_to(mark);
+    client.set_run(tag);
     if let Some(name) = std::env::current_exe().ok().as_deref().and_then(|path| path.file_name()) {
-        client.found(Process { pid: std::process::id(), name: name.to_string_lossy().into_owned() });
+        client.set_process(Process { pid: std::process::id(), name: name.to_string_lossy().into_owned() });
     }
-    if let Some(token) = listener.rules.access.tokens().first() {
-        listener.rules.access.authenticate(&client, token);
+    if let Some(token) = listener.config.access.tokens().first() {
+        listener.config.access.authenticate(&client, token);
     }
     Some(serve_pipe(listener, client, permit))
 }
@@ -211,60 +219,60 @@ fn serve_pipe(listener: &Listener, client: Arc<Client>, permit: OwnedSemaphorePe
     let session = listener.session(&client);
     tokio::spawn(async move {
         serve(ours, session).await;
-        client.leaves();
+        client.mark_disconnected();
         drop(permit);
     });
     theirs
 }
 
-async fn serve_in(socket: TcpStream, client: Arc<Client>, listener: Arc<Listener>, place: OwnedSemaphorePermit) {
+async fn serve_socket(socket: TcpStream, client: Arc<Client>, listener: Arc<Listener>, permit: OwnedSemaphorePermit) {
     let session = listener.session(&client);
-    match &listener.rules.tls {
+    match &listener.config.tls {
         None => serve(socket, session).await,
         Some(tls) => match handshake(&tls.acceptor().await, socket).await {
             Ok(socket) => serve(socket, session).await,
-            Err(refused) => no_tls(refused, Arc::clone(&client), &listener.inbox).await,
+            Err(rejected) => handshake_failed(rejected, Arc::clone(&client), &listener.inbox).await,
         },
     }
-    client.leaves();
-    drop(place);
+    client.mark_disconnected();
+    drop(permit);
 }
 
-async fn no_tls(NoTls { problem, socket }: NoTls, client: Arc<Client>, inbox: &Inbox) {
+async fn handshake_failed(HandshakeError { problem, socket }: HandshakeError, client: Arc<Client>, inbox: &Inbox) {
     if let Some(problem) = problem {
         tracing::warn!(peer = %client.peer, "{}", problem.text);
         // If the core has stopped, the problem cannot be shown.
         let _ = inbox.send(Message::Problem(client, problem));
     }
     if let Some(mut socket) = socket {
-        last_words(&mut socket).await;
+        close_gracefully(&mut socket).await;
     }
 }
 
-async fn turn_away(socket: TcpStream, client: Arc<Client>, listener: Arc<Listener>, place: OwnedSemaphorePermit) {
-    let text = format!("Too many connections (max {})", listener.rules.conns_max);
+async fn reject(socket: TcpStream, client: Arc<Client>, listener: Arc<Listener>, permit: OwnedSemaphorePermit) {
+    let text = format!("Too many connections (max {})", listener.config.conns_max);
     tracing::warn!(peer = %client.peer, "connection rejected: {text}");
     let problem = Problem { label: "connection limit", text: text.clone(), bytes: Vec::new() };
     // If the core has stopped, the problem cannot be shown.
     let _ = listener.inbox.send(Message::Problem(Arc::clone(&client), problem));
-    match &listener.rules.tls {
-        None => say_and_close(socket, &text).await,
+    match &listener.config.tls {
+        None => send_error_and_close(socket, &text).await,
         Some(tls) => {
             // The error must be sent over TLS. A client that fails the handshake would be rejected anyway.
             if let Ok(socket) = handshake(&tls.acceptor().await, socket).await {
-                say_and_close(socket, &text).await;
+                send_error_and_close(socket, &text).await;
             }
         }
     }
-    client.leaves();
-    drop(place);
+    client.mark_disconnected();
+    drop(permit);
 }
 
-async fn say_and_close(mut socket: impl Socket, text: &str) {
+async fn send_error_and_close(mut socket: impl Socket, text: &str) {
     let mut frame = BytesMut::new();
     encode_error(&mut frame, None, text);
     if socket.write_all(&frame).await.is_ok() {
-        last_words(&mut socket).await;
+        close_gracefully(&mut socket).await;
     }
 }
 

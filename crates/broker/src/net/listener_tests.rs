@@ -9,27 +9,27 @@ const CLIENTS: usize = 200;
 #[tokio::test]
 async fn connections_are_accepted_a_few_at_a_time() {
     let (inbox, _mail) = Inbox::new();
-    let (wanted, _found) = crate::net::peer_process::channel();
-    let rules = Rules {
+    let (lookups, _found) = crate::net::peer_process::channel();
+    let rules = ListenerConfig {
         access: Arc::default(),
-        rule_book: RuleBook::default(),
+        rule_cache: RuleCache::default(),
         tls: None,
         conns_max: CLIENTS,
         connection: ConnSettings::default(),
     };
-    let listener = Arc::new(Listener::new(inbox, rules, wanted));
+    let listener = Arc::new(Listener::new(inbox, rules, lookups));
     let socket = bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let addr = socket.local_addr().unwrap();
     let clients: Vec<_> = (0..CLIENTS).map(|_| std::net::TcpStream::connect(addr).unwrap()).collect();
     let (_close, closing) = oneshot::channel();
     tokio::spawn(accept(socket, Arc::clone(&listener), closing));
-    let (mut seen, mut most) = (0, 0);
+    let (mut seen, mut max) = (0, 0);
     while seen < CLIENTS {
         yield_now().await;
-        let came = listener.conns_ever.load(Ordering::Relaxed) as usize;
-        most = most.max(came - seen);
-        seen = came;
+        let accepted = listener.total_connections.load(Ordering::Relaxed) as usize;
+        max = max.max(accepted - seen);
+        seen = accepted;
     }
-    assert!((1..=ACCEPTS_AT_ONCE_MAX).contains(&most), "{most} at once");
+    assert!((1..=ACCEPTS_AT_ONCE_MAX).contains(&max), "{max} at once");
     drop(clients);
 }

@@ -4,8 +4,8 @@
 //! budget is exhausted, connections that need more stop reading, and the connection with the oldest overdue frame is closed. So clients
 //! that never finish their large frames delay only other large frames, and only until their own are overdue.
 
-use crate::common::limits::{READ_BYTES, UNFINISHED_BYTES_MAX, UNFINISHED_PATIENCE, UNFINISHED_STEP_BYTES};
-use crate::outbox::{Cut, SendBacklog};
+use crate::common::limits::{PARTIAL_FRAME_STEP_BYTES, READ_BYTES, UNFINISHED_BYTES_MAX, UNFINISHED_PATIENCE};
+use crate::outbox::{CloseReason, SendBacklog};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -13,19 +13,19 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 /// How often a waiting connection checks whether another frame is overdue.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The shared budget.
 #[derive(Debug, Default)]
-pub struct Unfinished {
-    begun: Mutex<Begun>,
+pub struct PartialFrameBudget {
+    state: Mutex<BudgetState>,
     freed: Notify,
 }
 
 #[derive(Debug, Default)]
-struct Begun {
+struct BudgetState {
     bytes: usize,
-    ever: u64,
+    last_number: u64,
     /// Oldest first.
     frames: BTreeMap<u64, LargeFrame>,
 }
@@ -39,14 +39,14 @@ struct LargeFrame {
 
 /// One connection's share of the budget.
 #[derive(Debug)]
-pub struct Share {
-    all: Arc<Unfinished>,
+pub struct Reservation {
+    budget: Arc<PartialFrameBudget>,
     backlog: Arc<SendBacklog>,
     number: Option<u64>,
     bytes: usize,
 }
 
-impl Unfinished {
+impl PartialFrameBudget {
     /// Returns the number of reserved bytes.
     #[must_use]
     #[cfg(test)]
@@ -54,58 +54,58 @@ impl Unfinished {
         self.lock().bytes
     }
 
-    fn lock(&self) -> MutexGuard<'_, Begun> {
+    fn lock(&self) -> MutexGuard<'_, BudgetState> {
         // The lock only guards counters, so a panic cannot leave them half updated.
-        self.begun.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Begun {
+impl BudgetState {
     /// Closes the connection of the oldest overdue frame.
-    fn give_up_one(&mut self) {
+    fn evict_overdue(&mut self) {
         let had_its_time = |frame: &&mut LargeFrame| frame.at.elapsed() >= UNFINISHED_PATIENCE;
         let mut waiting = self.frames.values_mut().take_while(had_its_time);
         if let Some(backlog) = waiting.find_map(|frame| frame.waits_for_client.take()) {
-            backlog.cut_off(Cut::Unfinished);
+            backlog.close(CloseReason::PartialFrame);
         }
     }
 }
 
-impl Share {
+impl Reservation {
     /// Creates an empty share for the connection that owns `backlog`.
     #[must_use]
-    pub fn new(all: Arc<Unfinished>, backlog: Arc<SendBacklog>) -> Share {
-        Share { all, backlog, number: None, bytes: 0 }
+    pub fn new(budget: Arc<PartialFrameBudget>, backlog: Arc<SendBacklog>) -> Reservation {
+        Reservation { budget, backlog, number: None, bytes: 0 }
     }
 
     /// Waits until a buffer that holds `waiting_bytes` has enough budget for another read.
-    pub async fn cover(&mut self, waiting_bytes: usize) {
+    pub async fn reserve(&mut self, waiting_bytes: usize) {
         if waiting_bytes <= READ_BYTES {
-            self.give_back();
+            self.release();
             return;
         }
         while self.bytes < waiting_bytes + READ_BYTES {
             if !self.take_step() {
                 // Space may be freed before this starts waiting. The next check finds it.
-                let _ = timeout(LOOK_EVERY, self.all.freed.notified()).await;
+                let _ = timeout(POLL_INTERVAL, self.budget.freed.notified()).await;
             }
         }
     }
 
     /// Reserves one more step. Returns false if the budget is exhausted.
     fn take_step(&mut self) -> bool {
-        let mut begun = self.all.lock();
-        if begun.bytes + UNFINISHED_STEP_BYTES > UNFINISHED_BYTES_MAX {
-            begun.give_up_one();
+        let mut state = self.budget.lock();
+        if state.bytes + PARTIAL_FRAME_STEP_BYTES > UNFINISHED_BYTES_MAX {
+            state.evict_overdue();
             return false;
         }
-        begun.bytes += UNFINISHED_STEP_BYTES;
-        self.bytes += UNFINISHED_STEP_BYTES;
+        state.bytes += PARTIAL_FRAME_STEP_BYTES;
+        self.bytes += PARTIAL_FRAME_STEP_BYTES;
         if self.number.is_none() {
-            begun.ever += 1;
-            let number = begun.ever;
+            state.last_number += 1;
+            let number = state.last_number;
             let frame = LargeFrame { at: Instant::now(), waits_for_client: Some(Arc::clone(&self.backlog)) };
-            begun.frames.insert(number, frame);
+            state.frames.insert(number, frame);
             self.number = Some(number);
         }
         true
@@ -114,25 +114,25 @@ impl Share {
     /// Marks the frame as complete, so that it cannot become overdue. It keeps its space until it is decoded.
     pub fn complete(&mut self) {
         let Some(number) = self.number else { return };
-        if let Some(frame) = self.all.lock().frames.get_mut(&number) {
+        if let Some(frame) = self.budget.lock().frames.get_mut(&number) {
             frame.waits_for_client = None;
         }
     }
 
     /// Releases the frame's space.
-    pub fn give_back(&mut self) {
+    pub fn release(&mut self) {
         let Some(number) = self.number.take() else { return };
-        let mut begun = self.all.lock();
-        begun.frames.remove(&number);
-        begun.bytes -= std::mem::take(&mut self.bytes);
-        drop(begun);
-        self.all.freed.notify_waiters();
+        let mut state = self.budget.lock();
+        state.frames.remove(&number);
+        state.bytes -= std::mem::take(&mut self.bytes);
+        drop(state);
+        self.budget.freed.notify_waiters();
     }
 }
 
-impl Drop for Share {
+impl Drop for Reservation {
     fn drop(&mut self) {
-        self.give_back();
+        self.release();
     }
 }
 

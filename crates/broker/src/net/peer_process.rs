@@ -13,11 +13,11 @@ use tokio::time::{Instant, sleep};
 /// A client that connects after this much quiet time is looked up immediately, because a script may exit right away.
 const QUIET: Duration = Duration::from_millis(100);
 /// Other clients are looked up only if they are still connected after this time.
-const STAY: Duration = Duration::from_millis(50);
+const LOOKUP_DELAY: Duration = Duration::from_millis(50);
 
 /// A request to look up a client's process.
 #[derive(Debug)]
-pub struct Wanted {
+pub struct LookupRequest {
     pub client: Arc<Client>,
     /// The broker's end of the connection.
     pub local: SocketAddr,
@@ -25,7 +25,7 @@ pub struct Wanted {
 
 /// Creates the channel for lookup requests. See [`find_all`].
 #[must_use]
-pub fn channel() -> (UnboundedSender<Wanted>, UnboundedReceiver<Wanted>) {
+pub fn channel() -> (UnboundedSender<LookupRequest>, UnboundedReceiver<LookupRequest>) {
     unbounded_channel()
 }
 
@@ -33,28 +33,28 @@ pub fn channel() -> (UnboundedSender<Wanted>, UnboundedReceiver<Wanted>) {
 ///
 /// A scan reads much of `/proc`, and gets slower with connection churn. So scans take at most a tenth of the time, and when clients connect
 /// in quick succession, only those that stay connected are looked up.
-pub async fn find_all(mut wanted: UnboundedReceiver<Wanted>, found: impl Fn()) {
+pub async fn find_all(mut request: UnboundedReceiver<LookupRequest>, found: impl Fn()) {
     let mut finder = Finder::default();
     loop {
         let idle_since = Instant::now();
-        let Some(first) = wanted.recv().await else { return };
+        let Some(first) = request.recv().await else { return };
         let mut batch = vec![first];
-        while let Ok(next) = wanted.try_recv() {
+        while let Ok(next) = request.try_recv() {
             batch.push(next);
         }
         if idle_since.elapsed() < QUIET {
-            sleep(STAY).await;
-            batch.retain(|wanted| wanted.client.is_there());
+            sleep(LOOKUP_DELAY).await;
+            batch.retain(|request| request.client.is_connected());
             if batch.is_empty() {
                 continue;
             }
         }
         let began = Instant::now();
-        let look = tokio::task::spawn_blocking(move || {
+        let lookup = tokio::task::spawn_blocking(move || {
             finder.find(&batch);
             finder
         });
-        let Ok(back) = look.await else { return };
+        let Ok(back) = lookup.await else { return };
         finder = back;
         found();
         sleep(began.elapsed() * 9).await;
@@ -72,13 +72,13 @@ const RECENT_MAX: usize = 32;
 
 #[cfg(not(target_os = "linux"))]
 impl Finder {
-    fn find(&mut self, _batch: &[Wanted]) {}
+    fn find(&mut self, _batch: &[LookupRequest]) {}
 }
 
 #[cfg(target_os = "linux")]
 impl Finder {
-    fn find(&mut self, batch: &[Wanted]) {
-        let mut open: Vec<(u64, &Wanted)> = linux::inodes(batch);
+    fn find(&mut self, batch: &[LookupRequest]) {
+        let mut open: Vec<(u64, &LookupRequest)> = linux::inodes(batch);
         let recent = std::mem::take(&mut self.recent);
         let others = linux::processes().into_iter().filter(|pid| !recent.contains(pid));
         // The newest first: a client that just connected has often just started.
@@ -90,12 +90,12 @@ impl Finder {
             }
             let sockets = linux::sockets(pid);
             let mut name = None;
-            open.retain(|(inode, wanted)| {
+            open.retain(|(inode, request)| {
                 if !sockets.contains(inode) {
                     return true;
                 }
                 let name = name.get_or_insert_with(|| linux::name(pid));
-                wanted.client.found(Process { pid, name: name.clone() });
+                request.client.set_process(Process { pid, name: name.clone() });
                 false
             });
             if name.is_some() {
@@ -109,21 +109,21 @@ impl Finder {
 
 #[cfg(target_os = "linux")]
 mod linux {
-    use super::Wanted;
+    use super::LookupRequest;
     use std::collections::HashMap;
     use std::fs;
     use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
     /// Returns the socket inodes of the local clients in `batch`.
-    pub fn inodes(batch: &[Wanted]) -> Vec<(u64, &Wanted)> {
-        let mut by_ends: HashMap<(SocketAddr, SocketAddr), u64> = HashMap::new();
+    pub fn inodes(batch: &[LookupRequest]) -> Vec<(u64, &LookupRequest)> {
+        let mut by_addrs: HashMap<(SocketAddr, SocketAddr), u64> = HashMap::new();
         for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
             // A table that cannot be read leaves its clients unnamed.
             let text = fs::read_to_string(table).unwrap_or_default();
-            by_ends.extend(text.lines().skip(1).filter_map(row));
+            by_addrs.extend(text.lines().skip(1).filter_map(row));
         }
-        let ends = |wanted: &Wanted| (canonical(wanted.client.peer), canonical(wanted.local));
-        batch.iter().filter_map(|wanted| Some((*by_ends.get(&ends(wanted))?, wanted))).collect()
+        let addrs = |request: &LookupRequest| (canonical(request.client.peer), canonical(request.local));
+        batch.iter().filter_map(|request| Some((*by_addrs.get(&addrs(request))?, request))).collect()
     }
 
     /// Parses `sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode …`.

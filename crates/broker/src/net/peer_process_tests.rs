@@ -11,41 +11,41 @@ fn finds_the_process_of_a_local_client() {
     let _ours = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
     let (accepted, peer) = listener.accept().unwrap();
     let client = Arc::new(Client::new(ConnId(1), peer));
-    let stranger = Arc::new(Client::new(ConnId(2), "127.0.0.1:1".parse().unwrap()));
+    let unknown = Arc::new(Client::new(ConnId(2), "127.0.0.1:1".parse().unwrap()));
     let local = accepted.local_addr().unwrap();
-    let wanted = [&client, &stranger].map(|client| Wanted { client: Arc::clone(client), local });
+    let request = [&client, &unknown].map(|client| LookupRequest { client: Arc::clone(client), local });
     let mut finder = Finder::default();
-    finder.find(&wanted);
+    finder.find(&request);
     assert_eq!(client.process().map(|process| process.pid), Some(std::process::id()));
-    assert_eq!(stranger.process(), None);
+    assert_eq!(unknown.process(), None);
     assert_eq!(finder.recent, [std::process::id()]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn when_one_comes_after_the_other_only_those_that_stay_are_looked_for() {
-    let (sender, wanted) = channel();
-    let looks = Arc::new(AtomicUsize::new(0));
-    let count = Arc::clone(&looks);
-    tokio::spawn(find_all(wanted, move || {
+async fn short_lived_connections_are_not_looked_up() {
+    let (sender, request) = channel();
+    let lookups = Arc::new(AtomicUsize::new(0));
+    let count = Arc::clone(&lookups);
+    tokio::spawn(find_all(request, move || {
         count.fetch_add(1, Ordering::SeqCst);
     }));
     let comes = || {
         let client = Arc::new(Client::new(ConnId(1), "127.0.0.1:1".parse().unwrap()));
-        sender.send(Wanted { client: Arc::clone(&client), local: "127.0.0.1:2".parse().unwrap() }).unwrap();
+        sender.send(LookupRequest { client: Arc::clone(&client), local: "127.0.0.1:2".parse().unwrap() }).unwrap();
         client
     };
     sleep(QUIET).await;
-    comes().leaves();
-    sleep(STAY).await;
-    assert_eq!(looks.load(Ordering::SeqCst), 1, "the first is looked for at once");
-    comes().leaves();
-    sleep(STAY * 3 / 2).await;
-    assert_eq!(looks.load(Ordering::SeqCst), 1, "the second has left");
+    comes().mark_disconnected();
+    sleep(LOOKUP_DELAY).await;
+    assert_eq!(lookups.load(Ordering::SeqCst), 1, "the first is looked for at once");
+    comes().mark_disconnected();
+    sleep(LOOKUP_DELAY * 3 / 2).await;
+    assert_eq!(lookups.load(Ordering::SeqCst), 1, "the second has left");
     comes();
-    sleep(STAY / 2).await;
-    assert_eq!(looks.load(Ordering::SeqCst), 1, "the third has not stayed yet");
-    sleep(STAY).await;
-    assert_eq!(looks.load(Ordering::SeqCst), 2);
+    sleep(LOOKUP_DELAY / 2).await;
+    assert_eq!(lookups.load(Ordering::SeqCst), 1, "the third has not stayed yet");
+    sleep(LOOKUP_DELAY).await;
+    assert_eq!(lookups.load(Ordering::SeqCst), 2);
 }
 
 #[test]

@@ -10,14 +10,14 @@ pub struct RateWindow {
     limit: RateLimit,
     /// The arrival times of allowed frames, oldest first. Has at most `limit.frames_max` entries.
     taken: VecDeque<Instant>,
-    refusing: bool,
+    rejecting: bool,
     reported: bool,
 }
 
 impl RateWindow {
     #[must_use]
     pub fn new(limit: RateLimit) -> RateWindow {
-        RateWindow { limit, taken: VecDeque::new(), refusing: false, reported: false }
+        RateWindow { limit, taken: VecDeque::new(), rejecting: false, reported: false }
     }
 
     /// Returns whether a frame that arrives `now` is allowed. Rejected frames do not count toward the limit.
@@ -25,17 +25,17 @@ impl RateWindow {
         while self.taken.front().is_some_and(|oldest| now.duration_since(*oldest) >= self.limit.window) {
             self.taken.pop_front();
         }
-        self.refusing = self.taken.len() >= self.limit.frames_max as usize;
-        if !self.refusing {
+        self.rejecting = self.taken.len() >= self.limit.frames_max as usize;
+        if !self.rejecting {
             self.reported = false;
             self.taken.push_back(now);
         }
-        !self.refusing
+        !self.rejecting
     }
 
     /// Returns true once for each series of rejected frames, so that the UI shows one problem per series.
-    pub fn is_first_refusal(&mut self) -> bool {
-        self.refusing && !std::mem::replace(&mut self.reported, true)
+    pub fn is_first_rejection(&mut self) -> bool {
+        self.rejecting && !std::mem::replace(&mut self.reported, true)
     }
 }
 

@@ -4,12 +4,12 @@ use super::*;
 use std::time::Duration;
 
 #[test]
-fn the_window_slides_and_refused_frames_do_not_count() {
+fn the_window_slides_and_rejected_frames_do_not_count() {
     let start = Instant::now();
     let mut rate = RateWindow::new(RateLimit { frames_max: 2, window: Duration::from_millis(100) });
     let mut at = |ms: u64| {
         let allowed = rate.allows(start + Duration::from_millis(ms));
-        (allowed, rate.is_first_refusal())
+        (allowed, rate.is_first_rejection())
     };
     let table = [
         (0, true, false),
@@ -22,7 +22,7 @@ fn the_window_slides_and_refused_frames_do_not_count() {
         (199, false, true),
         (500, true, false),
     ];
-    for (ms, allowed, told) in table {
-        assert_eq!(at(ms), (allowed, told), "{ms} ms");
+    for (ms, allowed, reported) in table {
+        assert_eq!(at(ms), (allowed, reported), "{ms} ms");
     }
 }

@@ -5,17 +5,17 @@
 
 use crate::common::limits::{
     INBOX_BYTES_MAX, LARGE_FRAME_BYTES, MESSAGE_BYTES_MAX, MESSAGE_FRAMES_MAX, PROBLEM_FRAME_BYTES_MAX, READ_BYTES,
-    READ_ON_BYTES, SHORT_BATCH_JOBS_MAX,
+    SHORT_BATCH_JOBS_MAX, YIELD_AFTER_BYTES,
 };
 use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame, Frames, Message};
 use crate::net::connection::Session;
 use crate::net::in_flight::InFlight;
-use crate::net::partial_frames::Share;
+use crate::net::partial_frames::Reservation;
 use crate::net::request_filter::RequestFilter;
-use crate::outbox::channel::Attention;
+use crate::outbox::channel::WakeSuppressor;
 use crate::outbox::{self, SendBacklog};
-use crate::scheduler::inbox::{CoreGone, Inbox};
+use crate::scheduler::inbox::{CoreStopped, Inbox};
 use bytes::{BufMut, BytesMut};
 use onceover_engine::api::command::Command;
 use onceover_wire::decode::{Decoder, decode};
@@ -32,28 +32,28 @@ use tokio::time::timeout;
 #[derive(Debug, PartialEq, Eq)]
 pub enum ReadEnd {
     /// The client has disconnected, or the core has stopped.
-    Gone,
+    Disconnected,
     /// The client stalled in the middle of a frame.
-    Unfinished,
+    Stalled,
     /// The stream cannot be parsed any further. The error response has yet to be written.
-    Answered,
+    Unparsable,
 }
 
 pub async fn read_loop(
     mut socket: impl AsyncRead + Unpin,
     session: &Session,
-    asked: &InFlight,
+    in_flight: &InFlight,
     backlog: &Arc<SendBacklog>,
-    attention: Attention,
+    suppressor: WakeSuppressor,
 ) -> ReadEnd {
     let mut decoder = FrameDecoder::new();
     let filter =
         RequestFilter::new(Arc::clone(&session.access), Arc::clone(&session.client), session.settings.rate_limit);
-    let mut forward = Forward { filter, session, asked, attention, requests: Decoder::default() };
-    let mut share = Share::new(Arc::clone(&session.unfinished), Arc::clone(backlog));
+    let mut forward = Forward { filter, session, in_flight, suppressor, requests: Decoder::default() };
+    let mut reservation = Reservation::new(Arc::clone(&session.frame_budget), Arc::clone(backlog));
     let mut read_on = 0;
     loop {
-        share.cover(decoder.waiting_bytes()).await;
+        reservation.reserve(decoder.waiting_bytes()).await;
         let silence_max = session.settings.partial_frame_timeout.filter(|_| decoder.has_partial_frame());
         let buffer = decoder.buffer();
         if buffer.capacity() - buffer.len() < READ_BYTES / 4 {
@@ -64,22 +64,22 @@ pub async fn read_loop(
         let read = match silence_max {
             Some(silence_max) => match timeout(silence_max, read).await {
                 Ok(read) => read,
-                Err(_elapsed) => return ReadEnd::Unfinished,
+                Err(_elapsed) => return ReadEnd::Stalled,
             },
             None => read.await,
         };
         match read {
-            Ok(0) | Err(_) => return ReadEnd::Gone,
+            Ok(0) | Err(_) => return ReadEnd::Disconnected,
             Ok(bytes) => read_on += bytes,
         }
-        match forward.all(&mut decoder, &mut share).await {
+        match forward.all(&mut decoder, &mut reservation).await {
             Ok(false) => {}
-            Ok(true) => return ReadEnd::Answered,
-            Err(CoreGone) => return ReadEnd::Gone,
+            Ok(true) => return ReadEnd::Unparsable,
+            Err(CoreStopped) => return ReadEnd::Disconnected,
         }
         if decoder.waiting_bytes() <= READ_BYTES {
             read_on = 0;
-        } else if read_on >= READ_ON_BYTES {
+        } else if read_on >= YIELD_AFTER_BYTES {
             read_on = 0;
             yield_now().await;
         }
@@ -90,8 +90,8 @@ pub async fn read_loop(
 struct Forward<'a> {
     filter: RequestFilter,
     session: &'a Session,
-    asked: &'a InFlight,
-    attention: Attention,
+    in_flight: &'a InFlight,
+    suppressor: WakeSuppressor,
     requests: Decoder,
 }
 
@@ -99,106 +99,111 @@ struct Forward<'a> {
 struct Batch {
     frames: Vec<Frame>,
     bytes: usize,
-    then: Then,
+    next_step: NextStep,
 }
 
-enum Then {
+enum NextStep {
     /// No complete frame is left.
     Read,
     /// More frames may be buffered.
-    GoOn,
+    Continue,
     /// The next frame must be decoded on a blocking thread.
-    Long(BytesMut),
+    LargeFrame(BytesMut),
     /// The next frame needs this many bytes of inbox space.
-    Room(usize),
+    NeedsPermits(usize),
     /// The stream cannot be parsed any further.
     End,
 }
 
 impl Forward<'_> {
     /// Sends all complete frames to the core. Returns true if the stream cannot be parsed any further.
-    async fn all(&mut self, decoder: &mut FrameDecoder, share: &mut Share) -> Result<bool, CoreGone> {
+    async fn all(&mut self, decoder: &mut FrameDecoder, reservation: &mut Reservation) -> Result<bool, CoreStopped> {
         let read_at = Instant::now();
-        let mut room: Option<OwnedSemaphorePermit> = None;
+        let mut reserved: Option<OwnedSemaphorePermit> = None;
         loop {
-            let Batch { mut frames, bytes, then } = self.collect(decoder, &mut room).await;
-            let last = matches!(then, Then::End);
+            let Batch { mut frames, bytes, next_step } = self.collect(decoder, &mut reserved).await;
+            let last = matches!(next_step, NextStep::End);
             if !frames.is_empty() {
-                if self.session.rule_book.has_rules() {
-                    self.session.rule_book.give_keys(&mut frames);
+                if self.session.rule_cache.has_rules() {
+                    self.session.rule_cache.give_keys(&mut frames);
                 }
-                let permit = room.as_mut().and_then(|room| room.split(bytes.min(room.num_permits())));
+                let permit = reserved.as_mut().and_then(|reserved| reserved.split(bytes.min(reserved.num_permits())));
                 self.send(Frames { conn: self.session.client.conn, frames, bytes, read_at, last, permit })?;
             }
-            match then {
-                Then::Read => return Ok(false),
-                Then::End => return Ok(true),
-                Then::GoOn => {
-                    if self.asked.is_full() {
+            match next_step {
+                NextStep::Read => return Ok(false),
+                NextStep::End => return Ok(true),
+                NextStep::Continue => {
+                    if self.in_flight.is_full() {
                         // Release the inbox space for other connections while waiting.
-                        room = None;
-                        self.asked.room().await;
+                        reserved = None;
+                        self.in_flight.wait_for_capacity().await;
                     }
                 }
-                Then::Long(payload) => {
-                    room = None;
-                    share.complete();
-                    self.long(payload, share, read_at).await?;
+                NextStep::LargeFrame(payload) => {
+                    reserved = None;
+                    reservation.complete();
+                    self.decode_large(payload, reservation, read_at).await?;
                 }
-                Then::Room(bytes) => {
+                NextStep::NeedsPermits(bytes) => {
                     // Holding permits while waiting for more could deadlock.
-                    drop(room.take());
-                    room = Some(self.session.inbox.room_for(bytes).await);
+                    drop(reserved.take());
+                    reserved = Some(self.session.inbox.reserve(bytes).await);
                 }
             }
         }
     }
 
-    async fn collect(&mut self, decoder: &mut FrameDecoder, room: &mut Option<OwnedSemaphorePermit>) -> Batch {
+    async fn collect(&mut self, decoder: &mut FrameDecoder, permit: &mut Option<OwnedSemaphorePermit>) -> Batch {
         let (mut frames, mut bytes) = (Vec::new(), 0);
-        let then = loop {
-            if frames.len() == MESSAGE_FRAMES_MAX || bytes > MESSAGE_BYTES_MAX || self.asked.is_full() {
-                break Then::GoOn;
+        let next_step = loop {
+            if frames.len() == MESSAGE_FRAMES_MAX || bytes > MESSAGE_BYTES_MAX || self.in_flight.is_full() {
+                break NextStep::Continue;
             }
             if let Some(payload) = decoder.take_longer_than(LARGE_FRAME_BYTES) {
-                break Then::Long(payload);
+                break NextStep::LargeFrame(payload);
             }
             let buffered = decoder.buffer().len();
             match decoder.next_frame() {
                 NextFrame::Payload(payload) => {
-                    if room.is_none() {
+                    if permit.is_none() {
                         // Reserve space for the whole read at once. Acquiring permits incrementally could deadlock.
-                        *room = Some(self.session.inbox.room_for(buffered).await);
+                        *permit = Some(self.session.inbox.reserve(buffered).await);
                     }
                     let Some(decoded) = self.requests.decode(payload, SHORT_BATCH_JOBS_MAX) else {
-                        break Then::Long(BytesMut::from(payload));
+                        break NextStep::LargeFrame(BytesMut::from(payload));
                     };
-                    let its_bytes = weight_of(&decoded, payload.len());
-                    if !covers(room, bytes + its_bytes, &self.session.inbox) {
+                    let its_bytes = size_of_request(&decoded, payload.len());
+                    if !covers(permit, bytes + its_bytes, &self.session.inbox) {
                         decoder.retain_frame();
-                        break Then::Room(its_bytes);
+                        break NextStep::NeedsPermits(its_bytes);
                     }
                     bytes += its_bytes;
                     frames.push(self.admit(decoded, payload));
                 }
                 NextFrame::Oversize { payload_bytes } => {
                     let frame = self.filter.oversize(payload_bytes);
-                    self.asked.ask(frame.request, None, false);
+                    self.in_flight.register(frame.request, None, false);
                     frames.push(frame);
-                    break Then::End;
+                    break NextStep::End;
                 }
-                NextFrame::Incomplete => break Then::Read,
+                NextFrame::Incomplete => break NextStep::Read,
             }
         };
-        Batch { frames, bytes, then }
+        Batch { frames, bytes, next_step }
     }
 
     /// Waits for the decoding permit, decodes a large frame off the network threads, and sends it to the core.
-    async fn long(&mut self, payload: BytesMut, share: &mut Share, read_at: Instant) -> Result<(), CoreGone> {
+    async fn decode_large(
+        &mut self,
+        payload: BytesMut,
+        reservation: &mut Reservation,
+        read_at: Instant,
+    ) -> Result<(), CoreStopped> {
         let inbox = &self.session.inbox;
-        let turn = inbox.turn_to_decode().await;
+        let turn = inbox.decode_permit().await;
         let payload_bytes = payload.len();
-        let (decoded, start) = elsewhere(move || {
+        let (decoded, start) = run_blocking(move || {
             let decoded = decode(&payload);
             let start = payload[..payload.len().min(PROBLEM_FRAME_BYTES_MAX)].to_vec();
             // Freeing this much memory is slow too.
@@ -206,17 +211,17 @@ impl Forward<'_> {
             (decoded, start)
         })
         .await?;
-        share.give_back();
-        let bytes = weight_of(&decoded, payload_bytes);
-        let permit = Some(inbox.room_for_long(bytes).await);
+        reservation.release();
+        let bytes = size_of_request(&decoded, payload_bytes);
+        let permit = Some(inbox.reserve_large(bytes).await);
         let mut frames = vec![self.admit(decoded, &start)];
-        if self.session.rule_book.has_rules() {
-            let rule_book = self.session.rule_book.clone();
+        if self.session.rule_cache.has_rules() {
+            let rule_cache = self.session.rule_cache.clone();
             let with_keys = move || {
-                rule_book.give_keys(&mut frames);
+                rule_cache.give_keys(&mut frames);
                 frames
             };
-            frames = elsewhere(with_keys).await?;
+            frames = run_blocking(with_keys).await?;
         }
         drop(turn);
         self.send(Frames { conn: self.session.client.conn, frames, bytes, read_at, last: false, permit })
@@ -230,34 +235,34 @@ impl Forward<'_> {
             let _ = self.session.inbox.send(Message::Problem(Arc::clone(&self.session.client), problem));
         }
         let admitted = self.filter.admit(decoded, payload);
-        self.asked.ask(admitted.frame.request, admitted.req_id, admitted.protocol2);
+        self.in_flight.register(admitted.frame.request, admitted.req_id, admitted.protocol2);
         if matches!(&admitted.frame.ask, CoreRequest::Engine(command) if command.is_chunked()) {
-            self.asked.wait_for(admitted.frame.request);
+            self.in_flight.wait_for(admitted.frame.request);
         }
-        in_parts(admitted.frame)
+        into_chunk(admitted.frame)
     }
 
-    fn send(&self, frames: Frames) -> Result<(), CoreGone> {
-        self.attention.during(|| self.session.inbox.send(Message::Frames(frames)))
+    fn send(&self, frames: Frames) -> Result<(), CoreStopped> {
+        self.suppressor.during(|| self.session.inbox.send(Message::Frames(frames)))
     }
 }
 
 /// Runs slow work off the network threads.
-async fn elsewhere<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, CoreGone> {
+async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, CoreStopped> {
     match spawn_blocking(work).await {
         Ok(done) => Ok(done),
         Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
         // The runtime is being shut down.
-        Err(_) => Err(CoreGone),
+        Err(_) => Err(CoreStopped),
     }
 }
 
 /// Wraps a batch of adds in a chunk, so that it can be split across turns.
-fn in_parts(frame: Frame) -> Frame {
+fn into_chunk(frame: Frame) -> Frame {
     let Frame { request, cmd, ask } = frame;
     let ask = match ask {
         CoreRequest::Engine(Command::PushBulk { adds }) if adds.len() > 1 => match Chunk::all(adds) {
-            Ok(part) => CoreRequest::Chunk(Box::new(part)),
+            Ok(chunk) => CoreRequest::Chunk(Box::new(chunk)),
             Err(adds) => CoreRequest::Engine(Command::PushBulk { adds }),
         },
         other => other,
@@ -266,18 +271,18 @@ fn in_parts(frame: Frame) -> Frame {
 }
 
 /// Returns the size of a frame or of its decoded request, whichever is larger.
-fn weight_of(decoded: &Decoded, payload_bytes: usize) -> usize {
+fn size_of_request(decoded: &Decoded, payload_bytes: usize) -> usize {
     let frame_bytes = payload_bytes + FRAME_HEADER_BYTES;
     decoded.result.as_ref().map_or(frame_bytes, |request| frame_bytes.max(outbox::size::of_request(request)))
 }
 
-/// Returns whether `room` covers `bytes`, after acquiring more permits if that is possible without waiting.
-fn covers(room: &mut Option<OwnedSemaphorePermit>, bytes: usize, inbox: &Inbox) -> bool {
-    let Some(room) = room else { return false };
-    let missing = bytes.min(INBOX_BYTES_MAX).saturating_sub(room.num_permits());
+/// Returns whether `permit` covers `bytes`, after acquiring more permits if that is possible without waiting.
+fn covers(permit: &mut Option<OwnedSemaphorePermit>, bytes: usize, inbox: &Inbox) -> bool {
+    let Some(permit) = permit else { return false };
+    let missing = bytes.min(INBOX_BYTES_MAX).saturating_sub(permit.num_permits());
     if missing > 0 {
-        let Some(more) = inbox.try_room_for(missing) else { return false };
-        room.merge(more);
+        let Some(more) = inbox.try_reserve(missing) else { return false };
+        permit.merge(more);
     }
     true
 }

@@ -4,10 +4,10 @@
 //! authentication errors. Does no I/O.
 
 use crate::common::access::Access;
-use crate::common::client::{Client, Problem, REFUSED_AUTH, TOO_FAST};
+use crate::common::client::{Client, INVALID_TOKEN, Problem, RATE_LIMITED};
 use crate::common::config::RateLimit;
 use crate::common::limits::PROBLEM_FRAME_BYTES_MAX;
-use crate::core::message::{CoreRequest, Frame, Refusal};
+use crate::core::message::{CoreRequest, Frame, RejectedFrame};
 use crate::net::rate_limit::RateWindow;
 use onceover_wire::frame::oversize_error;
 use onceover_wire::request::{DecodeError, DecodeErrorKind, Decoded, ReqId, Request};
@@ -45,7 +45,7 @@ impl RequestFilter {
     pub fn new(access: Arc<Access>, client: Arc<Client>, rate: Option<RateLimit>) -> RequestFilter {
         let rate = rate.map(RateWindow::new);
         RequestFilter {
-            authenticated: access.enter(&client),
+            authenticated: access.admit(&client),
             access,
             client,
             reported: false,
@@ -59,23 +59,23 @@ impl RequestFilter {
     pub fn admit(&mut self, decoded: Decoded, payload: &[u8]) -> Admitted {
         let is_auth = decoded.cmd.as_deref() == Some("Auth");
         let mut ask = match decoded.result {
-            _ if self.rate.as_mut().is_some_and(|rate| !rate.allows(Instant::now())) => self.too_fast(payload),
-            Err(error) if is_unreadable(&error) => refuse_undecoded(error, payload),
+            _ if self.rate.as_mut().is_some_and(|rate| !rate.allows(Instant::now())) => self.rate_limited(payload),
+            Err(error) if is_unreadable(&error) => reject_undecoded(error, payload),
             Ok(Request::Auth { token }) => self.authenticate(&token),
             _ if !self.authenticated && !is_auth => self.not_authenticated(payload),
-            Err(error) => refuse_undecoded(error, payload),
+            Err(error) => reject_undecoded(error, payload),
             Ok(Request::Hello) => CoreRequest::Hello,
             Ok(Request::Ping) => CoreRequest::Ping,
             Ok(Request::Subscribe { queue }) => CoreRequest::Subscribe(queue),
             Ok(Request::Unsubscribe) => CoreRequest::Unsubscribe,
-            Ok(Request::Monitor(question)) => CoreRequest::Monitor(Box::new(question)),
+            Ok(Request::Monitor(query)) => CoreRequest::Monitor(Box::new(query)),
             Ok(Request::Engine(command)) => CoreRequest::Engine(command),
         };
         // The bytes of an unauthenticated client may be a password that was meant for another server.
         if !self.authenticated
-            && let CoreRequest::Refuse(refusal) = &mut ask
+            && let CoreRequest::Reject(rejection) = &mut ask
         {
-            refusal.problem.iter_mut().for_each(|problem| problem.bytes.clear());
+            rejection.problem.iter_mut().for_each(|problem| problem.bytes.clear());
         }
         let frame = Frame { request: self.next_request(), cmd: decoded.cmd, ask };
         Admitted { frame, req_id: decoded.req_id, protocol2: decoded.protocol2 }
@@ -118,18 +118,18 @@ impl RequestFilter {
             _ => ("frame too large", text.as_str()),
         };
         let problem = Problem { label, text: words.to_owned(), bytes: Vec::new() };
-        let ask = refuse(text, Some(problem));
+        let ask = reject(text, Some(problem));
         Frame { request: self.next_request(), cmd: None, ask }
     }
 
     fn authenticate(&mut self, token: &str) -> CoreRequest {
         if self.access.authenticate(&self.client, token) {
             self.authenticated = true;
-            return CoreRequest::Confirm;
+            return CoreRequest::AuthOk;
         }
         let text = "The client sent Auth with an invalid token.".to_owned();
         // The request contains a token, possibly for another broker, so show none of it.
-        refuse("Invalid token".to_owned(), Some(Problem { label: REFUSED_AUTH, text, bytes: Vec::new() }))
+        reject("Invalid token".to_owned(), Some(Problem { label: INVALID_TOKEN, text, bytes: Vec::new() }))
     }
 
     fn not_authenticated(&mut self, payload: &[u8]) -> CoreRequest {
@@ -141,14 +141,14 @@ impl RequestFilter {
                 payload,
             )
         });
-        refuse("Not authenticated".to_owned(), problem)
+        reject("Not authenticated".to_owned(), problem)
     }
 
-    fn too_fast(&mut self, payload: &[u8]) -> CoreRequest {
+    fn rate_limited(&mut self, payload: &[u8]) -> CoreRequest {
         let text = "Rate limit exceeded".to_owned();
-        let first = self.rate.as_mut().is_some_and(RateWindow::is_first_refusal);
-        let problem = first.then(|| problem(TOO_FAST, &format!("{text}."), payload));
-        refuse(text, problem)
+        let first = self.rate.as_mut().is_some_and(RateWindow::is_first_rejection);
+        let problem = first.then(|| problem(RATE_LIMITED, &format!("{text}."), payload));
+        reject(text, problem)
     }
 
     fn next_request(&mut self) -> u64 {
@@ -165,7 +165,7 @@ fn is_unreadable(error: &DecodeError) -> bool {
     }
 }
 
-fn refuse_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
+fn reject_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
     let label = match error.kind {
         DecodeErrorKind::BadFrame => "bad frame",
         DecodeErrorKind::BadCommand => "no command",
@@ -173,7 +173,7 @@ fn refuse_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
         DecodeErrorKind::Invalid => "bad field",
     };
     let problem = Some(problem(label, &format!("{error}."), payload));
-    CoreRequest::Refuse(Box::new(Refusal { text: error.text, add: error.add, problem }))
+    CoreRequest::Reject(Box::new(RejectedFrame { text: error.text, add: error.add, problem }))
 }
 
 /// Builds a problem for display. A readable request is described only by its field names, because any value may be a secret. Raw bytes are
@@ -185,8 +185,8 @@ fn problem(label: &'static str, text: &str, payload: &[u8]) -> Problem {
     }
 }
 
-fn refuse(text: String, problem: Option<Problem>) -> CoreRequest {
-    CoreRequest::Refuse(Box::new(Refusal { text, add: None, problem }))
+fn reject(text: String, problem: Option<Problem>) -> CoreRequest {
+    CoreRequest::Reject(Box::new(RejectedFrame { text, add: None, problem }))
 }
 
 fn start_of(payload: &[u8]) -> Vec<u8> {

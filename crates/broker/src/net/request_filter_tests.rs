@@ -22,12 +22,12 @@ fn outcome(filter: &mut RequestFilter, payload: &[u8]) -> (String, Option<&'stat
     match filter.admit(decode(payload), payload).frame.ask {
         CoreRequest::Hello => ("hello".to_owned(), None),
         CoreRequest::Ping => ("ping".to_owned(), None),
-        CoreRequest::Confirm => ("confirm".to_owned(), None),
+        CoreRequest::AuthOk => ("confirm".to_owned(), None),
         CoreRequest::Subscribe(queue) => (format!("subscribe {queue}"), None),
         CoreRequest::Unsubscribe => ("unsubscribe".to_owned(), None),
-        CoreRequest::Monitor(question) => (format!("{question:?}"), None),
+        CoreRequest::Monitor(query) => (format!("{query:?}"), None),
         CoreRequest::Engine(_) | CoreRequest::Chunk(_) => ("engine".to_owned(), None),
-        CoreRequest::Refuse(refusal) => (refusal.text.clone(), refusal.problem.map(|problem| problem.label)),
+        CoreRequest::Reject(rejection) => (rejection.text.clone(), rejection.problem.map(|problem| problem.label)),
     }
 }
 
@@ -38,7 +38,7 @@ fn check(filter: &mut RequestFilter, table: &[(&[u8], &str, Option<&'static str>
 }
 
 #[test]
-fn without_tokens_everybody_may_ask() {
+fn without_tokens_all_requests_are_allowed() {
     check(
         &mut filter(&[]),
         &[
@@ -84,9 +84,9 @@ fn no_token_or_secret_is_shown() {
         frame(&[("cmd", "PUSH"), ("password", "hidden")]),
         frame(&[("cmd", "AddWebhook"), ("secret", "hidden")]),
     ] {
-        let refused = filter(&["one"]).admit(decode(&request), &request);
-        let CoreRequest::Refuse(refusal) = refused.frame.ask else { panic!("it was accepted") };
-        let problem = refusal.problem.expect("a problem");
+        let rejected = filter(&["one"]).admit(decode(&request), &request);
+        let CoreRequest::Reject(rejection) = rejected.frame.ask else { panic!("it was accepted") };
+        let problem = rejection.problem.expect("a problem");
         assert!(problem.bytes.is_empty() && !problem.text.contains("hidden"), "{problem:?}");
     }
 }
@@ -98,8 +98,8 @@ fn frames_are_counted_from_zero_and_only_their_start_is_kept() {
     for expected in 0..3 {
         let frame = filter.admit(decode(&long), &long).frame;
         assert_eq!(frame.request, expected);
-        let CoreRequest::Refuse(refusal) = frame.ask else { panic!("a broken frame was accepted") };
-        assert_eq!(refusal.problem.map(|problem| problem.bytes.len()), Some(PROBLEM_FRAME_BYTES_MAX));
+        let CoreRequest::Reject(rejection) = frame.ask else { panic!("a broken frame was accepted") };
+        assert_eq!(rejection.problem.map(|problem| problem.bytes.len()), Some(PROBLEM_FRAME_BYTES_MAX));
     }
     assert_eq!(filter.oversize(u32::MAX).request, 3);
 }
@@ -112,11 +112,11 @@ fn other_protocols_are_recognized_and_their_bytes_are_not_kept() {
         (b"*2\r\n", "Redis"),
         (b"\xff\xff\xff\xff", "frame too large"),
     ] {
-        let CoreRequest::Refuse(refusal) = filter(&[]).oversize(u32::from_be_bytes(*header)).ask else {
+        let CoreRequest::Reject(rejection) = filter(&[]).oversize(u32::from_be_bytes(*header)).ask else {
             panic!("it was accepted")
         };
-        assert!(refusal.text.starts_with("Frame too large: "), "what is answered stays the same");
-        let problem = refusal.problem.expect("a problem");
+        assert!(rejection.text.starts_with("Frame too large: "), "what is answered stays the same");
+        let problem = rejection.problem.expect("a problem");
         assert_eq!((problem.label, problem.bytes.len()), (label, 0));
     }
 }
@@ -124,8 +124,8 @@ fn other_protocols_are_recognized_and_their_bytes_are_not_kept() {
 #[test]
 fn no_bytes_of_an_unauthenticated_client_are_kept() {
     let request = b"\xc1secret";
-    let CoreRequest::Refuse(refusal) = filter(&["one"]).admit(decode(request), request).frame.ask else {
+    let CoreRequest::Reject(rejection) = filter(&["one"]).admit(decode(request), request).frame.ask else {
         panic!("a broken frame was accepted")
     };
-    assert_eq!(refusal.problem.expect("a problem").bytes, b"");
+    assert_eq!(rejection.problem.expect("a problem").bytes, b"");
 }

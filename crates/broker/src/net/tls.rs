@@ -7,7 +7,7 @@ use crate::common::client::Problem;
 use crate::common::config::TlsFiles;
 use crate::common::error::TlsError;
 use crate::common::limits::{HANDSHAKE_TIMEOUT, PROBLEM_FRAME_BYTES_MAX};
-use crate::net::certificate::{self, Certificate, Content, Pair};
+use crate::net::certificate::{self, Certificate, CertifiedKey, PemFiles};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, SystemTime};
@@ -22,38 +22,38 @@ use tokio_rustls::server::TlsStream;
 const HANDSHAKE_RECORD: u8 = 0x16;
 
 /// The minimum interval between checks of the files. A check happens only when a client connects.
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// Time between two warnings that the certificate expires soon.
-const WARN_EVERY: Duration = Duration::from_secs(86_400);
+const WARN_INTERVAL: Duration = Duration::from_secs(86_400);
 
 /// The certificate and the key that new connections get.
 pub struct Tls {
     files: TlsFiles,
     acceptor: RwLock<TlsAcceptor>,
-    looked: Mutex<Look>,
+    last_check: Mutex<FileCheck>,
 }
 
 /// The result of the last check of the files.
-struct Look {
+struct FileCheck {
     at: Instant,
     /// The fingerprint of the files at the last attempt to load them. `None` if they could not be read.
     tried: Option<u64>,
     /// When the certificate in use expires.
-    ends: SystemTime,
+    expires_at: SystemTime,
     /// When the last expiry warning was logged.
     warned: Option<Instant>,
 }
 
-impl Look {
-    fn new(content: &Content, ends: SystemTime) -> Look {
-        let mut look = Look { at: Instant::now(), tried: Some(content.fingerprint()), ends, warned: None };
-        look.warn();
-        look
+impl FileCheck {
+    fn new(content: &PemFiles, expires_at: SystemTime) -> FileCheck {
+        let mut check = FileCheck { at: Instant::now(), tried: Some(content.fingerprint()), expires_at, warned: None };
+        check.warn();
+        check
     }
 
     fn warn(&mut self) {
-        let is_new = self.warned.is_none_or(|at| at.elapsed() >= WARN_EVERY);
-        if let Some(warning) = certificate::warning(self.ends, SystemTime::now()).filter(|_| is_new) {
+        let is_new = self.warned.is_none_or(|at| at.elapsed() >= WARN_INTERVAL);
+        if let Some(warning) = certificate::warning(self.expires_at, SystemTime::now()).filter(|_| is_new) {
             tracing::warn!("{warning}");
             self.warned = Some(Instant::now());
         }
@@ -66,10 +66,10 @@ impl Tls {
     /// # Errors
     /// See [`TlsError`].
     pub fn new(files: TlsFiles) -> Result<Tls, TlsError> {
-        let content = Content::read(&files)?;
-        let (acceptor, ends) = acceptor(&files, &content)?;
-        let looked = Mutex::new(Look::new(&content, ends));
-        Ok(Tls { files, acceptor: RwLock::new(acceptor), looked })
+        let content = PemFiles::read(&files)?;
+        let (acceptor, expires_at) = acceptor(&files, &content)?;
+        let last_check = Mutex::new(FileCheck::new(&content, expires_at));
+        Ok(Tls { files, acceptor: RwLock::new(acceptor), last_check })
     }
 
     /// Returns the acceptor for a new connection. Checks the files first if a check is due, because certificates are renewed while the
@@ -78,28 +78,28 @@ impl Tls {
         if self.is_due() {
             let tls = Arc::clone(self);
             // This fails only if the runtime is shutting down, which also ends the connection.
-            let _ = tokio::task::spawn_blocking(move || tls.look()).await;
+            let _ = tokio::task::spawn_blocking(move || tls.reload_if_changed()).await;
         }
         self.acceptor.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn is_due(&self) -> bool {
-        let mut looked = self.looked();
-        let is_due = looked.at.elapsed() >= LOOK_EVERY;
+        let mut last_check = self.last_check();
+        let is_due = last_check.at.elapsed() >= CHECK_INTERVAL;
         if is_due {
-            looked.at = Instant::now();
+            last_check.at = Instant::now();
         }
         is_due
     }
 
     /// Reloads the files if they have changed. The old pair stays in use while only one of the two is renewed.
-    fn look(&self) {
-        let now = Content::read(&self.files).ok().map(|content| content.fingerprint());
-        if now == self.looked().tried {
-            self.looked().warn();
+    fn reload_if_changed(&self) {
+        let now = PemFiles::read(&self.files).ok().map(|content| content.fingerprint());
+        if now == self.last_check().tried {
+            self.last_check().warn();
         } else {
             // An error is already in the log.
-            let _ = self.read_again();
+            let _ = self.reload();
         }
     }
 
@@ -107,15 +107,15 @@ impl Tls {
     ///
     /// # Errors
     /// See [`TlsError`]. The previous certificate stays in use.
-    pub fn read_again(&self) -> Result<(), TlsError> {
-        let content = Content::read(&self.files);
-        self.looked().tried = content.as_ref().ok().map(Content::fingerprint);
+    pub fn reload(&self) -> Result<(), TlsError> {
+        let content = PemFiles::read(&self.files);
+        self.last_check().tried = content.as_ref().ok().map(PemFiles::fingerprint);
         let renewed = content.and_then(|content| acceptor(&self.files, &content).map(|renewed| (content, renewed)));
         match renewed {
-            Ok((content, (renewed, ends))) => {
+            Ok((content, (renewed, expires_at))) => {
                 *self.acceptor.write().unwrap_or_else(PoisonError::into_inner) = renewed;
                 tracing::info!("reloaded the TLS certificate and key for new connections");
-                *self.looked() = Look::new(&content, ends);
+                *self.last_check() = FileCheck::new(&content, expires_at);
                 Ok(())
             }
             Err(error) => {
@@ -125,13 +125,13 @@ impl Tls {
         }
     }
 
-    /// See [`Content::for_links`].
+    /// See [`PemFiles::link_details`].
     pub fn certificate(&self) -> Option<Certificate> {
-        Content::read(&self.files).ok()?.for_links()
+        PemFiles::read(&self.files).ok()?.link_details()
     }
 
-    fn looked(&self) -> MutexGuard<'_, Look> {
-        self.looked.lock().unwrap_or_else(PoisonError::into_inner)
+    fn last_check(&self) -> MutexGuard<'_, FileCheck> {
+        self.last_check.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -140,18 +140,18 @@ impl Tls {
 /// # Errors
 /// See [`TlsError`].
 pub fn check(files: &TlsFiles) -> Result<(), TlsError> {
-    acceptor(files, &Content::read(files)?).map(drop)
+    acceptor(files, &PemFiles::read(files)?).map(drop)
 }
 
 /// Returns the acceptor for a certificate, and the certificate's expiry time.
-fn acceptor(files: &TlsFiles, content: &Content) -> Result<(TlsAcceptor, SystemTime), TlsError> {
-    let Pair { certs, key, ends } = content.parse(files)?;
+fn acceptor(files: &TlsFiles, content: &PemFiles) -> Result<(TlsAcceptor, SystemTime), TlsError> {
+    let CertifiedKey { certs, key, expires_at } = content.parse(files)?;
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .and_then(|versions| versions.with_no_client_auth().with_single_cert(certs, key));
     let (cert, key) = (files.cert.clone(), files.key.clone());
     match config {
-        Ok(config) => Ok((TlsAcceptor::from(Arc::new(config)), ends)),
+        Ok(config) => Ok((TlsAcceptor::from(Arc::new(config)), expires_at)),
         Err(Error::InconsistentKeys(_)) => Err(TlsError::Mismatch { cert, key }),
         // rustls has no error of its own for a kind of key that it does not support.
         Err(Error::General(text)) if text.contains("private key") => {
@@ -163,7 +163,7 @@ fn acceptor(files: &TlsFiles, content: &Content) -> Result<(TlsAcceptor, SystemT
 }
 
 /// A failed TLS handshake.
-pub struct NoTls {
+pub struct HandshakeError {
     /// The problem to report. `None` if the client closed without sending anything, as a port check does.
     pub problem: Option<Problem>,
     /// The connection, if the client has yet to read a TLS alert from it.
@@ -174,28 +174,28 @@ pub struct NoTls {
 ///
 /// # Errors
 /// The client does not use TLS, rejects the handshake, times out, or disconnects.
-pub async fn handshake(acceptor: &TlsAcceptor, socket: TcpStream) -> Result<TlsStream<TcpStream>, NoTls> {
+pub async fn handshake(acceptor: &TlsAcceptor, socket: TcpStream) -> Result<TlsStream<TcpStream>, HandshakeError> {
     // Peek at the first bytes, to show what the client sent instead of TLS.
     let mut start = [0; PROBLEM_FRAME_BYTES_MAX];
     let mut seen = 0;
     let greeting = async {
         match socket.peek(&mut start).await {
-            Ok(0) | Err(_) => return Err(NoTls { problem: None, socket: None }),
+            Ok(0) | Err(_) => return Err(HandshakeError { problem: None, socket: None }),
             Ok(bytes) => seen = bytes,
         }
         acceptor.accept(socket).into_fallible().await.map_err(|(error, socket)| {
             let problem =
-                Some(Problem { label: "no TLS", text: refusal(&error, start[0]), bytes: start[..seen].into() });
-            NoTls { problem, socket: Some(socket) }
+                Some(Problem { label: "no TLS", text: handshake_error(&error, start[0]), bytes: start[..seen].into() });
+            HandshakeError { problem, socket: Some(socket) }
         })
     };
     timeout(HANDSHAKE_TIMEOUT, greeting).await.unwrap_or_else(|_| {
         let text = format!("The client did not complete the TLS handshake within {}s.", HANDSHAKE_TIMEOUT.as_secs());
-        Err(NoTls { problem: Some(Problem { label: "no TLS", text, bytes: Vec::new() }), socket: None })
+        Err(HandshakeError { problem: Some(Problem { label: "no TLS", text, bytes: Vec::new() }), socket: None })
     })
 }
 
-fn refusal(error: &io::Error, first_byte: u8) -> String {
+fn handshake_error(error: &io::Error, first_byte: u8) -> String {
     if first_byte != HANDSHAKE_RECORD {
         return "This broker requires TLS, but the client does not use it. Enable TLS in the client.".to_owned();
     }

@@ -12,17 +12,17 @@ fn pair() -> (String, String) {
 }
 
 /// A temporary folder that is deleted on drop.
-struct Folder(PathBuf);
+struct TempDir(PathBuf);
 
-impl Folder {
-    fn new() -> Folder {
+impl TempDir {
+    fn new() -> TempDir {
         let path = crate::temporary_folder();
         fs::create_dir_all(&path).unwrap();
-        Folder(path)
+        TempDir(path)
     }
 }
 
-impl Drop for Folder {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
     }
@@ -39,8 +39,8 @@ fn files(folder: &Path, cert: impl AsRef<[u8]>, key: impl AsRef<[u8]>) -> TlsFil
 }
 
 #[test]
-fn what_is_wrong_with_a_file_is_said_with_its_name_and_its_setting() {
-    let folder = Folder::new();
+fn file_errors_name_the_file_and_its_setting() {
+    let folder = TempDir::new();
     let folder = &folder.0;
     let (cert, key) = pair();
     let text = |files: &TlsFiles| check(files).err().map(|error| error.to_string()).unwrap_or_default();
@@ -85,8 +85,8 @@ fn what_is_wrong_with_a_file_is_said_with_its_name_and_its_setting() {
 }
 
 #[test]
-fn files_are_read_as_people_save_them() {
-    let folder = Folder::new();
+fn common_file_encodings_are_accepted() {
+    let folder = TempDir::new();
     let (cert, key) = pair();
     let wide = |text: &str, order: fn(u16) -> [u8; 2]| -> Vec<u8> {
         format!("\u{feff}{text}").encode_utf16().flat_map(order).collect()
@@ -114,25 +114,25 @@ fn files_are_read_as_people_save_them() {
 
 #[tokio::test(start_paused = true)]
 async fn renewed_files_are_served_once_both_are_written() {
-    let folder = Folder::new();
+    let folder = TempDir::new();
     let ((cert, key), (new_cert, new_key)) = (pair(), pair());
     let tls = Arc::new(Tls::new(files(&folder.0, &cert, &key)).unwrap_or_else(|error| panic!("{error}")));
     let served = async || Arc::clone(tls.acceptor().await.config());
     let first = served().await;
     files(&folder.0, &new_cert, &key);
     assert!(Arc::ptr_eq(&first, &served().await), "the files are not looked at for each client");
-    tokio::time::advance(LOOK_EVERY).await;
+    tokio::time::advance(CHECK_INTERVAL).await;
     assert!(Arc::ptr_eq(&first, &served().await), "the key is still the old one");
     files(&folder.0, &new_cert, &new_key);
-    tokio::time::advance(LOOK_EVERY).await;
+    tokio::time::advance(CHECK_INTERVAL).await;
     let renewed = served().await;
     assert!(!Arc::ptr_eq(&first, &renewed));
-    tokio::time::advance(LOOK_EVERY).await;
+    tokio::time::advance(CHECK_INTERVAL).await;
     assert!(Arc::ptr_eq(&renewed, &served().await), "what has not changed is not read again");
 }
 
 #[test]
-fn the_end_of_a_certificate_is_warned_of_in_time() {
+fn an_expiring_certificate_causes_a_warning() {
     let (now, day) = (SystemTime::now(), Duration::from_secs(86_400));
     assert_eq!(certificate::warning(now + 15 * day, now), None);
     for (left, when) in [(3 * day, "in 3d."), (day, "in 1d."), (day / 2, "in less than 1d.")] {
@@ -143,8 +143,8 @@ fn the_end_of_a_certificate_is_warned_of_in_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_client_that_says_nothing_is_given_up() {
-    let folder = Folder::new();
+async fn a_silent_handshake_times_out() {
+    let folder = TempDir::new();
     let (cert, key) = pair();
     let tls = Arc::new(Tls::new(files(&folder.0, &cert, &key)).unwrap_or_else(|error| panic!("{error}")));
     let acceptor = tls.acceptor().await;
@@ -152,7 +152,7 @@ async fn a_client_that_says_nothing_is_given_up() {
     let _silent = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let (socket, _) = listener.accept().await.unwrap();
     let began = tokio::time::Instant::now();
-    let refused = handshake(&acceptor, socket).await.expect_err("nothing was said");
+    let rejected = handshake(&acceptor, socket).await.expect_err("nothing was said");
     assert!(began.elapsed() >= HANDSHAKE_TIMEOUT);
-    assert!(refused.problem.is_some_and(|problem| problem.text.contains("did not complete the TLS handshake")));
+    assert!(rejected.problem.is_some_and(|problem| problem.text.contains("did not complete the TLS handshake")));
 }

@@ -26,12 +26,12 @@ pub struct Group {
 
 /// The groups of one ring of the log.
 #[derive(Debug, Default)]
-pub(crate) struct Repeats {
+pub(crate) struct GroupIndex {
     /// In the order of their first adds.
     groups: VecDeque<Group>,
     /// How many groups have been removed from the front of `groups`.
-    forgotten: u64,
-    /// The groups that can still grow, by the hash of their [`What`]. The value is the group's index, counting removed groups. A collision
+    evicted: u64,
+    /// The groups that can still grow, by the hash of their [`GroupKey`]. The value is the group's index, counting removed groups. A collision
     /// only splits a group into several rows, so a fast hash is enough, provided it is seeded so that clients cannot cause collisions.
     open: HashMap<u64, u64>,
     /// The index of the interval that `open` covers, counted from the Unix epoch.
@@ -39,7 +39,7 @@ pub(crate) struct Repeats {
     hasher: DefaultHashBuilder,
 }
 
-impl Repeats {
+impl GroupIndex {
     /// Returns the groups in the order of their first adds.
     pub(crate) fn groups(&self) -> &VecDeque<Group> {
         &self.groups
@@ -58,23 +58,23 @@ impl Repeats {
             self.span = span;
             self.open.clear();
         }
-        let hash = self.hasher.hash_one(what(entry));
-        let place = self.open.get(&hash).and_then(|before| usize::try_from(before.checked_sub(self.forgotten)?).ok());
-        if let Some(group) = place.and_then(|place| self.groups.get_mut(place))
+        let hash = self.hasher.hash_one(group_key(entry));
+        let position = self.open.get(&hash).and_then(|before| usize::try_from(before.checked_sub(self.evicted)?).ok());
+        if let Some(group) = position.and_then(|position| self.groups.get_mut(position))
             && newest_of(group.newest).is_some_and(|newest| same(newest, entry))
         {
             group.newest = entry.seq;
             group.count += 1;
             return;
         }
-        self.open.insert(hash, self.forgotten + self.groups.len() as u64);
+        self.open.insert(hash, self.evicted + self.groups.len() as u64);
         self.groups.push_back(Group { oldest: entry.seq, newest: entry.seq, count: 1 });
     }
 
     /// Removes the oldest groups whose adds all precede `seq`, after the ring has evicted those adds.
-    pub(crate) fn forget_before(&mut self, seq: u64) {
+    pub(crate) fn evict_before(&mut self, seq: u64) {
         while self.groups.pop_front_if(|group| group.newest < seq).is_some() {
-            self.forgotten += 1;
+            self.evicted += 1;
         }
     }
 
@@ -89,7 +89,7 @@ impl Repeats {
 
 /// The grouping key: queue, identity and decision. Adds without a deduplication key or custom ID are grouped by job name.
 #[derive(PartialEq, Hash)]
-struct What<'a> {
+struct GroupKey<'a> {
     decision: u8,
     key: Option<&'a str>,
     /// The custom ID of an add that reached the engine.
@@ -100,19 +100,19 @@ struct What<'a> {
     queue: Option<&'a str>,
 }
 
-fn what(entry: &AddEntry) -> What<'_> {
+fn group_key(entry: &AddEntry) -> GroupKey<'_> {
     let (queue, key) = (entry.queue(), entry.key());
     let (decision, id, id_text) = match &entry.add {
         LoggedAdd::Decided(record) => (record.decision.code as u8, record.add.custom_id.as_ref(), None),
-        LoggedAdd::Refused(refused) => (u8::MAX, None, refused.add.custom_id.as_deref()),
+        LoggedAdd::Refused(rejected) => (u8::MAX, None, rejected.add.custom_id.as_deref()),
     };
     let name = if key.is_none() && id.is_none() && id_text.is_none() { entry.name() } else { None };
-    What { decision, key, id, id_text, name, queue }
+    GroupKey { decision, key, id, id_text, name, queue }
 }
 
 /// Returns whether two adds belong in the same group, ignoring their times.
 pub(crate) fn same(one: &AddEntry, other: &AddEntry) -> bool {
-    what(one) == what(other) && one.fault() == other.fault()
+    group_key(one) == group_key(other) && one.fault() == other.fault()
 }
 
 #[cfg(test)]

@@ -1,15 +1,15 @@
 //! Tests of add groups as the log grows, evicts entries and is cleared.
 
 use crate::common::limits::ACTIVITY_ENTRIES_MAX;
-use crate::observe::add_log::{Activity, AddSource, LoggedAdd, RefusedEntry};
+use crate::observe::add_log::{Activity, AddSource, InvalidEntry, LoggedAdd};
 use onceover_engine::model::ids::Origin;
 use onceover_engine::time::Timestamp;
 use onceover_wire::request::RefusedAdd;
 
 fn add(log: &mut Activity, at: i64, key: &str) -> u64 {
     let named = |text: &str| Some(text.to_owned());
-    let refused = RefusedAdd { queue: named("q"), name: named("n"), key: named(key), custom_id: None };
-    let entry = RefusedEntry { at: Timestamp(at), origin: Origin::Internal, text: String::new(), add: refused };
+    let rejected = RefusedAdd { queue: named("q"), name: named("n"), key: named(key), custom_id: None };
+    let entry = InvalidEntry { at: Timestamp(at), origin: Origin::Internal, text: String::new(), add: rejected };
     log.record(Timestamp(at), LoggedAdd::Refused(Box::new(entry)), AddSource::App, 0)
 }
 
@@ -33,7 +33,7 @@ fn adds_of_the_same_ten_seconds_are_counted_together() {
 }
 
 #[test]
-fn groups_leave_with_the_adds_of_the_log() {
+fn groups_are_evicted_with_their_adds() {
     let mut log = Activity::default();
     for at in 0..3 * ACTIVITY_ENTRIES_MAX {
         add(&mut log, at as i64, ["a", "b"][at % 2]);
@@ -45,7 +45,7 @@ fn groups_leave_with_the_adds_of_the_log() {
 }
 
 #[test]
-fn a_cleared_log_starts_its_groups_anew() {
+fn clearing_the_log_resets_its_groups() {
     let mut log = Activity::default();
     add(&mut log, 1, "a");
     log.clear();

@@ -18,17 +18,17 @@ pub fn page(core: &CoreView<'_>, queue: Option<&str>, range: Range<u64>, limit: 
         false => Box::new(core.activity.before(range.end)),
     };
     let in_range = entries.take_while(|entry| range.contains(&entry.seq));
-    let mut wanted = in_range.filter(|entry| queue.is_none_or(|queue| entry.queue() == Some(queue))).peekable();
+    let mut matching = in_range.filter(|entry| queue.is_none_or(|queue| entry.queue() == Some(queue))).peekable();
     let (mut adds, mut bytes) = (Vec::new(), 0);
     while adds.len() < limit
-        && let Some(entry) = wanted.next_if(|entry| adds.is_empty() || bytes + entry.data_bytes <= DATA_BYTES_MAX)
+        && let Some(entry) = matching.next_if(|entry| adds.is_empty() || bytes + entry.data_bytes <= DATA_BYTES_MAX)
     {
         bytes += entry.data_bytes;
         adds.push(row(entry, core.activity.explainer));
     }
     json!({
         "adds": adds,
-        "hasMore": wanted.peek().is_some(),
+        "hasMore": matching.peek().is_some(),
         "oldest": core.activity.oldest_seq(),
         "newest": core.activity.newest_seq(),
         "now": core.now.0,
@@ -46,10 +46,10 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "customId": entry.custom_id(),
     });
     match &entry.add {
-        LoggedAdd::Refused(refused) => {
+        LoggedAdd::Refused(rejected) => {
             row["decision"] = DecisionCode::RejectedInvalid.as_str().into();
-            row["error"] = refused.text.as_str().into();
-            row["why"] = refused.text.as_str().into();
+            row["error"] = rejected.text.as_str().into();
+            row["why"] = rejected.text.as_str().into();
         }
         LoggedAdd::Decided(record) => {
             let decision = &record.decision;

@@ -1,6 +1,6 @@
 //! The add log: recent adds and their decisions, for the UI and for replay.
 //!
-//! The log is in memory, and is bounded by entry count and by size. Its newest entries survive a restart (`kept_log.rs`). Entries are
+//! The log is in memory, and is bounded by entry count and by size. Its newest entries survive a restart (`saved_add_log.rs`). Entries are
 //! recorded after the commit, so the log never shows an effect that was undone. Adds without a key or custom ID are stored separately, so
 //! that a large import does not evict deduplicated adds.
 
@@ -43,12 +43,12 @@ pub enum LoggedAdd {
     /// The engine made a decision.
     Decided(Box<AddRecord>),
     /// The add was invalid, and never reached the engine.
-    Refused(Box<RefusedEntry>),
+    Refused(Box<InvalidEntry>),
 }
 
 /// An add that was rejected before it reached the engine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct RefusedEntry {
+pub struct InvalidEntry {
     pub at: Timestamp,
     #[serde(skip)]
     pub origin: Origin,
@@ -106,7 +106,7 @@ impl AddEntry {
     pub fn at(&self) -> Timestamp {
         match &self.add {
             LoggedAdd::Decided(record) => record.at,
-            LoggedAdd::Refused(refused) => refused.at,
+            LoggedAdd::Refused(rejected) => rejected.at,
         }
     }
 
@@ -123,7 +123,7 @@ impl AddEntry {
     pub fn queue(&self) -> Option<&str> {
         match &self.add {
             LoggedAdd::Decided(record) => Some(&record.add.spec.queue),
-            LoggedAdd::Refused(refused) => refused.add.queue.as_deref(),
+            LoggedAdd::Refused(rejected) => rejected.add.queue.as_deref(),
         }
     }
 
@@ -132,7 +132,7 @@ impl AddEntry {
     pub fn key(&self) -> Option<&str> {
         match &self.add {
             LoggedAdd::Decided(record) => record.add.dedup_key.as_deref(),
-            LoggedAdd::Refused(refused) => refused.add.key.as_deref(),
+            LoggedAdd::Refused(rejected) => rejected.add.key.as_deref(),
         }
     }
 
@@ -141,7 +141,7 @@ impl AddEntry {
     pub fn custom_id(&self) -> Option<String> {
         match &self.add {
             LoggedAdd::Decided(record) => record.add.custom_id.as_ref().map(ToString::to_string),
-            LoggedAdd::Refused(refused) => refused.add.custom_id.clone(),
+            LoggedAdd::Refused(rejected) => rejected.add.custom_id.clone(),
         }
     }
 
@@ -150,7 +150,7 @@ impl AddEntry {
     pub fn name(&self) -> Option<&str> {
         match &self.add {
             LoggedAdd::Decided(record) => Some(&record.add.spec.name),
-            LoggedAdd::Refused(refused) => refused.add.name.as_deref(),
+            LoggedAdd::Refused(rejected) => rejected.add.name.as_deref(),
         }
     }
 
@@ -167,9 +167,9 @@ impl AddEntry {
     }
 
     #[must_use]
-    pub fn is(&self, mark: Mark) -> bool {
-        let Some(record) = self.decided() else { return mark == Mark::Rejected };
-        match mark {
+    pub fn is(&self, category: Mark) -> bool {
+        let Some(record) = self.decided() else { return category == Mark::Rejected };
+        match category {
             Mark::Collapsed => record.decision.code.outcome() == Outcome::Deduplicated,
             Mark::Rejected => record.decision.code.outcome() == Outcome::Rejected,
             Mark::DataDiffers => record.decision.facts.data_differs,
@@ -182,7 +182,7 @@ impl AddEntry {
     fn has_identity(&self) -> bool {
         match &self.add {
             LoggedAdd::Decided(record) => record.add.dedup_key.is_some() || record.add.custom_id.is_some(),
-            LoggedAdd::Refused(refused) => refused.add.key.is_some() || refused.add.custom_id.is_some(),
+            LoggedAdd::Refused(rejected) => rejected.add.key.is_some() || rejected.add.custom_id.is_some(),
         }
     }
 
@@ -190,10 +190,10 @@ impl AddEntry {
         const ENTRY: usize = 512;
         let variable = match &self.add {
             LoggedAdd::Decided(record) => add_bytes(&record.add),
-            LoggedAdd::Refused(refused) => {
-                let RefusedAdd { queue, name, key, custom_id } = &refused.add;
+            LoggedAdd::Refused(rejected) => {
+                let RefusedAdd { queue, name, key, custom_id } = &rejected.add;
                 let texts = [queue, name, key, custom_id].map(|text| text.as_ref().map_or(0, String::len));
-                texts.iter().sum::<usize>() + refused.text.len()
+                texts.iter().sum::<usize>() + rejected.text.len()
             }
         };
         ENTRY + variable + self.owner_data.as_ref().map_or(0, |data| data.len())
@@ -240,10 +240,10 @@ pub struct Activity {
     /// Adds without a key or custom ID.
     plain: Ring,
     /// Adds with a key or custom ID.
-    named: Ring,
+    keyed: Ring,
     newest_seq: u64,
     /// How many sequence numbers were used for another database, or before the log was cleared.
-    numbered_elsewhere: u64,
+    seq_offset: u64,
     rate: Rate,
     /// Indexed by `DecisionCode`.
     totals: [u64; DecisionCode::ALL.len()],
@@ -268,13 +268,13 @@ impl Activity {
     /// Returns the entry with this sequence number, unless it was evicted.
     #[must_use]
     pub fn get(&self, seq: u64) -> Option<&AddEntry> {
-        self.named.get(seq).or_else(|| self.plain.get(seq))
+        self.keyed.get(seq).or_else(|| self.plain.get(seq))
     }
 
     /// Removes all entries. Sequence numbers keep increasing.
     pub(crate) fn clear(&mut self) {
-        (self.plain, self.named) = (Ring::default(), Ring::default());
-        self.numbered_elsewhere = self.newest_seq;
+        (self.plain, self.keyed) = (Ring::default(), Ring::default());
+        self.seq_offset = self.newest_seq;
     }
 
     /// Removes all entries and sets the counters to zero. Sequence numbers keep increasing.
@@ -285,7 +285,7 @@ impl Activity {
 
     #[must_use]
     pub fn len(&self) -> usize {
-        self.plain.len() + self.named.len()
+        self.plain.len() + self.keyed.len()
     }
 
     #[must_use]
@@ -302,13 +302,13 @@ impl Activity {
     /// Returns the sequence number of the oldest retained entry.
     #[must_use]
     pub fn oldest_seq(&self) -> Option<u64> {
-        [&self.plain, &self.named].into_iter().filter_map(Ring::oldest_seq).min()
+        [&self.plain, &self.keyed].into_iter().filter_map(Ring::oldest_seq).min()
     }
 
     /// Returns the number of evicted entries.
     #[must_use]
     pub fn dropped(&self) -> u64 {
-        self.newest_seq - self.numbered_elsewhere - self.len() as u64
+        self.newest_seq - self.seq_offset - self.len() as u64
     }
 
     /// Returns all entries, newest first.
@@ -318,12 +318,12 @@ impl Activity {
 
     /// Returns the entries with a smaller number than `before`, newest first.
     pub fn before(&self, before: u64) -> impl Iterator<Item = &AddEntry> {
-        merged(self.named.before(before), self.plain.before(before), |entry| entry.seq)
+        merged(self.keyed.before(before), self.plain.before(before), |entry| entry.seq)
     }
 
     /// Returns the entries with a greater number than `after`, oldest first.
     pub fn after(&self, after: u64) -> impl Iterator<Item = &AddEntry> {
-        merged(self.named.after(after), self.plain.after(after), |entry| u64::MAX - entry.seq)
+        merged(self.keyed.after(after), self.plain.after(after), |entry| u64::MAX - entry.seq)
     }
 
     /// Returns how many adds got each decision since the broker started.
@@ -331,20 +331,24 @@ impl Activity {
         DecisionCode::ALL.into_iter().map(|code| (code, self.totals[code as usize]))
     }
 
-    /// Counts the entries that have `mark` and a greater number than `since`.
+    /// Counts the entries that have `category` and a greater number than `since`.
     #[must_use]
-    pub fn marked(&self, mark: Mark, since: u64) -> usize {
-        self.plain.marked_since(mark, since) + self.named.marked_since(mark, since)
+    pub fn marked(&self, category: Mark, since: u64) -> usize {
+        self.plain.count_in(category, since) + self.keyed.count_in(category, since)
     }
 
-    /// Returns the entries that have `mark` and a smaller number than `before`, newest first.
-    pub fn marked_before(&self, mark: Mark, before: u64) -> impl Iterator<Item = &AddEntry> {
-        merged(self.named.marked_before(mark, before), self.plain.marked_before(mark, before), |entry| entry.seq)
+    /// Returns the entries that have `category` and a smaller number than `before`, newest first.
+    pub fn marked_before(&self, category: Mark, before: u64) -> impl Iterator<Item = &AddEntry> {
+        merged(
+            self.keyed.in_category_before(category, before),
+            self.plain.in_category_before(category, before),
+            |entry| entry.seq,
+        )
     }
 
     /// Returns the adds with this key, newest first. Scans only the newest `scan_max` entries that have a key or custom ID.
     pub fn of_key(&self, queue: &str, key: &str, scan_max: usize) -> impl Iterator<Item = &AddEntry> {
-        let keyed = self.named.before(u64::MAX).take(scan_max);
+        let keyed = self.keyed.before(u64::MAX).take(scan_max);
         keyed.filter(move |entry| entry.queue() == Some(queue) && entry.key() == Some(key))
     }
 
@@ -359,23 +363,23 @@ impl Activity {
     }
 
     /// Continues the numbering after `before`, the previous database's log, so that a sequence number never refers to two adds.
-    pub(crate) fn take_over(&mut self, before: &Activity) {
+    pub(crate) fn inherit(&mut self, before: &Activity) {
         self.explainer = before.explainer;
         self.totals = before.totals;
         self.newest_seq += before.newest_seq;
-        self.numbered_elsewhere += before.newest_seq;
+        self.seq_offset += before.newest_seq;
         self.plain.shift(before.newest_seq);
-        self.named.shift(before.newest_seq);
+        self.keyed.shift(before.newest_seq);
     }
 
     /// Returns the groups whose first add has a smaller number than `before`, newest first.
     pub fn groups_before(&self, before: u64) -> impl Iterator<Item = &Group> {
-        merged(self.named.groups_before(before), self.plain.groups_before(before), |group| group.oldest)
+        merged(self.keyed.groups_before(before), self.plain.groups_before(before), |group| group.oldest)
     }
 
     /// Returns the retained adds of the group that starts at `oldest`, newest first. Empty if the group was evicted.
     pub fn members(&self, oldest: u64) -> impl Iterator<Item = &AddEntry> {
-        let found = [&self.named, &self.plain].into_iter().find_map(|ring| Some((ring, ring.group(oldest)?)));
+        let found = [&self.keyed, &self.plain].into_iter().find_map(|ring| Some((ring, ring.group(oldest)?)));
         found.into_iter().flat_map(|(ring, group)| ring.members(group))
     }
 
@@ -383,7 +387,7 @@ impl Activity {
     #[must_use]
     pub fn has_gaps(&self) -> bool {
         let oldest = |ring: &Ring| ring.oldest_seq().unwrap_or(self.newest_seq);
-        self.plain.has_dropped() && oldest(&self.plain) > oldest(&self.named)
+        self.plain.has_dropped() && oldest(&self.plain) > oldest(&self.keyed)
     }
 
     pub(crate) fn record(&mut self, now: Timestamp, add: LoggedAdd, source: AddSource, took_us: u64) -> u64 {
@@ -405,12 +409,12 @@ impl Activity {
             LoggedAdd::Refused(_) => DecisionCode::RejectedInvalid,
         };
         self.totals[code as usize] += 1;
-        let (add, data_bytes) = with_short_data(add);
+        let (add, data_bytes) = with_truncated_data(add);
         let entry = AddEntry { seq: self.newest_seq, add, source, took_us, data_bytes, owner_data };
         self.ring_of(&entry).push(entry);
-        while self.len() > ACTIVITY_ENTRIES_MAX || self.plain.bytes() + self.named.bytes() > ACTIVITY_BYTES_MAX {
-            let made_room = (self.plain_is_great() && self.plain.pop()) || self.named.pop() || self.plain.pop();
-            if !made_room {
+        while self.len() > ACTIVITY_ENTRIES_MAX || self.plain.bytes() + self.keyed.bytes() > ACTIVITY_BYTES_MAX {
+            let evicted = (self.plain_exceeds_share() && self.plain.pop()) || self.keyed.pop() || self.plain.pop();
+            if !evicted {
                 break;
             }
         }
@@ -421,24 +425,24 @@ impl Activity {
     pub(crate) fn restore(&mut self, entry: AddEntry) {
         self.newest_seq = entry.seq;
         self.ring_of(&entry).push(entry);
-        self.numbered_elsewhere = self.newest_seq - self.len() as u64;
+        self.seq_offset = self.newest_seq - self.len() as u64;
     }
 
     fn ring_of(&mut self, entry: &AddEntry) -> &mut Ring {
-        if entry.has_identity() { &mut self.named } else { &mut self.plain }
+        if entry.has_identity() { &mut self.keyed } else { &mut self.plain }
     }
 
     /// Returns whether adds without a key or custom ID exceed their guaranteed share of the log.
-    fn plain_is_great(&self) -> bool {
-        self.plain.len() > ACTIVITY_ENTRIES_MAX / PLAIN_PART || self.plain.bytes() > ACTIVITY_BYTES_MAX / PLAIN_PART
+    fn plain_exceeds_share(&self) -> bool {
+        self.plain.len() > ACTIVITY_ENTRIES_MAX / PLAIN_SHARE || self.plain.bytes() > ACTIVITY_BYTES_MAX / PLAIN_SHARE
     }
 }
 
 /// Adds without a key or custom ID are guaranteed one fifth of the log: 10,000 of 50,000 entries.
-const PLAIN_PART: usize = 5;
+const PLAIN_SHARE: usize = 5;
 
 /// Truncates a large payload. Also returns its original size.
-fn with_short_data(mut add: LoggedAdd) -> (LoggedAdd, usize) {
+fn with_truncated_data(mut add: LoggedAdd) -> (LoggedAdd, usize) {
     let LoggedAdd::Decided(record) = &mut add else { return (add, 0) };
     let Some(data) = &record.add.data else { return (add, 0) };
     let data_bytes = data.len();

@@ -31,56 +31,56 @@ fn decided(queue: &str, key: Option<&str>, data_bytes: usize) -> LoggedAdd {
     }))
 }
 
-fn refused(queue: &str) -> LoggedAdd {
+fn invalid(queue: &str) -> LoggedAdd {
     let add = RefusedAdd { queue: Some(queue.to_owned()), ..RefusedAdd::default() };
     let text = "priority must be a number".to_owned();
-    LoggedAdd::Refused(Box::new(RefusedEntry { at: Timestamp(2), origin: Origin::Internal, text, add }))
+    LoggedAdd::Refused(Box::new(InvalidEntry { at: Timestamp(2), origin: Origin::Internal, text, add }))
 }
 
-fn record(activity: &mut Activity, add: LoggedAdd) -> u64 {
-    activity.record(Timestamp(1000), add, AddSource::Broker, 0)
+fn record(add_log: &mut Activity, add: LoggedAdd) -> u64 {
+    add_log.record(Timestamp(1000), add, AddSource::Broker, 0)
 }
 
 #[test]
 fn entries_are_found_by_number() {
-    let mut activity = Activity::default();
-    assert_eq!((activity.newest_seq(), activity.oldest_seq()), (0, None));
-    assert_eq!(record(&mut activity, decided("a", None, 1)), 1);
-    assert_eq!(record(&mut activity, refused("b")), 2);
-    assert_eq!(activity.get(1).and_then(AddEntry::queue), Some("a"));
-    assert_eq!(activity.get(2).and_then(AddEntry::queue), Some("b"));
-    assert!(activity.get(0).is_none() && activity.get(3).is_none());
-    assert_eq!(activity.iter().map(|entry| entry.seq).collect::<Vec<_>>(), [2, 1]);
+    let mut add_log = Activity::default();
+    assert_eq!((add_log.newest_seq(), add_log.oldest_seq()), (0, None));
+    assert_eq!(record(&mut add_log, decided("a", None, 1)), 1);
+    assert_eq!(record(&mut add_log, invalid("b")), 2);
+    assert_eq!(add_log.get(1).and_then(AddEntry::queue), Some("a"));
+    assert_eq!(add_log.get(2).and_then(AddEntry::queue), Some("b"));
+    assert!(add_log.get(0).is_none() && add_log.get(3).is_none());
+    assert_eq!(add_log.iter().map(|entry| entry.seq).collect::<Vec<_>>(), [2, 1]);
 }
 
 #[test]
-fn the_oldest_make_room_past_the_bound_of_entries() {
-    let mut activity = Activity::default();
+fn the_oldest_are_evicted_over_the_entry_limit() {
+    let mut add_log = Activity::default();
     for _ in 0..ACTIVITY_ENTRIES_MAX {
-        record(&mut activity, refused("q"));
+        record(&mut add_log, invalid("q"));
     }
-    assert_eq!((activity.dropped(), activity.oldest_seq()), (0, Some(1)));
-    record(&mut activity, refused("q"));
-    assert_eq!((activity.dropped(), activity.oldest_seq()), (1, Some(2)));
-    assert!(activity.get(1).is_none());
+    assert_eq!((add_log.dropped(), add_log.oldest_seq()), (0, Some(1)));
+    record(&mut add_log, invalid("q"));
+    assert_eq!((add_log.dropped(), add_log.oldest_seq()), (1, Some(2)));
+    assert!(add_log.get(1).is_none());
 }
 
 #[test]
-fn the_oldest_make_room_past_the_bound_of_bytes() {
-    let mut activity = Activity::default();
-    let most = ACTIVITY_BYTES_MAX / ACTIVITY_PAYLOAD_BYTES_MAX;
-    for _ in 0..=most {
-        record(&mut activity, decided("q", None, ACTIVITY_PAYLOAD_BYTES_MAX));
+fn the_oldest_are_evicted_over_the_byte_limit() {
+    let mut add_log = Activity::default();
+    let max = ACTIVITY_BYTES_MAX / ACTIVITY_PAYLOAD_BYTES_MAX;
+    for _ in 0..=max {
+        record(&mut add_log, decided("q", None, ACTIVITY_PAYLOAD_BYTES_MAX));
     }
-    assert!(activity.dropped() > 0 && activity.plain.bytes() <= ACTIVITY_BYTES_MAX);
+    assert!(add_log.dropped() > 0 && add_log.plain.bytes() <= ACTIVITY_BYTES_MAX);
 }
 
 #[test]
-fn long_payloads_are_cut_and_their_size_is_told() {
-    let mut activity = Activity::default();
+fn large_payloads_are_truncated_and_keep_their_size() {
+    let mut add_log = Activity::default();
     for (bytes, cut) in [(ACTIVITY_PAYLOAD_BYTES_MAX, false), (ACTIVITY_PAYLOAD_BYTES_MAX + 1, true)] {
-        let seq = record(&mut activity, decided("q", None, bytes));
-        let entry = activity.get(seq).expect("it was just recorded");
+        let seq = record(&mut add_log, decided("q", None, bytes));
+        let entry = add_log.get(seq).expect("it was just recorded");
         assert_eq!((entry.data_bytes, entry.data_is_cut()), (bytes, cut));
         let kept = entry.decided().and_then(|record| record.add.data.as_ref()).map(|data| data.len());
         assert_eq!(kept, Some(ACTIVITY_PAYLOAD_BYTES_MAX));
@@ -89,26 +89,26 @@ fn long_payloads_are_cut_and_their_size_is_told() {
 
 #[test]
 fn the_adds_of_a_key_are_found_newest_first() {
-    let mut activity = Activity::default();
+    let mut add_log = Activity::default();
     for (queue, key) in [("q", Some("k")), ("q", None), ("other", Some("k")), ("q", Some("k"))] {
-        record(&mut activity, decided(queue, key, 0));
+        record(&mut add_log, decided(queue, key, 0));
     }
-    let found = |scan_max| activity.of_key("q", "k", scan_max).map(|entry| entry.seq).collect::<Vec<_>>();
+    let found = |scan_max| add_log.of_key("q", "k", scan_max).map(|entry| entry.seq).collect::<Vec<_>>();
     assert_eq!(found(100), [4, 1]);
     assert_eq!(found(2), [4]);
 }
 
 #[test]
-fn marks_name_the_entries_that_are_kept() {
+fn categories_index_the_retained_entries() {
     let mut log = Activity::default();
     for at in 0..ACTIVITY_ENTRIES_MAX + 10 {
-        let add = if at % 3 == 0 { refused("q") } else { decided("q", None, 0) };
+        let add = if at % 3 == 0 { invalid("q") } else { decided("q", None, 0) };
         log.record(Timestamp(1), add, AddSource::Broker, 0);
     }
     let rejected: Vec<u64> = log.iter().filter(|entry| entry.is(Mark::Rejected)).map(|entry| entry.seq).collect();
-    let marked = |before| log.marked_before(Mark::Rejected, before).map(|entry| entry.seq);
-    assert!(marked(u64::MAX).eq(rejected.iter().copied()), "only what is kept is marked");
-    assert!(marked(rejected[5]).eq(rejected[6..].iter().copied()));
+    let in_category = |before| log.marked_before(Mark::Rejected, before).map(|entry| entry.seq);
+    assert!(in_category(u64::MAX).eq(rejected.iter().copied()), "only what is kept is marked");
+    assert!(in_category(rejected[5]).eq(rejected[6..].iter().copied()));
     assert_eq!((log.marked(Mark::Rejected, 0), log.marked(Mark::Rejected, rejected[5])), (rejected.len(), 5));
     assert_eq!(rejected.len(), ACTIVITY_ENTRIES_MAX / 3);
     assert_eq!(log.marked(Mark::Collapsed, 0), 0);
@@ -139,11 +139,11 @@ fn an_import_does_not_push_out_adds_with_keys() {
         record(&mut log, decided("q", Some("c"), 0));
     }
     let plain = log.iter().filter(|entry| entry.key().is_none()).count();
-    assert_eq!(plain, ACTIVITY_ENTRIES_MAX / PLAIN_PART, "neither pushes out the other");
+    assert_eq!(plain, ACTIVITY_ENTRIES_MAX / PLAIN_SHARE, "neither pushes out the other");
 }
 
 #[test]
-fn a_great_import_of_great_payloads_leaves_room_too() {
+fn a_large_import_of_large_payloads_keeps_adds_with_keys() {
     let mut log = Activity::default();
     record(&mut log, decided("q", Some("a"), 1000));
     for _ in 0..2 * ACTIVITY_BYTES_MAX / ACTIVITY_PAYLOAD_BYTES_MAX {
@@ -153,15 +153,15 @@ fn a_great_import_of_great_payloads_leaves_room_too() {
 }
 
 #[test]
-fn numbers_go_on_behind_those_of_other_data() {
+fn sequence_numbers_continue_after_a_database_switch() {
     let (mut before, mut log) = (Activity::default(), Activity::default());
     for _ in 0..7 {
-        record(&mut before, refused("q"));
+        record(&mut before, invalid("q"));
     }
     for key in [None, Some("k"), Some("k")] {
         record(&mut log, decided("q", key, 0));
     }
-    log.take_over(&before);
+    log.inherit(&before);
     assert_eq!((log.newest_seq(), log.dropped()), (10, 0));
     assert_eq!(log.iter().map(|entry| entry.seq).collect::<Vec<_>>(), [10, 9, 8]);
     assert_eq!(log.members(9).map(|entry| entry.seq).collect::<Vec<_>>(), [10, 9]);

@@ -1,6 +1,6 @@
 //! An indexed ring buffer of adds, oldest first. The log has two (`add_log.rs`), so each has gaps in its sequence numbers.
 
-use crate::observe::add_groups::{Group, Repeats, same};
+use crate::observe::add_groups::{Group, GroupIndex, same};
 use crate::observe::add_log::{AddEntry, Mark};
 use std::collections::VecDeque;
 
@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 pub(crate) struct Ring {
     entries: VecDeque<AddEntry>,
     /// The sequence numbers of the entries with each mark, ascending. Indexed by `Mark`.
-    marked: [VecDeque<u64>; Mark::ALL.len()],
-    repeats: Repeats,
+    by_category: [VecDeque<u64>; Mark::ALL.len()],
+    groups: GroupIndex,
     bytes: usize,
     has_dropped: bool,
 }
@@ -47,27 +47,27 @@ impl Ring {
         self.entries.range(self.entries.partition_point(|entry| entry.seq <= after)..)
     }
 
-    pub(crate) fn marked_since(&self, mark: Mark, since: u64) -> usize {
-        let numbers = &self.marked[mark as usize];
+    pub(crate) fn count_in(&self, category: Mark, since: u64) -> usize {
+        let numbers = &self.by_category[category as usize];
         numbers.len() - numbers.partition_point(|seq| *seq <= since)
     }
 
-    /// Returns the entries that have `mark` and a smaller number than `before`, newest first.
-    pub(crate) fn marked_before(&self, mark: Mark, before: u64) -> impl Iterator<Item = &AddEntry> {
-        let numbers = &self.marked[mark as usize];
+    /// Returns the entries that have `category` and a smaller number than `before`, newest first.
+    pub(crate) fn in_category_before(&self, category: Mark, before: u64) -> impl Iterator<Item = &AddEntry> {
+        let numbers = &self.by_category[category as usize];
         let end = numbers.partition_point(|seq| *seq < before);
         numbers.range(..end).rev().filter_map(|seq| self.get(*seq))
     }
 
     /// Returns the groups whose first add has a smaller number than `before`, newest first.
     pub(crate) fn groups_before(&self, before: u64) -> impl Iterator<Item = &Group> {
-        let groups = self.repeats.groups();
+        let groups = self.groups.groups();
         groups.range(..groups.partition_point(|group| group.oldest < before)).rev()
     }
 
     /// Returns the group whose first add has this sequence number.
     pub(crate) fn group(&self, oldest: u64) -> Option<Group> {
-        self.repeats.get(oldest)
+        self.groups.get(oldest)
     }
 
     /// Returns the retained adds of a group, newest first.
@@ -79,10 +79,10 @@ impl Ring {
 
     pub(crate) fn push(&mut self, entry: AddEntry) {
         self.bytes += entry.weight();
-        for mark in Mark::ALL.into_iter().filter(|mark| entry.is(*mark)) {
-            self.marked[mark as usize].push_back(entry.seq);
+        for category in Mark::ALL.into_iter().filter(|category| entry.is(*category)) {
+            self.by_category[category as usize].push_back(entry.seq);
         }
-        self.repeats.record(&entry, |seq| get(&self.entries, seq));
+        self.groups.record(&entry, |seq| get(&self.entries, seq));
         self.entries.push_back(entry);
     }
 
@@ -91,26 +91,26 @@ impl Ring {
         let Some(oldest) = self.entries.pop_front() else { return false };
         self.bytes -= oldest.weight();
         self.has_dropped = true;
-        for numbers in &mut self.marked {
+        for numbers in &mut self.by_category {
             numbers.pop_front_if(|seq| *seq == oldest.seq);
         }
-        self.repeats.forget_before(self.oldest_seq().unwrap_or(u64::MAX));
+        self.groups.evict_before(self.oldest_seq().unwrap_or(u64::MAX));
         true
     }
 
     /// Adds `by` to all sequence numbers, to continue after the log of the previous database.
     pub(crate) fn shift(&mut self, by: u64) {
         self.entries.iter_mut().for_each(|entry| entry.seq += by);
-        self.marked.iter_mut().flatten().for_each(|seq| *seq += by);
-        self.repeats.shift(by);
+        self.by_category.iter_mut().flatten().for_each(|seq| *seq += by);
+        self.groups.shift(by);
     }
 }
 
 fn get(entries: &VecDeque<AddEntry>, seq: u64) -> Option<&AddEntry> {
     let behind = usize::try_from(entries.back()?.seq.checked_sub(seq)?).unwrap_or(usize::MAX);
     // Without gaps, the entry is at this index. Otherwise, it comes later.
-    let least = entries.len().saturating_sub(behind.saturating_add(1));
-    let first = entries.get(least)?;
+    let min = entries.len().saturating_sub(behind.saturating_add(1));
+    let first = entries.get(min)?;
     if first.seq == seq {
         return Some(first);
     }

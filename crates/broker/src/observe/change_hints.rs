@@ -1,7 +1,7 @@
 //! Change hints, which tell the UI to refresh. They are coalesced, so their rate does not grow with the rate of changes. No change is
 //! missed, because a hint carries only the latest revision.
 
-use crate::common::limits::{HINT_EVERY, QUIET_HINT_AFTER};
+use crate::common::limits::{HINT_INTERVAL, QUIET_HINT_AFTER};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::{Notify, watch};
@@ -37,7 +37,7 @@ impl Hints {
 }
 
 /// Forwards hints until the runtime shuts down.
-pub async fn pass_on(hints: Arc<Hints>, to: watch::Sender<u64>) {
+pub async fn forward_hints(hints: Arc<Hints>, to: watch::Sender<u64>) {
     loop {
         hints.wake.notified().await;
         if !hints.changed.load(Ordering::Acquire) {
@@ -47,7 +47,7 @@ pub async fn pass_on(hints: Arc<Hints>, to: watch::Sender<u64>) {
         hints.changed.store(false, Ordering::Release);
         let revision = hints.revision.load(Ordering::Relaxed);
         to.send_if_modified(|shown| std::mem::replace(shown, revision) != revision);
-        sleep(HINT_EVERY).await;
+        sleep(HINT_INTERVAL).await;
     }
 }
 

@@ -8,18 +8,18 @@ use tokio::time::Instant;
 fn start() -> (Arc<Hints>, watch::Receiver<u64>) {
     let hints = Arc::new(Hints::default());
     let (sender, receiver) = watch::channel(0);
-    tokio::spawn(pass_on(Arc::clone(&hints), sender));
+    tokio::spawn(forward_hints(Arc::clone(&hints), sender));
     (hints, receiver)
 }
 
 async fn next(receiver: &mut watch::Receiver<u64>) -> (u64, Duration) {
-    let asked = Instant::now();
+    let start = Instant::now();
     receiver.changed().await.expect("the task runs");
-    (*receiver.borrow_and_update(), asked.elapsed())
+    (*receiver.borrow_and_update(), start.elapsed())
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_change_is_told_at_once_and_the_following_together() {
+async fn the_first_change_is_sent_immediately_and_later_ones_are_batched() {
     let (hints, mut receiver) = start();
     hints.changed(1);
     assert_eq!(next(&mut receiver).await, (1, Duration::ZERO));
@@ -28,11 +28,11 @@ async fn the_first_change_is_told_at_once_and_the_following_together() {
     }
     let (revision, waited) = next(&mut receiver).await;
     assert_eq!(revision, 50);
-    assert!(waited >= HINT_EVERY && waited < 2 * HINT_EVERY, "{waited:?}");
+    assert!(waited >= HINT_INTERVAL && waited < 2 * HINT_INTERVAL, "{waited:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn counters_alone_are_told_once_a_second() {
+async fn counter_only_changes_are_sent_once_a_second() {
     let (hints, mut receiver) = start();
     hints.counted(1);
     let (revision, waited) = next(&mut receiver).await;
@@ -48,11 +48,11 @@ async fn a_change_does_not_wait_for_counters() {
     hints.changed(2);
     let (revision, waited) = next(&mut receiver).await;
     assert_eq!(revision, 2);
-    assert!(waited < HINT_EVERY, "{waited:?}");
+    assert!(waited < HINT_INTERVAL, "{waited:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_same_revision_is_not_told_twice() {
+async fn the_same_revision_is_not_sent_twice() {
     let (hints, mut receiver) = start();
     hints.changed(1);
     next(&mut receiver).await;

@@ -3,7 +3,7 @@
 use crate::common::client::{Client, Problem, Transport};
 use crate::common::limits::{PROBLEMS_MAX, PROBLEMS_OF_ONE_MAX, SHOWN_TEXT_BYTES_MAX};
 use crate::common::rate::Rate;
-use crate::observe::metrics::Timed;
+use crate::observe::metrics::LatencySample;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::time::Timestamp;
@@ -55,13 +55,13 @@ impl FrameTally {
     }
 
     /// Returns a sample for the latency metrics.
-    pub(crate) fn timed(&self, read_at: Instant) -> Timed {
-        Timed { read_at, adds: self.adds, pulls: self.pulls, acks: self.acks }
+    pub(crate) fn latency_sample(&self, read_at: Instant) -> LatencySample {
+        LatencySample { read_at, adds: self.adds, pulls: self.pulls, acks: self.acks }
     }
 }
 
 /// How many disconnected clients are remembered by name. Building a key's row searches this list.
-const GONE_MAX: usize = 500;
+const DISCONNECTED_MAX: usize = 500;
 
 /// A protocol problem, with its time and client.
 #[derive(Clone, Debug)]
@@ -77,10 +77,10 @@ pub struct ConnTable {
     conns: BTreeMap<ConnId, ConnInfo>,
     problems: VecDeque<ProblemEntry>,
     /// Clients that disconnected in this turn. Their adds have yet to be logged.
-    just_gone: Vec<Arc<Client>>,
+    just_disconnected: Vec<Arc<Client>>,
     /// Recently disconnected clients, so that their actions can still be attributed to them.
-    gone: VecDeque<Arc<Client>>,
-    connected_ever: u64,
+    recently_disconnected: VecDeque<Arc<Client>>,
+    total_connections: u64,
     newest: Option<Arc<Client>>,
 }
 
@@ -101,7 +101,7 @@ impl ConnTable {
     }
 
     #[must_use]
-    pub fn came_by(&self, transport: Transport) -> usize {
+    pub fn count_by_transport(&self, transport: Transport) -> usize {
         self.iter().filter(|info| info.client.transport == transport).count()
     }
 
@@ -113,7 +113,7 @@ impl ConnTable {
     /// Returns the number of connections since startup.
     #[must_use]
     pub fn connected_ever(&self) -> u64 {
-        self.connected_ever
+        self.total_connections
     }
 
     /// Returns the client that connected last, even if it has disconnected.
@@ -128,9 +128,9 @@ impl ConnTable {
     }
 
     /// Inherits the history of a table whose connections are all closed.
-    pub(crate) fn take_over(&mut self, before: ConnTable) {
+    pub(crate) fn inherit(&mut self, before: ConnTable) {
         self.problems = before.problems;
-        self.connected_ever = before.connected_ever;
+        self.total_connections = before.total_connections;
         self.newest = before.newest;
     }
 
@@ -143,7 +143,7 @@ impl ConnTable {
     }
 
     pub(crate) fn connect(&mut self, client: Arc<Client>) {
-        self.connected_ever += 1;
+        self.total_connections += 1;
         self.newest = Some(Arc::clone(&client));
         let info = ConnInfo {
             client: Arc::clone(&client),
@@ -162,14 +162,14 @@ impl ConnTable {
     /// Removes a connection. Returns false if it was already removed.
     pub(crate) fn disconnect(&mut self, conn: ConnId) -> bool {
         let Some(info) = self.conns.remove(&conn) else { return false };
-        self.just_gone.push(info.client);
+        self.just_disconnected.push(info.client);
         true
     }
 
     /// Returns a client that is connected, or that disconnected in this turn.
     pub(crate) fn client(&self, conn: ConnId) -> Option<Arc<Client>> {
         let open = self.conns.get(&conn).map(|info| &info.client);
-        let gone = || self.just_gone.iter().find(|client| client.conn == conn);
+        let gone = || self.just_disconnected.iter().find(|client| client.conn == conn);
         open.or_else(gone).map(Arc::clone)
     }
 
@@ -177,14 +177,14 @@ impl ConnTable {
     #[must_use]
     pub fn known(&self, conn: ConnId) -> Option<&Arc<Client>> {
         let open = self.conns.get(&conn).map(|info| &info.client);
-        open.or_else(|| self.gone.iter().rev().find(|client| client.conn == conn))
+        open.or_else(|| self.recently_disconnected.iter().rev().find(|client| client.conn == conn))
     }
 
     /// Moves the clients that disconnected in this turn to `gone`, and trims that list.
-    pub(crate) fn forget_gone(&mut self) {
-        self.gone.extend(self.just_gone.drain(..));
-        let over = self.gone.len().saturating_sub(GONE_MAX);
-        self.gone.drain(..over);
+    pub(crate) fn prune_disconnected(&mut self) {
+        self.recently_disconnected.extend(self.just_disconnected.drain(..));
+        let over = self.recently_disconnected.len().saturating_sub(DISCONNECTED_MAX);
+        self.recently_disconnected.drain(..over);
     }
 
     pub(crate) fn frames(&mut self, conn: ConnId, now: Timestamp, tally: FrameTally) {
@@ -195,7 +195,7 @@ impl ConnTable {
         info.pulls += tally.pulls;
         info.errors += tally.errors;
         info.last_at = Some(now);
-        info.last_cmd = tally.last_cmd.map(shortened);
+        info.last_cmd = tally.last_cmd.map(truncate);
     }
 
     pub(crate) fn error(&mut self, conn: ConnId) {
@@ -223,8 +223,8 @@ impl ConnTable {
     }
 
     pub(crate) fn problem(&mut self, now: Timestamp, client: Arc<Client>, mut problem: Problem) {
-        problem.text = shortened(problem.text.into()).into_owned();
-        let is_own = |entry: &ProblemEntry| entry.client.is_of_the_program_of(&client);
+        problem.text = truncate(problem.text.into()).into_owned();
+        let is_own = |entry: &ProblemEntry| entry.client.is_same_process(&client);
         let own = self.problems.iter().filter(|entry| is_own(entry)).count();
         if own >= PROBLEMS_OF_ONE_MAX {
             let oldest = self.problems.iter().position(is_own).expect("there are some");
@@ -237,7 +237,7 @@ impl ConnTable {
 }
 
 /// Truncates text to [`SHOWN_TEXT_BYTES_MAX`] at a character boundary, and appends an ellipsis if it was longer.
-pub(crate) fn shortened(text: Cow<'static, str>) -> Cow<'static, str> {
+pub(crate) fn truncate(text: Cow<'static, str>) -> Cow<'static, str> {
     if text.len() <= SHOWN_TEXT_BYTES_MAX {
         return text;
     }

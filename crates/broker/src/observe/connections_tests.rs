@@ -16,8 +16,8 @@ fn problem(text: &str) -> Problem {
 fn a_client_is_named_by_its_program_once_that_is_known() {
     let client = client(3);
     assert_eq!(client.label(), "127.0.0.1:5000 #3");
-    client.found(Process { pid: 7, name: "node".to_owned() });
-    client.found(Process { pid: 8, name: "other".to_owned() });
+    client.set_process(Process { pid: 7, name: "node".to_owned() });
+    client.set_process(Process { pid: 8, name: "other".to_owned() });
     assert_eq!(client.label(), "node #3");
 }
 
@@ -37,7 +37,7 @@ fn commands_are_counted_while_the_connection_is_open() {
     assert_eq!(info.subscribed.as_deref(), Some("q"));
     assert!(table.disconnect(ConnId(1)) && !table.disconnect(ConnId(1)));
     assert!(table.client(ConnId(1)).is_some(), "it left in this turn");
-    table.forget_gone();
+    table.prune_disconnected();
     assert!(table.client(ConnId(1)).is_none());
     assert_eq!((table.len(), table.connected_ever()), (0, 1));
     assert_eq!(table.newest().map(|client| client.conn), Some(ConnId(1)));
@@ -59,7 +59,7 @@ fn only_the_newest_problems_are_kept() {
 fn a_noisy_program_leaves_room_for_the_problems_of_others() {
     let mut table = ConnTable::default();
     let (quiet, noisy) = (client(1), client(2));
-    quiet.found(Process { pid: 7, name: "node".to_owned() });
+    quiet.set_process(Process { pid: 7, name: "node".to_owned() });
     table.problem(Timestamp(0), Arc::clone(&quiet), problem("quiet"));
     for number in 0..3 * PROBLEMS_MAX {
         // The client reconnects each time, too quickly for its process to be found.
@@ -72,10 +72,10 @@ fn a_noisy_program_leaves_room_for_the_problems_of_others() {
 }
 
 #[test]
-fn long_texts_are_cut_between_characters() {
+fn long_texts_are_truncated_at_character_boundaries() {
     let long = "ä".repeat(SHOWN_TEXT_BYTES_MAX);
-    let short = shortened(Cow::Owned(long));
+    let short = truncate(Cow::Owned(long));
     assert_eq!(short.chars().count(), SHOWN_TEXT_BYTES_MAX / 2 + 1);
     let exact = "x".repeat(SHOWN_TEXT_BYTES_MAX);
-    assert_eq!(shortened(Cow::Owned(exact.clone())), exact);
+    assert_eq!(truncate(Cow::Owned(exact.clone())), exact);
 }

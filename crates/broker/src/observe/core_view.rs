@@ -32,7 +32,7 @@ pub struct CoreView<'a> {
     pub notices: &'a HealthNotices,
     pub connections: &'a ConnTable,
     /// Totals, rates and latencies since startup.
-    pub figures: &'a Metrics,
+    pub metrics: &'a Metrics,
     /// The number of open HTTP event streams.
     pub streams: usize,
     /// The size of the database file.
@@ -76,9 +76,9 @@ impl CoreView<'_> {
     /// # Errors
     /// The database cannot be read.
     pub fn history(&self, queue: &str, period: Period) -> Result<Curve, StoreError> {
-        let mut curve = Curve::new(period, self.now);
-        self.history.fill(queue, &mut curve, self.storage)?;
-        Ok(curve)
+        let mut series = Curve::new(period, self.now);
+        self.history.fill(queue, &mut series, self.storage)?;
+        Ok(series)
     }
 
     /// Returns the queues that have had activity since approximately `since`.

@@ -4,7 +4,7 @@
 //! falls behind misses events, and receives their count. No items are created while there are no subscribers.
 
 use crate::common::clock::wall_now;
-use crate::common::limits::NEWS_MAX;
+use crate::common::limits::FEED_ITEMS_MAX;
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::api::notice::DashboardEvent;
 use std::sync::Arc;
@@ -22,9 +22,9 @@ pub enum FeedItem {
 /// The publishing side of the feed. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct EventFeed {
-    told: broadcast::Sender<FeedItem>,
+    sender: broadcast::Sender<FeedItem>,
     streams: Arc<AtomicUsize>,
-    streams_ever: Arc<AtomicU64>,
+    total_streams: Arc<AtomicU64>,
 }
 
 /// Counts as an open event stream until it is dropped.
@@ -50,7 +50,11 @@ impl Drop for Stream {
 
 impl Default for EventFeed {
     fn default() -> EventFeed {
-        EventFeed { told: broadcast::Sender::new(NEWS_MAX), streams: Arc::default(), streams_ever: Arc::default() }
+        EventFeed {
+            sender: broadcast::Sender::new(FEED_ITEMS_MAX),
+            streams: Arc::default(),
+            total_streams: Arc::default(),
+        }
     }
 }
 
@@ -58,21 +62,21 @@ impl EventFeed {
     /// Subscribes to all future items.
     #[must_use]
     pub fn watch(&self) -> broadcast::Receiver<FeedItem> {
-        self.told.subscribe()
+        self.sender.subscribe()
     }
 
     #[must_use]
-    pub fn is_watched(&self) -> bool {
-        self.told.receiver_count() > 0
+    pub fn has_subscribers(&self) -> bool {
+        self.sender.receiver_count() > 0
     }
 
-    /// Registers a stream. Returns `None` if `most` streams are already open.
+    /// Registers a stream. Returns `None` if `max` streams are already open.
     #[must_use]
-    pub fn stream(&self, most: usize) -> Option<Stream> {
-        let more = |open| (open < most).then_some(open + 1);
+    pub fn stream(&self, max: usize) -> Option<Stream> {
+        let more = |open| (open < max).then_some(open + 1);
         let opened = self.streams.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more);
         opened.ok()?;
-        let number = self.streams_ever.fetch_add(1, Ordering::Relaxed) + 1;
+        let number = self.total_streams.fetch_add(1, Ordering::Relaxed) + 1;
         Some(Stream { number, open: Arc::clone(&self.streams) })
     }
 
@@ -84,15 +88,15 @@ impl EventFeed {
 
     /// Publishes an HTTP authentication failure. It is sent immediately, because there is nothing to commit.
     pub fn auth_failed_over_http(&self) {
-        if self.is_watched() {
+        if self.has_subscribers() {
             let fields = vec![("transport", "http".into())];
-            self.tell(FeedItem::Notice(DashboardEvent { at: wall_now(), name: "auth:failed", fields }));
+            self.publish(FeedItem::Notice(DashboardEvent { at: wall_now(), name: "auth:failed", fields }));
         }
     }
 
-    pub(crate) fn tell(&self, told: FeedItem) {
+    pub(crate) fn publish(&self, item: FeedItem) {
         // All subscribers may have left.
-        let _ = self.told.send(told);
+        let _ = self.sender.send(item);
     }
 }
 

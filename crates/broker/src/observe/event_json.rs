@@ -18,13 +18,13 @@ pub struct Item {
 }
 
 #[must_use]
-pub fn item(told: &FeedItem) -> Item {
-    match told {
+pub fn item(item: &FeedItem) -> Item {
+    match item {
         FeedItem::Event(event) => {
-            let members = event_members(event);
+            let members = event_fields(event);
             Item { name: event_name(&event.kind), job_queue: Some(Arc::clone(&event.queue)), members }
         }
-        FeedItem::Notice(notice) => Item { name: notice.name, job_queue: None, members: notice_members(notice) },
+        FeedItem::Notice(notice) => Item { name: notice.name, job_queue: None, members: notice_fields(notice) },
     }
 }
 
@@ -47,9 +47,9 @@ fn event_name(kind: &EventKind) -> &'static str {
     }
 }
 
-fn event_members(event: &Event) -> Value {
-    let mut members = Map::new();
-    let mut put = |name: &str, value: Value| drop(members.insert(name.to_owned(), value));
+fn event_fields(event: &Event) -> Value {
+    let mut fields = Map::new();
+    let mut put = |name: &str, value: Value| drop(fields.insert(name.to_owned(), value));
     put("queue", json!(&*event.queue));
     put("jobId", json!(event.job.as_ref().map(ToString::to_string).unwrap_or_default()));
     put("timestamp", json!(event.at.0));
@@ -67,10 +67,10 @@ fn event_members(event: &Event) -> Value {
         EventKind::Duplicated { strategy, .. } => put("strategy", json!(strategy)),
         _ => {}
     }
-    Value::Object(members)
+    Value::Object(fields)
 }
 
-fn notice_members(notice: &DashboardEvent) -> Value {
+fn notice_fields(notice: &DashboardEvent) -> Value {
     Value::Object(notice.fields.iter().map(|(name, field)| ((*name).to_owned(), value(field))).collect())
 }
 

@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 /// The oldest notices are dropped beyond this number.
 const NOTICES_MAX: usize = 8;
 /// The interval between test writes while the broker is idle. Long, because each may block until the store's lock timeout.
-const TRY_EVERY: Millis = Millis(10_000);
+const RETRY_INTERVAL: Millis = Millis(10_000);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HealthNotice {
@@ -38,69 +38,69 @@ pub enum Event {
 
 /// An ongoing failure to commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Trouble {
+pub struct WriteError {
     /// When the first commit failed.
     pub since: Timestamp,
     /// The error of the last failed commit.
     pub error: String,
-    tried: Timestamp,
+    tried_at: Timestamp,
 }
 
 /// The current write error, if any, and recent notices.
 #[derive(Debug, Default)]
 pub struct HealthNotices {
-    trouble: Option<Trouble>,
-    happened: VecDeque<HealthNotice>,
+    write_error: Option<WriteError>,
+    notices: VecDeque<HealthNotice>,
 }
 
 impl HealthNotices {
     /// Returns the current write error, if any.
     #[must_use]
-    pub fn trouble(&self) -> Option<&Trouble> {
-        self.trouble.as_ref()
+    pub fn write_error(&self) -> Option<&WriteError> {
+        self.write_error.as_ref()
     }
 
     /// Returns the notices, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = &HealthNotice> {
-        self.happened.iter()
+        self.notices.iter()
     }
 
     /// Records a clock jump.
     pub(crate) fn clock(&mut self, at: Timestamp, jump: Jump) {
         tracing::warn!(?jump, "the system clock jumped");
         // Keep only the latest jump, or a machine that sleeps every night would flood the UI.
-        self.happened.retain(|notice| !matches!(notice.what, Event::Clock(_)));
+        self.notices.retain(|notice| !matches!(notice.what, Event::Clock(_)));
         self.add(at, Event::Clock(jump));
-        if let Some(trouble) = &mut self.trouble {
-            trouble.tried = trouble.tried.min(at);
+        if let Some(write_error) = &mut self.write_error {
+            write_error.tried_at = write_error.tried_at.min(at);
         }
     }
 
     /// Records that a commit failed, or would fail.
     pub(crate) fn failed(&mut self, now: Timestamp, error: &StoreError) {
-        let since = self.trouble.take().map_or(now, |before| before.since);
-        self.trouble = Some(Trouble { since, error: error.to_string(), tried: now });
+        let since = self.write_error.take().map_or(now, |before| before.since);
+        self.write_error = Some(WriteError { since, error: error.to_string(), tried_at: now });
     }
 
     /// Checks the storage after a turn that had no failed commit. Returns true if there is something new to show.
-    pub(crate) fn look_after(&mut self, now: Timestamp, storage: &mut impl Storage, committed: bool) -> bool {
-        let is_fine = match &self.trouble {
+    pub(crate) fn check_storage(&mut self, now: Timestamp, storage: &mut impl Storage, committed: bool) -> bool {
+        let is_fine = match &self.write_error {
             _ if committed => Ok(()),
             None => storage.maintain(),
-            Some(trouble) if now.since(trouble.tried) < TRY_EVERY => return false,
+            Some(write_error) if now.since(write_error.tried_at) < RETRY_INTERVAL => return false,
             Some(_) => storage.try_write(),
         };
         let mut changed = false;
         match is_fine {
             Ok(()) => {
-                if let Some(Trouble { since, error, .. }) = self.trouble.take() {
+                if let Some(WriteError { since, error, .. }) = self.write_error.take() {
                     tracing::info!("the database is writable again");
                     self.add(now, Event::WorksAgain { since, error });
                     changed = true;
                 }
             }
             Err(error) => {
-                if self.trouble.is_none() {
+                if self.write_error.is_none() {
                     tracing::error!(%error, "cannot write to the database");
                 }
                 self.failed(now, &error);
@@ -115,10 +115,10 @@ impl HealthNotices {
     }
 
     fn add(&mut self, at: Timestamp, what: Event) {
-        if self.happened.len() == NOTICES_MAX {
-            self.happened.pop_front();
+        if self.notices.len() == NOTICES_MAX {
+            self.notices.pop_front();
         }
-        self.happened.push_back(HealthNotice { at, what });
+        self.notices.push_back(HealthNotice { at, what });
     }
 }
 

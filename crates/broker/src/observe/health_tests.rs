@@ -8,14 +8,14 @@ use onceover_store::RowSource;
 
 /// A storage that fails on demand.
 #[derive(Default)]
-struct Moody {
+struct FlakyStorage {
     broken: bool,
-    remarks: Vec<String>,
+    warnings: Vec<String>,
     tries: u32,
 }
 
-impl Moody {
-    fn answer(&self) -> Result<(), StoreError> {
+impl FlakyStorage {
+    fn check_broken(&self) -> Result<(), StoreError> {
         match self.broken {
             true => Err(StoreError::Full { operation: "write to", file: "f".into() }),
             false => Ok(()),
@@ -23,30 +23,30 @@ impl Moody {
     }
 }
 
-impl Storage for Moody {
+impl Storage for FlakyStorage {
     fn load(&mut self) -> Result<Snapshot, StoreError> {
         Ok(Snapshot::default())
     }
 
     fn commit_rows(&mut self, _: bool, _: &mut RowSource<'_>) -> Result<(), StoreError> {
-        self.answer()
+        self.check_broken()
     }
 
     fn stage(&mut self, _: &Payload) -> Result<bool, StoreError> {
-        self.answer().map(|()| true)
+        self.check_broken().map(|()| true)
     }
 
     fn maintain(&mut self) -> Result<(), StoreError> {
-        self.answer()
+        self.check_broken()
     }
 
     fn try_write(&mut self) -> Result<(), StoreError> {
         self.tries += 1;
-        self.answer()
+        self.check_broken()
     }
 
     fn take_warnings(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.remarks)
+        std::mem::take(&mut self.warnings)
     }
 
     fn payload(&self, _: Generation) -> Result<Option<Payload>, StoreError> {
@@ -67,20 +67,20 @@ impl Storage for Moody {
 }
 
 #[test]
-fn trouble_is_seen_while_nothing_is_stored_and_ends_by_itself() {
-    let (mut notices, mut storage) = (HealthNotices::default(), Moody::default());
-    assert!(!notices.look_after(Timestamp(0), &mut storage, false));
+fn a_write_error_is_detected_and_cleared_while_idle() {
+    let (mut notices, mut storage) = (HealthNotices::default(), FlakyStorage::default());
+    assert!(!notices.check_storage(Timestamp(0), &mut storage, false));
     storage.broken = true;
-    assert!(notices.look_after(Timestamp(1_000), &mut storage, false));
-    assert!(!notices.look_after(Timestamp(10_999), &mut storage, false), "not tried again so soon");
+    assert!(notices.check_storage(Timestamp(1_000), &mut storage, false));
+    assert!(!notices.check_storage(Timestamp(10_999), &mut storage, false), "not tried again so soon");
     assert_eq!(storage.tries, 0);
-    assert!(notices.look_after(Timestamp(11_000), &mut storage, false));
-    assert_eq!((storage.tries, notices.trouble().unwrap().since), (1, Timestamp(1_000)));
+    assert!(notices.check_storage(Timestamp(11_000), &mut storage, false));
+    assert_eq!((storage.tries, notices.write_error().unwrap().since), (1, Timestamp(1_000)));
     storage.broken = false;
-    assert!(notices.look_after(Timestamp(21_000), &mut storage, false));
-    assert_eq!(notices.trouble(), None);
+    assert!(notices.check_storage(Timestamp(21_000), &mut storage, false));
+    assert_eq!(notices.write_error(), None);
     let [HealthNotice { at: Timestamp(21_000), what: Event::WorksAgain { since, .. } }] =
-        &notices.happened.as_slices().0
+        &notices.notices.as_slices().0
     else {
         panic!("{notices:?}")
     };
@@ -88,19 +88,19 @@ fn trouble_is_seen_while_nothing_is_stored_and_ends_by_itself() {
 }
 
 #[test]
-fn a_commit_that_succeeds_ends_it_at_once() {
-    let (mut notices, mut storage) = (HealthNotices::default(), Moody::default());
+fn a_successful_commit_clears_the_write_error() {
+    let (mut notices, mut storage) = (HealthNotices::default(), FlakyStorage::default());
     notices.failed(Timestamp(1), &StoreError::Full { operation: "write to", file: "f".into() });
-    assert!(notices.look_after(Timestamp(2), &mut storage, true));
-    assert_eq!((notices.trouble(), storage.tries), (None, 0));
+    assert!(notices.check_storage(Timestamp(2), &mut storage, true));
+    assert_eq!((notices.write_error(), storage.tries), (None, 0));
 }
 
 #[test]
-fn remarks_are_kept_up_to_a_bound_and_only_the_last_jump() {
-    let (mut notices, mut storage) = (HealthNotices::default(), Moody::default());
+fn warnings_are_bounded_and_only_the_last_clock_jump_is_kept() {
+    let (mut notices, mut storage) = (HealthNotices::default(), FlakyStorage::default());
     for at in 0..20 {
-        storage.remarks = vec![format!("remark {at}")];
-        assert!(notices.look_after(Timestamp(at), &mut storage, true));
+        storage.warnings = vec![format!("remark {at}")];
+        assert!(notices.check_storage(Timestamp(at), &mut storage, true));
     }
     assert_eq!(notices.iter().count(), NOTICES_MAX);
     assert_eq!(notices.iter().last().unwrap().what, Event::File("remark 19".to_owned()));

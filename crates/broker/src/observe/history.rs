@@ -9,11 +9,11 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 
 /// Tallies written per turn, which takes about 1ms.
-const SAVED_AT_ONCE: usize = 16;
+const SAVE_BATCH: usize = 16;
 /// Tallies kept while the database cannot be written. The oldest are dropped.
 const UNSAVED_MAX: usize = 10_000;
 /// How long writing is suspended after startup or a failed write.
-const REST: Millis = Millis(60_000);
+const SAVE_DELAY: Millis = Millis(60_000);
 
 /// The counts that are not saved yet.
 #[derive(Debug)]
@@ -24,11 +24,11 @@ pub(crate) struct History {
     /// The tallies of the current minute. The first is for counts that have no tally of their own.
     open: Vec<(Arc<str>, Tally)>,
     /// Each queue's index in `open`.
-    places: HashMap<Arc<str>, usize>,
+    indexes: HashMap<Arc<str>, usize>,
     /// The most recently used index.
     last: usize,
     unsaved: VecDeque<QueueSample>,
-    rests_until: Timestamp,
+    suspended_until: Timestamp,
 }
 
 impl History {
@@ -37,10 +37,10 @@ impl History {
             opened_at: now,
             minute: Period::HOUR.step_of(now),
             open: vec![(ALL_QUEUES.into(), Tally::default())],
-            places: HashMap::new(),
+            indexes: HashMap::new(),
             last: 0,
             unsaved: VecDeque::new(),
-            rests_until: now.plus(REST),
+            suspended_until: now.plus(SAVE_DELAY),
         }
     }
 
@@ -48,17 +48,17 @@ impl History {
     #[inline]
     pub(crate) fn of(&mut self, queue: &Arc<str>) -> &mut Tally {
         if !Arc::ptr_eq(&self.open[self.last].0, queue) {
-            self.last = self.place_of(queue);
+            self.last = self.index_of(queue);
         }
         &mut self.open[self.last].1
     }
 
     /// Returns the tally for counts that belong to no queue.
-    pub(crate) fn of_no_queue(&mut self) -> &mut Tally {
+    pub(crate) fn global_tally(&mut self) -> &mut Tally {
         &mut self.open[0].1
     }
 
-    pub(crate) fn count_ends(&mut self, ended: &[(Arc<str>, JobOutcome)]) {
+    pub(crate) fn count_outcomes(&mut self, ended: &[(Arc<str>, JobOutcome)]) {
         ended.iter().for_each(|(queue, end)| self.of(queue).count_outcome(*end));
     }
 
@@ -75,8 +75,8 @@ impl History {
 
     /// Saves some of the unsaved tallies.
     pub(crate) fn save_some(&mut self, now: Timestamp, storage: &mut impl Storage) {
-        if !self.unsaved.is_empty() && self.rests_until.is_due(now) && !self.save(SAVED_AT_ONCE, storage) {
-            self.rests_until = now.plus(REST);
+        if !self.unsaved.is_empty() && self.suspended_until.is_due(now) && !self.save(SAVE_BATCH, storage) {
+            self.suspended_until = now.plus(SAVE_DELAY);
         }
     }
 
@@ -94,20 +94,20 @@ impl History {
         for counted in self.unsaved.iter_mut().filter(|counted| counted.at > now) {
             counted.at = Timestamp(counted.at.0 - by.0).min(now);
         }
-        self.rests_until = self.rests_until.min(now.plus(REST));
+        self.suspended_until = self.suspended_until.min(now.plus(SAVE_DELAY));
         if let Err(error) = storage.record(HistoryChange::ClockSetBack { now, by }) {
             tracing::warn!(%error, "cannot correct the history timestamps that were recorded while the clock was ahead");
         }
     }
 
-    /// Fills `curve` with the saved and unsaved history of one queue, or of all queues.
-    pub(crate) fn fill(&self, queue: &str, curve: &mut Curve, storage: &dyn Storage) -> Result<(), StoreError> {
-        storage.read_history(queue, curve)?;
+    /// Fills `series` with the saved and unsaved history of one queue, or of all queues.
+    pub(crate) fn fill(&self, queue: &str, series: &mut Curve, storage: &dyn Storage) -> Result<(), StoreError> {
+        storage.read_history(queue, series)?;
         for counted in self.unsaved.iter().filter(|counted| *counted.queue == *queue) {
-            curve.count(counted.at, |tally| tally.add(&counted.tally));
+            series.count(counted.at, |tally| tally.add(&counted.tally));
         }
         for (_, more) in self.open.iter().filter(|(name, _)| queue == ALL_QUEUES || **name == *queue) {
-            curve.count(self.minute, |tally| tally.add(more));
+            series.count(self.minute, |tally| tally.add(more));
         }
         Ok(())
     }
@@ -115,28 +115,28 @@ impl History {
     /// Returns the queues that have had activity since approximately `since`.
     pub(crate) fn queues(&self, since: Timestamp, storage: &dyn Storage) -> Result<BTreeSet<String>, StoreError> {
         let mut queues = storage.recorded_queues(since, self.minute)?;
-        let counted = self.places.keys().chain(self.unsaved.iter().map(|counted| &counted.queue));
+        let counted = self.indexes.keys().chain(self.unsaved.iter().map(|counted| &counted.queue));
         queues.extend(counted.map(ToString::to_string));
         queues.remove(ALL_QUEUES);
         Ok(queues)
     }
 
-    fn place_of(&mut self, queue: &Arc<str>) -> usize {
-        if let Some(&place) = self.places.get(queue) {
+    fn index_of(&mut self, queue: &Arc<str>) -> usize {
+        if let Some(&index) = self.indexes.get(queue) {
             // The next add most likely shares this `Arc`.
-            self.open[place].0 = Arc::clone(queue);
-            return place;
+            self.open[index].0 = Arc::clone(queue);
+            return index;
         }
-        if self.places.len() == HISTORY_QUEUES_MAX {
+        if self.indexes.len() == HISTORY_QUEUES_MAX {
             return 0;
         }
-        self.places.insert(Arc::clone(queue), self.open.len());
+        self.indexes.insert(Arc::clone(queue), self.open.len());
         self.open.push((Arc::clone(queue), Tally::default()));
         self.open.len() - 1
     }
 
     fn begin_minute(&mut self, now: Timestamp) {
-        let (at, mut all) = (self.minute, std::mem::take(self.of_no_queue()));
+        let (at, mut all) = (self.minute, std::mem::take(self.global_tally()));
         for (queue, tally) in self.open.drain(1..) {
             all.add(&tally);
             self.unsaved.push_back(QueueSample { at, queue, tally });
@@ -145,13 +145,13 @@ impl History {
             self.unsaved.push_back(QueueSample { at, queue: ALL_QUEUES.into(), tally: all });
         }
         self.unsaved.drain(..self.unsaved.len().saturating_sub(UNSAVED_MAX));
-        self.places.clear();
+        self.indexes.clear();
         (self.minute, self.last) = (Period::HOUR.step_of(now), 0);
     }
 
-    /// Saves up to `most` tallies. Returns whether that succeeded.
-    fn save(&mut self, most: usize, storage: &mut impl Storage) -> bool {
-        let part = ..self.unsaved.len().min(most);
+    /// Saves up to `max` tallies. Returns whether that succeeded.
+    fn save(&mut self, max: usize, storage: &mut impl Storage) -> bool {
+        let part = ..self.unsaved.len().min(max);
         let saved = storage.record(HistoryChange::Counts(&self.unsaved.make_contiguous()[part]));
         match &saved {
             Ok(()) => drop(self.unsaved.drain(part)),

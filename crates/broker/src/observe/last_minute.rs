@@ -31,13 +31,13 @@ pub struct LastMinute {
     /// The current second, counted from the Unix epoch.
     second: i64,
     /// The totals at the start of the current second.
-    seen: HashMap<Arc<str>, Totals>,
-    lines: HashMap<Arc<str>, Line>,
+    last_totals: HashMap<Arc<str>, Totals>,
+    series: HashMap<Arc<str>, Series>,
     minutes: AllMinutes,
 }
 
 #[derive(Debug)]
-struct Line {
+struct Series {
     /// The second that was written last.
     newest: i64,
     /// Indexed by second modulo the length. Seconds after `newest` count as empty.
@@ -51,44 +51,44 @@ impl LastMinute {
     }
 
     /// Resets the charts after the clock was set back.
-    pub(crate) fn begin_anew(&mut self, now: Timestamp) {
+    pub(crate) fn reset(&mut self, now: Timestamp) {
         self.second = second_of(now);
-        self.lines.clear();
+        self.series.clear();
     }
 
     /// Starts a new second, and attributes the growth of the totals to the previous one.
     pub(crate) fn roll<'a>(&mut self, now: Timestamp, totals: impl Iterator<Item = (&'a Arc<str>, Totals)>) {
-        let mut seen = HashMap::with_capacity(self.seen.len());
+        let mut seen = HashMap::with_capacity(self.last_totals.len());
         for (queue, totals) in totals {
-            let before = self.seen.get(queue).copied().unwrap_or_default();
-            let grown = |now: u64, before: u64| u32::try_from(now.saturating_sub(before)).unwrap_or(u32::MAX);
-            let happened = Second {
-                added: grown(totals.pushed, before.pushed),
-                collapsed: grown(totals.deduplicated, before.deduplicated),
-                ended: grown(totals.completed + totals.failed, before.completed + before.failed),
+            let before = self.last_totals.get(queue).copied().unwrap_or_default();
+            let increase = |now: u64, before: u64| u32::try_from(now.saturating_sub(before)).unwrap_or(u32::MAX);
+            let counts = Second {
+                added: increase(totals.pushed, before.pushed),
+                collapsed: increase(totals.deduplicated, before.deduplicated),
+                ended: increase(totals.completed + totals.failed, before.completed + before.failed),
             };
-            if happened != Second::default() {
-                self.write(queue, happened);
+            if counts != Second::default() {
+                self.write(queue, counts);
             }
-            self.minutes.grown(queue, Timestamp(self.second * 1_000), totals, before);
+            self.minutes.record_delta(queue, Timestamp(self.second * 1_000), totals, before);
             seen.insert(Arc::clone(queue), totals);
         }
-        self.seen = seen;
+        self.last_totals = seen;
         let minute_ends = self.second.div_euclid(60) != second_of(now).div_euclid(60);
         self.second = second_of(now);
         if minute_ends {
-            self.minutes.thin();
+            self.minutes.prune();
         }
         let oldest = self.second - SECONDS as i64;
-        self.lines.retain(|_, line| line.newest >= oldest);
+        self.series.retain(|_, series| series.newest >= oldest);
     }
 
     /// Returns a queue's last full seconds, oldest first. Empty if the queue had no activity.
     #[must_use]
     pub fn of(&self, queue: &str, now: Timestamp) -> Vec<Second> {
-        let Some(line) = self.lines.get(queue) else { return Vec::new() };
+        let Some(series) = self.series.get(queue) else { return Vec::new() };
         let end = second_of(now);
-        (end - SECONDS as i64..end).map(|second| line.at(second)).collect()
+        (end - SECONDS as i64..end).map(|second| series.at(second)).collect()
     }
 
     /// Returns the per-minute counts of permanently failed jobs if `failed`, and otherwise of completed jobs. `totals` are the queue's
@@ -96,45 +96,45 @@ impl LastMinute {
     #[must_use]
     pub fn minutes(&self, queue: &str, failed: bool, totals: Totals, now: Timestamp) -> Minutes {
         let of = |totals: &Totals| if failed { totals.failed } else { totals.completed };
-        let line = self.minutes.of(queue);
+        let series = self.minutes.of(queue);
         let mut minutes =
-            line.map(|line| if failed { &line.failed } else { &line.completed }).cloned().unwrap_or_default();
+            series.map(|series| if failed { &series.failed } else { &series.completed }).cloned().unwrap_or_default();
         // Add the current second's count. For a queue without per-minute counts, add its whole total.
-        let before = if line.is_none() { 0 } else { self.seen.get(queue).map_or(0, of) };
+        let before = if series.is_none() { 0 } else { self.last_totals.get(queue).map_or(0, of) };
         minutes.add(now, of(&totals).saturating_sub(before));
         minutes
     }
 
     /// Handles the queues that a turn has removed. Jobs that finished during the current second still count for a forgotten queue. An
     /// obliterated queue loses its per-minute counts.
-    pub(crate) fn leave(&mut self, now: Timestamp, effects: &Effects) {
+    pub(crate) fn remove_queues(&mut self, now: Timestamp, effects: &Effects) {
         for (queue, totals) in &effects.dropped_queues {
-            let before = self.seen.remove(queue).unwrap_or_default();
-            self.minutes.grown(queue, now, *totals, before);
+            let before = self.last_totals.remove(queue).unwrap_or_default();
+            self.minutes.record_delta(queue, now, *totals, before);
         }
         for queue in &effects.obliterated {
-            self.minutes.forget(queue);
-            self.seen.remove(queue);
+            self.minutes.remove(queue);
+            self.last_totals.remove(queue);
         }
     }
 
-    fn write(&mut self, queue: &Arc<str>, happened: Second) {
-        if !self.lines.contains_key(queue) && self.lines.len() >= LAST_MINUTE_QUEUES_MAX {
+    fn write(&mut self, queue: &Arc<str>, counts: Second) {
+        if !self.series.contains_key(queue) && self.series.len() >= LAST_MINUTE_QUEUES_MAX {
             return;
         }
         let second = self.second;
-        let fresh = || Line { newest: second, slots: [Second::default(); SECONDS] };
-        let line = self.lines.entry(Arc::clone(queue)).or_insert_with(fresh);
-        let skipped = (second - line.newest).clamp(0, SECONDS as i64);
+        let empty_series = || Series { newest: second, slots: [Second::default(); SECONDS] };
+        let series = self.series.entry(Arc::clone(queue)).or_insert_with(empty_series);
+        let skipped = (second - series.newest).clamp(0, SECONDS as i64);
         for back in 0..skipped {
-            line.slots[slot(second - back)] = Second::default();
+            series.slots[slot(second - back)] = Second::default();
         }
-        line.newest = second;
-        line.slots[slot(second)] = happened;
+        series.newest = second;
+        series.slots[slot(second)] = counts;
     }
 }
 
-impl Line {
+impl Series {
     fn at(&self, second: i64) -> Second {
         let kept = second > self.newest - SECONDS as i64 && second <= self.newest;
         if kept { self.slots[slot(second)] } else { Second::default() }

@@ -11,12 +11,12 @@ fn roll(last_minute: &mut LastMinute, second: i64, pushed: u64, completed: u64) 
 /// Returns the seconds that had activity, indexed backward from the last full second.
 fn shown(last_minute: &LastMinute, second: i64) -> Vec<(usize, u32, u32)> {
     let seconds = last_minute.of("q", Timestamp(second * 1_000 + 500));
-    let happened = seconds.iter().rev().enumerate().filter(|(_, second)| **second != Second::default());
-    happened.map(|(back, second)| (back, second.added, second.ended)).collect()
+    let non_empty = seconds.iter().rev().enumerate().filter(|(_, second)| **second != Second::default());
+    non_empty.map(|(back, second)| (back, second.added, second.ended)).collect()
 }
 
 #[test]
-fn growth_belongs_to_the_second_before() {
+fn increases_count_toward_the_previous_second() {
     let mut last_minute = LastMinute::default();
     roll(&mut last_minute, 100, 0, 0);
     roll(&mut last_minute, 101, 5, 1);
@@ -27,7 +27,7 @@ fn growth_belongs_to_the_second_before() {
 }
 
 #[test]
-fn a_pause_leaves_no_old_seconds_behind_and_a_minute_forgets() {
+fn a_pause_leaves_no_stale_seconds_and_counts_expire_after_a_minute() {
     let mut last_minute = LastMinute::default();
     roll(&mut last_minute, 100, 0, 0);
     roll(&mut last_minute, 101, 7, 0);
@@ -39,7 +39,7 @@ fn a_pause_leaves_no_old_seconds_behind_and_a_minute_forgets() {
 }
 
 #[test]
-fn a_queue_that_began_anew_counts_from_zero_and_only_so_many_have_a_curve() {
+fn a_reset_queue_counts_from_zero_and_series_are_limited() {
     let mut last_minute = LastMinute::default();
     roll(&mut last_minute, 100, 50, 0);
     roll(&mut last_minute, 101, 0, 0);
@@ -48,11 +48,11 @@ fn a_queue_that_began_anew_counts_from_zero_and_only_so_many_have_a_curve() {
     let names: Vec<Arc<str>> = (0..LAST_MINUTE_QUEUES_MAX + 10).map(|at| Arc::from(format!("other-{at}"))).collect();
     let busy = Totals { pushed: 1, ..Totals::default() };
     last_minute.roll(Timestamp(103_000), names.iter().map(|name| (name, busy)));
-    assert_eq!(last_minute.lines.len(), LAST_MINUTE_QUEUES_MAX);
+    assert_eq!(last_minute.series.len(), LAST_MINUTE_QUEUES_MAX);
 }
 
 #[test]
-fn what_collapsed_is_counted_apart() {
+fn duplicates_are_counted_separately() {
     let mut last_minute = LastMinute::default();
     let name: Arc<str> = Arc::from("q");
     for (second, deduplicated) in [(100, 4), (101, 9)] {
@@ -64,7 +64,7 @@ fn what_collapsed_is_counted_apart() {
 }
 
 #[test]
-fn minutes_hold_what_the_seconds_brought_and_what_the_running_one_has() {
+fn minutes_include_finished_seconds_and_the_current_one() {
     let name: Arc<str> = Arc::from("q");
     let totals = |completed, failed| Totals { completed, failed, ..Totals::default() };
     let mut last_minute = LastMinute::default();
@@ -84,8 +84,8 @@ fn minutes_hold_what_the_seconds_brought_and_what_the_running_one_has() {
     last_minute.roll(Timestamp(726_001), std::iter::empty());
     assert_eq!(last_minute.minutes("q", false, totals(1, 0), now).total, 6);
     let left = Effects { dropped_queues: vec![(Arc::clone(&name), totals(3, 0))], ..Effects::default() };
-    last_minute.leave(now, &left);
+    last_minute.remove_queues(now, &left);
     assert_eq!(last_minute.minutes("q", false, totals(0, 0), now).total, 8, "what came in its last second counts");
-    last_minute.leave(now, &Effects { obliterated: vec![Arc::clone(&name)], ..Effects::default() });
+    last_minute.remove_queues(now, &Effects { obliterated: vec![Arc::clone(&name)], ..Effects::default() });
     assert_eq!(last_minute.minutes("q", false, totals(1, 0), now).total, 1);
 }

@@ -3,8 +3,8 @@
 use super::*;
 
 #[test]
-fn a_share_did_not_pass_the_end_of_its_class() {
-    let mut durations = Durations::default();
+fn percentiles_are_bucket_upper_bounds() {
+    let mut durations = Histogram::default();
     assert_eq!((durations.percentile_ms(0.99), durations.mean_ms()), (0.0, 0.0));
     durations.add(Duration::from_micros(100), 98);
     durations.add(Duration::from_millis(3), 1);
@@ -17,14 +17,14 @@ fn a_share_did_not_pass_the_end_of_its_class() {
 }
 
 #[test]
-fn totals_go_on_when_the_engine_is_read_anew() {
-    let mut figures = Metrics::default();
+fn totals_survive_an_engine_reload() {
+    let mut metrics = Metrics::default();
     let totals = |pushed| Totals { pushed, ..Totals::default() };
-    figures.turned(Timestamp(1_000), totals(5), &[]);
-    assert_eq!(figures.told_by_workers((5, 1)), (5, 1));
-    figures.engine_ends((5, 1));
-    figures.turned(Timestamp(1_500), totals(2), &[]);
-    assert_eq!(figures.totals.pushed, 7);
-    assert_eq!(figures.told_by_workers((2, 0)), (7, 1));
-    assert_eq!(figures.pushed.per_second(Timestamp(2_000)), 1.4);
+    metrics.record_turn(Timestamp(1_000), totals(5), &[]);
+    assert_eq!(metrics.worker_totals((5, 1)), (5, 1));
+    metrics.retire_engine((5, 1));
+    metrics.record_turn(Timestamp(1_500), totals(2), &[]);
+    assert_eq!(metrics.totals.pushed, 7);
+    assert_eq!(metrics.worker_totals((2, 0)), (7, 1));
+    assert_eq!(metrics.pushed.per_second(Timestamp(2_000)), 1.4);
 }

@@ -7,8 +7,8 @@
 use crate::common::client::Transport;
 use crate::observe::add_list;
 use crate::observe::core_view::CoreView;
-use crate::observe::metrics::Durations;
-use crate::observe::process::{CPU_UNIT, ProcessFigures};
+use crate::observe::metrics::Histogram;
+use crate::observe::process::{CPU_UNIT, ProcessMetrics};
 use crate::observe::prometheus;
 use onceover_engine::api::reply::{JobCounts, WorkerRecord};
 use onceover_engine::api::view::{JobsQuery, Look, QueueView};
@@ -33,8 +33,8 @@ const PREVIEW_BYTES_MAX: usize = 64 * 1024;
 const MIB: f64 = 1_048_576.0;
 
 /// Returns the response fields for a monitoring command.
-pub fn answer(core: &CoreView<'_>, question: &Monitor) -> Value {
-    match question {
+pub fn answer(core: &CoreView<'_>, query: &Monitor) -> Value {
+    match query {
         Monitor::Stats => json!({ "stats": short_stats(core) }),
         Monitor::Metrics => json!({ "metrics": metrics(core) }),
         Monitor::QueueMetrics { queue, failed, start, end } => {
@@ -55,17 +55,17 @@ pub fn answer(core: &CoreView<'_>, question: &Monitor) -> Value {
 }
 
 fn short_stats(core: &CoreView<'_>) -> Value {
-    let (counts, figures) = (core.engine.counts(None), core.figures);
+    let (counts, metrics) = (core.engine.counts(None), core.metrics);
     json!({
         "waiting": counts.waiting,
         "active": counts.active,
         "delayed": counts.delayed,
         "dlq": counts.failed,
         "completed": counts.completed,
-        "failed": figures.totals.failed,
-        "uptime": figures.uptime().0,
-        "pushPerSec": figures.pushed.per_second(core.now),
-        "pullPerSec": figures.pulled.per_second(core.now),
+        "failed": metrics.totals.failed,
+        "uptime": metrics.uptime().0,
+        "pushPerSec": metrics.pushed.per_second(core.now),
+        "pullPerSec": metrics.pulled.per_second(core.now),
         "serverId": server_id(core),
     })
 }
@@ -83,11 +83,11 @@ fn server_id(core: &CoreView<'_>) -> String {
 
 fn metrics(core: &CoreView<'_>) -> Value {
     let Value::Object(mut all) = totals(core) else { unreachable!("totals are an object") };
-    all.insert("avgLatencyMs".to_owned(), json!(core.figures.push.mean_ms()));
-    if let Some(mean) = core.figures.mean_work_ms() {
+    all.insert("avgLatencyMs".to_owned(), json!(core.metrics.push.mean_ms()));
+    if let Some(mean) = core.metrics.mean_work_ms() {
         all.insert("avgProcessingMs".to_owned(), json!(mean));
     }
-    if let Some(resident) = ProcessFigures::now().resident_bytes {
+    if let Some(resident) = ProcessMetrics::now().resident_bytes {
         all.insert("memoryUsageMb".to_owned(), mebibytes(resident));
     }
     all.insert("sqliteSizeMb".to_owned(), mebibytes(core.store_bytes));
@@ -113,7 +113,7 @@ fn queue_metrics(core: &CoreView<'_>, queue: &Arc<str>, failed: bool, start: usi
 
 /// Returns `totalPushed` and the other totals since startup.
 pub fn totals(core: &CoreView<'_>) -> Value {
-    let totals = core.figures.totals;
+    let totals = core.metrics.totals;
     json!({
         "totalPushed": totals.pushed,
         "totalPulled": totals.pulled,
@@ -124,23 +124,23 @@ pub fn totals(core: &CoreView<'_>) -> Value {
 
 /// Returns the storage status: `{diskFull, error, since}`.
 pub fn storage(core: &CoreView<'_>) -> Value {
-    let trouble = core.notices.trouble();
+    let write_error = core.notices.write_error();
     // Any write error is reported as a full disk, because clients know no other reason.
     json!({
-        "diskFull": trouble.is_some(),
-        "error": trouble.map(|trouble| &trouble.error),
-        "since": trouble.map(|trouble| trouble.since.0),
+        "diskFull": write_error.is_some(),
+        "error": write_error.map(|write_error| &write_error.error),
+        "since": write_error.map(|write_error| write_error.since.0),
     })
 }
 
 /// Returns the job counts and totals for `/stats`.
 pub fn stats(core: &CoreView<'_>) -> Value {
-    let (counts, figures) = (core.engine.counts(None), core.figures);
+    let (counts, metrics) = (core.engine.counts(None), core.metrics);
     let Value::Object(mut all) = totals(core) else { unreachable!("totals are an object") };
     let Value::Object(rates) = throughput(core) else { unreachable!("rates are an object") };
     all.extend(states(&counts));
     all.extend(rates);
-    all.insert("uptime".to_owned(), json!(figures.uptime().0));
+    all.insert("uptime".to_owned(), json!(metrics.uptime().0));
     all.insert("cronJobs".to_owned(), json!(core.engine.schedules().count()));
     // Schedules that will run again.
     all.insert("cronPending".to_owned(), json!(core.engine.schedules().filter(|one| !one.is_exhausted()).count()));
@@ -162,31 +162,31 @@ fn states(counts: &JobCounts) -> Map<String, Value> {
 }
 
 fn throughput(core: &CoreView<'_>) -> Value {
-    let figures = core.figures;
+    let metrics = core.metrics;
     json!({
-        "pushPerSec": figures.pushed.per_second(core.now),
-        "pullPerSec": figures.pulled.per_second(core.now),
-        "completePerSec": figures.completed.per_second(core.now),
-        "failPerSec": figures.failed.per_second(core.now),
+        "pushPerSec": metrics.pushed.per_second(core.now),
+        "pullPerSec": metrics.pulled.per_second(core.now),
+        "completePerSec": metrics.completed.per_second(core.now),
+        "failPerSec": metrics.failed.per_second(core.now),
     })
 }
 
 fn latency(core: &CoreView<'_>) -> Value {
-    let figures = core.figures;
-    let shares = |of: &Durations| json!({ "p50": of.percentile_ms(0.5), "p95": of.percentile_ms(0.95), "p99": of.percentile_ms(0.99) });
+    let metrics = core.metrics;
+    let shares = |of: &Histogram| json!({ "p50": of.percentile_ms(0.5), "p95": of.percentile_ms(0.95), "p99": of.percentile_ms(0.99) });
     json!({
         "averages": {
-            "pushMs": figures.push.mean_ms(),
-            "pullMs": figures.pull.mean_ms(),
-            "ackMs": figures.ack.mean_ms(),
+            "pushMs": metrics.push.mean_ms(),
+            "pullMs": metrics.pull.mean_ms(),
+            "ackMs": metrics.ack.mean_ms(),
         },
-        "percentiles": { "push": shares(&figures.push), "pull": shares(&figures.pull), "ack": shares(&figures.ack) },
+        "percentiles": { "push": shares(&metrics.push), "pull": shares(&metrics.pull), "ack": shares(&metrics.ack) },
     })
 }
 
 /// Returns the memory usage in MiB. There is no garbage-collected heap, so all resident memory counts as used.
 pub fn memory() -> Value {
-    let resident = ProcessFigures::now().resident_bytes.map(mebibytes);
+    let resident = ProcessMetrics::now().resident_bytes.map(mebibytes);
     json!({ "heapUsed": resident, "heapTotal": resident, "rss": resident })
 }
 
@@ -210,7 +210,7 @@ pub fn collections(core: &CoreView<'_>) -> Value {
 pub fn dashboard(core: &CoreView<'_>) -> Value {
     let Value::Object(mut stats) = totals(core) else { unreachable!("totals are an object") };
     stats.extend(states(&core.engine.counts(None)));
-    stats.insert("uptime".to_owned(), json!(core.figures.uptime().0));
+    stats.insert("uptime".to_owned(), json!(core.metrics.uptime().0));
     json!({
         "stats": stats,
         "throughput": throughput(core),
@@ -370,7 +370,7 @@ fn listed(
 ) -> Vec<Value> {
     let query = JobsQuery { queue: Some(Arc::clone(queue)), state: Some(state), after: None, limit };
     let page = core.engine.jobs_page(&query, core.now, &mut |_| Look::Take);
-    page.jobs.iter().filter_map(|key| core.engine.job_by_key(*key)).map(|job| show(core, job)).collect()
+    page.jobs.iter().filter_map(|generation| core.engine.job_by_key(*generation)).map(|job| show(core, job)).collect()
 }
 
 fn short_job(_: &CoreView<'_>, job: &Job) -> Value {
@@ -394,11 +394,11 @@ fn dead_letter(core: &CoreView<'_>, job: &Job) -> Value {
 /// Returns whether the broker is healthy, and the body of `/health`, including `ok`.
 pub fn health(core: &CoreView<'_>) -> (bool, Value) {
     let counts = core.engine.counts(None);
-    let well = core.notices.trouble().is_none();
+    let well = core.notices.write_error().is_none();
     let mut health = json!({
         "ok": well,
         "status": if well { "healthy" } else { "degraded" },
-        "uptime": core.figures.uptime().0 / 1_000,
+        "uptime": core.metrics.uptime().0 / 1_000,
         // The same as in the `Hello` response. Tools compare it with their own protocol version.
         "version": BUNQUEUE_VERSION,
         "implementation": concat!("onceover ", env!("CARGO_PKG_VERSION")),
@@ -410,8 +410,8 @@ pub fn health(core: &CoreView<'_>) -> (bool, Value) {
             "dlq": counts.failed,
         },
         "connections": {
-            "tcp": core.connections.came_by(Transport::Tcp),
-            "ws": core.connections.came_by(Transport::WebSocket),
+            "tcp": core.connections.count_by_transport(Transport::Tcp),
+            "ws": core.connections.count_by_transport(Transport::WebSocket),
             "sse": core.streams,
         },
         "memory": memory(),
@@ -424,7 +424,7 @@ pub fn health(core: &CoreView<'_>) -> (bool, Value) {
 
 /// Returns the snapshot that event streams receive every few seconds.
 pub fn snapshot(core: &CoreView<'_>) -> Value {
-    let (counts, figures) = (core.engine.counts(None), core.figures);
+    let (counts, metrics) = (core.engine.counts(None), core.metrics);
     let of = |queue: &QueueView| {
         let counts = queue.counts;
         let members = json!({
@@ -444,12 +444,12 @@ pub fn snapshot(core: &CoreView<'_>) -> Value {
         "delayed": counts.delayed,
         "completed": counts.completed,
         "dlq": counts.failed,
-        "totalPushed": figures.totals.pushed,
-        "totalCompleted": figures.totals.completed,
-        "totalFailed": figures.totals.failed,
-        "pushPerSec": figures.pushed.per_second(core.now),
-        "pullPerSec": figures.pulled.per_second(core.now),
-        "uptime": figures.uptime().0,
+        "totalPushed": metrics.totals.pushed,
+        "totalCompleted": metrics.totals.completed,
+        "totalFailed": metrics.totals.failed,
+        "pushPerSec": metrics.pushed.per_second(core.now),
+        "pullPerSec": metrics.pulled.per_second(core.now),
+        "uptime": metrics.uptime().0,
         "queues": queues,
         "workers": { "total": workers, "active": active_workers(core) },
         "cronJobs": core.engine.schedules().count(),
@@ -461,8 +461,8 @@ fn mebibytes(bytes: u64) -> Value {
 }
 
 /// Returns the CPU time, for Prometheus.
-pub(crate) fn cpu_seconds(figures: &ProcessFigures) -> Option<f64> {
-    figures.cpu_ticks.map(|ticks| ticks as f64 / CPU_UNIT)
+pub(crate) fn cpu_seconds(metrics: &ProcessMetrics) -> Option<f64> {
+    metrics.cpu_ticks.map(|ticks| ticks as f64 / CPU_UNIT)
 }
 
 #[cfg(test)]

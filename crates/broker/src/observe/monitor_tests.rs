@@ -11,10 +11,10 @@ use onceover_engine::time::Timestamp;
 use onceover_store::SimDisk;
 use tokio::sync::oneshot;
 
-type Ask = Box<dyn FnOnce(&CoreView<'_>) -> Value + Send>;
+type Query = Box<dyn FnOnce(&CoreView<'_>) -> Value + Send>;
 
 /// Queries a core that has one waiting job in `a`, and one prioritized and one delayed job in the paused queue `b`.
-fn ask(question: Ask) -> Value {
+fn request(query: Query) -> Value {
     let mut core =
         Core::open(SimDisk::default().open().unwrap(), EngineConfig::default(), 1, Timestamp(1_000)).unwrap();
     let add = |queue, priority, delay| {
@@ -24,17 +24,17 @@ fn ask(question: Ask) -> Value {
         Command::Push { add: Add::new(spec), replay_of: None }
     };
     let pause = Command::Queue(QueueCommand::Pause { queue: "b".into() });
-    let act = |command| Message::Act { command: Box::new(command), answer: oneshot::channel().0 };
-    let (answer, mut answered) = oneshot::channel();
-    let view = move |core: &CoreView<'_>| answer.send(question(core)).unwrap();
+    let act = |command| Message::Execute { command: Box::new(command), respond_to: oneshot::channel().0 };
+    let (response, mut responded) = oneshot::channel();
+    let view = move |core: &CoreView<'_>| response.send(query(core)).unwrap();
     let mut inbox = vec![act(add("a", 0, 0)), act(add("b", 3, 0)), act(add("b", 0, 9_000)), act(pause)];
     inbox.push(Message::View(Box::new(view)));
     core.turn(Timestamp(2_000), &mut inbox, &mut Outbox::default()).unwrap();
-    answered.try_recv().unwrap()
+    responded.try_recv().unwrap()
 }
 
-fn command(question: Monitor) -> Value {
-    ask(Box::new(move |core| answer(core, &question)))
+fn command(query: Monitor) -> Value {
+    request(Box::new(move |core| answer(core, &query)))
 }
 
 #[test]
@@ -61,12 +61,12 @@ fn metrics_and_storage() {
 #[test]
 fn ready_jobs_of_a_paused_queue_wait() {
     let queues = command(Monitor::Queues);
-    let wanted = json!([
+    let expected = json!([
         {"name": "a", "waiting": 1, "prioritized": 0, "delayed": 0, "active": 0, "dlq": 0, "paused": false},
         {"name": "b", "waiting": 1, "prioritized": 0, "delayed": 1, "active": 0, "dlq": 0, "paused": true},
     ]);
-    assert_eq!(queues["data"]["queues"], wanted);
-    let summary = ask(Box::new(summary));
+    assert_eq!(queues["data"]["queues"], expected);
+    let summary = request(Box::new(summary));
     assert_eq!(summary[1]["counts"]["waiting"], 1);
 }
 
@@ -87,7 +87,7 @@ fn the_page_of_a_queue() {
 
 #[test]
 fn the_command_lists_schedules_bare_and_http_does_not() {
-    let (command, http) = (command(Monitor::Overview), ask(Box::new(dashboard)));
+    let (command, http) = (command(Monitor::Overview), request(Box::new(dashboard)));
     assert_eq!((&command["data"]["crons"], &http["crons"]["list"]), (&json!([]), &json!([])));
     assert_eq!((command["data"]["workers"].get("truncated"), &http["workers"]["truncated"]), (None, &json!(false)));
     assert_eq!(http["stats"]["prioritized"], 0);
@@ -109,10 +109,10 @@ fn a_scrape_is_well_formed() {
 }
 
 #[test]
-fn the_log_of_adds_is_read_from_the_newest_back() {
+fn the_add_log_is_read_newest_first() {
     let seqs = |queue: Option<&str>, before, after, limit| {
-        let answer = command(Monitor::Adds { queue: queue.map(Into::into), before, after, limit, ascending: false });
-        let adds = answer["data"]["adds"].as_array().unwrap().clone();
+        let response = command(Monitor::Adds { queue: queue.map(Into::into), before, after, limit, ascending: false });
+        let adds = response["data"]["adds"].as_array().unwrap().clone();
         adds.iter().map(|add| add["seq"].as_u64().unwrap()).collect::<Vec<_>>()
     };
     assert_eq!(seqs(None, None, None, 9), [3, 2, 1]);

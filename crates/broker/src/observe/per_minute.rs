@@ -21,17 +21,17 @@ pub struct Minutes {
 }
 
 impl Minutes {
-    /// Adds `grown` to the count at `at`, which must not be earlier than in the previous call.
-    pub(crate) fn add(&mut self, at: Timestamp, grown: u64) {
-        if grown == 0 {
+    /// Adds `increase` to the count at `at`, which must not be earlier than in the previous call.
+    pub(crate) fn add(&mut self, at: Timestamp, increase: u64) {
+        if increase == 0 {
             return;
         }
-        self.total += grown;
+        self.total += increase;
         self.last_at = Some(at);
-        let (minute, grown) = (at.0.div_euclid(60_000), u32::try_from(grown).unwrap_or(u32::MAX));
+        let (minute, increase) = (at.0.div_euclid(60_000), u32::try_from(increase).unwrap_or(u32::MAX));
         match self.counts.back_mut() {
-            Some((newest, count)) if *newest >= minute => *count = count.saturating_add(grown),
-            Some(_) | None => self.counts.push_back((minute, grown)),
+            Some((newest, count)) if *newest >= minute => *count = count.saturating_add(increase),
+            Some(_) | None => self.counts.push_back((minute, increase)),
         }
         while self.counts.front().is_some_and(|(oldest, _)| minute - oldest >= MINUTES_MAX as i64) {
             self.counts.pop_front();
@@ -86,7 +86,7 @@ impl AllMinutes {
     }
 
     /// Records the jobs that finished between two samples of a queue's totals.
-    pub(crate) fn grown(&mut self, queue: &Arc<str>, at: Timestamp, now: Totals, before: Totals) {
+    pub(crate) fn record_delta(&mut self, queue: &Arc<str>, at: Timestamp, now: Totals, before: Totals) {
         let completed = now.completed.saturating_sub(before.completed);
         let failed = now.failed.saturating_sub(before.failed);
         self.add(queue, at, completed, failed);
@@ -105,7 +105,7 @@ impl AllMinutes {
     }
 
     /// Drops the oldest minutes if all queues together exceed the limit. Called once per minute.
-    pub(crate) fn thin(&mut self) {
+    pub(crate) fn prune(&mut self) {
         let held = |lines: &HashMap<Arc<str>, QueueMinutes>| -> usize {
             lines.values().flat_map(QueueMinutes::series).map(|series| series.counts.len()).sum()
         };
@@ -125,7 +125,7 @@ impl AllMinutes {
     }
 
     /// Removes the counts of an obliterated queue.
-    pub(crate) fn forget(&mut self, queue: &str) {
+    pub(crate) fn remove(&mut self, queue: &str) {
         self.queues.remove(queue);
     }
 }

@@ -30,14 +30,14 @@ fn two_weeks_are_kept() {
 }
 
 #[test]
-fn all_queues_together_are_bounded_and_a_forgotten_one_begins_anew() {
+fn the_total_is_bounded_and_a_removed_queue_restarts_from_zero() {
     let mut all = AllMinutes::default();
     let queues: Vec<Arc<str>> = (0..MINUTES_QUEUES_MAX + 3).map(|at| at.to_string().into()).collect();
     for minute in 0..2_000 {
         for queue in &queues[..400] {
             all.add(queue, at(minute, 0), 1, 1);
         }
-        all.thin();
+        all.prune();
     }
     let held = |all: &AllMinutes| {
         all.queues.values().map(|line| line.completed.counts.len() + line.failed.counts.len()).sum::<usize>()
@@ -49,6 +49,6 @@ fn all_queues_together_are_bounded_and_a_forgotten_one_begins_anew() {
         all.add(queue, at(2_001, 0), 1, 0);
     }
     assert_eq!(all.queues.len(), MINUTES_QUEUES_MAX);
-    all.forget("0");
+    all.remove("0");
     assert!(all.of("0").is_none());
 }

@@ -4,16 +4,16 @@
 pub(crate) const CPU_UNIT: f64 = 100.0;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ProcessFigures {
+pub(crate) struct ProcessMetrics {
     pub(crate) resident_bytes: Option<u64>,
     pub(crate) cpu_ticks: Option<u64>,
 }
 
-impl ProcessFigures {
+impl ProcessMetrics {
     /// Reads the current usage. The fields are `None` on systems without `/proc`.
-    pub(crate) fn now() -> ProcessFigures {
+    pub(crate) fn now() -> ProcessMetrics {
         let read = |name: &str| std::fs::read_to_string(format!("/proc/self/{name}")).unwrap_or_default();
-        ProcessFigures { resident_bytes: resident(&read("status")), cpu_ticks: ticks(&read("stat")) }
+        ProcessMetrics { resident_bytes: resident(&read("status")), cpu_ticks: ticks(&read("stat")) }
     }
 }
 

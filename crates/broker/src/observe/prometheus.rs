@@ -2,9 +2,9 @@
 
 use crate::common::client::Transport;
 use crate::observe::core_view::CoreView;
-use crate::observe::metrics::{CLASS_ENDS_US, Durations};
+use crate::observe::metrics::{BUCKET_BOUNDS_US, Histogram};
 use crate::observe::monitor::{active_workers, cpu_seconds};
-use crate::observe::process::ProcessFigures;
+use crate::observe::process::ProcessMetrics;
 use onceover_engine::api::reply::{JobCounts, WorkerRecord};
 use onceover_engine::api::view::QueueView;
 use onceover_engine::model::key::Outcome;
@@ -23,15 +23,15 @@ pub fn text(core: &CoreView<'_>) -> String {
     process(&mut page, core);
     queues(&mut page, core);
     deduplication(&mut page, core);
-    let figures = core.figures;
-    page.histogram("push", "Time from receiving an add until it is committed.", &figures.push);
-    page.histogram("pull", "Time from receiving a PULL until it returns or starts waiting.", &figures.pull);
-    page.histogram("ack", "Time from receiving a job's outcome until it is committed.", &figures.ack);
+    let metrics = core.metrics;
+    page.histogram("push", "Time from receiving an add until it is committed.", &metrics.push);
+    page.histogram("pull", "Time from receiving a PULL until it returns or starts waiting.", &metrics.pull);
+    page.histogram("ack", "Time from receiving a job's outcome until it is committed.", &metrics.ack);
     page.0
 }
 
 fn jobs(page: &mut Page, core: &CoreView<'_>) {
-    let (counts, totals) = (core.engine.counts(None), core.figures.totals);
+    let (counts, totals) = (core.engine.counts(None), core.metrics.totals);
     page.gauge(
         "bunqueue_jobs_waiting",
         "Number of waiting jobs, including those in paused queues.",
@@ -72,26 +72,26 @@ fn workers(page: &mut Page, core: &CoreView<'_>) {
     );
     let slots = sum(|worker| u64::from(worker.concurrency));
     page.gauge("bunqueue_worker_concurrency_slots", "Combined concurrency of all registered workers.", slots);
-    let (processed, failed) = core.figures.told_by_workers(core.engine.worker_totals());
+    let (processed, failed) = core.metrics.worker_totals(core.engine.worker_totals());
     page.counter("bunqueue_workers_processed_total", "Total jobs completed, as reported by workers.", processed as f64);
     page.counter("bunqueue_workers_failed_total", "Total jobs failed, as reported by workers.", failed as f64);
 }
 
 fn process(page: &mut Page, core: &CoreView<'_>) {
-    let trouble = f64::from(u8::from(core.notices.trouble().is_some()));
-    let uptime = core.figures.uptime().0 as f64 / 1_000.0;
+    let write_error = f64::from(u8::from(core.notices.write_error().is_some()));
+    let uptime = core.metrics.uptime().0 as f64 / 1_000.0;
     page.gauge("bunqueue_uptime_seconds", "Time since startup in seconds.", uptime);
-    page.gauge("bunqueue_storage_degraded", "1 if the database cannot be written, otherwise 0.", trouble);
+    page.gauge("bunqueue_storage_degraded", "1 if the database cannot be written, otherwise 0.", write_error);
     page.gauge(
         "bunqueue_storage_disk_full",
         "Same as bunqueue_storage_degraded. A full disk is the usual cause.",
-        trouble,
+        write_error,
     );
     page.gauge("bunqueue_sqlite_database_size_bytes", "Database size in bytes.", core.store_bytes as f64);
     page.header("bunqueue_connections", "gauge", "Number of open connections.");
     for transport in [Transport::Tcp, Transport::WebSocket] {
         let name = format!("bunqueue_connections{{transport=\"{}\"}}", transport.as_str());
-        page.line(&name, core.connections.came_by(transport) as f64);
+        page.line(&name, core.connections.count_by_transport(transport) as f64);
     }
     page.line("bunqueue_connections{transport=\"sse\"}", core.streams as f64);
     page.header("bunqueue_build_info", "gauge", "Implementation and version of the broker.");
@@ -99,7 +99,7 @@ fn process(page: &mut Page, core: &CoreView<'_>) {
         concat!("bunqueue_build_info{implementation=\"onceover\",version=\"", env!("CARGO_PKG_VERSION"), "\"}"),
         1.0,
     );
-    let process = ProcessFigures::now();
+    let process = ProcessMetrics::now();
     if let Some(bytes) = process.resident_bytes {
         page.gauge("bunqueue_process_resident_memory_bytes", "Resident memory size in bytes.", bytes as f64);
         page.gauge("process_resident_memory_bytes", "Resident memory size in bytes.", bytes as f64);
@@ -110,7 +110,7 @@ fn process(page: &mut Page, core: &CoreView<'_>) {
     page.gauge(
         "process_start_time_seconds",
         "Start time of the process in seconds since the Unix epoch.",
-        core.figures.started_at_s,
+        core.metrics.started_at_s,
     );
 }
 
@@ -190,11 +190,11 @@ impl Page {
         self.line(name, value);
     }
 
-    fn histogram(&mut self, what: &str, help: &str, durations: &Durations) {
+    fn histogram(&mut self, what: &str, help: &str, durations: &Histogram) {
         let name = format!("bunqueue_{what}_duration_seconds");
         self.header(&name, "histogram", help);
         let mut below = 0;
-        for (end, count) in CLASS_ENDS_US.iter().zip(durations.counts) {
+        for (end, count) in BUCKET_BOUNDS_US.iter().zip(durations.counts) {
             below += count;
             self.line(&format!("{name}_bucket{{le=\"{}\"}}", *end as f64 / 1e6), below as f64);
         }

@@ -19,7 +19,7 @@ pub struct BatchReceiver(Arc<Shared>);
 
 /// Suppresses wake-ups while the connection itself calls the core.
 #[derive(Clone, Debug)]
-pub struct Attention(Arc<Shared>);
+pub struct WakeSuppressor(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared(Mutex<Queue>);
@@ -30,7 +30,7 @@ struct Queue {
     /// Wakes the receiver.
     waker: Option<Waker>,
     /// The receiver will poll before it waits, so it need not be woken.
-    attended: bool,
+    wake_suppressed: bool,
     /// The sender was dropped.
     ended: bool,
 }
@@ -44,13 +44,13 @@ pub fn batches() -> (BatchSender, BatchReceiver) {
 impl BatchSender {
     /// Sends a batch. If the connection has ended, the batch is dropped with the channel.
     pub fn send(&self, batch: Vec<Out>) {
-        self.0.tell(|queue| queue.batches.push_back(batch));
+        self.0.update_and_wake(|queue| queue.batches.push_back(batch));
     }
 }
 
 impl Drop for BatchSender {
     fn drop(&mut self) {
-        self.0.tell(|queue| queue.ended = true);
+        self.0.update_and_wake(|queue| queue.ended = true);
     }
 }
 
@@ -81,26 +81,26 @@ impl BatchReceiver {
 
     /// Returns a handle for the connection's read loop.
     #[must_use]
-    pub fn attention(&self) -> Attention {
-        Attention(Arc::clone(&self.0))
+    pub fn wake_suppressor(&self) -> WakeSuppressor {
+        WakeSuppressor(Arc::clone(&self.0))
     }
 }
 
-impl Attention {
+impl WakeSuppressor {
     /// Runs `work` with wake-ups suppressed. The caller must poll the receiver before it waits.
     pub fn during<T>(&self, work: impl FnOnce() -> T) -> T {
-        self.0.lock().attended = true;
+        self.0.lock().wake_suppressed = true;
         let done = work();
-        self.0.lock().attended = false;
+        self.0.lock().wake_suppressed = false;
         done
     }
 }
 
 impl Shared {
-    fn tell(&self, what: impl FnOnce(&mut Queue)) {
+    fn update_and_wake(&self, what: impl FnOnce(&mut Queue)) {
         let mut queue = self.lock();
         what(&mut queue);
-        let waker = if queue.attended { None } else { queue.waker.take() };
+        let waker = if queue.wake_suppressed { None } else { queue.waker.take() };
         drop(queue);
         if let Some(waker) = waker {
             waker.wake();

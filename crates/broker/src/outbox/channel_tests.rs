@@ -44,7 +44,7 @@ fn batches_come_in_order_and_end_with_the_sender() {
 }
 
 #[test]
-fn who_waits_is_woken_by_a_batch_and_by_the_end() {
+fn a_waiting_receiver_wakes_on_a_batch_and_on_close() {
     let (sender, mut receiver) = batches();
     let woken = Arc::<Woken>::default();
     assert!(poll(&mut receiver, &woken).is_pending());
@@ -59,11 +59,11 @@ fn who_waits_is_woken_by_a_batch_and_by_the_end() {
 }
 
 #[test]
-fn what_it_brings_about_itself_wakes_nobody_and_is_there() {
+fn suppressed_sends_are_delivered_without_a_wakeup() {
     let (sender, mut receiver) = batches();
     let woken = Arc::<Woken>::default();
     assert!(poll(&mut receiver, &woken).is_pending());
-    receiver.attention().during(|| sender.send(batch(1)));
+    receiver.wake_suppressor().during(|| sender.send(batch(1)));
     assert_eq!(woken.0.load(Ordering::Relaxed), 0);
     assert_eq!(poll(&mut receiver, &woken), Poll::Ready(Some(1)));
     assert!(poll(&mut receiver, &woken).is_pending());

@@ -82,22 +82,22 @@ pub struct SendBacklog {
     unsent_bytes: AtomicUsize,
     /// The part of `unsent_bytes` that is events.
     unsent_event_bytes: AtomicUsize,
-    cut: Notify,
-    why: OnceLock<Cut>,
+    closed: Notify,
+    reason: OnceLock<CloseReason>,
     /// The unsent bytes of all connections. Set when the connection is added to the outbox.
-    all: OnceLock<Arc<AtomicUsize>>,
+    total_unsent: OnceLock<Arc<AtomicUsize>>,
 }
 
 /// The estimated size of some output. `bytes` includes `event_bytes`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Weight {
+pub struct OutputSize {
     pub bytes: usize,
     pub event_bytes: usize,
 }
 
-impl Weight {
+impl OutputSize {
     pub fn add(&mut self, out: &Out) {
-        let bytes = size::of_out(out);
+        let bytes = size::of_outgoing(out);
         self.bytes += bytes;
         if let Out::Event(_) = out {
             self.event_bytes += bytes;
@@ -107,13 +107,13 @@ impl Weight {
 
 /// Why a connection is closed without sending its pending responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cut {
+pub enum CloseReason {
     /// The client has too much unsent output.
     Slow,
     /// The client's access was revoked.
-    Outsider,
+    AccessRevoked,
     /// The client has not finished sending a frame, and others need its buffer space.
-    Unfinished,
+    PartialFrame,
 }
 
 impl ReplySender {
@@ -126,17 +126,17 @@ impl ReplySender {
     }
 
     /// Sends a batch. Returns false if the backlog is over the limit, which closes the connection.
-    fn send(&self, batch: Vec<Out>, weight: Weight) -> bool {
-        let Weight { bytes, event_bytes } = weight;
+    fn send(&self, batch: Vec<Out>, weight: OutputSize) -> bool {
+        let OutputSize { bytes, event_bytes } = weight;
         self.backlog.unsent_event_bytes.fetch_add(event_bytes, Ordering::Relaxed);
         let before = self.backlog.unsent_bytes.fetch_add(bytes, Ordering::Relaxed);
-        if let Some(all) = self.backlog.all.get() {
+        if let Some(all) = self.backlog.total_unsent.get() {
             all.fetch_add(bytes, Ordering::Relaxed);
         }
         // A single response may exceed the limit if nothing else is pending, because the client requested it.
         let single = before == 0 && batch.len() == 1;
         if before + bytes > UNSENT_BYTES_MAX && !single {
-            self.backlog.cut_off(Cut::Slow);
+            self.backlog.close(CloseReason::Slow);
             return false;
         }
         self.batches.send(batch);
@@ -150,23 +150,23 @@ impl ReplySender {
 
 impl SendBacklog {
     /// Closes the connection without sending its pending responses.
-    pub fn cut_off(&self, why: Cut) {
+    pub fn close(&self, reason: CloseReason) {
         // Keep the first reason.
-        let _ = self.why.set(why);
-        self.cut.notify_one();
+        let _ = self.reason.set(reason);
+        self.closed.notify_one();
     }
 
     /// Waits until the connection is cut off, and returns the reason.
-    pub async fn cut(&self) -> Cut {
-        self.cut.notified().await;
-        *self.why.get().expect("the reason is set before the line is cut")
+    pub async fn closed(&self) -> CloseReason {
+        self.closed.notified().await;
+        *self.reason.get().expect("the reason is set before the line is cut")
     }
 
     /// Subtracts written output from the backlog.
-    pub fn written(&self, weight: Weight) {
+    pub fn written(&self, weight: OutputSize) {
         self.unsent_event_bytes.fetch_sub(weight.event_bytes, Ordering::Relaxed);
         self.unsent_bytes.fetch_sub(weight.bytes, Ordering::Relaxed);
-        if let Some(all) = self.all.get() {
+        if let Some(all) = self.total_unsent.get() {
             all.fetch_sub(weight.bytes, Ordering::Relaxed);
         }
     }
@@ -176,7 +176,7 @@ impl SendBacklog {
 impl Drop for SendBacklog {
     fn drop(&mut self) {
         let left = *self.unsent_bytes.get_mut();
-        if let Some(all) = self.all.get() {
+        if let Some(all) = self.total_unsent.get() {
             all.fetch_sub(left, Ordering::Relaxed);
         }
     }
@@ -186,7 +186,7 @@ impl Drop for SendBacklog {
 #[derive(Debug, Default)]
 pub struct Outbox {
     /// Keyed by numbers that the broker assigns, so clients cannot cause hash collisions.
-    lines: FxHashMap<ConnId, Queued>,
+    channels: FxHashMap<ConnId, Queued>,
     /// The connections that have output in this turn, in the order of their first output.
     touched: Vec<ConnId>,
     /// The size of all batches in this turn.
@@ -197,7 +197,7 @@ pub struct Outbox {
 
 #[derive(Debug)]
 struct Queued {
-    line: ReplySender,
+    sender: ReplySender,
     batch: Vec<Out>,
     /// The size of `batch`.
     bytes: usize,
@@ -206,8 +206,8 @@ struct Queued {
 }
 
 impl Queued {
-    fn is_cut(&self) -> bool {
-        self.line.backlog.why.get().is_some()
+    fn is_closed(&self) -> bool {
+        self.sender.backlog.reason.get().is_some()
     }
 
     fn clear(&mut self) -> Vec<Out> {
@@ -217,27 +217,27 @@ impl Queued {
 }
 
 impl Outbox {
-    pub fn connect(&mut self, conn: ConnId, line: ReplySender) {
+    pub fn connect(&mut self, conn: ConnId, sender: ReplySender) {
         // A channel belongs to one outbox. A second one would count its bytes twice.
-        let _ = line.backlog.all.set(Arc::clone(&self.unsent_bytes));
-        self.lines.insert(conn, Queued { line, batch: Vec::new(), bytes: 0, event_bytes: 0 });
+        let _ = sender.backlog.total_unsent.set(Arc::clone(&self.unsent_bytes));
+        self.channels.insert(conn, Queued { sender, batch: Vec::new(), bytes: 0, event_bytes: 0 });
     }
 
     /// Removes a connection, and drops its pending output.
     pub fn disconnect(&mut self, conn: ConnId) {
-        self.lines.remove(&conn);
+        self.channels.remove(&conn);
     }
 
     /// Holds `out` for `conn` until [`Outbox::release`]. Does nothing if the connection is gone. If its output in this turn exceeds the
     /// limit, closes the connection immediately.
     pub fn push(&mut self, conn: ConnId, out: Out) {
-        let Some(queued) = self.lines.get_mut(&conn).filter(|queued| !queued.is_cut()) else { return };
+        let Some(queued) = self.channels.get_mut(&conn).filter(|queued| !queued.is_closed()) else { return };
         if queued.batch.is_empty() {
             self.touched.push(conn);
         }
-        let bytes = size::of_out(&out);
+        let bytes = size::of_outgoing(&out);
         if queued.bytes + bytes > UNSENT_BYTES_MAX && !queued.batch.is_empty() {
-            queued.line.backlog.cut_off(Cut::Slow);
+            queued.sender.backlog.close(CloseReason::Slow);
             queued.clear();
             return;
         }
@@ -255,10 +255,10 @@ impl Outbox {
     /// Works like [`Outbox::push`], for an event. Drops it and returns false if too many events are pending for the connection.
     #[must_use]
     pub fn push_event(&mut self, conn: ConnId, event: &Arc<Event>) -> bool {
-        let Some(queued) = self.lines.get_mut(&conn) else { return true };
+        let Some(queued) = self.channels.get_mut(&conn) else { return true };
         let out = Out::Event(Arc::clone(event));
-        let event_bytes = queued.event_bytes + size::of_out(&out);
-        if event_bytes + queued.line.backlog.unsent_event_bytes.load(Ordering::Relaxed) > UNSENT_EVENT_BYTES_MAX {
+        let event_bytes = queued.event_bytes + size::of_outgoing(&out);
+        if event_bytes + queued.sender.backlog.unsent_event_bytes.load(Ordering::Relaxed) > UNSENT_EVENT_BYTES_MAX {
             return false;
         }
         queued.event_bytes = event_bytes;
@@ -267,9 +267,9 @@ impl Outbox {
     }
 
     /// Closes a connection without sending its pending responses.
-    pub fn cut(&self, conn: ConnId, why: Cut) {
-        if let Some(queued) = self.lines.get(&conn) {
-            queued.line.backlog.cut_off(why);
+    pub fn close(&self, conn: ConnId, reason: CloseReason) {
+        if let Some(queued) = self.channels.get(&conn) {
+            queued.sender.backlog.close(reason);
         }
     }
 
@@ -283,39 +283,39 @@ impl Outbox {
         let mut cut = Vec::new();
         self.turn_bytes = 0;
         for conn in std::mem::take(&mut self.touched) {
-            let Some(queued) = self.lines.get_mut(&conn) else { continue };
+            let Some(queued) = self.channels.get_mut(&conn) else { continue };
             let mut batch = queued.clear();
-            let mut filled = Weight::default();
+            let mut filled = OutputSize::default();
             let fits = batch.iter_mut().enumerate().all(|(at, out)| {
                 fill(out);
                 filled.add(out);
                 at == 0 || filled.bytes <= UNSENT_BYTES_MAX
             });
             if !fits {
-                queued.line.backlog.cut_off(Cut::Slow);
+                queued.sender.backlog.close(CloseReason::Slow);
             }
-            if queued.is_cut() || (!batch.is_empty() && !queued.line.send(batch, filled)) {
+            if queued.is_closed() || (!batch.is_empty() && !queued.sender.send(batch, filled)) {
                 cut.push(conn);
             }
         }
         if self.unsent_bytes.load(Ordering::Relaxed) > UNSENT_TOTAL_BYTES_MAX {
-            self.cut_fullest(&mut cut);
+            self.close_largest_backlogs(&mut cut);
         }
         cut
     }
 
     /// Closes the connections with the largest backlogs until the total is within the limit.
-    fn cut_fullest(&self, cut: &mut Vec<ConnId>) {
-        let open = self.lines.iter().filter(|(_, queued)| !queued.is_cut());
+    fn close_largest_backlogs(&self, cut: &mut Vec<ConnId>) {
+        let open = self.channels.iter().filter(|(_, queued)| !queued.is_closed());
         let mut fullest: Vec<(usize, ConnId)> =
-            open.map(|(conn, queued)| (queued.line.unsent_bytes(), *conn)).collect();
+            open.map(|(conn, queued)| (queued.sender.unsent_bytes(), *conn)).collect();
         let mut waiting: usize = fullest.iter().map(|(bytes, _)| bytes).sum();
         fullest.sort_unstable();
         while waiting > UNSENT_TOTAL_BYTES_MAX
             && let Some((bytes, conn)) = fullest.pop()
         {
             waiting -= bytes;
-            self.cut(conn, Cut::Slow);
+            self.close(conn, CloseReason::Slow);
             cut.push(conn);
         }
     }
@@ -323,7 +323,7 @@ impl Outbox {
     /// Drops all held output, because its turn was undone.
     pub fn discard(&mut self) {
         for conn in self.touched.drain(..) {
-            if let Some(queued) = self.lines.get_mut(&conn) {
+            if let Some(queued) = self.channels.get_mut(&conn) {
                 queued.clear();
             }
         }
@@ -335,12 +335,12 @@ impl Outbox {
         let conns: Vec<ConnId> = self.conns().collect();
         conns.iter().for_each(|conn| self.push(*conn, Out::Close));
         self.release();
-        self.lines.clear();
+        self.channels.clear();
     }
 
     /// Returns all connections, in arbitrary order.
     pub fn conns(&self) -> impl Iterator<Item = ConnId> {
-        self.lines.keys().copied()
+        self.channels.keys().copied()
     }
 }
 

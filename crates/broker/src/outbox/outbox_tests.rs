@@ -32,12 +32,12 @@ fn received(end: &mut ReplyReceiver) -> Vec<String> {
         .collect()
 }
 
-fn refused(bytes: usize) -> Out {
+fn error(bytes: usize) -> Out {
     Out::Refused { request: 0, text: "x".repeat(bytes).into() }
 }
 
 #[test]
-fn nothing_leaves_before_the_release_and_each_connection_keeps_its_order() {
+fn nothing_is_sent_before_release_and_order_is_kept() {
     let mut outbox = Outbox::default();
     let ((line_a, mut end_a), (line_b, mut end_b)) = (ReplySender::new(), ReplySender::new());
     outbox.connect(A, line_a);
@@ -66,7 +66,7 @@ fn a_discarded_turn_leaves_nothing_behind() {
 }
 
 #[test]
-fn what_is_for_a_connection_that_is_gone_is_dropped() {
+fn output_for_a_closed_connection_is_dropped() {
     let mut outbox = Outbox::default();
     let (line, mut end) = ReplySender::new();
     outbox.connect(A, line);
@@ -79,7 +79,7 @@ fn what_is_for_a_connection_that_is_gone_is_dropped() {
 }
 
 #[test]
-fn who_is_gone_is_not_called_slow() {
+fn a_disconnected_client_is_not_reported_as_slow() {
     let mut outbox = Outbox::default();
     let (line, end) = ReplySender::new();
     outbox.connect(A, line);
@@ -89,14 +89,14 @@ fn who_is_gone_is_not_called_slow() {
 }
 
 #[tokio::test]
-async fn a_client_that_does_not_read_is_cut_off_at_the_bound() {
+async fn a_client_that_does_not_read_is_closed_at_the_limit() {
     let mut outbox = Outbox::default();
     let (line, end) = ReplySender::new();
     outbox.connect(A, line);
     let part = UNSENT_BYTES_MAX / 4;
     let mut released = 0;
     let cut = loop {
-        outbox.push(A, refused(part));
+        outbox.push(A, error(part));
         released += 1;
         let cut = outbox.release();
         if !cut.is_empty() {
@@ -105,30 +105,30 @@ async fn a_client_that_does_not_read_is_cut_off_at_the_bound() {
         assert!(released < 5, "the bound was passed");
     };
     assert_eq!((cut, released), (vec![A], 4), "each batch is a little more than its text");
-    end.backlog.cut().await;
+    end.backlog.closed().await;
 }
 
 #[test]
-fn what_was_written_makes_room_again() {
+fn written_bytes_leave_the_backlog() {
     let mut outbox = Outbox::default();
     let (line, mut end) = ReplySender::new();
     outbox.connect(A, line);
     for _ in 0..10 {
-        outbox.push(A, refused(UNSENT_BYTES_MAX / 2));
+        outbox.push(A, error(UNSENT_BYTES_MAX / 2));
         assert!(outbox.release().is_empty());
         let batch = end.batches.try_recv().expect("a batch was sent");
-        let mut written = Weight::default();
+        let mut written = OutputSize::default();
         batch.iter().for_each(|out| written.add(out));
         end.backlog.written(written);
     }
 }
 
 #[test]
-fn a_single_answer_larger_than_the_bound_is_sent_all_the_same() {
+fn a_single_response_over_the_limit_is_still_sent() {
     let mut outbox = Outbox::default();
     let (line, mut end) = ReplySender::new();
     outbox.connect(A, line);
-    outbox.push(A, refused(UNSENT_BYTES_MAX + 1));
+    outbox.push(A, error(UNSENT_BYTES_MAX + 1));
     assert!(outbox.release().is_empty());
     assert_eq!(received(&mut end), ["0"]);
     outbox.push(A, pong(1));
@@ -136,22 +136,22 @@ fn a_single_answer_larger_than_the_bound_is_sent_all_the_same() {
 }
 
 #[test]
-fn several_answers_of_one_turn_count_together() {
+fn responses_of_one_turn_count_together() {
     let mut outbox = Outbox::default();
     let (line, _end) = ReplySender::new();
     outbox.connect(A, line);
-    outbox.push(A, refused(UNSENT_BYTES_MAX / 2));
-    outbox.push(A, refused(UNSENT_BYTES_MAX / 2));
+    outbox.push(A, error(UNSENT_BYTES_MAX / 2));
+    outbox.push(A, error(UNSENT_BYTES_MAX / 2));
     assert_eq!(outbox.release(), [A]);
 }
 
 #[test]
-fn a_subscriber_that_does_not_read_gets_no_more_events_and_its_replies_all_the_same() {
+fn a_slow_subscriber_loses_events_but_gets_its_replies() {
     let mut outbox = Outbox::default();
     let (line, mut end) = ReplySender::new();
     outbox.connect(A, line);
     let event = Arc::new(Event { queue: Arc::from("q"), job: None, at: Timestamp(0), kind: EventKind::Paused });
-    let fits = UNSENT_EVENT_BYTES_MAX / size::of_out(&Out::Event(Arc::clone(&event)));
+    let fits = UNSENT_EVENT_BYTES_MAX / size::of_outgoing(&Out::Event(Arc::clone(&event)));
     for number in 0..fits {
         assert!(outbox.push_event(A, &event), "event {number} of {fits}");
         // The limit applies whether the events are from one turn or many.
@@ -164,7 +164,7 @@ fn a_subscriber_that_does_not_read_gets_no_more_events_and_its_replies_all_the_s
     assert!(!outbox.push_event(A, &event));
     outbox.push(A, pong(1));
     assert!(outbox.release().is_empty());
-    let mut written = Weight::default();
+    let mut written = OutputSize::default();
     std::iter::from_fn(|| end.batches.try_recv()).flatten().for_each(|out| written.add(&out));
     end.backlog.written(written);
     assert!(outbox.push_event(A, &event), "what was written makes room again");
@@ -172,25 +172,25 @@ fn a_subscriber_that_does_not_read_gets_no_more_events_and_its_replies_all_the_s
 }
 
 #[test]
-fn those_for_whom_the_most_waits_go_first_when_it_is_too_much_for_all_together() {
+fn the_largest_backlogs_are_closed_first_over_the_total_limit() {
     let mut outbox = Outbox::default();
     let count = UNSENT_TOTAL_BYTES_MAX / (UNSENT_BYTES_MAX / 2) + 1;
-    let mut ends: Vec<ReplyReceiver> = Vec::new();
+    let mut receivers: Vec<ReplyReceiver> = Vec::new();
     for number in 0..count {
         let (line, end) = ReplySender::new();
         let conn = ConnId(number as u64);
         outbox.connect(conn, line);
-        ends.push(end);
-        outbox.push(conn, refused(UNSENT_BYTES_MAX / 2 - 10_000 + 1_000 * number));
+        receivers.push(end);
+        outbox.push(conn, error(UNSENT_BYTES_MAX / 2 - 10_000 + 1_000 * number));
     }
     let fullest = ConnId(count as u64 - 1);
     assert_eq!(outbox.release(), [fullest]);
     outbox.push(A, pong(1));
     assert!(outbox.release().is_empty(), "the one that was cut is gone soon");
     outbox.disconnect(fullest);
-    drop(ends.pop());
+    drop(receivers.pop());
     assert_eq!(
         outbox.unsent_bytes.load(Ordering::Relaxed),
-        outbox.lines.values().map(|queued| queued.line.unsent_bytes()).sum::<usize>()
+        outbox.channels.values().map(|queued| queued.sender.unsent_bytes()).sum::<usize>()
     );
 }

@@ -41,21 +41,21 @@ fn of_rare(add: &Add) -> usize {
 }
 
 /// Estimates the size of one message to a client.
-pub fn of_out(out: &Out) -> usize {
+pub fn of_outgoing(out: &Out) -> usize {
     match out {
         Out::Reply { reply, .. } => of_reply(reply),
         Out::Refused { text, .. } => SMALL + text.len(),
         Out::Hello { .. } | Out::Pong { .. } | Out::Unsubscribed { .. } | Out::Close => SMALL,
         Out::Event(event) => of_event(event),
-        Out::Figures { body, .. } => of_figures(body),
+        Out::Figures { body, .. } => of_metrics(body),
     }
 }
 
-fn of_figures(body: &serde_json::Value) -> usize {
+fn of_metrics(body: &serde_json::Value) -> usize {
     match body {
-        serde_json::Value::Array(items) => SMALL + items.iter().map(of_figures).sum::<usize>(),
+        serde_json::Value::Array(items) => SMALL + items.iter().map(of_metrics).sum::<usize>(),
         serde_json::Value::Object(members) => {
-            members.iter().map(|(name, value)| name.len() + of_figures(value)).sum::<usize>()
+            members.iter().map(|(name, value)| name.len() + of_metrics(value)).sum::<usize>()
         }
         serde_json::Value::String(text) => text.len(),
         serde_json::Value::Null | serde_json::Value::Bool(_) | serde_json::Value::Number(_) => 8,
@@ -96,7 +96,7 @@ fn of_reply(reply: &Reply) -> usize {
         Reply::Cleaned(ids) => SMALL + ids.len() * 48,
         Reply::Workers { workers, .. } => SMALL + workers.len() * RECORD,
         Reply::Webhook(WebhookReply::List(webhooks)) => SMALL + webhooks.len() * RECORD,
-        Reply::Flow(answer) => of_flow(answer),
+        Reply::Flow(response) => of_flow(response),
         Reply::Keys { keys, .. } => SMALL + keys.iter().map(|key| SMALL + key.key.len()).sum::<usize>(),
         Reply::Queues(names) => SMALL + names.iter().map(|name| name.len()).sum::<usize>(),
         Reply::Schedule(ScheduleReply::One(_)) | Reply::Rule(RuleReply::One(_)) => RECORD,
@@ -133,8 +133,8 @@ fn of_reply(reply: &Reply) -> usize {
     }
 }
 
-fn of_flow(answer: &FlowReply) -> usize {
-    match answer {
+fn of_flow(response: &FlowReply) -> usize {
+    match response {
         FlowReply::Pushed(records) => SMALL + records.iter().map(of_record).sum::<usize>(),
         FlowReply::Values(values) => SMALL + values.iter().map(|child| SMALL + of_blob(&child.value)).sum::<usize>(),
         FlowReply::Failures(failures) => SMALL + failures.iter().map(|child| SMALL + child.error.len()).sum::<usize>(),

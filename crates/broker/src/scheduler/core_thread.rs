@@ -19,7 +19,7 @@ pub fn run(runner: TurnRunner, mailbox: &Mailbox) -> ThreadEnd {
         if let Some(end) = runner.take_end() {
             return end;
         }
-        let (rest, sleep) = (runner.rest(), runner.sleep());
+        let (rest, sleep) = (runner.remaining_pause(), runner.sleep());
         drop(guard);
         if !rest.is_zero() {
             thread::sleep(rest);

@@ -12,12 +12,12 @@
 //! - A stop, a database switch or a testing request comes after everything that arrived before it.
 
 use crate::common::limits::{
-    INTERACTIVE_BYTES_MAX, INTERACTIVE_COMMANDS_MAX, INTERACTIVE_JUST_NOW, INTERACTIVE_LATELY, REST_AFTER,
-    SHORT_CHUNK_JOBS_MAX, SHORT_TURN_BYTES_MAX, SHORT_TURN_COMMANDS_MAX, TURN_BYTES_MAX, TURN_COMMANDS_MAX,
+    INTERACTIVE_BYTES_MAX, INTERACTIVE_COMMANDS_MAX, INTERACTIVE_PAUSE_PERIOD, PAUSE_THRESHOLD, SHORT_CHUNK_JOBS_MAX,
+    SHORT_TURN_BYTES_MAX, SHORT_TURN_COMMANDS_MAX, SHORT_TURN_PERIOD, TURN_BYTES_MAX, TURN_COMMANDS_MAX,
 };
 use crate::core::message::{Message, sender};
 use crate::core::size::Size;
-use crate::scheduler::split::cut;
+use crate::scheduler::split::split_off;
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::limits::CHUNK_JOBS_MAX;
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -29,10 +29,10 @@ const INTERACTIVE: Size = Size { commands: INTERACTIVE_COMMANDS_MAX, bytes: INTE
 
 /// The messages that no turn has taken yet. Bounded by the inbox, whose permits they still hold.
 #[derive(Default)]
-pub struct Waiting {
-    first: VecDeque<Message>,
-    /// Clients with a message in `first`.
-    first_senders: HashSet<ConnId>,
+pub struct FairQueue {
+    interactive: VecDeque<Message>,
+    /// Clients with a message in `interactive`.
+    interactive_senders: HashSet<ConnId>,
     backlog: HashMap<ConnId, VecDeque<Message>>,
     /// The connections with a backlog, in round-robin order.
     round: VecDeque<ConnId>,
@@ -50,10 +50,10 @@ pub struct Waiting {
     long_after: Option<Instant>,
 }
 
-impl Waiting {
+impl FairQueue {
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.first.is_empty() && self.round.is_empty() && self.last.is_none()
+        self.interactive.is_empty() && self.round.is_empty() && self.last.is_none()
     }
 
     /// Returns the time until a message can be taken, or `None` if none is pending.
@@ -62,7 +62,7 @@ impl Waiting {
         if self.is_empty() {
             return None;
         }
-        let only_long = self.first.is_empty() && !self.round.is_empty();
+        let only_long = self.interactive.is_empty() && !self.round.is_empty();
         Some(if only_long { self.long_in(now) } else { Duration::ZERO })
     }
 
@@ -72,11 +72,11 @@ impl Waiting {
         self.long_after.map_or(Duration::ZERO, |after| after.saturating_duration_since(now))
     }
 
-    /// Records the duration of the turn that ends `now`. `went_on` means that it processed a chunk of a bulk command.
-    pub fn took(&mut self, now: Instant, time: Duration, went_on: bool) {
-        self.was_long = self.took_long || went_on;
+    /// Records the duration of the turn that ends `now`. `ran_chunk` means that it processed a chunk of a bulk command.
+    pub fn record_turn(&mut self, now: Instant, time: Duration, ran_chunk: bool) {
+        self.was_long = self.took_long || ran_chunk;
         if self.was_long {
-            let leaves_time = time >= REST_AFTER && self.has_interactive(now, INTERACTIVE_JUST_NOW + time);
+            let leaves_time = time >= PAUSE_THRESHOLD && self.has_interactive(now, INTERACTIVE_PAUSE_PERIOD + time);
             self.long_after = leaves_time.then(|| now + time);
         }
         // A turn without long work does not end the current pause.
@@ -96,36 +96,37 @@ impl Waiting {
         {
             self.put(now, message);
         }
-        let others_first = self.was_long && !self.first.is_empty() && self.has_interactive(now, INTERACTIVE_JUST_NOW);
+        let others_first =
+            self.was_long && !self.interactive.is_empty() && self.has_interactive(now, INTERACTIVE_PAUSE_PERIOD);
         let is_held = others_first || !self.long_in(now).is_zero();
-        let mut room = FULL;
-        while room.is_some()
-            && let Some(message) = self.next_of_first()
+        let mut remaining = FULL;
+        while remaining.is_some()
+            && let Some(message) = self.next_interactive()
         {
-            room = room.without(Size::of(&message));
+            remaining = remaining.without(Size::of(&message));
             messages.push(message);
         }
         self.took_long = false;
-        let part = (!is_held).then(|| self.take_long(now, has_long, room, messages));
-        if self.first.is_empty() && self.round.is_empty() {
+        let part = (!is_held).then(|| self.take_long(now, has_long, remaining, messages));
+        if self.interactive.is_empty() && self.round.is_empty() {
             messages.extend(self.last.take());
         }
         part
     }
 
     /// Takes messages from the backlog. Returns how many jobs a chunk may change in the same turn.
-    fn take_long(&mut self, now: Instant, has_long: bool, room: Size, messages: &mut Vec<Message>) -> usize {
-        let (most, part) = match self.has_interactive(now, INTERACTIVE_LATELY) {
+    fn take_long(&mut self, now: Instant, has_long: bool, remaining: Size, messages: &mut Vec<Message>) -> usize {
+        let (max, part) = match self.has_interactive(now, SHORT_TURN_PERIOD) {
             true => (SHORT, SHORT_CHUNK_JOBS_MAX),
             false => (FULL, CHUNK_JOBS_MAX),
         };
         let share = if has_long && !self.round.is_empty() { 2 } else { 1 };
-        let mut room = room.min(Size { commands: most.commands / share, bytes: most.bytes / share });
-        while room.is_some()
-            && let Some(message) = self.next_of_round(room)
+        let mut remaining = remaining.min(Size { commands: max.commands / share, bytes: max.bytes / share });
+        while remaining.is_some()
+            && let Some(message) = self.next_of_round(remaining)
         {
             self.took_long = true;
-            room = room.without(Size::of(&message));
+            remaining = remaining.without(Size::of(&message));
             messages.push(message);
         }
         part / share
@@ -138,8 +139,8 @@ impl Waiting {
                 _ if matches!(message, Message::Stop | Message::Switch(_) | Message::Control(_)) => {
                     self.last = Some(message)
                 }
-                None => self.first.push_front(message),
-                // Not into `first`, which may already hold a later message of this connection.
+                None => self.interactive.push_front(message),
+                // Not into `interactive`, which may already hold a later message of this connection.
                 Some(conn) => match self.backlog.get_mut(&conn) {
                     Some(backlog) => backlog.push_front(message),
                     None => self.put_in_round(conn, message),
@@ -148,9 +149,9 @@ impl Waiting {
         }
     }
 
-    /// Returns whether an interactive client has sent a request within `lately`.
-    fn has_interactive(&self, now: Instant, lately: Duration) -> bool {
-        self.interactive_at.is_some_and(|at| now.saturating_duration_since(at) <= lately)
+    /// Returns whether an interactive client has sent a request within `period`.
+    fn has_interactive(&self, now: Instant, period: Duration) -> bool {
+        self.interactive_at.is_some_and(|at| now.saturating_duration_since(at) <= period)
     }
 
     /// Adds a message to the appropriate queue.
@@ -160,18 +161,18 @@ impl Waiting {
             return;
         }
         let Some(conn) = sender(&message) else {
-            self.first.push_back(message);
+            self.interactive.push_back(message);
             return;
         };
         let is_end = matches!(message, Message::Disconnected(_));
         if !self.backlog.contains_key(&conn)
             && INTERACTIVE.covers(Size::of(&message))
-            && self.first_senders.insert(conn)
+            && self.interactive_senders.insert(conn)
         {
-            if self.bulk_at.get(&conn).is_none_or(|at| now.saturating_duration_since(*at) > INTERACTIVE_LATELY) {
+            if self.bulk_at.get(&conn).is_none_or(|at| now.saturating_duration_since(*at) > SHORT_TURN_PERIOD) {
                 self.interactive_at = Some(now);
             }
-            self.first.push_back(message);
+            self.interactive.push_back(message);
         } else {
             self.bulk_at.insert(conn, now);
             match self.backlog.get_mut(&conn) {
@@ -189,20 +190,20 @@ impl Waiting {
         self.round.push_back(conn);
     }
 
-    fn next_of_first(&mut self) -> Option<Message> {
-        let message = self.first.pop_front()?;
+    fn next_interactive(&mut self) -> Option<Message> {
+        let message = self.interactive.pop_front()?;
         if let Some(conn) = sender(&message) {
-            self.first_senders.remove(&conn);
+            self.interactive_senders.remove(&conn);
         }
         Some(message)
     }
 
-    /// Takes the next message from the backlog, or the part of it that fits in `room`.
-    fn next_of_round(&mut self, room: Size) -> Option<Message> {
+    /// Takes the next message from the backlog, or the part of it that fits in `remaining`.
+    fn next_of_round(&mut self, remaining: Size) -> Option<Message> {
         let conn = self.round.pop_front()?;
         let backlog = self.backlog.get_mut(&conn)?;
         let portion = match backlog.front_mut() {
-            Some(Message::Frames(frames)) => cut(frames, room).map(Message::Frames),
+            Some(Message::Frames(frames)) => split_off(frames, remaining).map(Message::Frames),
             _ => None,
         };
         let message = portion.or_else(|| backlog.pop_front());

@@ -30,7 +30,7 @@ fn name(message: &Message) -> String {
 }
 
 /// Returns the messages that each turn takes.
-fn turns(waiting: &mut Waiting, messages: Vec<Message>) -> Vec<Vec<String>> {
+fn turns(waiting: &mut FairQueue, messages: Vec<Message>) -> Vec<Vec<String>> {
     let mut arrived = VecDeque::from(messages);
     let mut turns = Vec::new();
     loop {
@@ -44,27 +44,27 @@ fn turns(waiting: &mut Waiting, messages: Vec<Message>) -> Vec<Vec<String>> {
 }
 
 #[test]
-fn what_fits_into_one_turn_is_taken_at_once() {
+fn messages_that_fit_are_taken_in_one_turn() {
     let messages = vec![frames(1, 0, 2), frames(2, 0, 2), frames(1, 1, 2), Message::Disconnected(ConnId(1))];
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     assert_eq!(turns(&mut waiting, messages), [["1.0", "2.0", "1.1", "1 gone"]]);
     assert!(waiting.is_empty());
 }
 
 #[test]
-fn who_asks_for_little_goes_before_those_who_ask_for_much() {
+fn interactive_clients_go_before_bulk_clients() {
     let half = SHORT_TURN_COMMANDS_MAX / 2;
     let flood = (0..3).flat_map(|number| [frames(1, number, half), frames(2, number, half)]);
     let messages = flood.chain([frames(3, 0, 1), Message::ClearLog]).collect();
-    let taken = turns(&mut Waiting::default(), messages);
+    let taken = turns(&mut FairQueue::default(), messages);
     assert_eq!(taken[0], ["3.0", "window", "1.0", "2.0"]);
     assert_eq!(taken[1..], [["1.1", "2.1"], ["1.2", "2.2"]]);
 }
 
 #[test]
-fn many_short_messages_of_one_connection_are_no_way_around_the_others() {
+fn many_small_messages_do_not_bypass_other_clients() {
     let flood = (0..2 * TURN_COMMANDS_MAX as u64).map(|number| frames(1, number, 1));
-    let taken = turns(&mut Waiting::default(), flood.chain([frames(2, 0, 1), frames(2, 1, 1)]).collect());
+    let taken = turns(&mut FairQueue::default(), flood.chain([frames(2, 0, 1), frames(2, 1, 1)]).collect());
     assert_eq!((taken[0][0].as_str(), taken[0][1].as_str()), ("1.0", "2.0"));
     assert!(taken[0].contains(&"2.1".to_owned()), "it takes turns with the flood");
     let of_one = taken.iter().flatten().filter(|name| name.starts_with("1."));
@@ -73,7 +73,7 @@ fn many_short_messages_of_one_connection_are_no_way_around_the_others() {
 }
 
 #[test]
-fn the_end_of_a_connection_comes_behind_what_it_asked() {
+fn a_disconnect_follows_the_connections_requests() {
     let messages = vec![
         frames(1, 0, TURN_COMMANDS_MAX),
         frames(2, 0, 100),
@@ -81,15 +81,15 @@ fn the_end_of_a_connection_comes_behind_what_it_asked() {
         Message::HungUp(ConnId(2)),
         Message::Disconnected(ConnId(2)),
     ];
-    let taken = turns(&mut Waiting::default(), messages).concat();
+    let taken = turns(&mut FairQueue::default(), messages).concat();
     let own: Vec<_> = taken.iter().filter(|name| name.starts_with('2')).collect();
     assert_eq!(own, ["2.0", "2.1", "2 hung up", "2 gone"]);
 }
 
 #[test]
-fn a_stop_comes_behind_everything_that_arrived_before_it_and_nothing_behind_it() {
+fn a_stop_follows_all_earlier_messages_and_is_last() {
     let messages = [frames(1, 0, TURN_COMMANDS_MAX), frames(1, 1, 100), Message::Stop, frames(2, 0, 1)];
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     let mut arrived = VecDeque::from(messages);
     let mut taken = Vec::new();
     while !taken.contains(&"stop".to_owned()) {
@@ -101,31 +101,31 @@ fn a_stop_comes_behind_everything_that_arrived_before_it_and_nothing_behind_it()
 }
 
 /// Returns the messages that a turn starting at `at` takes.
-fn turn(waiting: &mut Waiting, at: Instant, messages: Vec<Message>) -> Vec<String> {
+fn turn(waiting: &mut FairQueue, at: Instant, messages: Vec<Message>) -> Vec<String> {
     let mut taken = Vec::new();
     waiting.take(at, false, &mut messages.into(), &mut taken);
     taken.iter().map(name).collect()
 }
 
 #[test]
-fn with_nobody_else_turns_are_full_and_follow_each_other_at_once() {
+fn without_interactive_clients_turns_are_full_and_have_no_pause() {
     let now = start();
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     let mut arrived = VecDeque::from([frames(1, 0, 3 * TURN_COMMANDS_MAX)]);
     for _ in 0..3 {
         let mut taken = Vec::new();
         assert_eq!(waiting.take(now, false, &mut arrived, &mut taken), Some(CHUNK_JOBS_MAX));
         assert_eq!(taken.iter().map(Size::of).map(|size| size.commands).sum::<usize>(), TURN_COMMANDS_MAX);
-        waiting.took(now, Duration::from_secs(1), false);
+        waiting.record_turn(now, Duration::from_secs(1), false);
         assert!(waiting.long_in(now).is_zero());
     }
     assert!(waiting.is_empty());
 }
 
 #[test]
-fn while_somebody_asks_for_little_long_turns_are_short_and_followed_by_as_much_time() {
+fn interactive_clients_shorten_bulk_turns_and_add_an_equal_pause() {
     let mut now = start();
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     let mut taken = Vec::new();
     let mut arrived = VecDeque::from([frames(1, 0, TURN_COMMANDS_MAX), frames(2, 0, 1)]);
     assert_eq!(waiting.take(now, false, &mut arrived, &mut taken), Some(SHORT_CHUNK_JOBS_MAX));
@@ -133,73 +133,73 @@ fn while_somebody_asks_for_little_long_turns_are_short_and_followed_by_as_much_t
     assert_eq!(sizes, [1, SHORT_TURN_COMMANDS_MAX]);
     let took = Duration::from_millis(2);
     now += took;
-    waiting.took(now, took, false);
+    waiting.record_turn(now, took, false);
     assert_eq!(waiting.next_in(now), Some(took));
     assert_eq!(
         turn(&mut waiting, now + took / 2, vec![frames(3, 0, 1)]),
         ["3.0"],
         "others have their answers meanwhile"
     );
-    waiting.took(now + took / 2, Duration::ZERO, false);
+    waiting.record_turn(now + took / 2, Duration::ZERO, false);
     assert_eq!(waiting.next_in(now + took / 2), Some(took / 2), "which does not prolong it");
     assert_eq!(turn(&mut waiting, now + took, Vec::new()), ["1.0"]);
 }
 
 #[test]
-fn short_messages_of_those_who_ask_for_much_make_no_turn_short() {
+fn small_messages_from_bulk_clients_do_not_shorten_turns() {
     let now = start();
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     turn(&mut waiting, now, vec![frames(1, 0, INTERACTIVE_COMMANDS_MAX + 1)]);
     let (mut taken, mut arrived) = (Vec::new(), VecDeque::from([frames(1, 1, 1), frames(2, 0, TURN_COMMANDS_MAX)]));
-    waiting.took(now, Duration::from_millis(1), false);
+    waiting.record_turn(now, Duration::from_millis(1), false);
     assert_eq!(waiting.take(now, false, &mut arrived, &mut taken), Some(CHUNK_JOBS_MAX));
-    waiting.took(now, Duration::from_millis(1), false);
+    waiting.record_turn(now, Duration::from_millis(1), false);
     assert!(waiting.long_in(now).is_zero(), "nor is time left for them");
     turn(&mut waiting, now, vec![Message::Disconnected(ConnId(1)), Message::Disconnected(ConnId(2))]);
     assert!(waiting.bulk_at.is_empty(), "who has gone is forgotten");
 }
 
 #[test]
-fn whoever_came_during_a_long_turn_is_answered_before_the_next_one() {
+fn requests_during_a_long_turn_are_served_before_the_next() {
     let now = start();
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     turn(&mut waiting, now, vec![frames(1, 0, 2 * TURN_COMMANDS_MAX)]);
-    waiting.took(now, Duration::ZERO, false);
+    waiting.record_turn(now, Duration::ZERO, false);
     assert_eq!(turn(&mut waiting, now, vec![frames(2, 0, 1)]), ["2.0"]);
-    waiting.took(now, Duration::ZERO, false);
+    waiting.record_turn(now, Duration::ZERO, false);
     assert_eq!(turn(&mut waiting, now, vec![frames(2, 1, 1)]), ["2.1", "1.0"], "a flood of them does not keep it out");
 }
 
 #[test]
-fn a_turn_that_is_shorter_than_a_pause_is_followed_by_none() {
+fn a_very_short_turn_causes_no_pause() {
     let now = start();
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     turn(&mut waiting, now, vec![frames(1, 0, 2 * TURN_COMMANDS_MAX), frames(2, 0, 1)]);
-    waiting.took(now, REST_AFTER - Duration::from_nanos(1), false);
+    waiting.record_turn(now, PAUSE_THRESHOLD - Duration::from_nanos(1), false);
     assert_eq!(waiting.next_in(now), Some(Duration::ZERO));
     turn(&mut waiting, now, Vec::new());
-    waiting.took(now, REST_AFTER, false);
-    assert_eq!(waiting.next_in(now), Some(REST_AFTER));
+    waiting.record_turn(now, PAUSE_THRESHOLD, false);
+    assert_eq!(waiting.next_in(now), Some(PAUSE_THRESHOLD));
 }
 
 #[test]
-fn once_nobody_asks_for_little_any_more_no_time_is_left_for_them() {
+fn pauses_stop_once_interactive_clients_are_idle() {
     let now = start();
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     turn(&mut waiting, now, vec![frames(2, 0, 1)]);
-    let later = now + INTERACTIVE_JUST_NOW * 2;
+    let later = now + INTERACTIVE_PAUSE_PERIOD * 2;
     turn(&mut waiting, later, vec![frames(1, 0, TURN_COMMANDS_MAX)]);
-    waiting.took(later, Duration::from_millis(1), false);
+    waiting.record_turn(later, Duration::from_millis(1), false);
     assert_eq!(waiting.next_in(later), Some(Duration::ZERO));
 }
 
 #[test]
-fn a_part_of_something_long_is_followed_by_time_for_others_and_shares_its_turn() {
+fn a_chunk_shares_its_turn_and_is_followed_by_a_pause() {
     let now = start();
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     let took = Duration::from_millis(1);
     turn(&mut waiting, now, vec![frames(2, 0, 1)]);
-    waiting.took(now, took, true);
+    waiting.record_turn(now, took, true);
     assert_eq!((waiting.long_in(now), waiting.next_in(now)), (took, None));
     let (mut taken, mut arrived) = (Vec::new(), VecDeque::from([frames(1, 0, TURN_COMMANDS_MAX)]));
     assert_eq!(waiting.take(now, true, &mut arrived, &mut taken), None, "not yet");
@@ -208,9 +208,9 @@ fn a_part_of_something_long_is_followed_by_time_for_others_and_shares_its_turn()
 }
 
 #[test]
-fn what_a_turn_leaves_keeps_its_place() {
+fn unprocessed_messages_keep_their_position() {
     let now = start();
-    let mut waiting = Waiting::default();
+    let mut waiting = FairQueue::default();
     let mut arrived = VecDeque::from([frames(1, 0, 1), frames(1, 1, 1), frames(2, 0, 1), Message::ClearLog]);
     let mut taken = Vec::new();
     waiting.take(now, false, &mut arrived, &mut taken);
@@ -223,10 +223,10 @@ fn what_a_turn_leaves_keeps_its_place() {
 }
 
 #[test]
-fn few_commands_with_many_bytes_are_long() {
+fn a_few_large_commands_count_as_bulk() {
     let mut large = frames(1, 0, 1);
     let Message::Frames(frames_of_it) = &mut large else { unreachable!() };
     frames_of_it.bytes = INTERACTIVE_BYTES_MAX + 1;
-    let taken = turns(&mut Waiting::default(), vec![large, frames(2, 0, 1)]);
+    let taken = turns(&mut FairQueue::default(), vec![large, frames(2, 0, 1)]);
     assert_eq!(taken[0], ["2.0", "1.0"]);
 }

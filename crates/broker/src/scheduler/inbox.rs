@@ -14,63 +14,63 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 #[derive(Clone)]
 pub struct Inbox {
     mailbox: Arc<Mailbox>,
-    room: Arc<Semaphore>,
-    room_long: Arc<Semaphore>,
-    decoding_long: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
+    large_permits: Arc<Semaphore>,
+    decode_permits: Arc<Semaphore>,
 }
 
 /// The core has stopped, and will not respond to any message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct CoreGone;
+pub struct CoreStopped;
 
 impl Inbox {
     /// Creates an inbox and the mailbox that the core reads from.
     #[must_use]
     pub fn new() -> (Inbox, Arc<Mailbox>) {
         let mailbox = Arc::new(Mailbox::default());
-        let room = |permits| Arc::new(Semaphore::new(permits));
+        let semaphore = |permits| Arc::new(Semaphore::new(permits));
         let inbox = Inbox {
             mailbox: Arc::clone(&mailbox),
-            room: room(INBOX_BYTES_MAX),
-            room_long: room(INBOX_LARGE_BYTES_MAX),
-            decoding_long: room(1),
+            permits: semaphore(INBOX_BYTES_MAX),
+            large_permits: semaphore(INBOX_LARGE_BYTES_MAX),
+            decode_permits: semaphore(1),
         };
         (inbox, mailbox)
     }
 
     /// Waits until there is room for `bytes`. More than the whole inbox counts as the whole inbox.
-    pub async fn room_for(&self, bytes: usize) -> OwnedSemaphorePermit {
-        acquire(&self.room, bytes.clamp(1, INBOX_BYTES_MAX)).await
+    pub async fn reserve(&self, bytes: usize) -> OwnedSemaphorePermit {
+        acquire(&self.permits, bytes.clamp(1, INBOX_BYTES_MAX)).await
     }
 
     /// Reserves `bytes` if that is possible without waiting.
     #[must_use]
-    pub fn try_room_for(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.room).try_acquire_many_owned(u32::try_from(bytes).ok()?).ok()
+    pub fn try_reserve(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.permits).try_acquire_many_owned(u32::try_from(bytes).ok()?).ok()
     }
 
     /// Waits for the permit to decode a large frame. Only one is decoded at a time.
-    pub async fn turn_to_decode(&self) -> OwnedSemaphorePermit {
-        acquire(&self.decoding_long, 1).await
+    pub async fn decode_permit(&self) -> OwnedSemaphorePermit {
+        acquire(&self.decode_permits, 1).await
     }
 
-    /// Works like [`Inbox::room_for`], for a large frame. Call it while holding the permit of [`Inbox::turn_to_decode`].
-    pub async fn room_for_long(&self, bytes: usize) -> OwnedSemaphorePermit {
-        acquire(&self.room_long, bytes.clamp(1, INBOX_LARGE_BYTES_MAX)).await
+    /// Works like [`Inbox::reserve`], for a large frame. Call it while holding the permit of [`Inbox::decode_permit`].
+    pub async fn reserve_large(&self, bytes: usize) -> OwnedSemaphorePermit {
+        acquire(&self.large_permits, bytes.clamp(1, INBOX_LARGE_BYTES_MAX)).await
     }
 
     /// Sends a message to the core.
     ///
     /// # Errors
     /// The core has stopped.
-    pub fn send(&self, message: Message) -> Result<(), CoreGone> {
+    pub fn send(&self, message: Message) -> Result<(), CoreStopped> {
         self.mailbox.send(message)
     }
 }
 
-async fn acquire(room: &Arc<Semaphore>, permits: usize) -> OwnedSemaphorePermit {
+async fn acquire(semaphore: &Arc<Semaphore>, permits: usize) -> OwnedSemaphorePermit {
     let permits = u32::try_from(permits).expect("every room is smaller than 4 GiB");
-    Arc::clone(room).acquire_many_owned(permits).await.expect("the inbox's semaphores are never closed")
+    Arc::clone(semaphore).acquire_many_owned(permits).await.expect("the inbox's semaphores are never closed")
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@
 
 use crate::common::limits::INTERACTIVE_COMMANDS_MAX;
 use crate::core::message::{CoreRequest, Frame, Frames, Message};
-use crate::scheduler::inbox::CoreGone;
+use crate::scheduler::inbox::CoreStopped;
 use crate::scheduler::turn_runner::TurnRunner;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::ids::ConnId;
@@ -33,7 +33,7 @@ pub struct Mailbox {
     /// `None` before the core starts and after it stops.
     runner: Mutex<Option<TurnRunner>>,
     /// The core's thread is waiting for the turn runner, so no other thread may take it.
-    wanted: AtomicBool,
+    core_is_waiting: AtomicBool,
     /// The core's thread.
     thread: OnceLock<Thread>,
     /// How often the core's thread was woken.
@@ -56,7 +56,7 @@ impl Mailbox {
     ///
     /// # Errors
     /// The core has stopped.
-    pub fn send(&self, message: Message) -> Result<(), CoreGone> {
+    pub fn send(&self, message: Message) -> Result<(), CoreStopped> {
         if !self.arrived().put(message)? || !self.serve() {
             self.wake();
         }
@@ -67,7 +67,7 @@ impl Mailbox {
     fn serve(&self) -> bool {
         loop {
             // The core's thread takes the pending messages once it has the turn runner.
-            if self.wanted.load(Ordering::SeqCst) {
+            if self.core_is_waiting.load(Ordering::SeqCst) {
                 return true;
             }
             let mut runner = match self.runner.try_lock() {
@@ -111,10 +111,10 @@ impl Mailbox {
 
     /// Waits for the turn runner. Only for the core's thread, which must release it and check the mailbox before sleeping.
     pub fn runner(&self) -> MutexGuard<'_, Option<TurnRunner>> {
-        self.wanted.store(true, Ordering::SeqCst);
+        self.core_is_waiting.store(true, Ordering::SeqCst);
         // The turn runner catches its own panics.
         let runner = self.runner.lock().unwrap_or_else(PoisonError::into_inner);
-        self.wanted.store(false, Ordering::SeqCst);
+        self.core_is_waiting.store(false, Ordering::SeqCst);
         runner
     }
 
@@ -160,9 +160,9 @@ impl Mailbox {
 
 impl Arrived {
     /// Queues a message, and returns whether it is small.
-    fn put(&mut self, message: Message) -> Result<bool, CoreGone> {
+    fn put(&mut self, message: Message) -> Result<bool, CoreStopped> {
         if self.closed {
-            return Err(CoreGone);
+            return Err(CoreStopped);
         }
         let is_small = self.is_small(&message);
         self.has_large |= !is_small;
@@ -177,11 +177,11 @@ impl Arrived {
         self.last = Some((*conn, since));
         let is_alone = read_at.saturating_duration_since(since) >= ALONE_AFTER;
         let is_short = |Frame { ask, .. }: &Frame| match ask {
-            CoreRequest::Hello | CoreRequest::Ping | CoreRequest::Confirm => true,
+            CoreRequest::Hello | CoreRequest::Ping | CoreRequest::AuthOk => true,
             CoreRequest::Engine(Command::Query(_)) => frames.len() == 1,
             CoreRequest::Engine(command) => is_alone && !command.is_chunked(),
             CoreRequest::Chunk(_) => is_alone,
-            CoreRequest::Subscribe(_) | CoreRequest::Unsubscribe | CoreRequest::Monitor(_) | CoreRequest::Refuse(_) => {
+            CoreRequest::Subscribe(_) | CoreRequest::Unsubscribe | CoreRequest::Monitor(_) | CoreRequest::Reject(_) => {
                 false
             }
         };

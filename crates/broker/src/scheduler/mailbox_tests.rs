@@ -24,20 +24,20 @@ fn start() -> Instant {
 }
 
 /// A test client.
-struct Asker {
+struct TestClient {
     conn: ConnId,
-    end: ReplyReceiver,
+    receiver: ReplyReceiver,
     requests: u64,
     /// The simulated read time, which advances by `ALONE_AFTER` for each message.
     at: Instant,
 }
 
-impl Asker {
-    fn new(mailbox: &Mailbox, conn: u64) -> Asker {
-        let (line, end) = ReplySender::new();
+impl TestClient {
+    fn new(mailbox: &Mailbox, conn: u64) -> TestClient {
+        let (line, receiver) = ReplySender::new();
         let client = Arc::new(Client::new(ConnId(conn), "127.0.0.1:5000".parse().unwrap()));
         mailbox.send(Message::Connected { client, line }).unwrap();
-        Asker { conn: ConnId(conn), end, requests: 0, at: start() }
+        TestClient { conn: ConnId(conn), receiver, requests: 0, at: start() }
     }
 
     fn message(&mut self, commands: Vec<Command>) -> Message {
@@ -52,16 +52,16 @@ impl Asker {
     }
 
     /// Sends the commands in one message. Returns whether all were answered before `send` returned.
-    fn asks(&mut self, mailbox: &Mailbox, commands: Vec<Command>) -> bool {
-        let wanted = commands.len();
+    fn send(&mut self, mailbox: &Mailbox, commands: Vec<Command>) -> bool {
+        let expected = commands.len();
         let message = self.message(commands);
         mailbox.send(message).unwrap();
-        self.answers().len() == wanted
+        self.responses().len() == expected
     }
 
     /// Returns the requests that were answered since the last call.
-    fn answers(&mut self) -> Vec<u64> {
-        let outs = std::iter::from_fn(|| self.end.batches.try_recv()).flatten();
+    fn responses(&mut self) -> Vec<u64> {
+        let outs = std::iter::from_fn(|| self.receiver.batches.try_recv()).flatten();
         let number = |out| match out {
             Out::Reply { request, reply } => {
                 assert!(!matches!(reply, Reply::Rejected(_)), "{reply:?}");
@@ -91,12 +91,12 @@ fn turn(mailbox: &Mailbox) {
 }
 
 /// Returns a core with `count` connected clients.
-fn with_clients(count: u64) -> (Mailbox, Vec<Asker>) {
+fn with_clients(count: u64) -> (Mailbox, Vec<TestClient>) {
     let mailbox = Mailbox::default();
     mailbox.drive(runner());
-    let askers = (1..=count).map(|conn| Asker::new(&mailbox, conn)).collect();
+    let clients = (1..=count).map(|conn| TestClient::new(&mailbox, conn)).collect();
     turn(&mailbox);
-    (mailbox, askers)
+    (mailbox, clients)
 }
 
 fn add(delay: i64) -> Command {
@@ -109,63 +109,63 @@ fn count() -> Command {
 }
 
 #[test]
-fn a_client_that_is_alone_runs_its_turns_itself() {
-    let (mailbox, mut askers) = with_clients(1);
-    assert!(!askers[0].asks(&mailbox, vec![add(0)]), "nobody knows yet that it is alone");
+fn a_single_client_runs_its_own_turns() {
+    let (mailbox, mut clients) = with_clients(1);
+    assert!(!clients[0].send(&mailbox, vec![add(0)]), "nobody knows yet that it is alone");
     turn(&mailbox);
-    assert_eq!(askers[0].answers(), [1]);
+    assert_eq!(clients[0].responses(), [1]);
     for _ in 0..3 {
-        assert!(askers[0].asks(&mailbox, vec![add(0)]));
+        assert!(clients[0].send(&mailbox, vec![add(0)]));
     }
     let adds = |count| (0..count).map(|_| add(0)).collect();
-    assert!(askers[0].asks(&mailbox, adds(SMALL_FRAMES_MAX)));
-    assert!(!askers[0].asks(&mailbox, adds(SMALL_FRAMES_MAX + 1)));
+    assert!(clients[0].send(&mailbox, adds(SMALL_FRAMES_MAX)));
+    assert!(!clients[0].send(&mailbox, adds(SMALL_FRAMES_MAX + 1)));
 }
 
 #[test]
-fn adds_of_several_clients_are_collected_and_their_questions_are_not() {
-    let (mailbox, mut askers) = with_clients(2);
+fn adds_of_several_clients_are_batched_but_queries_are_not() {
+    let (mailbox, mut clients) = with_clients(2);
     for _ in 0..3 {
-        for asker in &mut askers {
-            assert!(asker.asks(&mailbox, vec![count()]));
+        for client in &mut clients {
+            assert!(client.send(&mailbox, vec![count()]));
         }
     }
-    for asker in &mut askers {
-        assert!(!asker.asks(&mailbox, vec![add(0)]));
+    for client in &mut clients {
+        assert!(!client.send(&mailbox, vec![add(0)]));
     }
-    assert!(!askers[0].asks(&mailbox, vec![count()]), "it comes after the adds");
+    assert!(!clients[0].send(&mailbox, vec![count()]), "it comes after the adds");
     turn(&mailbox);
-    assert_eq!((askers[0].answers(), askers[1].answers()), (vec![4, 5], vec![4]));
+    assert_eq!((clients[0].responses(), clients[1].responses()), (vec![4, 5], vec![4]));
 }
 
 #[test]
-fn what_comes_together_or_takes_long_is_left_to_the_core() {
-    let (mailbox, mut askers) = with_clients(1);
-    let asker = &mut askers[0];
-    let mut large = asker.message(vec![count()]);
+fn pipelined_or_slow_requests_run_on_the_core_thread() {
+    let (mailbox, mut clients) = with_clients(1);
+    let client = &mut clients[0];
+    let mut large = client.message(vec![count()]);
     let Message::Frames(frames) = &mut large else { unreachable!() };
     frames.bytes = SMALL_BYTES_MAX + 1;
     mailbox.send(large).unwrap();
-    assert!(asker.answers().is_empty());
+    assert!(client.responses().is_empty());
     turn(&mailbox);
-    assert_eq!(asker.answers(), [1]);
+    assert_eq!(client.responses(), [1]);
     for commands in [vec![count(), count()], vec![Command::Chunked(ChunkedCommand::Obliterate { queue: "q".into() })]] {
-        assert!(!asker.asks(&mailbox, commands));
+        assert!(!client.send(&mailbox, commands));
         turn(&mailbox);
-        assert!(!asker.answers().is_empty());
+        assert!(!client.responses().is_empty());
     }
 }
 
 #[test]
 fn the_core_is_woken_when_something_is_due_before_it_wakes_by_itself() {
-    let (mailbox, mut askers) = with_clients(1);
-    let asker = &mut askers[0];
-    asker.asks(&mailbox, vec![add(0)]);
+    let (mailbox, mut clients) = with_clients(1);
+    let client = &mut clients[0];
+    client.send(&mailbox, vec![add(0)]);
     turn(&mailbox);
-    asker.answers();
+    client.responses();
     let mut wakes_for = |delay| {
         let before = mailbox.wakes.load(Ordering::SeqCst);
-        assert!(asker.asks(&mailbox, vec![add(delay)]));
+        assert!(client.send(&mailbox, vec![add(delay)]));
         mailbox.wakes.load(Ordering::SeqCst) - before
     };
     assert_eq!(wakes_for(2 * 3_600_000), 0, "that is later than the end of its sleep");
@@ -173,18 +173,18 @@ fn the_core_is_woken_when_something_is_due_before_it_wakes_by_itself() {
 }
 
 #[test]
-fn a_closed_mail_drops_what_it_has_and_takes_no_more() {
-    let (mailbox, mut askers) = with_clients(1);
-    let left = askers[0].message(vec![add(0), add(0)]);
+fn a_closed_mailbox_drops_its_messages_and_accepts_no_more() {
+    let (mailbox, mut clients) = with_clients(1);
+    let left = clients[0].message(vec![add(0), add(0)]);
     mailbox.send(left).unwrap();
     mailbox.close();
     assert!(mailbox.is_empty());
-    assert_eq!(mailbox.send(Message::ClearLog), Err(CoreGone));
+    assert_eq!(mailbox.send(Message::ClearLog), Err(CoreStopped));
 }
 
 /// Checks that no message is lost between releasing the turn runner and going to sleep.
 #[test]
-fn every_request_of_many_threads_is_answered_once_and_in_order() {
+fn requests_from_many_threads_get_one_response_each_in_order() {
     const EACH: u64 = 2_000;
     let mailbox = Arc::new(Mailbox::default());
     let core = thread::spawn({
@@ -195,21 +195,24 @@ fn every_request_of_many_threads_is_answered_once_and_in_order() {
         .map(|conn| {
             let mailbox = Arc::clone(&mailbox);
             thread::spawn(move || {
-                let mut asker = Asker::new(&mailbox, conn);
-                let mut answered = Vec::new();
+                let mut client = TestClient::new(&mailbox, conn);
+                let mut responded = Vec::new();
                 for number in 0..EACH {
                     let command = if number % 3 == conn % 3 { count() } else { add(0) };
-                    let message = asker.message(vec![command]);
+                    let message = client.message(vec![command]);
                     mailbox.send(message).unwrap();
-                    let asked = Instant::now();
+                    let sent_at = Instant::now();
                     // In tests, the core sleeps for an hour unless it is woken, so a lost wake-up causes a timeout.
-                    while answered.len() as u64 <= number {
-                        answered.extend(asker.answers());
-                        assert!(asked.elapsed() < Duration::from_secs(60), "request {number} of {conn} was forgotten");
+                    while responded.len() as u64 <= number {
+                        responded.extend(client.responses());
+                        assert!(
+                            sent_at.elapsed() < Duration::from_secs(60),
+                            "request {number} of {conn} was forgotten"
+                        );
                         thread::yield_now();
                     }
                 }
-                answered
+                responded
             })
         })
         .collect();

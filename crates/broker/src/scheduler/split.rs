@@ -3,20 +3,20 @@
 use crate::core::message::{CoreRequest, Frame, Frames};
 use crate::core::size::{Size, commands_of};
 
-/// Splits off the first commands that fit in `most`, but at least one. Returns `None` if that would be all of them.
-pub fn cut(frames: &mut Frames, most: Size) -> Option<Frames> {
-    if most.covers(Size::of_frames(frames)) {
+/// Splits off the first commands that fit in `max`, but at least one. Returns `None` if that would be all of them.
+pub fn split_off(frames: &mut Frames, max: Size) -> Option<Frames> {
+    if max.covers(Size::of_frames(frames)) {
         return None;
     }
     let count = frames.frames.len();
     let each = frames.bytes / count.max(1);
     let sizes = frames.frames.iter().map(|frame| Size { commands: commands_of(frame), bytes: each });
-    let fitting = most.fitting(sizes);
+    let fitting = max.fitting(sizes);
     if fitting == 0
-        && let Some(Frame { request, cmd, ask: CoreRequest::Chunk(part) }) = frames.frames.first_mut()
+        && let Some(Frame { request, cmd, ask: CoreRequest::Chunk(chunk) }) = frames.frames.first_mut()
     {
-        let adds = part.adds.len();
-        if let Some(first) = part.cut(most) {
+        let adds = chunk.adds.len();
+        if let Some(first) = chunk.split_off(max) {
             let bytes = each * first.adds.len() / adds;
             let first = Frame { request: *request, cmd: cmd.clone(), ask: CoreRequest::Chunk(Box::new(first)) };
             return Some(portion(frames, vec![first], bytes));

@@ -9,38 +9,38 @@ use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
-const MOST: Size = Size { commands: 10, bytes: 1_000 };
+const MAX: Size = Size { commands: 10, bytes: 1_000 };
 
 fn batch(count: usize) -> CoreRequest {
     let adds = vec![Add::new(JobSpec::new("q", "n")); count];
     CoreRequest::Chunk(Box::new(Chunk::all(adds).unwrap_or_else(|_| panic!("it has no dependencies"))))
 }
 
-fn frames(asks: Vec<CoreRequest>, bytes: usize) -> Frames {
-    let room = Arc::new(Semaphore::new(bytes));
-    let permit = room.try_acquire_many_owned(bytes as u32).ok();
+fn frames(requests: Vec<CoreRequest>, bytes: usize) -> Frames {
+    let permits = Arc::new(Semaphore::new(bytes));
+    let permit = permits.try_acquire_many_owned(bytes as u32).ok();
     let frame = |(at, ask)| Frame { request: at as u64, cmd: None, ask };
-    let frames = asks.into_iter().enumerate().map(frame).collect();
+    let frames = requests.into_iter().enumerate().map(frame).collect();
     Frames { conn: ConnId(1), frames, bytes, read_at: Instant::now(), last: true, permit }
 }
 
 /// Returns each part's request numbers, command count, inbox bytes and `last` flag.
 fn portions(mut rest: Frames) -> Vec<(Vec<u64>, usize, usize, bool)> {
     let mut portions = Vec::new();
-    let told = |frames: &Frames| {
+    let describe = |frames: &Frames| {
         let requests = frames.frames.iter().map(|frame| frame.request).collect();
         let held = frames.permit.as_ref().map_or(0, |permit| permit.num_permits());
         (requests, Size::of_frames(frames).commands, held, frames.last)
     };
-    while let Some(portion) = cut(&mut rest, MOST) {
-        portions.push(told(&portion));
+    while let Some(portion) = split_off(&mut rest, MAX) {
+        portions.push(describe(&portion));
     }
-    portions.push(told(&rest));
+    portions.push(describe(&rest));
     portions
 }
 
 #[test]
-fn frames_are_cut_between_two_of_them() {
+fn messages_are_split_at_frame_boundaries() {
     let pings = |count| (0..count).map(|_| CoreRequest::Ping).collect::<Vec<_>>();
     assert_eq!(portions(frames(pings(10), 1_000)), [((0..10).collect(), 10, 1_000, true)]);
     let expected = [((0..10).collect(), 10, 200, false), ((10..20).collect(), 10, 200, false), (vec![20], 1, 20, true)];
@@ -50,17 +50,18 @@ fn frames_are_cut_between_two_of_them() {
 }
 
 #[test]
-fn a_batch_is_cut_between_its_jobs_and_counts_them() {
+fn a_batch_is_split_between_jobs() {
     let portions = portions(frames(vec![CoreRequest::Ping, batch(25), CoreRequest::Ping], 300));
-    let told: Vec<_> = portions.iter().map(|(requests, commands, _, last)| (&requests[..], *commands, *last)).collect();
+    let describe: Vec<_> =
+        portions.iter().map(|(requests, commands, _, last)| (&requests[..], *commands, *last)).collect();
     let expected: [(&[u64], usize, bool); 4] =
         [(&[0], 1, false), (&[1], 10, false), (&[1], 10, false), (&[1, 2], 6, true)];
-    assert_eq!(told, expected);
+    assert_eq!(describe, expected);
     assert_eq!(portions.iter().map(|(_, _, held, _)| held).sum::<usize>(), 300, "nothing of the room is lost");
 }
 
 #[test]
-fn a_single_command_is_never_cut() {
+fn a_single_command_is_never_split() {
     assert_eq!(portions(frames(vec![CoreRequest::Ping], 100_000)), [(vec![0], 1, 100_000, true)]);
     let acks = Command::AckBulk { acks: Vec::new() };
     let expected = [(vec![0], 1, 50_000, false), (vec![1], 1, 50_000, true)];

@@ -4,13 +4,13 @@
 //! turn itself (see [`crate::scheduler::mailbox`]).
 
 use crate::common::clock::{Clock, TimeSource};
-use crate::common::error::CoreFailure;
+use crate::common::error::CoreError;
 use crate::common::time_zone::ZoneWatch;
-use crate::core::message::{Message, Opening, Switch};
+use crate::core::message::{CoreOpener, Message, Switch};
 use crate::core::{AnyCore, Core, TurnEnd};
 use crate::observe::change_hints::Hints;
 use crate::outbox::Outbox;
-use crate::scheduler::fair_queue::Waiting;
+use crate::scheduler::fair_queue::FairQueue;
 use onceover_engine::time::{Millis, Timestamp};
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -21,9 +21,9 @@ use std::time::{Duration, Instant};
 /// The longest sleep. Sleeps use monotonic time, but deadlines use the wall clock, which may jump during a sleep.
 const SLEEP_MAX: Millis = Millis(if cfg!(test) { 3_600_000 } else { 1_000 });
 /// The pause after a failed commit, so that a full disk does not cause constant reloads of the database.
-const AFTER_FAILURE: Duration = Duration::from_millis(200);
+const FAILURE_DELAY: Duration = Duration::from_millis(200);
 /// The pause between attempts to close a database that another program is writing to.
-const STOP_AGAIN: Duration = Duration::from_millis(10);
+const STOP_RETRY_INTERVAL: Duration = Duration::from_millis(10);
 /// A turn that took this long is logged.
 const SLOW_TURN: Duration = Duration::from_secs(1);
 
@@ -33,7 +33,7 @@ pub enum ThreadEnd {
     /// A stop was requested, and the database is closed.
     Stopped,
     /// The core had an unrecoverable error.
-    Failed(CoreFailure),
+    Failed(CoreError),
     /// A bug in the broker caused a panic.
     Panicked,
 }
@@ -48,13 +48,13 @@ pub struct TurnRunner {
     hints: Arc<Hints>,
     /// Messages that have not been sorted into `waiting` yet.
     arrived: VecDeque<Message>,
-    waiting: Waiting,
+    waiting: FairQueue,
     /// The messages of the current turn. Empty between turns.
     messages: Vec<Message>,
     /// When the core's thread will wake up by itself.
-    wakes: Timestamp,
+    wakes_at: Timestamp,
     /// The end of the pause after a failed commit.
-    rests_until: Option<Instant>,
+    paused_until: Option<Instant>,
     end: Option<ThreadEnd>,
     /// Reads the monotonic clock. Tests replace it.
     pub(super) instant: fn() -> Instant,
@@ -71,10 +71,10 @@ impl TurnRunner {
             outbox: Outbox::default(),
             hints,
             arrived: VecDeque::new(),
-            waiting: Waiting::default(),
+            waiting: FairQueue::default(),
             messages: Vec::new(),
-            wakes: Timestamp::default(),
-            rests_until: None,
+            wakes_at: Timestamp::default(),
+            paused_until: None,
             end: None,
             instant: Instant::now,
         }
@@ -84,7 +84,7 @@ impl TurnRunner {
     #[must_use]
     pub fn is_free(&self) -> bool {
         let is_done = self.arrived.is_empty() && self.waiting.is_empty();
-        is_done && self.rest().is_zero() && self.core.is_some() && !self.has_chunked()
+        is_done && self.remaining_pause().is_zero() && self.core.is_some() && !self.has_chunked()
     }
 
     /// Returns the queue for incoming messages.
@@ -94,14 +94,14 @@ impl TurnRunner {
 
     /// Returns the remaining pause after a failed commit, during which no turn may run.
     #[must_use]
-    pub fn rest(&self) -> Duration {
-        self.rests_until.map_or(Duration::ZERO, |until| until.saturating_duration_since((self.instant)()))
+    pub fn remaining_pause(&self) -> Duration {
+        self.paused_until.map_or(Duration::ZERO, |until| until.saturating_duration_since((self.instant)()))
     }
 
     /// Runs one turn. Messages that do not fit wait for the next one.
     pub fn turn(&mut self) {
         // Drop the core after a panic, so that broken invariants cannot spread.
-        let end = catch_unwind(AssertUnwindSafe(|| self.turn_inside())).unwrap_or(Some(ThreadEnd::Panicked));
+        let end = catch_unwind(AssertUnwindSafe(|| self.run_turn())).unwrap_or(Some(ThreadEnd::Panicked));
         if end.is_some() {
             (self.core, self.end) = (None, end);
         }
@@ -117,22 +117,22 @@ impl TurnRunner {
         let now = self.now();
         let latest = now.plus(SLEEP_MAX);
         let due = self.core.as_ref().and_then(Core::next_deadline);
-        self.wakes = due.map_or(latest, |due| due.min(latest));
-        let until_due = Duration::from_millis(self.wakes.since(now).0.max(0).unsigned_abs());
+        self.wakes_at = due.map_or(latest, |due| due.min(latest));
+        let until_due = Duration::from_millis(self.wakes_at.since(now).0.max(0).unsigned_abs());
         if !self.arrived.is_empty() || self.clock.has_jumped() {
             return Duration::ZERO;
         }
         let at = (self.instant)();
         let long_in = self.has_chunked().then(|| self.waiting.long_in(at));
         let next_in = self.waiting.next_in(at);
-        let storage_in = self.core.as_ref().and_then(Core::looks_after_storage_in);
+        let storage_in = self.core.as_ref().and_then(Core::next_storage_check_in);
         [next_in, long_in, storage_in].into_iter().flatten().fold(until_due, Duration::min)
     }
 
     /// Returns whether the next deadline is earlier than the planned wake-up of the core's thread.
     #[must_use]
     pub fn has_earlier_deadline(&self) -> bool {
-        self.core.as_ref().and_then(Core::next_deadline).is_some_and(|due| due < self.wakes)
+        self.core.as_ref().and_then(Core::next_deadline).is_some_and(|due| due < self.wakes_at)
     }
 
     /// Returns the broker's time, which includes the time that an ephemeral broker has skipped.
@@ -145,7 +145,7 @@ impl TurnRunner {
         self.core.as_ref().is_some_and(Core::has_chunked)
     }
 
-    fn turn_inside(&mut self) -> Option<ThreadEnd> {
+    fn run_turn(&mut self) -> Option<ThreadEnd> {
         let began = (self.instant)();
         let long = self.waiting.take(began, self.has_chunked(), &mut self.arrived, &mut self.messages);
         let last = self.messages.pop_if(|message| matches!(message, Message::Switch(_) | Message::Control(_)));
@@ -155,26 +155,26 @@ impl TurnRunner {
             core.clock_jumped(now, jump);
             self.hints.changed(core.revision());
         }
-        if let Some(zones) = self.zones.look(began) {
+        if let Some(zones) = self.zones.poll(began) {
             core.zones_changed(now, zones);
             self.hints.changed(core.revision());
         }
-        self.rests_until = None;
+        self.paused_until = None;
         core.pace_chunked(long);
-        let turned = core.turn(now, &mut self.messages, &mut self.outbox);
+        let result = core.turn(now, &mut self.messages, &mut self.outbox);
         self.waiting.put_back(&mut self.messages);
         let ended = (self.instant)();
-        let went_on = turned.as_ref().is_ok_and(|end| end.went_on);
-        self.waiting.took(ended, ended - began, went_on);
+        let ran_chunk = result.as_ref().is_ok_and(|end| end.ran_chunk);
+        self.waiting.record_turn(ended, ended - began, ran_chunk);
         report_slow(ended - began);
-        match turned {
+        match result {
             Ok(end) => {
-                tell(end, core.revision(), &self.hints);
+                send_hints(end, core.revision(), &self.hints);
                 if end.stop {
                     return Some(close(self.core.take()?, &mut self.outbox));
                 }
                 if end.undone {
-                    self.rests_until = Some((self.instant)() + AFTER_FAILURE);
+                    self.paused_until = Some((self.instant)() + FAILURE_DELAY);
                 }
             }
             Err(failure) => return Some(ThreadEnd::Failed(failure)),
@@ -186,17 +186,17 @@ impl TurnRunner {
     fn run_between_turns(&mut self, now: Timestamp, message: Message) -> Option<ThreadEnd> {
         match message {
             Message::Switch(switch) => {
-                let Switch { next, answer } = *switch;
-                let next = match exchange(self.core.take()?, next, &mut self.clock, &mut self.outbox) {
+                let Switch { next, respond_to } = *switch;
+                let next = match swap_core(self.core.take()?, next, &mut self.clock, &mut self.outbox) {
                     Ok(next) => next,
                     Err(failure) => return Some(ThreadEnd::Failed(failure)),
                 };
                 // The new core was opened with the time zones from startup.
-                self.zones.look_anew();
+                self.zones.request_reload();
                 self.hints.changed(next.revision());
                 self.core = Some(next);
                 // The caller may have stopped waiting.
-                let _ = answer.send(());
+                let _ = respond_to.send(());
             }
             // The turn left messages that arrived earlier.
             Message::Control(_) if !self.waiting.is_empty() => self.waiting.put_back(&mut vec![message]),
@@ -214,18 +214,18 @@ impl TurnRunner {
 }
 
 /// Stops `before`, closes its connections, and returns the core that `next` opens.
-fn exchange(
+fn swap_core(
     mut before: AnyCore,
-    next: Opening,
+    next: CoreOpener,
     clock: &mut Clock,
     outbox: &mut Outbox,
-) -> Result<AnyCore, CoreFailure> {
+) -> Result<AnyCore, CoreError> {
     let mut stop = vec![Message::Stop];
     loop {
         match before.turn(clock.now(), &mut stop, outbox) {
             Ok(end) if end.stop => break,
             // Another program holds the write lock. The core gives up after a timeout.
-            Ok(_) => thread::sleep(STOP_AGAIN),
+            Ok(_) => thread::sleep(STOP_RETRY_INTERVAL),
             Err(failure) => {
                 tracing::error!(%failure, "cannot return active jobs to their queues in the previous database");
                 break;
@@ -235,7 +235,7 @@ fn exchange(
     outbox.close_all();
     let before = before.retire();
     let mut next = next()?;
-    next.take_over(before);
+    next.inherit(before);
     Ok(next)
 }
 
@@ -246,7 +246,7 @@ fn report_slow(took: Duration) {
     }
 }
 
-fn tell(end: TurnEnd, revision: u64, hints: &Hints) {
+fn send_hints(end: TurnEnd, revision: u64, hints: &Hints) {
     if end.changed {
         hints.changed(revision);
     } else if end.counted {

@@ -6,7 +6,7 @@ use crate::common::client::Client;
 use crate::common::limits::{MESSAGE_FRAMES_MAX, SHORT_CHUNK_JOBS_MAX, SHORT_TURN_COMMANDS_MAX};
 use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame, Frames};
-use crate::outbox::{Out, ReplyReceiver, ReplySender, Weight};
+use crate::outbox::{Out, OutputSize, ReplyReceiver, ReplySender};
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use onceover_engine::api::reply::Reply;
@@ -30,11 +30,11 @@ struct Done {
     turns: usize,
     rows: usize,
     bytes: usize,
-    answers: usize,
+    responses: usize,
 }
 
 thread_local! {
-    static DONE: Cell<Done> = const { Cell::new(Done { turns: 0, rows: 0, bytes: 0, answers: 0 }) };
+    static DONE: Cell<Done> = const { Cell::new(Done { turns: 0, rows: 0, bytes: 0, responses: 0 }) };
     static PASSED: Cell<Duration> = const { Cell::new(Duration::ZERO) };
     static BEGAN: Instant = Instant::now();
 }
@@ -59,7 +59,7 @@ impl Done {
             turns: self.turns - before.turns,
             rows: self.rows - before.rows,
             bytes: self.bytes - before.bytes,
-            answers: self.answers - before.answers,
+            responses: self.responses - before.responses,
         }
     }
 
@@ -69,7 +69,7 @@ impl Done {
             turns: self.turns.max(other.turns),
             rows: self.rows.max(other.rows),
             bytes: self.bytes.max(other.bytes),
-            answers: self.answers.max(other.answers),
+            responses: self.responses.max(other.responses),
         }
     }
 }
@@ -127,30 +127,30 @@ impl Storage for Counting {
 }
 
 /// A test client.
-struct Asker {
+struct TestClient {
     conn: ConnId,
-    end: ReplyReceiver,
-    asked: u64,
+    receiver: ReplyReceiver,
+    sent: u64,
 }
 
-impl Asker {
-    fn frames(&mut self, asks: Vec<CoreRequest>) -> Message {
-        let bytes = 100 * asks.len();
+impl TestClient {
+    fn frames(&mut self, requests: Vec<CoreRequest>) -> Message {
+        let bytes = 100 * requests.len();
         let frame = |ask| {
-            self.asked += 1;
-            Frame { request: self.asked, cmd: None, ask }
+            self.sent += 1;
+            Frame { request: self.sent, cmd: None, ask }
         };
-        let frames = asks.into_iter().map(frame).collect();
+        let frames = requests.into_iter().map(frame).collect();
         Message::Frames(Frames { conn: self.conn, frames, bytes, read_at: instant(), last: false, permit: None })
     }
 
-    fn answers(&mut self) -> Vec<Reply> {
-        let outs: Vec<Out> = std::iter::from_fn(|| self.end.batches.try_recv()).flatten().collect();
-        let mut written = Weight::default();
+    fn responses(&mut self) -> Vec<Reply> {
+        let outs: Vec<Out> = std::iter::from_fn(|| self.receiver.batches.try_recv()).flatten().collect();
+        let mut written = OutputSize::default();
         outs.iter().for_each(|out| written.add(out));
-        self.end.backlog.written(written);
+        self.receiver.backlog.written(written);
         let reply = |out| match out {
-            Out::Reply { reply: Reply::Rejected(why), .. } => panic!("{why:?}"),
+            Out::Reply { reply: Reply::Rejected(reason), .. } => panic!("{reason:?}"),
             Out::Reply { reply, .. } => reply,
             other => panic!("{other:?}"),
         };
@@ -158,29 +158,29 @@ impl Asker {
     }
 }
 
-/// A turn runner with an interactive client (`modest`) and a bulk client (`greedy`).
-struct Siege {
+/// A turn runner with an interactive client (`interactive`) and a bulk client (`bulk`).
+struct FairnessFixture {
     runner: TurnRunner,
-    modest: Asker,
-    greedy: Asker,
+    interactive: TestClient,
+    bulk: TestClient,
 }
 
-impl Siege {
-    fn new() -> Siege {
+impl FairnessFixture {
+    fn new() -> FairnessFixture {
         let storage: Box<dyn Storage> = Box::new(Counting { staged: 0 });
         let core = Core::open(storage, EngineConfig::default(), 7, NOW).unwrap();
         let mut runner = TurnRunner::new(core, Arc::new(Hints::default()), TimeSource::Fixed(NOW));
         runner.instant = instant;
         let mut connect = |conn| {
-            let (line, end) = ReplySender::new();
+            let (line, receiver) = ReplySender::new();
             let client = Arc::new(Client::new(ConnId(conn), "127.0.0.1:5000".parse().unwrap()));
             runner.arrived().push_back(Message::Connected { client, line });
-            Asker { conn: ConnId(conn), end, asked: 0 }
+            TestClient { conn: ConnId(conn), receiver, sent: 0 }
         };
-        let (modest, greedy) = (connect(1), connect(2));
-        let mut siege = Siege { runner, modest, greedy };
-        siege.turn();
-        siege
+        let (interactive, bulk) = (connect(1), connect(2));
+        let mut fixture = FairnessFixture { runner, interactive, bulk };
+        fixture.turn();
+        fixture
     }
 
     fn turn(&mut self) {
@@ -190,14 +190,14 @@ impl Siege {
     }
 
     /// Runs the bulk client's requests to completion, with no other client active.
-    fn alone(&mut self, asks: Vec<CoreRequest>) -> Vec<Reply> {
-        let (wanted, mut replies) = (asks.len(), Vec::new());
-        let message = self.greedy.frames(asks);
+    fn alone(&mut self, requests: Vec<CoreRequest>) -> Vec<Reply> {
+        let (expected, mut replies) = (requests.len(), Vec::new());
+        let message = self.bulk.frames(requests);
         self.runner.arrived().push_back(message);
-        while replies.len() < wanted {
+        while replies.len() < expected {
             self.turn();
             pass(self.runner.sleep().min(Duration::from_millis(1)));
-            replies.extend(self.greedy.answers());
+            replies.extend(self.bulk.responses());
         }
         // A client that recently sent bulk work does not count as interactive.
         pass(Duration::from_secs(1));
@@ -206,43 +206,47 @@ impl Siege {
 
     /// Delivers all bulk messages at once. Until `is_over`, the interactive client sends a request during the turn after each of its
     /// responses. Returns the most work done between the start of such a turn and the response.
-    fn most_before_an_answer(&mut self, messages: Vec<Message>, is_over: impl Fn(&TurnRunner, usize) -> bool) -> Done {
-        let (mut most, mut asked, mut told) = (Done::default(), 0, 0);
-        self.ask_for_little();
+    fn max_work_before_response(
+        &mut self,
+        messages: Vec<Message>,
+        is_over: impl Fn(&TurnRunner, usize) -> bool,
+    ) -> Done {
+        let (mut max, mut sent, mut received) = (Done::default(), 0, 0);
+        self.send_small_request();
         self.turn();
-        assert_eq!(self.modest.answers().len(), 1);
+        assert_eq!(self.interactive.responses().len(), 1);
         self.runner.arrived().extend(messages);
-        while !is_over(&self.runner, told) {
+        while !is_over(&self.runner, received) {
             let before = DONE.get();
             self.turn();
-            self.ask_for_little();
-            asked += 1;
-            while self.modest.answers().is_empty() {
+            self.send_small_request();
+            sent += 1;
+            while self.interactive.responses().is_empty() {
                 self.turn();
             }
-            told += self.greedy.answers().len();
-            most = most.or(DONE.get().since(before));
+            received += self.bulk.responses().len();
+            max = max.or(DONE.get().since(before));
             pass(self.runner.sleep().min(Duration::from_millis(1)));
         }
-        assert!(asked > 20, "it asked {asked} times only");
-        most
+        assert!(sent > 20, "it asked {sent} times only");
+        max
     }
 
-    fn ask_for_little(&mut self) {
+    fn send_small_request(&mut self) {
         let add = Add::new(JobSpec { remove_on_complete: true, ..JobSpec::new("modest", "n") });
-        let message = self.modest.frames(vec![CoreRequest::Engine(Command::Push { add, replay_of: None })]);
+        let message = self.interactive.frames(vec![CoreRequest::Engine(Command::Push { add, replay_of: None })]);
         self.runner.arrived().push_back(message);
     }
 
     /// Adds jobs with the IDs 0, 1, …
-    fn with_jobs(mut self) -> Siege {
+    fn with_jobs(mut self) -> FairnessFixture {
         self.alone(vec![batch(JOBS, None)]);
         self
     }
 
     /// Adds the same jobs, and has the bulk client pull them.
-    fn with_taken_jobs(self) -> Siege {
-        let mut siege = self.with_jobs();
+    fn with_active_jobs(self) -> FairnessFixture {
+        let mut fixture = self.with_jobs();
         let pull = || Pull {
             queue: "greedy".into(),
             count: 1_000,
@@ -254,9 +258,9 @@ impl Siege {
             group: None,
         };
         for _ in 0..JOBS / 1_000 {
-            siege.alone(vec![CoreRequest::Engine(Command::Pull(pull()))]);
+            fixture.alone(vec![CoreRequest::Engine(Command::Pull(pull()))]);
         }
-        siege
+        fixture
     }
 }
 
@@ -272,67 +276,70 @@ fn batch(jobs: usize, data: Option<&Payload>) -> CoreRequest {
 
 /// Asserts that a request spanned at most two turns, of which only one did long work.
 #[track_caller]
-fn assert_little(done: Done) {
+fn assert_bounded(done: Done) {
     // Two rows for the interactive client's add, and one that reserves numbers.
     let rows = SHORT_TURN_COMMANDS_MAX.max(SHORT_CHUNK_JOBS_MAX) + 3;
-    assert!(done.turns <= 2 && done.rows <= rows && done.answers <= rows && done.bytes <= 2 * PIECE_BYTES, "{done:?}");
+    assert!(
+        done.turns <= 2 && done.rows <= rows && done.responses <= rows && done.bytes <= 2 * PIECE_BYTES,
+        "{done:?}"
+    );
 }
 
-fn answered(count: usize) -> impl Fn(&TurnRunner, usize) -> bool {
-    move |_, told| told == count
-}
-
-#[test]
-fn a_large_batch_is_in_nobodys_way() {
-    let mut siege = Siege::new();
-    let message = siege.greedy.frames(vec![batch(JOBS, None)]);
-    assert_little(siege.most_before_an_answer(vec![message], answered(1)));
+fn has_responses(count: usize) -> impl Fn(&TurnRunner, usize) -> bool {
+    move |_, received| received == count
 }
 
 #[test]
-fn neither_are_commands_that_come_without_waiting() {
-    let mut siege = Siege::new();
+fn a_large_batch_blocks_no_other_client() {
+    let mut fixture = FairnessFixture::new();
+    let message = fixture.bulk.frames(vec![batch(JOBS, None)]);
+    assert_bounded(fixture.max_work_before_response(vec![message], has_responses(1)));
+}
+
+#[test]
+fn pipelined_commands_block_no_other_client() {
+    let mut fixture = FairnessFixture::new();
     let push = |number| CoreRequest::Engine(Command::Push { add: add(number, None), replay_of: None });
-    let message = |first| siege.greedy.frames((first..first + MESSAGE_FRAMES_MAX).map(push).collect());
+    let message = |first| fixture.bulk.frames((first..first + MESSAGE_FRAMES_MAX).map(push).collect());
     let messages: Vec<Message> = (0..JOBS).step_by(MESSAGE_FRAMES_MAX).map(message).collect();
     let commands = messages.len() * MESSAGE_FRAMES_MAX;
-    assert_little(siege.most_before_an_answer(messages, answered(commands)));
+    assert_bounded(fixture.max_work_before_response(messages, has_responses(commands)));
 }
 
 #[test]
-fn nor_is_a_queue_that_is_emptied() {
+fn emptying_a_queue_blocks_no_other_client() {
     let queue = || "greedy".into();
     let clean = ChunkedCommand::Clean { queue: queue(), grace: Millis(0), state: CleanState::AnyPending, limit: JOBS };
     for command in [ChunkedCommand::Obliterate { queue: queue() }, ChunkedCommand::Drain { queue: queue() }, clean] {
         let command = Command::Chunked(command);
-        let mut siege = Siege::new().with_jobs();
-        let message = siege.greedy.frames(vec![CoreRequest::Engine(command)]);
-        assert_little(siege.most_before_an_answer(vec![message], answered(1)));
+        let mut fixture = FairnessFixture::new().with_jobs();
+        let message = fixture.bulk.frames(vec![CoreRequest::Engine(command)]);
+        assert_bounded(fixture.max_work_before_response(vec![message], has_responses(1)));
     }
 }
 
 #[test]
-fn nor_are_many_jobs_that_are_acknowledged_at_once() {
-    let mut siege = Siege::new().with_taken_jobs();
+fn a_large_bulk_ack_blocks_no_other_client() {
+    let mut fixture = FairnessFixture::new().with_active_jobs();
     let ack = |number: usize| Ack { id: JobId::parse(&number.to_string()), token: None, result: None, remove: false };
     let acks = (0..JOBS).map(ack).collect();
-    let message = siege.greedy.frames(vec![CoreRequest::Engine(Command::AckBulk { acks })]);
-    assert_little(siege.most_before_an_answer(vec![message], answered(1)));
+    let message = fixture.bulk.frames(vec![CoreRequest::Engine(Command::AckBulk { acks })]);
+    assert_bounded(fixture.max_work_before_response(vec![message], has_responses(1)));
 }
 
 #[test]
-fn nor_is_the_end_of_a_connection_that_has_taken_many() {
-    let mut siege = Siege::new().with_taken_jobs();
-    let conn = siege.greedy.conn;
+fn a_disconnect_with_many_active_jobs_blocks_no_other_client() {
+    let mut fixture = FairnessFixture::new().with_active_jobs();
+    let conn = fixture.bulk.conn;
     let is_over = |runner: &TurnRunner, _| runner.core.as_ref().unwrap().engine().counts(Some("greedy")).active == 0;
     let messages = vec![Message::HungUp(conn), Message::Disconnected(conn)];
-    assert_little(siege.most_before_an_answer(messages, is_over));
+    assert_bounded(fixture.max_work_before_response(messages, is_over));
 }
 
 #[test]
-fn nor_are_large_payloads() {
-    let mut siege = Siege::new();
+fn large_payloads_block_no_other_client() {
+    let mut fixture = FairnessFixture::new();
     let data: Payload = vec![0xc0; 40 * PIECE_BYTES].into();
-    let message = siege.greedy.frames(vec![batch(1, Some(&data))]);
-    assert_little(siege.most_before_an_answer(vec![message], answered(1)));
+    let message = fixture.bulk.frames(vec![batch(1, Some(&data))]);
+    assert_bounded(fixture.max_work_before_response(vec![message], has_responses(1)));
 }

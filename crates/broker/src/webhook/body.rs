@@ -14,7 +14,7 @@ pub(crate) const SMALL: usize = 512;
 
 /// A request body and its header values.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Signed {
+pub(crate) struct SignedRequest {
     /// The same for every attempt of a call, so that the receiver can detect duplicates.
     pub(crate) id: String,
     /// The event's name.
@@ -51,20 +51,20 @@ pub struct RaisedAlarm {
     pub queues: Vec<(String, String)>,
 }
 
-impl Signed {
-    pub(crate) fn new(kind: WebhookEvent, event: &Event, secret: Option<&Secret>) -> Signed {
-        Signed::of(kind, event.at, json(kind, event).into(), secret)
+impl SignedRequest {
+    pub(crate) fn new(kind: WebhookEvent, event: &Event, secret: Option<&Secret>) -> SignedRequest {
+        SignedRequest::of(kind, event.at, json(kind, event).into(), secret)
     }
 
     /// Builds the body for an alert. Chat services display its `text` field.
-    pub(crate) fn alarm(at: Timestamp, alarm: RaisedAlarm, secret: Option<&Secret>) -> Signed {
-        let (queues, sentences): (Vec<_>, Vec<_>) = alarm.queues.into_iter().unzip();
+    pub(crate) fn alert(at: Timestamp, alert: RaisedAlarm, secret: Option<&Secret>) -> SignedRequest {
+        let (queues, sentences): (Vec<_>, Vec<_>) = alert.queues.into_iter().unzip();
         let (kind, text) = (WebhookEvent::Alert, sentences.join("\n"));
-        let body = serde_json::json!({ "event": kind.as_str(), "timestamp": at, "cause": alarm.cause, "queues": queues, "text": text });
-        Signed::of(kind, at, body.to_string().into(), secret)
+        let body = serde_json::json!({ "event": kind.as_str(), "timestamp": at, "cause": alert.cause, "queues": queues, "text": text });
+        SignedRequest::of(kind, at, body.to_string().into(), secret)
     }
 
-    fn of(kind: WebhookEvent, at: Timestamp, body: bytes::Bytes, secret: Option<&Secret>) -> Signed {
+    fn of(kind: WebhookEvent, at: Timestamp, body: bytes::Bytes, secret: Option<&Secret>) -> SignedRequest {
         let signature = secret.map(|secret| {
             let key = hmac::Key::new(hmac::HMAC_SHA256, secret.0.as_bytes());
             hex(hmac::sign(&key, &body).as_ref())
@@ -72,7 +72,7 @@ impl Signed {
         // An empty ID is harmless: a system without random bytes cannot make the call either.
         let id = rand::generate::<[u8; 16]>(&rand::SystemRandom::new())
             .map_or_else(|_| String::new(), |id| hex(&id.expose()));
-        Signed { id, event: kind.as_str(), timestamp: at.0, body, signature }
+        SignedRequest { id, event: kind.as_str(), timestamp: at.0, body, signature }
     }
 }
 

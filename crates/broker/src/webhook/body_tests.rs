@@ -11,7 +11,7 @@ fn event(kind: EventKind) -> Event {
 fn body(kind: EventKind) -> String {
     let event = event(kind);
     let what = WebhookEvent::of(&event.kind).unwrap();
-    String::from_utf8(Signed::new(what, &event, None).body.to_vec()).unwrap()
+    String::from_utf8(SignedRequest::new(what, &event, None).body.to_vec()).unwrap()
 }
 
 #[test]
@@ -30,16 +30,16 @@ fn bodies() {
             start("job.progress") + r#","progress":50.0}"#,
         ),
     ];
-    for (kind, wanted) in table {
-        assert_eq!(body(kind), wanted);
+    for (kind, expected) in table {
+        assert_eq!(body(kind), expected);
     }
 }
 
 #[test]
-fn the_signature_is_of_the_body() {
+fn the_signature_covers_the_body() {
     // printf '%s' BODY | openssl dgst -sha256 -hmac secret
     let secret = Secret("secret".into());
-    let signed = Signed::new(WebhookEvent::Pushed, &event(EventKind::Pushed), Some(&secret));
+    let signed = SignedRequest::new(WebhookEvent::Pushed, &event(EventKind::Pushed), Some(&secret));
     assert_eq!(signed.signature.as_deref(), Some("a5f1fa0f216bf7a20eb4e79346512b573127339d27ddb683ffceb7407611a0c9"));
     assert_eq!((signed.event, signed.timestamp), ("job.pushed", 1_700_000_000_000));
 }

@@ -6,8 +6,8 @@
 
 use crate::common::config::WebhookSettings;
 use crate::common::limits::{WEBHOOK_BYTES_MAX, WEBHOOK_CALLS_MAX, WEBHOOK_SLOTS, WEBHOOK_WAIT_MAX};
-use crate::webhook::body::{self, RaisedAlarm, Signed};
-use crate::webhook::http::{Caller, NotTaken};
+use crate::webhook::body::{self, RaisedAlarm, SignedRequest};
+use crate::webhook::http::{DeliveryError, WebhookClient};
 use onceover_engine::Engine;
 use onceover_engine::api::command::WebhookCommand;
 use onceover_engine::api::event::Event;
@@ -21,17 +21,17 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 /// The interval between reports of calls that were dropped because the backlog was full.
-const DROPPED_EVERY: Duration = Duration::from_secs(1);
+const DROP_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The callback that receives the results of calls.
 pub(crate) type Report = Arc<dyn Fn(WebhookCommand) + Send + Sync>;
 
 /// Dispatches webhook calls for the core.
-pub(crate) struct Courier {
+pub(crate) struct WebhookDispatcher {
     runtime: Handle,
     report: Report,
     settings: WebhookSettings,
-    caller: Arc<Caller>,
+    client: Arc<WebhookClient>,
     /// The enabled webhooks, as of `revision`.
     hooks: Vec<(Arc<Webhook>, Arc<Backlog>)>,
     revision: Option<u64>,
@@ -60,38 +60,38 @@ impl Backlog {
     }
 
     /// Reserves space for a call. If the backlog is empty, a single call may exceed the size limit.
-    fn place(self: &Arc<Backlog>, bytes: usize) -> Option<Place> {
+    fn reserve(self: &Arc<Backlog>, bytes: usize) -> Option<BacklogPermit> {
         let (waiting, before) = (self.waiting.load(Ordering::Relaxed), self.waiting_bytes.load(Ordering::Relaxed));
         if waiting >= WEBHOOK_CALLS_MAX || (before > 0 && before + bytes > WEBHOOK_BYTES_MAX) {
             return None;
         }
         self.waiting.fetch_add(1, Ordering::Relaxed);
         self.waiting_bytes.fetch_add(bytes, Ordering::Relaxed);
-        Some(Place { backlog: Arc::clone(self), bytes })
+        Some(BacklogPermit { backlog: Arc::clone(self), bytes })
     }
 }
 
 /// A call's space in the backlog, which is released on drop.
-struct Place {
+struct BacklogPermit {
     backlog: Arc<Backlog>,
     bytes: usize,
 }
 
-impl Drop for Place {
+impl Drop for BacklogPermit {
     fn drop(&mut self) {
         self.backlog.waiting.fetch_sub(1, Ordering::Relaxed);
         self.backlog.waiting_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
-impl Courier {
-    pub(crate) fn new(runtime: Handle, report: Report, settings: WebhookSettings) -> Courier {
-        let caller = Arc::new(Caller::new(settings.strict));
-        Courier { runtime, report, settings, caller, hooks: Vec::new(), revision: None }
+impl WebhookDispatcher {
+    pub(crate) fn new(runtime: Handle, report: Report, settings: WebhookSettings) -> WebhookDispatcher {
+        let client = Arc::new(WebhookClient::new(settings.strict));
+        WebhookDispatcher { runtime, report, settings, client, hooks: Vec::new(), revision: None }
     }
 
     /// Updates the webhook list from the engine. Pending calls of removed or disabled webhooks are dropped.
-    pub(crate) fn learn(&mut self, engine: &Engine) {
+    pub(crate) fn sync_webhooks(&mut self, engine: &Engine) {
         if self.revision == Some(engine.webhooks_revision()) {
             return;
         }
@@ -109,13 +109,13 @@ impl Courier {
         }
     }
 
-    /// Forces the next `learn` to reload the webhooks, because the engine is being replaced.
-    pub(crate) fn forget(&mut self) {
+    /// Forces the next `sync_webhooks` to reload the webhooks, because the engine is being replaced.
+    pub(crate) fn invalidate(&mut self) {
         self.revision = None;
     }
 
     /// Returns whether any webhook subscribes to the event.
-    pub(crate) fn wants(&self, event: &Event) -> bool {
+    pub(crate) fn is_subscribed(&self, event: &Event) -> bool {
         let Some(kind) = WebhookEvent::of(&event.kind).filter(|_| !self.hooks.is_empty()) else { return false };
         self.hooks.iter().any(|(hook, _)| hook.subscribes_to(&event.queue, kind))
     }
@@ -126,18 +126,18 @@ impl Courier {
         let bytes = body::weight(event);
         for (hook, backlog) in self.hooks.iter().filter(|(hook, _)| hook.subscribes_to(&event.queue, kind)) {
             let event = Arc::clone(event);
-            self.send((hook, backlog), kind, bytes, move |secret| Signed::new(kind, &event, secret));
+            self.send((hook, backlog), kind, bytes, move |secret| SignedRequest::new(kind, &event, secret));
         }
     }
 
     /// Starts the calls for an alert: one per webhook, which covers all the affected queues that it subscribes to.
-    pub(crate) fn raise(&self, now: Timestamp, alarm: &RaisedAlarm) {
+    pub(crate) fn raise(&self, now: Timestamp, alert: &RaisedAlarm) {
         for (hook, backlog) in &self.hooks {
-            let mut alarm = alarm.clone();
-            alarm.queues.retain(|(queue, _)| hook.subscribes_to(queue, WebhookEvent::Alert));
-            if !alarm.queues.is_empty() {
+            let mut alert = alert.clone();
+            alert.queues.retain(|(queue, _)| hook.subscribes_to(queue, WebhookEvent::Alert));
+            if !alert.queues.is_empty() {
                 self.send((hook, backlog), WebhookEvent::Alert, body::SMALL, move |secret| {
-                    Signed::alarm(now, alarm, secret)
+                    SignedRequest::alert(now, alert, secret)
                 });
             }
         }
@@ -149,12 +149,12 @@ impl Courier {
         (hook, backlog): (&Arc<Webhook>, &Arc<Backlog>),
         kind: WebhookEvent,
         bytes: usize,
-        body: impl FnOnce(Option<&Secret>) -> Signed + Send + 'static,
+        body: impl FnOnce(Option<&Secret>) -> SignedRequest + Send + 'static,
     ) {
-        let Some(place) = backlog.place(bytes) else { return self.drop_one(hook, backlog) };
-        let (caller, report) = (Arc::clone(&self.caller), Arc::clone(&self.report));
-        let call = Call { hook: Arc::clone(hook), kind, caller, settings: self.settings, report };
-        self.runtime.spawn(call.run(place, body));
+        let Some(permit) = backlog.reserve(bytes) else { return self.drop_one(hook, backlog) };
+        let (client, report) = (Arc::clone(&self.client), Arc::clone(&self.report));
+        let call = Call { hook: Arc::clone(hook), kind, client, settings: self.settings, report };
+        self.runtime.spawn(call.run(permit, body));
     }
 
     /// Counts a dropped call. Drops are reported in batches, so that a flood of them does not cause a flood of reports.
@@ -164,7 +164,7 @@ impl Courier {
         }
         let (id, backlog, report) = (hook.id.clone(), Arc::clone(backlog), Arc::clone(&self.report));
         self.runtime.spawn(async move {
-            tokio::time::sleep(DROPPED_EVERY).await;
+            tokio::time::sleep(DROP_LOG_INTERVAL).await;
             let failures = backlog.dropped.swap(0, Ordering::Relaxed);
             tracing::warn!(webhook = %id, failures, "webhook calls dropped: too many are pending for this endpoint");
             let error = Some("too many calls are pending for this endpoint".to_owned());
@@ -176,14 +176,14 @@ impl Courier {
 struct Call {
     hook: Arc<Webhook>,
     kind: WebhookEvent,
-    caller: Arc<Caller>,
+    client: Arc<WebhookClient>,
     settings: WebhookSettings,
     report: Report,
 }
 
 impl Call {
-    async fn run(self, place: Place, body: impl FnOnce(Option<&Secret>) -> Signed) {
-        let backlog = Arc::clone(&place.backlog);
+    async fn run(self, permit: BacklogPermit, body: impl FnOnce(Option<&Secret>) -> SignedRequest) {
+        let backlog = Arc::clone(&permit.backlog);
         let Ok(_slot) = backlog.slots.acquire().await else { return };
         if backlog.closed.load(Ordering::Relaxed) {
             return;
@@ -192,9 +192,9 @@ impl Call {
         let mut pause = self.settings.retry_delay;
         let mut tried = 1;
         loop {
-            let NotTaken { error, wait, is_gone } = match self.caller.call(&self.hook.url, &signed).await {
+            let DeliveryError { error, wait, is_gone } = match self.client.call(&self.hook.url, &signed).await {
                 Ok(()) => return self.ended(None),
-                Err(refused) => refused,
+                Err(rejected) => rejected,
             };
             if is_gone || tried >= self.settings.tries || backlog.closed.load(Ordering::Relaxed) {
                 // The URL may contain the receiver's secret, so log only the webhook's ID.

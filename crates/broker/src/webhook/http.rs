@@ -3,7 +3,7 @@
 //! Redirects are not followed and proxies are not used, so the request goes only to the address that was validated.
 
 use crate::common::limits::WEBHOOK_TIMEOUT;
-use crate::webhook::body::Signed;
+use crate::webhook::body::SignedRequest;
 use crate::webhook::delivery::{Once, once};
 use bytes::Bytes;
 use http_body_util::Full;
@@ -28,7 +28,7 @@ const ADDRESS_TIMEOUT: Duration = Duration::from_secs(2);
 const GONE: u16 = 410;
 
 /// An endpoint's response.
-struct Answer {
+struct Response {
     status: u16,
     /// From the `Retry-After` header. Zero if it is absent.
     wait: Duration,
@@ -36,7 +36,7 @@ struct Answer {
 
 /// A failed attempt.
 #[derive(Debug, Default)]
-pub(crate) struct NotTaken {
+pub(crate) struct DeliveryError {
     pub(crate) error: String,
     /// The retry delay that the endpoint requested.
     pub(crate) wait: Duration,
@@ -45,35 +45,35 @@ pub(crate) struct NotTaken {
 }
 
 /// What all calls share.
-pub(crate) struct Caller {
+pub(crate) struct WebhookClient {
     /// Allows only public addresses, not those of this machine or its network.
     strict: bool,
     tls: Once<Arc<ClientConfig>>,
 }
 
-impl Caller {
-    pub(crate) fn new(strict: bool) -> Caller {
-        Caller { strict, tls: Once::default() }
+impl WebhookClient {
+    pub(crate) fn new(strict: bool) -> WebhookClient {
+        WebhookClient { strict, tls: Once::default() }
     }
 
     /// Makes one attempt. Any status other than 2xx is a failure.
-    pub(crate) async fn call(&self, url: &str, signed: &Signed) -> Result<(), NotTaken> {
-        let answer = tokio::time::timeout(WEBHOOK_TIMEOUT, self.post(url, signed)).await;
-        let Answer { status, wait } = match answer {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(error)) => return Err(NotTaken { error, ..NotTaken::default() }),
+    pub(crate) async fn call(&self, url: &str, signed: &SignedRequest) -> Result<(), DeliveryError> {
+        let response = tokio::time::timeout(WEBHOOK_TIMEOUT, self.post(url, signed)).await;
+        let Response { status, wait } = match response {
+            Ok(Ok(response)) => response,
+            Ok(Err(error)) => return Err(DeliveryError { error, ..DeliveryError::default() }),
             Err(_elapsed) => {
                 let error = format!("no response within {}s", WEBHOOK_TIMEOUT.as_secs());
-                return Err(NotTaken { error, ..NotTaken::default() });
+                return Err(DeliveryError { error, ..DeliveryError::default() });
             }
         };
         match status {
             200..=299 => Ok(()),
-            _ => Err(NotTaken { error: format!("the endpoint returned {status}"), wait, is_gone: status == GONE }),
+            _ => Err(DeliveryError { error: format!("the endpoint returned {status}"), wait, is_gone: status == GONE }),
         }
     }
 
-    async fn post(&self, url: &str, signed: &Signed) -> Result<Answer, String> {
+    async fn post(&self, url: &str, signed: &SignedRequest) -> Result<Response, String> {
         let url = Url::parse(url).map_err(|error| error.to_string())?;
         let socket = self.connect(&url).await?;
         // Disable Nagle's algorithm, or a small packet would wait for the previous one's ACK. If this fails, the connection is gone, and
@@ -112,10 +112,10 @@ impl Caller {
         let mut error = "the endpoint's host name resolves to no address".to_owned();
         for (at, address) in addresses.iter().enumerate() {
             // An unreachable address, which is common with IPv6, must not use up the time for the next one.
-            let patience = if at + 1 < addresses.len() { ADDRESS_TIMEOUT } else { WEBHOOK_TIMEOUT };
-            match tokio::time::timeout(patience, TcpStream::connect(address)).await {
+            let timeout = if at + 1 < addresses.len() { ADDRESS_TIMEOUT } else { WEBHOOK_TIMEOUT };
+            match tokio::time::timeout(timeout, TcpStream::connect(address)).await {
                 Ok(Ok(socket)) => return Ok(socket),
-                Ok(Err(refused)) => error = format!("cannot connect to the endpoint: {refused}"),
+                Ok(Err(cause)) => error = format!("cannot connect to the endpoint: {cause}"),
                 Err(_elapsed) => error = "cannot connect to the endpoint: connection timed out".to_owned(),
             }
         }
@@ -126,8 +126,8 @@ impl Caller {
 async fn exchange(
     socket: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     url: &Url,
-    signed: &Signed,
-) -> Result<Answer, String> {
+    signed: &SignedRequest,
+) -> Result<Response, String> {
     let failed = |error: hyper::Error| format!("invalid HTTP response from the endpoint: {error}");
     // Some receivers only find headers in the documented case, although HTTP ignores case.
     let mut client = http1::Builder::new();
@@ -135,14 +135,14 @@ async fn exchange(
     let (mut sender, connection) = client.handshake(TokioIo::new(socket)).await.map_err(failed)?;
     // This task drives the connection while the request awaits its response. Its errors also reach the request.
     let driven = AbortOnDrop(tokio::spawn(async move { drop(connection.await) }));
-    let answer = sender.send_request(request(url, signed)?).await.map_err(failed)?;
+    let response = sender.send_request(request(url, signed)?).await.map_err(failed)?;
     drop(driven);
     // In seconds. HTTP also allows a date, which few endpoints send. In that case, the usual backoff applies.
-    let wait = answer.headers().get("Retry-After").and_then(|wait| wait.to_str().ok()?.trim().parse().ok());
-    Ok(Answer { status: answer.status().as_u16(), wait: wait.map(Duration::from_secs).unwrap_or_default() })
+    let wait = response.headers().get("Retry-After").and_then(|wait| wait.to_str().ok()?.trim().parse().ok());
+    Ok(Response { status: response.status().as_u16(), wait: wait.map(Duration::from_secs).unwrap_or_default() })
 }
 
-fn request(url: &Url, signed: &Signed) -> Result<Request<Full<Bytes>>, String> {
+fn request(url: &Url, signed: &SignedRequest) -> Result<Request<Full<Bytes>>, String> {
     let path = match url.query() {
         Some(query) => format!("{}?{query}", url.path()),
         None => url.path().to_owned(),

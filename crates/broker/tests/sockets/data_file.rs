@@ -6,20 +6,20 @@ use onceover_store::{Access, SqliteStore};
 use serde_json::json;
 
 /// Starts a broker whose database cannot use shared memory, as on a network folder.
-fn on_a_network_folder(place: &DataPlace) -> Broker {
-    let store = SqliteStore::open_as(&place.file(), |_| Access::Exclusive).unwrap();
-    let config = BrokerConfig { port: 0, ..BrokerConfig::new(place.clone()) };
+fn on_a_network_folder(location: &DataPlace) -> Broker {
+    let store = SqliteStore::open_as(&location.file(), |_| Access::Exclusive).unwrap();
+    let config = BrokerConfig { port: 0, ..BrokerConfig::new(location.clone()) };
     let listen = config.addr();
-    let broker = Broker::with_storage(config, store, place.file()).unwrap();
+    let broker = Broker::with_storage(config, store, location.file()).unwrap();
     broker.listen(listen).unwrap();
     broker
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn data_is_backed_up_restored_and_begun_anew_where_nobody_else_can_read_it() {
-    let place = DataPlace::temporary();
-    let broker = on_a_network_folder(&place);
-    let (handle, backup) = (broker.handle(), place.file().with_file_name("backup.db"));
+async fn backup_restore_and_reset_work_in_exclusive_mode() {
+    let location = DataPlace::temporary();
+    let broker = on_a_network_folder(&location);
+    let (handle, backup) = (broker.handle(), location.file().with_file_name("backup.db"));
     let count = || connect(&broker).call("Count", json!({"queue": "q"}))["count"].clone();
     let add = || assert_eq!(connect(&broker).call("PUSH", json!({"queue": "q", "data": 1}))["ok"], true);
     add();

@@ -1,6 +1,6 @@
 //! Tests of the host's API: listening, queries, commands and change hints.
 
-use crate::kit::{PATIENCE, connect, start};
+use crate::kit::{TIMEOUT, connect, start};
 use onceover_broker::{Broker, BrokerConfig, BrokerDown, BrokerStatus, CoreView, DataPlace, ListenError, StartError};
 use onceover_engine::api::command::{Command, Query, QueueCommand};
 use onceover_engine::api::reply::Reply;
@@ -20,7 +20,7 @@ fn local(port: u16) -> SocketAddr {
 }
 
 #[test]
-fn a_taken_port_is_told_and_another_one_can_be_tried() {
+fn a_port_in_use_is_reported_and_another_can_be_tried() {
     let broker = open();
     let wanted = local(6789);
     assert_eq!(broker.handle().status(), BrokerStatus::NotListening { wanted, error: None });
@@ -40,7 +40,7 @@ fn a_taken_port_is_told_and_another_one_can_be_tried() {
 }
 
 #[test]
-fn other_machines_are_let_in_only_with_a_token() {
+fn remote_access_requires_a_token() {
     let everywhere = SocketAddr::from(([0, 0, 0, 0], 0));
     assert_eq!(open().listen(everywhere), Err(ListenError::NeedsToken { addr: everywhere }));
     assert!(start(&SimDisk::default(), &["token"]).listen(everywhere).is_ok());
@@ -59,20 +59,20 @@ fn a_file_has_one_broker() {
 }
 
 #[tokio::test]
-async fn the_window_acts_asks_and_is_told() {
+async fn the_ui_sends_commands_runs_queries_and_gets_hints() {
     let broker = open();
     let handle = broker.handle();
     let mut changes = handle.changes();
     let reply = handle.act(Command::Queue(QueueCommand::Pause { queue: "q".into() })).await;
     assert!(matches!(reply, Ok(Reply::Ok)), "{reply:?}");
-    tokio::time::timeout(PATIENCE, changes.changed()).await.unwrap().unwrap();
-    let told = *changes.borrow_and_update();
+    tokio::time::timeout(TIMEOUT, changes.changed()).await.unwrap().unwrap();
+    let hinted = *changes.borrow_and_update();
     let (revision, paused) = handle.view(|core| (core.revision, core.engine.queues()[0].paused)).await.unwrap();
-    assert!(revision >= told && paused);
+    assert!(revision >= hinted && paused);
 }
 
 #[tokio::test]
-async fn data_that_another_client_writes_differently_are_the_same_data() {
+async fn differently_encoded_payloads_are_equal() {
     let broker = open();
     broker.listen(local(0)).unwrap();
     let mut client = connect(&broker);
@@ -84,7 +84,7 @@ async fn data_that_another_client_writes_differently_are_the_same_data() {
 }
 
 #[tokio::test]
-async fn a_fault_in_a_question_does_not_stop_the_broker() {
+async fn a_panic_in_a_query_does_not_stop_the_broker() {
     let broker = open();
     let handle = broker.handle();
     let failed = handle.view(|core| assert!(core.revision == u64::MAX, "on purpose")).await;
@@ -93,12 +93,12 @@ async fn a_fault_in_a_question_does_not_stop_the_broker() {
 }
 
 #[tokio::test]
-async fn a_stopped_broker_says_so() {
+async fn a_stopped_broker_reports_its_status() {
     let broker = open();
     let handle = broker.handle();
     broker.stop();
     assert_eq!(handle.status(), BrokerStatus::Stopped);
     assert_eq!(handle.view(|_| ()).await, Err(BrokerDown::Stopped));
     assert!(matches!(handle.act(Command::Query(Query::ListQueues)).await, Err(BrokerDown::Stopped)));
-    assert_eq!(handle.listen(local(0)), Err(ListenError::Ended { addr: local(0) }));
+    assert_eq!(handle.listen(local(0)), Err(ListenError::Stopped { addr: local(0) }));
 }

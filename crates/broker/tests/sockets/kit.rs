@@ -11,7 +11,7 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
 /// A timeout that only a failing test reaches.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Starts a broker on a free loopback port, with its data on `disk`.
 pub fn start(disk: &SimDisk, tokens: &[&str]) -> Broker {
@@ -38,8 +38,8 @@ pub fn connect(broker: &Broker) -> Client {
 pub fn socket(addr: SocketAddr) -> TcpStream {
     let socket = TcpStream::connect(addr).unwrap();
     socket.set_nodelay(true).unwrap();
-    socket.set_read_timeout(Some(PATIENCE)).unwrap();
-    socket.set_write_timeout(Some(PATIENCE)).unwrap();
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
+    socket.set_write_timeout(Some(TIMEOUT)).unwrap();
     socket
 }
 
@@ -52,13 +52,13 @@ pub fn problems(broker: &Broker) -> Vec<ProblemEntry> {
 
 /// Waits for a problem with this label, and returns the newest one.
 pub fn problem(broker: &Broker, label: &str) -> ProblemEntry {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
-        let told = problems(broker);
-        if let Some(entry) = told.iter().find(|entry| entry.problem.label == label) {
+        let reported = problems(broker);
+        if let Some(entry) = reported.iter().find(|entry| entry.problem.label == label) {
             return entry.clone();
         }
-        assert!(Instant::now() < deadline, "no {label} among {told:?}");
+        assert!(Instant::now() < deadline, "no {label} among {reported:?}");
         std::thread::yield_now();
     }
 }
@@ -77,7 +77,7 @@ impl Client {
     pub fn is_silent(&self, time: Duration) -> bool {
         self.socket.set_read_timeout(Some(time)).unwrap();
         let silent = self.socket.peek(&mut [0]).is_err();
-        self.socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        self.socket.set_read_timeout(Some(TIMEOUT)).unwrap();
         silent
     }
 

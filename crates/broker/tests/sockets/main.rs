@@ -1,6 +1,6 @@
 //! Tests of a whole broker over its sockets. They share one executable, because each additional one would have to be linked.
 
-#![allow(clippy::unwrap_used)] // A failed step is a failed test.
+#![allow(clippy::unwrap_used)] // A failed step should fail the test.
 
 mod data_file;
 mod hosting;

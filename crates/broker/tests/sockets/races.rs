@@ -12,28 +12,28 @@ use std::sync::Barrier;
 const CONNECTIONS: usize = 64;
 const ROUNDS: usize = 1_000;
 /// The rounds that a connection sends in one write between two waits at the barrier.
-const TOGETHER: usize = 20;
+const PIPELINED: usize = 20;
 
 /// One connection's responses: for each round, the job ID and the strategy that deduplicated the add, if any.
-type Answers = Vec<(String, Option<String>)>;
+type Responses = Vec<(String, Option<String>)>;
 
-fn race(broker: &Broker, fields: impl Fn(usize) -> Value + Sync) -> Vec<Answers> {
+fn race(broker: &Broker, fields: impl Fn(usize) -> Value + Sync) -> Vec<Responses> {
     let filter = Barrier::new(CONNECTIONS);
     let run = || {
         let mut client = connect(broker);
-        let mut answers = Answers::new();
-        for first in (0..ROUNDS).step_by(TOGETHER) {
-            let commands: Vec<_> = (first..first + TOGETHER).map(|round| ("PUSH", fields(round))).collect();
+        let mut responses = Responses::new();
+        for first in (0..ROUNDS).step_by(PIPELINED) {
+            let commands: Vec<_> = (first..first + PIPELINED).map(|round| ("PUSH", fields(round))).collect();
             filter.wait();
             client.send_together(&commands);
             for _ in &commands {
-                let answer = client.read().expect("an answer");
-                assert_eq!(answer["ok"], true, "{answer}");
-                let text = |field: &str| answer[field].as_str().map(str::to_owned);
-                answers.push((text("id").expect("an id"), text("duplicate")));
+                let response = client.read().expect("an answer");
+                assert_eq!(response["ok"], true, "{response}");
+                let text = |field: &str| response[field].as_str().map(str::to_owned);
+                responses.push((text("id").expect("an id"), text("duplicate")));
             }
         }
-        answers
+        responses
     };
     std::thread::scope(|scope| {
         let runners: Vec<_> = (0..CONNECTIONS).map(|_| scope.spawn(run)).collect();
@@ -41,13 +41,13 @@ fn race(broker: &Broker, fields: impl Fn(usize) -> Value + Sync) -> Vec<Answers>
     })
 }
 
-fn check(answers: &[Answers], rule: &str) {
+fn check(responses: &[Responses], rule: &str) {
     for round in 0..ROUNDS {
-        let created = answers.iter().filter(|answers| answers[round].1.is_none()).count();
+        let created = responses.iter().filter(|responses| responses[round].1.is_none()).count();
         assert_eq!(created, 1, "round {round}: exactly one add makes a job");
         let mut ids: HashMap<&str, usize> = HashMap::new();
-        for answers in answers {
-            let (id, duplicate) = &answers[round];
+        for responses in responses {
+            let (id, duplicate) = &responses[round];
             *ids.entry(id).or_default() += 1;
             assert!(duplicate.as_deref().is_none_or(|given| given == rule), "round {round}: {duplicate:?}");
         }

@@ -1,13 +1,13 @@
 //! Tests of serving clients over sockets: ordering, events, rejected requests and closed connections.
 
-use crate::kit::{PATIENCE, connect, problem, start};
+use crate::kit::{TIMEOUT, connect, problem, start};
 use onceover_broker::BrokerStatus;
 use onceover_store::{CommitFailure, SimDisk};
 use serde_json::{Value, json};
 use std::time::Instant;
 
 #[test]
-fn small_talk() {
+fn connection_commands() {
     let broker = start(&SimDisk::default(), &[]);
     let mut client = connect(&broker);
     let pong = client.call("Ping", json!({}));
@@ -42,10 +42,10 @@ fn pipelined_commands_take_effect_and_are_answered_in_order() {
     let commands =
         [count(), push(), count(), push(), ("Ping", json!({})), push(), count(), ("Nonsense", json!({})), count()];
     client.send_together(&commands);
-    let answers: Vec<Value> = commands.iter().map(|_| client.read().unwrap()).collect();
-    let numbers: Vec<_> = answers.iter().map(|answer| answer["reqId"].as_str().unwrap().to_owned()).collect();
+    let responses: Vec<Value> = commands.iter().map(|_| client.read().unwrap()).collect();
+    let numbers: Vec<_> = responses.iter().map(|response| response["reqId"].as_str().unwrap().to_owned()).collect();
     assert_eq!(numbers, ["1", "2", "3", "4", "5", "6", "7", "8", "9"]);
-    let counts: Vec<_> = answers.iter().filter_map(|answer| answer["count"].as_i64()).collect();
+    let counts: Vec<_> = responses.iter().filter_map(|response| response["count"].as_i64()).collect();
     assert_eq!(counts, [0, 1, 3, 3]);
 }
 
@@ -56,14 +56,14 @@ fn ten_thousand_commands_in_flight_are_all_answered() {
     let commands: Vec<_> = (0..10_000).map(|_| ("PUSH", json!({"queue": "q", "data": {}}))).collect();
     client.send_together(&commands);
     for number in 1..=10_000 {
-        let answer = client.read().unwrap();
-        assert_eq!((&answer["ok"], &answer["reqId"]), (&json!(true), &json!(number.to_string())));
+        let response = client.read().unwrap();
+        assert_eq!((&response["ok"], &response["reqId"]), (&json!(true), &json!(number.to_string())));
     }
     assert_eq!(client.call("Count", json!({"queue": "q"}))["count"], 10_000);
 }
 
 #[test]
-fn a_parked_pull_blocks_nobody() {
+fn a_parked_pull_blocks_no_other_client() {
     let broker = start(&SimDisk::default(), &[]);
     let mut client = connect(&broker);
     let pull = client.send("PULL", json!({"queue": "q", "timeout": 60_000}));
@@ -75,7 +75,7 @@ fn a_parked_pull_blocks_nobody() {
 }
 
 #[test]
-fn events_come_before_the_answer_that_caused_them_and_only_after_the_subscription() {
+fn events_precede_their_response_and_follow_the_subscription() {
     let broker = start(&SimDisk::default(), &[]);
     let mut client = connect(&broker);
     client.send_together(&[
@@ -97,7 +97,7 @@ fn events_come_before_the_answer_that_caused_them_and_only_after_the_subscriptio
 }
 
 #[test]
-fn a_frame_too_large_is_answered_after_what_came_before_and_ends_the_connection() {
+fn an_oversized_frame_is_rejected_in_order_and_closes_the_connection() {
     let broker = start(&SimDisk::default(), &[]);
     let mut client = connect(&broker);
     let good = client.frame("Ping", json!({}));
@@ -109,7 +109,7 @@ fn a_frame_too_large_is_answered_after_what_came_before_and_ends_the_connection(
 }
 
 #[test]
-fn tokens_keep_the_door_closed() {
+fn tokens_require_authentication() {
     let broker = start(&SimDisk::default(), &["one", "two"]);
     let mut client = connect(&broker);
     let closed = |request: &str| json!({"ok": false, "error": "Not authenticated", "reqId": request});
@@ -124,7 +124,7 @@ fn tokens_keep_the_door_closed() {
 }
 
 #[test]
-fn who_stops_sending_is_gone_and_its_jobs_go_back() {
+fn a_half_closed_client_is_disconnected_and_its_jobs_are_requeued() {
     let broker = start(&SimDisk::default(), &[]);
     let mut worker = connect(&broker);
     let mut other = connect(&broker);
@@ -137,7 +137,7 @@ fn who_stops_sending_is_gone_and_its_jobs_go_back() {
 }
 
 #[test]
-fn a_failed_commit_is_answered_and_the_broker_goes_on_from_the_file() {
+fn a_failed_commit_returns_an_error_and_the_broker_reloads() {
     let disk = SimDisk::default();
     let broker = start(&disk, &[]);
     let mut client = connect(&broker);
@@ -146,9 +146,9 @@ fn a_failed_commit_is_answered_and_the_broker_goes_on_from_the_file() {
     let before = client.call("PUSH", json!({"queue": "q", "data": 1, "jobId": "before"}));
     assert_eq!(before["ok"], true);
     disk.fail_next_commit(CommitFailure::Refused);
-    let refused = client.call("PUSH", json!({"queue": "q", "data": 2, "jobId": "lost"}));
-    assert_eq!((&refused["ok"], &refused["reqId"]), (&json!(false), &json!("2")));
-    assert!(refused["error"].as_str().unwrap().starts_with("Storage error: "), "{refused}");
+    let rejected = client.call("PUSH", json!({"queue": "q", "data": 2, "jobId": "lost"}));
+    assert_eq!((&rejected["ok"], &rejected["reqId"]), (&json!(false), &json!("2")));
+    assert!(rejected["error"].as_str().unwrap().starts_with("Storage error: "), "{rejected}");
     assert_eq!((client.read(), bystander.read()), (None, None), "connections are closed as after a restart");
     let mut client = connect(&broker);
     assert_eq!(client.call("GetState", json!({"id": "before"}))["state"], "waiting");
@@ -157,7 +157,7 @@ fn a_failed_commit_is_answered_and_the_broker_goes_on_from_the_file() {
 }
 
 #[test]
-fn a_file_that_cannot_be_read_back_ends_the_broker_with_words() {
+fn a_failed_reload_stops_the_broker_with_a_message() {
     let disk = SimDisk::default();
     let broker = start(&disk, &[]);
     let mut client = connect(&broker);
@@ -165,7 +165,7 @@ fn a_file_that_cannot_be_read_back_ends_the_broker_with_words() {
     disk.fail_next_load();
     assert_eq!(client.call("PUSH", json!({"queue": "q", "data": 2}))["ok"], false);
     assert_eq!(client.read(), None);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     let failed =
         || matches!(broker.handle().status(), BrokerStatus::Failed { message, .. } if message.contains("cannot read"));
     while !failed() {
@@ -180,24 +180,24 @@ fn a_client_that_does_not_read_is_closed_and_others_are_served() {
     let mut other = connect(&broker);
     let id = other.call("PUSH", json!({"queue": "q", "data": "x".repeat(1_000_000)}))["id"].clone();
     let mut slow = connect(&broker);
-    let ask = slow.frame("GetJob", json!({"id": id}));
+    let request = slow.frame("GetJob", json!({"id": id}));
     // 150 MB of responses: more than the broker's backlog and both socket buffers can hold.
     for _ in 0..150 {
-        if !slow.try_raw(&ask) {
+        if !slow.try_raw(&request) {
             break;
         }
     }
     assert_eq!(other.call("Ping", json!({}))["ok"], true);
     problem(&broker, "slow reader");
-    let mut answers = 0;
+    let mut responses = 0;
     while slow.read().is_some() {
-        answers += 1;
+        responses += 1;
     }
-    assert!(answers < 150, "everything was answered");
+    assert!(responses < 150, "everything was answered");
 }
 
 #[test]
-fn a_stop_answers_what_has_arrived_and_a_restart_finds_it() {
+fn a_stop_completes_received_requests_and_a_restart_keeps_them() {
     let disk = SimDisk::default();
     let broker = start(&disk, &[]);
     let mut client = connect(&broker);

@@ -32,23 +32,23 @@ fn on_disk() -> (Broker, PathBuf) {
 #[test]
 fn the_same_port_can_be_opened_to_other_machines_and_closed_again() {
     let broker = start(&SimDisk::default(), &["secret"]);
-    let mut stays = connect(&broker);
+    let mut client = connect(&broker);
     // A connection that was not accepted yet ends with its listener.
-    assert_eq!(stays.call("Auth", json!({"token": "secret"}))["ok"], true);
+    assert_eq!(client.call("Auth", json!({"token": "secret"}))["ok"], true);
     let loopback = addr(&broker);
     let everywhere = SocketAddr::from(([0, 0, 0, 0], loopback.port()));
-    for wanted in [everywhere, loopback, everywhere].into_iter().cycle().take(60) {
+    for expected in [everywhere, loopback, everywhere].into_iter().cycle().take(60) {
         let mut just_in_time = Client::new(loopback);
-        assert_eq!(broker.listen(wanted), Ok(wanted));
+        assert_eq!(broker.listen(expected), Ok(expected));
         assert_eq!(just_in_time.call("Auth", json!({"token": "secret"}))["ok"], true, "who has connected is let in");
-        assert_eq!(addr(&broker), wanted);
+        assert_eq!(addr(&broker), expected);
         assert_eq!(Client::new(loopback).call("Auth", json!({"token": "secret"}))["ok"], true);
     }
-    assert_eq!(stays.call("Auth", json!({"token": "secret"}))["ok"], true, "who was connected stays");
+    assert_eq!(client.call("Auth", json!({"token": "secret"}))["ok"], true, "who was connected stays");
 }
 
 #[test]
-fn a_port_that_is_not_to_be_had_leaves_the_old_one_open() {
+fn an_unavailable_port_leaves_the_old_one_open() {
     let broker = start(&SimDisk::default(), &["secret"]);
     // The broker closes and reopens its port. This socket keeps the system from giving the port to another test in between.
     let reservation = TcpSocket::new_v4().unwrap();
@@ -56,17 +56,17 @@ fn a_port_that_is_not_to_be_had_leaves_the_old_one_open() {
     reservation.bind(SocketAddr::from(([0, 0, 0, 0], 0))).unwrap();
     let before = broker.listen(SocketAddr::from(([127, 0, 0, 1], reservation.local_addr().unwrap().port()))).unwrap();
     // Another program holds the same port on another local address, so it cannot be bound on all addresses.
-    let elsewhere = TcpListener::bind(("127.0.0.2", before.port())).unwrap();
+    let occupied = TcpListener::bind(("127.0.0.2", before.port())).unwrap();
     let everywhere = SocketAddr::from(([0, 0, 0, 0], before.port()));
     assert!(matches!(broker.listen(everywhere), Err(ListenError::InUse { .. })));
     assert_eq!(addr(&broker), before);
     assert_eq!(Client::new(before).call("Auth", json!({"token": "secret"}))["ok"], true);
-    drop(elsewhere);
+    drop(occupied);
     assert_eq!(broker.listen(everywhere), Ok(everywhere));
 }
 
 #[test]
-fn a_token_that_goes_takes_its_clients_along() {
+fn removing_a_token_disconnects_its_clients() {
     let broker = start(&SimDisk::default(), &["old", "kept"]);
     let handle = broker.handle();
     let (mut old, mut kept, mut not_yet) = (connect(&broker), connect(&broker), connect(&broker));
@@ -86,7 +86,7 @@ fn a_token_that_goes_takes_its_clients_along() {
 }
 
 #[test]
-fn the_first_token_closes_the_door_and_the_last_one_stays_while_others_can_reach_it() {
+fn the_first_token_requires_auth_and_a_public_broker_keeps_its_last() {
     let broker = start(&SimDisk::default(), &[]);
     let handle = broker.handle();
     let mut open = connect(&broker);
@@ -97,14 +97,14 @@ fn the_first_token_closes_the_door_and_the_last_one_stays_while_others_can_reach
     assert_eq!(open.read(), None);
     assert_eq!(connect(&broker).call("Ping", json!({}))["error"], "Not authenticated");
     let bound = broker.listen(SocketAddr::from(([0, 0, 0, 0], 0))).unwrap();
-    assert_eq!(handle.set_auth_tokens(&[]), Err(TokensError::StillOpen { addr: bound }));
+    assert_eq!(handle.set_auth_tokens(&[]), Err(TokensError::PubliclyReachable { addr: bound }));
     broker.listen(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     handle.set_auth_tokens(&[]).unwrap();
     assert_eq!(connect(&broker).call("Ping", json!({}))["ok"], true);
 }
 
 #[tokio::test]
-async fn other_data_is_opened_and_the_first_is_found_again() {
+async fn switching_databases_and_back_keeps_the_data() {
     let (broker, first) = on_disk();
     let second = temporary_folder();
     let handle = broker.handle();
@@ -131,28 +131,28 @@ async fn other_data_is_opened_and_the_first_is_found_again() {
 }
 
 #[tokio::test]
-async fn data_that_cannot_be_used_changes_nothing() {
+async fn an_unusable_database_changes_nothing() {
     let (broker, first) = on_disk();
     let (other, taken) = on_disk();
     let handle = broker.handle();
     let mut client = connect(&broker);
     assert_eq!(client.call("PUSH", json!({"queue": "q", "data": 1}))["ok"], true);
-    let diary = first.join("diary.txt");
-    std::fs::write(&diary, "dear diary").unwrap();
-    let refused = handle.open_data(DataPlace::File(diary.clone())).await;
-    assert!(matches!(refused, Err(DataError::Open(StartError::Data(_)))), "{refused:?}");
-    let refused = handle.open_data(DataPlace::Folder(taken.clone())).await;
-    assert!(matches!(refused, Err(DataError::Open(StartError::DataInUse(_)))), "{refused:?}");
+    let text_file = first.join("diary.txt");
+    std::fs::write(&text_file, "dear diary").unwrap();
+    let rejected = handle.open_data(DataPlace::File(text_file.clone())).await;
+    assert!(matches!(rejected, Err(DataError::Open(StartError::Data(_)))), "{rejected:?}");
+    let rejected = handle.open_data(DataPlace::Folder(taken.clone())).await;
+    assert!(matches!(rejected, Err(DataError::Open(StartError::DataInUse(_)))), "{rejected:?}");
     handle.open_data(DataPlace::File(first.join("onceover.db"))).await.expect("what is open stays open");
     assert_eq!(client.call("Count", json!({"queue": "q"}))["count"], 1, "nobody was disconnected");
-    assert_eq!(std::fs::read_to_string(diary).unwrap(), "dear diary");
+    assert_eq!(std::fs::read_to_string(text_file).unwrap(), "dear diary");
     drop((broker, other));
     assert!(matches!(handle.open_data(DataPlace::temporary()).await, Err(DataError::Down(_))));
     [first, taken].iter().for_each(|folder| std::fs::remove_dir_all(folder).unwrap());
 }
 
 #[tokio::test]
-async fn a_temporary_place_is_gone_afterwards() {
+async fn a_temporary_database_is_deleted_afterward() {
     let (broker, first) = on_disk();
     let handle = broker.handle();
     let mut gone = Vec::new();
@@ -182,8 +182,8 @@ async fn nothing_acknowledged_is_lost_when_the_data_changes_under_load() {
                     let mut client = Client::new(address);
                     let push = client.frame("PUSH", json!({"queue": "q", "data": {}}));
                     while client.try_raw(&push) {
-                        let Some(answer) = client.read() else { break };
-                        assert_eq!(answer["ok"], true, "{answer}");
+                        let Some(response) = client.read() else { break };
+                        assert_eq!(response["ok"], true, "{response}");
                         acknowledged.fetch_add(1, Ordering::Relaxed);
                     }
                 }
@@ -200,14 +200,14 @@ async fn nothing_acknowledged_is_lost_when_the_data_changes_under_load() {
         if is_finished() {
             break;
         }
-        let place = if turn % 2 == 0 { &second } else { &first };
-        handle.open_data(DataPlace::Folder(place.clone())).await.unwrap();
+        let location = if turn % 2 == 0 { &second } else { &first };
+        handle.open_data(DataPlace::Folder(location.clone())).await.unwrap();
     }
     producers.into_iter().for_each(|producer| producer.join().unwrap());
     let acknowledged = acknowledged.load(Ordering::Relaxed);
     let mut stored = 0;
-    for place in [&first, &second] {
-        handle.open_data(DataPlace::Folder(place.clone())).await.unwrap();
+    for location in [&first, &second] {
+        handle.open_data(DataPlace::Folder(location.clone())).await.unwrap();
         stored += connect(&broker).call("Count", json!({"queue": "q"}))["count"].as_i64().unwrap();
     }
     assert!(acknowledged > 0 && stored >= acknowledged, "{stored} stored, {acknowledged} acknowledged");

@@ -19,19 +19,19 @@ use tokio_rustls::rustls::{
 /// A TLS alert begins with this byte.
 const ALERT_RECORD: u8 = 21;
 
-struct Bench {
+struct Harness {
     broker: Broker,
     addr: SocketAddr,
     roots: RootCertStore,
     folder: PathBuf,
 }
 
-impl Bench {
-    fn new() -> Bench {
-        Bench::for_clients(100)
+impl Harness {
+    fn new() -> Harness {
+        Harness::for_clients(100)
     }
 
-    fn for_clients(connections_max: usize) -> Bench {
+    fn for_clients(connections_max: usize) -> Harness {
         let folder = onceover_broker::temporary_folder();
         std::fs::create_dir_all(&folder).unwrap();
         let named = |setting, file| NamedFile { setting, path: folder.join(file) };
@@ -42,7 +42,7 @@ impl Bench {
             config.connections_max = connections_max;
         });
         let BrokerStatus::Listening { addr } = broker.handle().status() else { panic!("it does not listen") };
-        Bench { broker, addr, roots, folder }
+        Harness { broker, addr, roots, folder }
     }
 
     fn client(
@@ -70,7 +70,7 @@ fn certify(folder: &Path) -> RootCertStore {
     roots
 }
 
-impl Drop for Bench {
+impl Drop for Harness {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.folder);
     }
@@ -78,9 +78,9 @@ impl Drop for Bench {
 
 #[test]
 fn both_versions_carry_commands_large_and_small_in_both_directions() {
-    let bench = Bench::new();
+    let harness = Harness::new();
     for (version, name) in [(&TLS12, ProtocolVersion::TLSv1_2), (&TLS13, ProtocolVersion::TLSv1_3)] {
-        let mut client = Client::over(bench.client(version, bench.roots.clone()));
+        let mut client = Client::over(harness.client(version, harness.roots.clone()));
         let data = "x".repeat(3_000_000);
         let id = client.call("PUSH", json!({"queue": "q", "data": data}))["id"].clone();
         assert_eq!(client.call("GetJob", json!({"id": id}))["job"]["data"], json!(data));
@@ -92,77 +92,77 @@ fn both_versions_carry_commands_large_and_small_in_both_directions() {
 }
 
 #[test]
-fn a_parked_pull_is_answered_over_tls() {
-    let bench = Bench::new();
-    let mut worker = Client::over(bench.client(&TLS13, bench.roots.clone()));
+fn a_parked_pull_returns_over_tls() {
+    let harness = Harness::new();
+    let mut worker = Client::over(harness.client(&TLS13, harness.roots.clone()));
     worker.send("PULL", json!({"queue": "q", "timeout": 60_000}));
     assert_eq!(worker.call("Ping", json!({}))["ok"], true);
-    let mut producer = Client::over(bench.client(&TLS13, bench.roots.clone()));
+    let mut producer = Client::over(harness.client(&TLS13, harness.roots.clone()));
     let id = producer.call("PUSH", json!({"queue": "q", "data": 1}))["id"].clone();
     assert_eq!(worker.read().unwrap()["job"]["id"], id);
 }
 
 #[test]
-fn a_client_without_tls_gets_an_alert_and_its_author_the_reason() {
-    let bench = Bench::new();
-    let mut plain = Client::new(bench.addr);
+fn a_plaintext_client_gets_an_alert_and_the_reason_is_logged() {
+    let harness = Harness::new();
+    let mut plain = Client::new(harness.addr);
     let ping = plain.frame("Ping", json!({}));
-    let mut socket = socket(bench.addr);
+    let mut socket = socket(harness.addr);
     socket.write_all(&ping).unwrap();
-    let mut answer = Vec::new();
-    socket.read_to_end(&mut answer).unwrap();
-    assert_eq!((answer[0], answer.len()), (ALERT_RECORD, 7), "{answer:02x?}");
-    let problem = problem(&bench.broker, "no TLS").problem;
+    let mut response = Vec::new();
+    socket.read_to_end(&mut response).unwrap();
+    assert_eq!((response[0], response.len()), (ALERT_RECORD, 7), "{response:02x?}");
+    let problem = problem(&harness.broker, "no TLS").problem;
     assert_eq!((problem.label, &problem.bytes), ("no TLS", &ping));
     assert!(problem.text.contains("requires TLS, but the client does not use it"), "{}", problem.text);
     // Other clients are still served.
-    assert_eq!(Client::over(bench.client(&TLS13, bench.roots.clone())).call("Ping", json!({}))["ok"], true);
+    assert_eq!(Client::over(harness.client(&TLS13, harness.roots.clone())).call("Ping", json!({}))["ok"], true);
 }
 
 #[test]
-fn a_client_that_does_not_trust_the_certificate_is_told_of() {
-    let bench = Bench::new();
-    let mut stranger = bench.client(&TLS13, RootCertStore::empty());
-    assert!(stranger.write_all(b"x").and_then(|()| stranger.flush()).is_err());
-    let text = problem(&bench.broker, "no TLS").problem.text;
+fn a_client_that_distrusts_the_certificate_is_logged() {
+    let harness = Harness::new();
+    let mut untrusting = harness.client(&TLS13, RootCertStore::empty());
+    assert!(untrusting.write_all(b"x").and_then(|()| untrusting.flush()).is_err());
+    let text = problem(&harness.broker, "no TLS").problem.text;
     assert!(text.contains("does not trust this broker's certificate"), "{text}");
 }
 
 #[test]
-fn a_renewed_certificate_is_for_new_connections_and_one_that_cannot_be_used_changes_nothing() {
-    let bench = Bench::new();
+fn a_renewed_certificate_applies_to_new_connections_only_if_usable() {
+    let harness = Harness::new();
     let ping = |roots: &RootCertStore| {
-        let mut stream = bench.client(&TLS13, roots.clone());
+        let mut stream = harness.client(&TLS13, roots.clone());
         // The handshake fails at the first write.
         stream.write_all(b"").and_then(|()| stream.conn.complete_io(&mut stream.sock).map(drop)).map(|()| stream)
     };
-    let mut connected = Client::over(ping(&bench.roots).unwrap());
-    let renewed = certify(&bench.folder);
-    bench.broker.handle().renew_certificate().unwrap();
-    assert!(ping(&bench.roots).is_err());
+    let mut connected = Client::over(ping(&harness.roots).unwrap());
+    let renewed = certify(&harness.folder);
+    harness.broker.handle().renew_certificate().unwrap();
+    assert!(ping(&harness.roots).is_err());
     assert_eq!(Client::over(ping(&renewed).unwrap()).call("Ping", json!({}))["ok"], true);
     assert_eq!(connected.call("Ping", json!({}))["ok"], true);
-    std::fs::remove_file(bench.folder.join("key.pem")).unwrap();
-    let error = bench.broker.handle().renew_certificate().unwrap_err().to_string();
+    std::fs::remove_file(harness.folder.join("key.pem")).unwrap();
+    let error = harness.broker.handle().renew_certificate().unwrap_err().to_string();
     assert!(error.contains("key.pem (TLS_KEY_FILE)"), "{error}");
     assert_eq!(Client::over(ping(&renewed).unwrap()).call("Ping", json!({}))["ok"], true);
 }
 
 #[test]
-fn a_look_at_the_port_is_no_problem() {
-    let bench = Bench::new();
-    drop(socket(bench.addr));
-    socket(bench.addr).write_all(b"GET / HTTP/1.1\r\n\r\n").unwrap();
-    assert_eq!(problem(&bench.broker, "no TLS").problem.bytes, b"GET / HTTP/1.1\r\n\r\n");
+fn a_port_probe_is_not_logged_as_a_problem() {
+    let harness = Harness::new();
+    drop(socket(harness.addr));
+    socket(harness.addr).write_all(b"GET / HTTP/1.1\r\n\r\n").unwrap();
+    assert_eq!(problem(&harness.broker, "no TLS").problem.bytes, b"GET / HTTP/1.1\r\n\r\n");
 }
 
 #[test]
-fn a_handshake_counts_as_a_connection_and_the_surplus_is_told_inside_of_tls() {
-    let bench = Bench::for_clients(1);
-    let begun = socket(bench.addr);
-    let mut surplus = Client::over(bench.client(&TLS13, bench.roots.clone()));
+fn a_handshake_counts_as_a_connection_and_the_limit_error_uses_tls() {
+    let harness = Harness::for_clients(1);
+    let pending = socket(harness.addr);
+    let mut surplus = Client::over(harness.client(&TLS13, harness.roots.clone()));
     surplus.send("Ping", json!({}));
     assert_eq!(surplus.read(), Some(json!({"ok": false, "error": "Too many connections (max 1)"})));
-    problem(&bench.broker, "connection limit");
-    drop(begun);
+    problem(&harness.broker, "connection limit");
+    drop(pending);
 }

@@ -1,7 +1,7 @@
 //! Tests that the add log survives a restart.
 
 use super::*;
-use crate::observe::add_log::{AddSource, LoggedAdd, RefusedEntry};
+use crate::observe::add_log::{AddSource, InvalidEntry, LoggedAdd};
 use onceover_engine::api::effects::{AddRecord, Decision, Facts};
 use onceover_engine::model::ids::{Generation, JobId, Origin};
 use onceover_engine::model::job_spec::{Add, JobSpec};
@@ -49,26 +49,26 @@ fn full(data_bytes: usize) -> LoggedAdd {
     }))
 }
 
-fn refused() -> LoggedAdd {
+fn invalid() -> LoggedAdd {
     let add = RefusedAdd { key: Some("k".to_owned()), ..RefusedAdd::default() };
-    LoggedAdd::Refused(Box::new(RefusedEntry { at: AT, origin: Origin::Internal, text: "no".to_owned(), add }))
+    LoggedAdd::Refused(Box::new(InvalidEntry { at: AT, origin: Origin::Internal, text: "no".to_owned(), add }))
 }
 
 fn next(log: &Activity) -> Activity {
     let mut next = Activity::default();
-    begin(&mut next, &texts(log));
+    restore(&mut next, &serialize(log));
     next
 }
 
 #[test]
-fn a_log_goes_on_as_it_was() {
+fn a_saved_log_is_restored_unchanged() {
     let mut log = Activity::default();
-    for (add, source) in [(full(3), AddSource::App), (refused(), AddSource::Earlier("node #3".into()))] {
+    for (add, source) in [(full(3), AddSource::App), (invalid(), AddSource::Earlier("node #3".into()))] {
         log.record(AT, add, source, 12);
     }
     let mut next = next(&log);
     assert_eq!(format!("{:?}", next.iter().collect::<Vec<_>>()), format!("{:?}", log.iter().collect::<Vec<_>>()));
-    assert_eq!(next.record(AT, refused(), AddSource::Broker, 0), 3, "numbers go on");
+    assert_eq!(next.record(AT, invalid(), AddSource::Broker, 0), 3, "numbers go on");
     assert_eq!((next.len(), next.dropped()), (3, 0));
 }
 
@@ -76,7 +76,7 @@ fn a_log_goes_on_as_it_was() {
 fn the_newest_are_kept_within_their_bounds() {
     let mut log = Activity::default();
     for _ in 0..KEPT_ADDS_MAX + 10 {
-        log.record(AT, refused(), AddSource::Broker, 0);
+        log.record(AT, invalid(), AddSource::Broker, 0);
     }
     let few = next(&log);
     assert_eq!((few.len(), few.oldest_seq(), few.dropped()), (KEPT_ADDS_MAX, Some(11), 0));
@@ -85,17 +85,17 @@ fn the_newest_are_kept_within_their_bounds() {
         log.record(AT, full(KEPT_ADDS_BYTES_MAX / 40), AddSource::Broker, 0);
     }
     let long = 2 * KEPT_ADDS_BYTES_MAX / 40;
-    assert!(texts(&log).iter().map(String::len).sum::<usize>() <= KEPT_ADDS_BYTES_MAX);
-    assert_eq!(texts(&log).iter().rev().take_while(|text| text.len() > long).count(), 5);
+    assert!(serialize(&log).iter().map(String::len).sum::<usize>() <= KEPT_ADDS_BYTES_MAX);
+    assert_eq!(serialize(&log).iter().rev().take_while(|text| text.len() > long).count(), 5);
 }
 
 #[test]
-fn what_cannot_be_read_is_left_out() {
+fn unreadable_entries_are_skipped() {
     let mut log = Activity::default();
-    log.record(AT, refused(), AddSource::Broker, 0);
-    let mut texts = texts(&log);
+    log.record(AT, invalid(), AddSource::Broker, 0);
+    let mut texts = serialize(&log);
     texts.insert(0, r#"{"seq": 1, "shape": "of another version"}"#.to_owned());
     let mut next = Activity::default();
-    begin(&mut next, &texts);
+    restore(&mut next, &texts);
     assert_eq!(next.len(), 1);
 }

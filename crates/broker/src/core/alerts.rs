@@ -1,21 +1,21 @@
 //! Calls webhooks for alerts, and stores which causes are muted. `onceover-inspect` detects the alerts.
 
 use super::Core;
-use crate::core::message::AlarmMessage;
+use crate::core::message::AlertMessage;
 use onceover_engine::time::Timestamp;
 use onceover_store::{HistoryChange, Storage};
 
 impl<S: Storage> Core<S> {
     /// Handles alert messages. Must be called between two commits.
-    pub(super) fn see_to_alarms(&mut self, now: Timestamp, messages: Vec<AlarmMessage>) {
+    pub(super) fn handle_alerts(&mut self, now: Timestamp, messages: Vec<AlertMessage>) {
         for message in messages {
             match message {
-                AlarmMessage::Raised(alarm) => {
-                    self.publisher.courier.iter().for_each(|courier| courier.raise(now, &alarm))
+                AlertMessage::Raised(alert) => {
+                    self.publisher.dispatcher.iter().for_each(|dispatcher| dispatcher.raise(now, &alert))
                 }
-                AlarmMessage::Mute { cause, muted, answer } => {
+                AlertMessage::Mute { cause, muted, respond_to } => {
                     // The caller may have stopped waiting.
-                    let _ = answer.send(self.storage.record(HistoryChange::Muted { cause, muted }));
+                    let _ = respond_to.send(self.storage.record(HistoryChange::Muted { cause, muted }));
                 }
             }
         }

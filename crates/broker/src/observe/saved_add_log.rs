@@ -5,13 +5,13 @@ use crate::common::limits::{KEPT_ADDS_BYTES_MAX, KEPT_ADDS_MAX};
 use crate::observe::add_log::{Activity, AddEntry};
 
 /// Serializes the newest entries, oldest first.
-pub(crate) fn texts(log: &Activity) -> Vec<String> {
-    let mut room = KEPT_ADDS_BYTES_MAX;
+pub(crate) fn serialize(log: &Activity) -> Vec<String> {
+    let mut remaining = KEPT_ADDS_BYTES_MAX;
     let newest = log.iter().take(KEPT_ADDS_MAX).filter_map(|entry| serde_json::to_string(entry).ok());
     let mut texts: Vec<String> = newest
         .take_while(|text| {
-            let left = room.checked_sub(text.len());
-            room = left.unwrap_or(0);
+            let left = remaining.checked_sub(text.len());
+            remaining = left.unwrap_or(0);
             left.is_some()
         })
         .collect();
@@ -20,11 +20,11 @@ pub(crate) fn texts(log: &Activity) -> Vec<String> {
 }
 
 /// Restores saved entries. Skips those that another version wrote in an incompatible format.
-pub(crate) fn begin(log: &mut Activity, texts: &[String]) {
+pub(crate) fn restore(log: &mut Activity, texts: &[String]) {
     let entries = texts.iter().filter_map(|text| serde_json::from_str::<AddEntry>(text).ok());
     entries.for_each(|entry| log.restore(entry));
 }
 
 #[cfg(test)]
-#[path = "kept_log_tests.rs"]
-mod kept_log_tests;
+#[path = "saved_add_log_tests.rs"]
+mod saved_add_log_tests;

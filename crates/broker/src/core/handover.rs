@@ -7,32 +7,32 @@ use crate::observe::connections::ConnTable;
 use onceover_store::Storage;
 
 /// The state that a core passes on to its successor.
-pub(crate) struct Legacy {
+pub(crate) struct CarriedState {
     revision: u64,
-    activity: Activity,
+    add_log: Activity,
     conns: ConnTable,
     publisher: Publisher,
 }
 
 impl<S: Storage> Core<S> {
     /// Checkpoints and closes the database. All connections must already be closed.
-    pub(crate) fn retire(mut self) -> Legacy {
-        self.keep_records();
-        let Core { storage, engine, revision, activity, conns, mut publisher, .. } = self;
+    pub(crate) fn retire(mut self) -> CarriedState {
+        self.save_records();
+        let Core { storage, engine, revision, add_log, conns, mut publisher, .. } = self;
         publisher.discard(&engine);
         if let Err(error) = Box::new(storage).close() {
             // Nothing is lost: committed data is in the database or its write-ahead log.
             tracing::warn!(%error, "cannot checkpoint the previous database");
         }
-        Legacy { revision, activity, conns, publisher }
+        CarriedState { revision, add_log, conns, publisher }
     }
 
     /// Inherits the state of the previous core.
-    pub(crate) fn take_over(&mut self, before: Legacy) {
+    pub(crate) fn inherit(&mut self, before: CarriedState) {
         self.revision = before.revision + 1;
-        self.activity.take_over(&before.activity);
-        self.conns.take_over(before.conns);
+        self.add_log.inherit(&before.add_log);
+        self.conns.inherit(before.conns);
         self.publisher = before.publisher;
-        self.tell_rules();
+        self.sync_rule_cache();
     }
 }
