@@ -39,8 +39,8 @@ CREATE TABLE jobs (
     stalls INTEGER NOT NULL,
     progress REAL NOT NULL,
     payload_fingerprint INTEGER NOT NULL,
-    spec TEXT NOT NULL,                     -- what was asked for, as JSON; written once
-    extra TEXT                              -- what happened since, as JSON
+    spec TEXT NOT NULL,                     -- the job's options, as JSON; written once
+    extra TEXT                              -- other mutable fields, as JSON
 );
 CREATE TABLE payloads (
     generation INTEGER PRIMARY KEY,
@@ -58,9 +58,9 @@ CREATE TABLE dedup_keys (
     owner_generation INTEGER NOT NULL,
     owner_id TEXT NOT NULL,
     ttl_ms INTEGER,
-    expires_at_ms INTEGER,                  -- NULL: as long as its owner lives
+    expires_at_ms INTEGER,                  -- NULL: held until its owner finishes
     registered_at_ms INTEGER NOT NULL,
-    tally TEXT                              -- what happened to it since, as JSON
+    tally TEXT                              -- its counters, as JSON
 );
 CREATE TABLE queues (
     name TEXT PRIMARY KEY,
@@ -71,14 +71,14 @@ CREATE TABLE queues (
     stall_grace_ms INTEGER NOT NULL
 ) WITHOUT ROWID;
 CREATE TABLE completed_ids (
-    generation INTEGER PRIMARY KEY,         -- of a job that completed and was removed at once
+    generation INTEGER PRIMARY KEY,         -- of a job that was removed on completion
     id TEXT NOT NULL
 );
 CREATE TABLE meta (
     name TEXT PRIMARY KEY,
     value INTEGER NOT NULL
 ) WITHOUT ROWID;
-CREATE VIEW job_overview AS                 -- for people: jobs in the words of the window
+CREATE VIEW job_overview AS                 -- for browsing: jobs with the UI's state names
 SELECT generation, id, queue, json_extract(spec, '$.name') AS name,
     CASE
         WHEN state = 'queued' AND run_at_ms > (julianday('now') - 2440587.5) * 86400000 THEN 'delayed'
@@ -97,19 +97,19 @@ FROM jobs;
 ";
 
 const FORMAT_2: &str = "
-CREATE TABLE set_aside (                    -- rows that could not be read, for people
+CREATE TABLE set_aside (                    -- unreadable rows, kept for manual recovery
     number INTEGER PRIMARY KEY,
     at_ms INTEGER NOT NULL,
-    source TEXT NOT NULL,                   -- their table
+    source TEXT NOT NULL,                   -- the row's table
     reason TEXT NOT NULL,
-    statement TEXT NOT NULL                 -- puts the row back
+    statement TEXT NOT NULL                 -- SQL that restores the row
 );
 ";
 
 /// Moves per-job values out of `spec`, so that similar jobs have identical specs.
 const FORMAT_3: &str = "
 ALTER TABLE jobs ADD COLUMN has_custom_id INTEGER NOT NULL DEFAULT 0;
-ALTER TABLE jobs ADD COLUMN dedup_key TEXT; -- the key it asked for, whether or not it owns it
+ALTER TABLE jobs ADD COLUMN dedup_key TEXT; -- the requested key, whether or not the job owns it
 UPDATE jobs SET has_custom_id = json_extract(spec, '$.custom_id') IS NOT NULL, dedup_key = json_extract(spec, '$.dedup.key'),
     spec = json_remove(spec, '$.custom_id', '$.dedup.key');
 UPDATE jobs SET extra = json_remove(
@@ -118,7 +118,7 @@ UPDATE jobs SET extra = json_remove(
         '$.rare.stored_next.spec.custom_id', '$.rare.stored_next.spec.dedup.key')
 WHERE json_extract(extra, '$.rare.stored_next') IS NOT NULL;
 DROP VIEW job_overview;
-CREATE VIEW job_overview AS                 -- for people: jobs in the words of the window
+CREATE VIEW job_overview AS                 -- for browsing: jobs with the UI's state names
 SELECT generation, id, queue, json_extract(spec, '$.name') AS name,
     CASE
         WHEN state = 'queued' AND run_at_ms > (julianday('now') - 2440587.5) * 86400000 THEN 'delayed'
@@ -139,7 +139,7 @@ FROM jobs;
 const FORMAT_4: &str = "
 ALTER TABLE queues ADD COLUMN rate_max INTEGER;
 ALTER TABLE queues ADD COLUMN rate_duration_ms INTEGER;
-ALTER TABLE queues ADD COLUMN temporary_rate_max INTEGER; -- counts instead until its end
+ALTER TABLE queues ADD COLUMN temporary_rate_max INTEGER; -- overrides rate_max until it expires
 ALTER TABLE queues ADD COLUMN temporary_rate_duration_ms INTEGER;
 ALTER TABLE queues ADD COLUMN temporary_rate_ends_at_ms INTEGER;
 ALTER TABLE queues ADD COLUMN concurrency_max INTEGER;
@@ -161,22 +161,22 @@ CREATE TABLE schedules (
     name TEXT NOT NULL,
     next_run_at_ms INTEGER NOT NULL,
     executions INTEGER NOT NULL,
-    last_run TEXT,                          -- what came of it, as JSON
-    rule TEXT NOT NULL,                     -- what was asked for, as JSON
+    last_run TEXT,                          -- its time and outcome, as JSON
+    rule TEXT NOT NULL,                     -- the schedule's definition, as JSON
     payload BLOB                            -- MessagePack; NULL: the jobs have none
 );
 ";
 
 const FORMAT_6: &str = "
-ALTER TABLE queues ADD COLUMN place INTEGER NOT NULL DEFAULT 0; -- in the order of registration
-ALTER TABLE queues ADD COLUMN dead_letters TEXT;                -- what is set about them, as JSON; NULL: nothing
+ALTER TABLE queues ADD COLUMN place INTEGER NOT NULL DEFAULT 0; -- position in registration order
+ALTER TABLE queues ADD COLUMN dead_letters TEXT;                -- dead letter settings, as JSON; NULL: defaults
 ";
 
 const FORMAT_7: &str = "
 CREATE TABLE webhooks (
     id TEXT PRIMARY KEY,
     url TEXT NOT NULL,
-    events TEXT NOT NULL,                   -- their names, separated by commas
+    events TEXT NOT NULL,                   -- event names, separated by commas
     queue TEXT,                             -- NULL: all
     secret TEXT,
     created_at_ms INTEGER NOT NULL,
@@ -189,11 +189,11 @@ CREATE TABLE webhooks (
 
 /// A result may outlive its job, in which case a row in this table refers to the job's generation.
 const FORMAT_8: &str = "
-CREATE TABLE dependency_ends (              -- of jobs that have not completed: how what they depend on ended
+CREATE TABLE dependency_ends (              -- dependency outcomes of jobs that have not completed
     number INTEGER PRIMARY KEY,
-    generation INTEGER NOT NULL,            -- of the job that depends on it
-    dependency TEXT NOT NULL,               -- its id
-    queue TEXT NOT NULL,                    -- where it lived
+    generation INTEGER NOT NULL,            -- of the dependent job
+    dependency TEXT NOT NULL,               -- the dependency's job ID
+    queue TEXT NOT NULL,                    -- the dependency's queue
     ending TEXT NOT NULL,                   -- met, value, continued, ignored, dropped
     result_generation INTEGER,              -- with value: the generation whose result the job may read
     error TEXT                              -- with continued and ignored
@@ -202,17 +202,17 @@ CREATE TABLE dependency_ends (              -- of jobs that have not completed: 
 
 /// Separates what an add requested from the job's later state, so that an unchanged waiting job needs only one small row.
 const FORMAT_9: &str = "
-CREATE TABLE job_states (                   -- what became of a job since it was added; no row: it waits as it was added
+CREATE TABLE job_states (                   -- each job's current state; no row: queued and unchanged since its add
     generation INTEGER PRIMARY KEY,
     state TEXT NOT NULL,                    -- queued, blocked, active, completed, failed
     started_at_ms INTEGER,
     completed_at_ms INTEGER,
     last_heartbeat_at_ms INTEGER NOT NULL,
     progress REAL NOT NULL,
-    extra TEXT,                             -- the rest, as JSON
+    extra TEXT,                             -- other fields, as JSON
     failed_attempts INTEGER NOT NULL DEFAULT 0,
     stalls INTEGER NOT NULL DEFAULT 0,
-    priority INTEGER,                       -- NULL, here and in the next two: as its spec says
+    priority INTEGER,                       -- NULL, here and in the next two: unchanged since the add
     lifo INTEGER,
     run_at_ms INTEGER
 );
@@ -223,9 +223,9 @@ CREATE TABLE added_jobs (
     id TEXT NOT NULL,
     created_at_ms INTEGER NOT NULL,
     payload_fingerprint INTEGER NOT NULL,
-    spec TEXT NOT NULL,                     -- what was asked for, as JSON, with the queue's name; written once
+    spec TEXT NOT NULL,                     -- the job's options and queue name, as JSON; written once
     has_custom_id INTEGER NOT NULL DEFAULT 0,
-    dedup_key TEXT,                         -- the key it asked for, whether or not it owns it
+    dedup_key TEXT,                         -- the requested key, whether or not the job owns it
     payload BLOB                            -- MessagePack; NULL: it has none
 );
 INSERT INTO added_jobs SELECT generation, id, created_at_ms, payload_fingerprint, spec, has_custom_id, dedup_key, payload
@@ -234,7 +234,7 @@ DROP VIEW job_overview;
 DROP TABLE jobs;
 DROP TABLE payloads;
 ALTER TABLE added_jobs RENAME TO jobs;
-CREATE VIEW job_overview AS                 -- for people: jobs in the words of the window
+CREATE VIEW job_overview AS                 -- for browsing: jobs with the UI's state names
 SELECT generation, id, json_extract(spec, '$.queue') AS queue, json_extract(spec, '$.name') AS name,
     CASE
         WHEN stored_state = 'queued' AND due_at_ms > (julianday('now') - 2440587.5) * 86400000 THEN 'delayed'
@@ -266,7 +266,7 @@ UPDATE job_states SET extra = '{}' WHERE extra IS NULL AND (started_at_ms IS NOT
 /// A job that acquires its key when it is added records the key in its own row.
 const FORMAT_11: &str = "
 ALTER TABLE jobs ADD COLUMN took_key INTEGER; -- 1: it owns its key since it was added, as its spec asks, unless dedup_keys says more
-CREATE VIEW key_overview AS                 -- for people: all keys that are held
+CREATE VIEW key_overview AS                 -- for browsing: all held keys
 SELECT entry, queue, key, owner_generation, owner_id, ttl_ms, datetime(expires_at_ms / 1000, 'unixepoch') AS expires_at
 FROM dedup_keys
 UNION ALL
@@ -279,13 +279,13 @@ WHERE took_key = 1 AND generation + 1 NOT IN (SELECT entry FROM dedup_keys);
 
 /// Jobs that are first delivered in the same turn share one row until their state changes again.
 const FORMAT_12: &str = "
-CREATE TABLE taken_lists (                  -- jobs that are active since that moment, unless job_states has a row of them
+CREATE TABLE taken_lists (                  -- jobs delivered together; active unless they have a row in job_states
     first_generation INTEGER PRIMARY KEY,
     at_ms INTEGER NOT NULL,
-    generations TEXT NOT NULL               -- as a list in JSON; some may be gone
+    generations TEXT NOT NULL               -- a JSON array; may include removed jobs
 );
 DROP VIEW job_overview;
-CREATE VIEW job_overview AS                 -- for people: jobs in the words of the window
+CREATE VIEW job_overview AS                 -- for browsing: jobs with the UI's state names
 SELECT generation, id, json_extract(spec, '$.queue') AS queue, json_extract(spec, '$.name') AS name,
     CASE
         WHEN stored_state = 'queued' AND due_at_ms > (julianday('now') - 2440587.5) * 86400000 THEN 'delayed'
@@ -314,9 +314,9 @@ FROM (
 
 /// Large payloads are written in chunks before their job.
 const FORMAT_13: &str = "
-CREATE TABLE pieces (                       -- of payloads to which column payload of jobs refers by a number instead of bytes
+CREATE TABLE pieces (                       -- chunks of large payloads, for which jobs.payload holds a number
     number INTEGER NOT NULL,
-    place INTEGER NOT NULL,                 -- from 0; every piece but the last has 131,072 bytes
+    place INTEGER NOT NULL,                 -- from 0; every chunk but the last has 131,072 bytes
     length INTEGER NOT NULL,                -- bytes of the whole payload
     bytes BLOB NOT NULL,
     PRIMARY KEY (number, place)
@@ -325,22 +325,22 @@ CREATE TABLE pieces (                       -- of payloads to which column paylo
 
 /// Preserves the newest entries of the add log across a restart.
 const FORMAT_14: &str = "
-CREATE TABLE last_adds (                    -- the newest adds of the log; empty while a broker runs
+CREATE TABLE last_adds (                    -- the newest add log entries; empty while a broker runs
     number INTEGER PRIMARY KEY,
     entry TEXT NOT NULL                     -- as JSON
 );
 ";
 
 const FORMAT_15: &str = "
-ALTER TABLE queues ADD COLUMN deduplication_rule TEXT;          -- what it takes for a repeat, as JSON; NULL: nothing
+ALTER TABLE queues ADD COLUMN deduplication_rule TEXT;          -- as JSON; NULL: no rule
 ";
 
 const FORMAT_16: &str = "
-CREATE TABLE history (                      -- what happened in queues, in steps of four lengths
+CREATE TABLE history (                      -- queue activity, in intervals of four lengths
     step_ms INTEGER NOT NULL,
-    slot INTEGER NOT NULL,                  -- place in a ring: a newer step takes that of the oldest
-    queue TEXT NOT NULL,                    -- empty: all queues together
-    at_ms INTEGER NOT NULL,                 -- when the step began
+    slot INTEGER NOT NULL,                  -- position in a ring: a new interval replaces the oldest
+    queue TEXT NOT NULL,                    -- empty: all queues
+    at_ms INTEGER NOT NULL,                 -- the start of the interval
     created INTEGER NOT NULL,               -- adds, here and in the next three
     absorbed INTEGER NOT NULL,
     replaced INTEGER NOT NULL,
