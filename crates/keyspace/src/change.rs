@@ -91,6 +91,13 @@ impl Change {
         }
     }
 
+    /// Identifies the row by the first 16 bytes of its name, which is all of a list position or a stream ID.
+    fn row_start(&self) -> (KeyId, u128) {
+        let ((id, name), mut start) = (self.row(), [0; 16]);
+        start.iter_mut().zip(name.unwrap_or_default()).for_each(|(slot, byte)| *slot = *byte);
+        (id, u128::from_be_bytes(start))
+    }
+
     fn bytes(&self) -> usize {
         ELEMENT_OVERHEAD
             + match self {
@@ -134,6 +141,8 @@ impl Journal {
         let deleted: HashSet<KeyId> = changes.iter().filter_map(deleted_id).collect();
         changes.retain(|change| matches!(change, Change::DeleteKey { .. }) || !deleted.contains(&change.row().0));
         changes.reverse();
+        // Sorting by numbers is cheap, and leaves little to do for the sort that compares whole names.
+        changes.sort_by_cached_key(Change::row_start);
         changes.sort_by(|left, right| left.row().cmp(&right.row()));
         changes.dedup_by(|left, right| left.row() == right.row());
         changes.retain(|change| {

@@ -89,6 +89,13 @@ fn stored_changes_reproduce_the_data_and_its_size() {
 }
 
 #[test]
+fn every_command_is_found_in_any_case() {
+    let found = |name: &str| Command::find(name.as_bytes()).map(|command| command.name);
+    Command::all().for_each(|command| assert_eq!(found(&command.name.to_uppercase()), Some(command.name)));
+    assert_eq!((found("\0get"), found("xzremrangebyscore")), (None, None));
+}
+
+#[test]
 fn a_commit_has_only_the_last_change_of_each_row() {
     let (mut keyspace, mut rows) = (Keyspace::default(), Rows::default());
     for line in ["incr counter", "incr counter", "hset gone a 1", "del gone", "rpush list a b c", "lpop list"] {

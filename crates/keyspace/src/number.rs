@@ -2,14 +2,37 @@
 
 use crate::Error;
 
+/// The length of the largest `u64` in decimal.
+pub const DIGITS_MAX: usize = 20;
+
 /// Parses a canonical decimal integer: no plus sign, spaces or leading zeros.
 ///
 /// # Errors
 /// The text is anything else, or does not fit.
 pub fn integer(text: &[u8]) -> Result<i64, Error> {
-    match text {
-        b"0" | [b'1'..=b'9', ..] | [b'-', b'1'..=b'9', ..] => parse(text).ok_or(Error::NOT_INTEGER),
-        _ => Err(Error::NOT_INTEGER),
+    let (sign, digits) = match text {
+        b"0" | [b'1'..=b'9', ..] => (1, text),
+        [b'-', b'1'..=b'9', ..] => (-1, &text[1..]),
+        _ => return Err(Error::NOT_INTEGER),
+    };
+    let append = |number: i64, digit: &u8| {
+        number.checked_mul(10)?.checked_add(sign * i64::from(char::from(*digit).to_digit(10)?))
+    };
+    digits.iter().try_fold(0, append).ok_or(Error::NOT_INTEGER)
+}
+
+/// Writes a number in decimal at the end of `buffer`, and returns where it starts. Takes a fraction of the time of `write!`.
+///
+/// # Panics
+/// The number does not fit. [`DIGITS_MAX`] bytes are always enough.
+pub fn write_digits(mut number: u64, buffer: &mut [u8]) -> usize {
+    let mut start = buffer.len();
+    loop {
+        start -= 1;
+        (buffer[start], number) = (b'0' + (number % 10) as u8, number / 10);
+        if number == 0 {
+            return start;
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::Access::{Grow, Read, Write};
 use super::{Args, Command, Outcome, command, scan};
 use crate::context::Context;
-use crate::types::Hash;
+use crate::types::{Hash, SMALL_LEN};
 use crate::{Bytes, Error, Reply, number};
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -61,6 +61,9 @@ fn fields<'a>(context: &'a Context, args: Args) -> Result<impl Iterator<Item = (
 fn set(context: &mut Context, args: Args, command: &str) -> Result<usize, Error> {
     let (pairs, []) = args[2..].as_chunks() else { return Err(Error::arity(command)) };
     context.edit(args[1], |hash: &mut Hash, log| {
+        if hash.fields.is_empty() {
+            hash.fields.reserve(pairs.len().min(SMALL_LEN));
+        }
         Ok(pairs.iter().filter(|[field, value]| hash.set(field, value, log)).count())
     })
 }

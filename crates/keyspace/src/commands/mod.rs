@@ -51,18 +51,24 @@ impl Command {
     /// Finds a command by its name in any case.
     #[must_use]
     pub fn find(name: &[u8]) -> Option<&'static Command> {
-        static TABLE: LazyLock<HashMap<&[u8], &Command>> =
-            LazyLock::new(|| Command::all().map(|command| (command.name.as_bytes(), command)).collect());
-        let mut buffer = [0; 20];
-        let lowercase = buffer.get_mut(..name.len())?;
-        lowercase.copy_from_slice(name);
-        lowercase.make_ascii_lowercase();
-        TABLE.get(&*lowercase).copied()
+        static TABLE: LazyLock<HashMap<NameKey, &Command>> = LazyLock::new(|| {
+            Command::all().filter_map(|command| Some((name_key(command.name.as_bytes())?, command))).collect()
+        });
+        TABLE.get(&name_key(name)?).copied()
     }
 
     pub(crate) fn run(&self, context: &mut Context, args: Args) -> Outcome {
         if has_arity(self.arity, args.len()) { (self.handler)(context, args) } else { Err(Error::arity(self.name)) }
     }
+}
+
+/// The length and the lowercase bytes of a command's name, as numbers, which are faster to hash and compare than text.
+type NameKey = (usize, u128);
+
+/// Returns `None` for a name of more than 16 bytes.
+fn name_key(name: &[u8]) -> Option<NameKey> {
+    let append = |key, byte: &u8| key << 8 | u128::from(byte.to_ascii_lowercase());
+    (name.len() <= size_of::<u128>()).then(|| (name.len(), name.iter().fold(0, append)))
 }
 
 /// Checks the number of words in a request, including the command's name. A negative arity is a minimum.

@@ -33,7 +33,7 @@ fn parse_id(arg: &[u8], default_sequence: u64) -> Result<StreamId, Error> {
 }
 
 fn entry((id, packed): (&StreamId, &Bytes)) -> Reply {
-    Reply::Array(vec![Reply::bulk(id.to_string()), Reply::Array(unpack_fields(packed).map(Reply::bulk).collect())])
+    Reply::Array(vec![Reply::Bulk(id.to_text()), Reply::Array(unpack_fields(packed).map(Reply::bulk).collect())])
 }
 
 enum Threshold {
@@ -160,7 +160,7 @@ fn add(context: &mut Context, args: Args) -> Outcome {
     if id.time() <= floor.time().max(now.try_into().unwrap_or(0)) {
         context.keyspace.newest_stream_id = context.keyspace.newest_stream_id.max(id);
     }
-    Ok(Reply::bulk(id.to_string()))
+    Ok(Reply::Bulk(id.to_text()))
 }
 
 fn trim(context: &mut Context, args: Args) -> Outcome {
@@ -251,9 +251,9 @@ fn read(context: &mut Context, args: Args) -> Outcome {
         return Ok(Reply::Streams(found));
     }
     if let Some(timeout) = block {
-        let ids: Vec<String> = positions.iter().map(StreamId::to_string).collect();
+        let ids: Vec<Bytes> = positions.into_iter().map(StreamId::to_text).collect();
         let retry: Vec<&[u8]> =
-            args[..args.len() - ids.len()].iter().copied().chain(ids.iter().map(String::as_bytes)).collect();
+            args[..args.len() - ids.len()].iter().copied().chain(ids.iter().map(|id| &**id)).collect();
         context.block(Kind::Stream, names, Some(timeout).filter(|timeout| !timeout.is_zero()), &retry);
     }
     Ok(Reply::NilArray)

@@ -7,12 +7,15 @@ pub(crate) fn packed_len<'a>(fields: impl Iterator<Item = &'a [u8]>) -> usize {
 }
 
 pub(crate) fn pack_fields<'a>(fields: impl Iterator<Item = &'a [u8]> + Clone) -> Bytes {
-    let mut packed = Vec::with_capacity(packed_len(fields.clone()));
-    for field in fields {
-        packed.extend((field.len() as u32).to_be_bytes());
-        packed.extend_from_slice(field);
-    }
-    packed.into()
+    let mut packed: Bytes = std::iter::repeat_n(0, packed_len(fields.clone())).collect();
+    fields.fold(Bytes::make_mut(&mut packed), |room, field| {
+        let (len, room) = room.split_at_mut(size_of::<u32>());
+        len.copy_from_slice(&(field.len() as u32).to_be_bytes());
+        let (bytes, room) = room.split_at_mut(field.len());
+        bytes.copy_from_slice(field);
+        room
+    });
+    packed
 }
 
 /// Stops at the first field that is incomplete.

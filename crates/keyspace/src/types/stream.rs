@@ -2,6 +2,7 @@
 
 use crate::Bytes;
 use crate::change::Log;
+use crate::number::{DIGITS_MAX, write_digits};
 use crate::types::packed::{pack_fields, packed_len, unpack_fields};
 use std::collections::BTreeMap;
 
@@ -26,18 +27,20 @@ impl StreamId {
         self.0.checked_add(1).map(StreamId)
     }
 
+    /// Returns the ID as clients see it: `TIME-SEQUENCE`.
+    pub(crate) fn to_text(self) -> Bytes {
+        let mut buffer = [b'-'; 2 * DIGITS_MAX + 1];
+        let dash = write_digits(self.0 as u64, &mut buffer) - 1;
+        let start = write_digits(self.time(), &mut buffer[..dash]);
+        buffer[start..].into()
+    }
+
     fn to_bytes(self) -> Bytes {
         self.0.to_be_bytes().into()
     }
 
     fn from_bytes(bytes: &[u8]) -> Option<StreamId> {
         Some(StreamId(u128::from_be_bytes(bytes.try_into().ok()?)))
-    }
-}
-
-impl std::fmt::Display for StreamId {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "{}-{}", self.time(), self.0 as u64)
     }
 }
 

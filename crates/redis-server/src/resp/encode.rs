@@ -1,8 +1,7 @@
 //! Writes replies in RESP2 or RESP3.
 
-use onceover_keyspace::number::format_double;
+use onceover_keyspace::number::{DIGITS_MAX, format_double, write_digits};
 use onceover_keyspace::{Error, Reply};
-use std::io::Write;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Protocol {
@@ -30,7 +29,10 @@ impl Encoder<'_> {
             Reply::NilArray => self.line(b'*', "-1"),
             Reply::Status(text) => self.line(b'+', text),
             Reply::Error(Error(text)) => self.line(b'-', text),
-            Reply::Integer(number) => self.header(':', number),
+            Reply::Integer(number) => {
+                self.output.extend_from_slice(if *number < 0 { b":-" } else { b":" });
+                self.number(number.unsigned_abs());
+            }
             Reply::Double(number) if is_resp3 => self.line(b',', &format_double(*number)),
             Reply::Double(number) => self.string('$', format_double(*number).as_bytes()),
             Reply::Bulk(bytes) => self.string('$', bytes),
@@ -47,9 +49,17 @@ impl Encoder<'_> {
         }
     }
 
-    pub(crate) fn header(&mut self, kind: char, number: impl std::fmt::Display) {
-        // Writing to a vector cannot fail.
-        let _ = write!(self.output, "{kind}{number}\r\n");
+    pub(crate) fn header(&mut self, kind: char, count: usize) {
+        self.output.push(kind as u8);
+        self.number(count as u64);
+    }
+
+    /// Writes the rest of a line.
+    fn number(&mut self, number: u64) {
+        let mut buffer = [0; DIGITS_MAX];
+        let start = write_digits(number, &mut buffer);
+        self.output.extend_from_slice(&buffer[start..]);
+        self.output.extend_from_slice(b"\r\n");
     }
 
     /// Replaces line breaks, which would let a script's text pass for a further reply.
