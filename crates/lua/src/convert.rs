@@ -2,7 +2,7 @@
 
 use crate::DEPTH_MAX;
 use crate::memory::VALUE_OVERHEAD;
-use mlua::{Lua, LuaString, Result, Table, Value};
+use mlua::{Either, Lua, LuaString, Result, Table, Value};
 use onceover_keyspace::number::format_double;
 use onceover_keyspace::{Error, Reply};
 
@@ -10,6 +10,13 @@ const MESSAGE_BYTES_MAX: usize = 4_096;
 
 pub(crate) fn string(lua: &Lua, bytes: impl AsRef<[u8]>) -> Result<Value> {
     lua.create_string(bytes).map(Value::String)
+}
+
+/// A value to put into a table. mlua stores a `&str` directly, but other strings only through a handle, which doubles their cost.
+pub(crate) type Item<'a> = Either<&'a str, Value>;
+
+pub(crate) fn string_item<'a>(lua: &Lua, bytes: &'a [u8]) -> Result<Item<'a>> {
+    str::from_utf8(bytes).map(Either::Left).or_else(|_| string(lua, bytes).map(Either::Right))
 }
 
 /// Returns the number in a value. mlua reports whole numbers as integers, but Lua 5.1 has only doubles.
@@ -51,20 +58,24 @@ pub(crate) fn to_lua(lua: &Lua, reply: &Reply) -> Result<Value> {
         Reply::Array(items) | Reply::Set(items) | Reply::Map(items) | Reply::Pairs(items) | Reply::Push(items) => {
             array(lua, items)
         }
-        Reply::Streams(items) => sequence(lua, items.chunks(2).map(|pair| array(lua, pair))),
+        Reply::Streams(items) => sequence(lua, items.chunks(2).map(|pair| array(lua, pair).map(Either::Right))),
     }
 }
 
 fn array(lua: &Lua, items: &[Reply]) -> Result<Value> {
-    sequence(lua, items.iter().map(|item| to_lua(lua, item)))
+    let items = items.iter().map(|item| match item {
+        Reply::Bulk(bytes) => string_item(lua, bytes),
+        _ => to_lua(lua, item).map(Either::Right),
+    });
+    sequence(lua, items)
 }
 
-fn sequence(lua: &Lua, items: impl ExactSizeIterator<Item = Result<Value>>) -> Result<Value> {
-    let table = lua.create_table_with_capacity(items.len(), 0)?;
-    for (index, item) in (1..).zip(items) {
-        table.raw_seti(index, item?)?;
-    }
-    Ok(Value::Table(table))
+pub(crate) fn sequence<'a>(lua: &Lua, items: impl ExactSizeIterator<Item = Result<Item<'a>>>) -> Result<Value> {
+    let (len, mut failure) = (items.len(), None);
+    let mut items = items.map_while(|item| item.map_err(|error| failure = Some(error)).ok()).fuse();
+    // The range tells mlua the length, so that it allocates the table once.
+    let table = lua.create_sequence_from((0..len).map(|_| items.next()))?;
+    failure.map_or(Ok(Value::Table(table)), Err)
 }
 
 /// Returns the start of a message.
@@ -88,10 +99,13 @@ fn reply(value: &Value, room: &mut usize, depth: usize) -> Result<Reply> {
         *room = left.ok_or_else(|| mlua::Error::runtime("The script's result is too large or too deeply nested."))?;
         Ok::<(), mlua::Error>(())
     };
-    spend(value.as_string().map_or(0, |text| text.as_bytes().len()))?;
+    if let Value::String(text) = value {
+        let bytes = text.as_bytes();
+        return spend(bytes.len()).map(|()| Reply::bulk(bytes));
+    }
+    spend(0)?;
     Ok(match value {
         Value::Boolean(true) => Reply::Integer(1),
-        Value::String(text) => Reply::bulk(text.as_bytes()),
         Value::Table(table) => {
             if let Some(text) = text_field(table, "err")? {
                 spend(text.len())?;
@@ -100,8 +114,9 @@ fn reply(value: &Value, room: &mut usize, depth: usize) -> Result<Reply> {
                 spend(text.len())?;
                 Reply::Status(text.into())
             } else {
-                let items = table.sequence_values().map(|item| reply(&item?, room, depth + 1));
-                Reply::Array(items.collect::<Result<_>>()?)
+                let mut items = Vec::new();
+                table.for_each_value(|item| reply(&item, room, depth + 1).map(|item| items.push(item)))?;
+                Reply::Array(items)
             }
         }
         other => number(other).map_or(Reply::Nil, |number| Reply::Integer(number as i64)),

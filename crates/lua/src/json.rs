@@ -9,7 +9,7 @@ use onceover_keyspace::number::with_c_exponent;
 const SPARSE_LEN_MAX: usize = 10;
 
 pub(crate) fn encode(value: &Value, bytes_max: usize) -> Result<Vec<u8>> {
-    let mut writer = Writer { output: Vec::new(), bytes_max };
+    let mut writer = Writer { output: Vec::with_capacity(128), bytes_max };
     writer.value(value, 0)?;
     Ok(writer.output)
 }

@@ -11,10 +11,11 @@ mod memory;
 mod msgpack;
 
 use crate::budget::Budget;
+use crate::library::CommandError;
 use crate::memory::{MemoryLimit, VALUE_OVERHEAD};
 use hashbrown::HashMap;
 use mlua::chunk::Compiler;
-use mlua::{Function, Lua, LuaOptions, StdLib, Table, Value};
+use mlua::{Function, Lua, LuaOptions, StdLib, Value};
 use onceover_keyspace::{Error, Reply};
 use sha1::{Digest, Sha1};
 use std::cell::RefCell;
@@ -151,6 +152,7 @@ impl Scripts {
             return MemoryLimit(self.limits.memory).with_room(&self.lua, 0, convert);
         }
         Ok(Err(match value {
+            Value::Error(error) if error.downcast_ref::<CommandError>().is_some() => describe(&error),
             Value::Error(error) => return Err(*error),
             Value::Table(table) => {
                 convert::text_field(&table, "err")?.unwrap_or_else(|| "ERR unknown error".to_owned())
@@ -162,9 +164,9 @@ impl Scripts {
         }))
     }
 
-    fn table(&self, items: &[&[u8]]) -> mlua::Result<Table> {
+    fn table(&self, items: &[&[u8]]) -> mlua::Result<Value> {
         let bytes = items.iter().map(|item| VALUE_OVERHEAD + item.len()).sum();
-        let create = || self.lua.create_sequence_from(items.iter().map(mlua::LuaString::wrap));
+        let create = || convert::sequence(&self.lua, items.iter().map(|item| convert::string_item(&self.lua, item)));
         MemoryLimit(self.limits.memory).with_room(&self.lua, bytes, create)
     }
 }

@@ -9,21 +9,38 @@ use onceover_keyspace::{Error, Reply};
 use std::cell::RefCell;
 use std::rc::Rc;
 
+/// The error reply that `redis.call` raises.
+#[derive(Debug)]
+pub(crate) struct CommandError(Error);
+
+impl std::fmt::Display for CommandError {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str(&self.0.0)
+    }
+}
+
+impl std::error::Error for CommandError {}
+
 pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, limits: Limits) -> Result<()> {
     let (memory, bytes_max) = (MemoryLimit(limits.memory), limits.value_bytes);
     let native = lua.create_table()?;
     let add = |name: &str, function: Result<Function>| native.set(name, function?);
-    let (caller, checker) = (Rc::clone(host), Rc::clone(host));
-    let mut words = Words::default();
-    let call = move |lua: &Lua, args: MultiValue| {
-        let reply: Reply = words.read(args, bytes_max).map(|()| words.call(&caller)).into();
-        let value = match reply {
-            Reply::Nil | Reply::NilArray | Reply::Integer(_) => to_lua(lua, &reply),
-            _ => memory.with_room(lua, lua_bytes(&reply), || to_lua(lua, &reply)),
-        };
-        Ok((value?, matches!(reply, Reply::Error(_))))
+    for (name, raises) in [("call", true), ("pcall", false)] {
+        let (host, mut words) = (Rc::clone(host), Words::default());
+        let call =
+            move |lua: &Lua, args: MultiValue| match words.read(args, bytes_max).map(|()| words.call(&host)).into() {
+                Reply::Error(error) if raises => Err(mlua::Error::external(CommandError(error))),
+                reply @ (Reply::Nil | Reply::NilArray | Reply::Integer(_)) => to_lua(lua, &reply),
+                reply => memory.with_room(lua, lua_bytes(&reply), || to_lua(lua, &reply)),
+            };
+        add(name, lua.create_function_mut(call))?;
+    }
+    let command_error = |lua: &Lua, raised: Value| match raised.as_error().and_then(mlua::Error::downcast_ref) {
+        Some(CommandError(error)) => to_lua(lua, &Reply::Error(error.clone())),
+        None => Ok(Value::Nil),
     };
-    add("call", lua.create_function_mut(call))?;
+    add("command_error", lua.create_function(command_error))?;
+    let checker = Rc::clone(host);
     add(
         "has_command",
         lua.create_function(move |_, name: LuaString| Ok(checker.borrow().has_command(&name.as_bytes()))),

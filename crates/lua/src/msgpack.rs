@@ -1,11 +1,13 @@
 //! `cmsgpack.unpack`. As in Redis, binary and extension values are errors.
 
 use crate::DEPTH_MAX;
-use crate::convert::string;
-use mlua::{Error, Lua, MultiValue, Result, Value};
+use crate::convert::{Item, string_item};
+use mlua::{Either, Error, IntoLua, Lua, MultiValue, Result, Value};
 
 /// Each value takes a slot on Lua's stack.
 const VALUES_MAX: usize = 8_000;
+/// The most fields that a map gets room for in advance. The input may not have as many as it claims.
+const RESERVED_MAX: u64 = 16;
 
 /// Returns all values in the input.
 pub(crate) fn unpack(lua: &Lua, input: &[u8]) -> Result<MultiValue> {
@@ -14,7 +16,7 @@ pub(crate) fn unpack(lua: &Lua, input: &[u8]) -> Result<MultiValue> {
         if values.len() == VALUES_MAX {
             return Err(Error::runtime("Too many values in input."));
         }
-        values.push_back(reader.value(0)?);
+        values.push_back(reader.value(0)?.into_lua(lua)?);
     }
     Ok(values)
 }
@@ -35,7 +37,7 @@ impl<'a> Reader<'a> {
         Ok(self.take(1 << size)?.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)))
     }
 
-    fn value(&mut self, depth: usize) -> Result<Value> {
+    fn value(&mut self, depth: usize) -> Result<Item<'a>> {
         if depth > DEPTH_MAX {
             return Err(Error::runtime("Too many nested values in input."));
         }
@@ -45,18 +47,19 @@ impl<'a> Reader<'a> {
             0xa0..=0xbf => u64::from(marker & 0x1f),
             0xd9..=0xdb => self.unsigned(marker - 0xd9)?,
             0xdc..=0xdf => self.unsigned(1 + (marker & 1))?,
-            _ => return self.scalar(marker),
+            _ => return self.scalar(marker).map(Either::Right),
         };
         if matches!(marker, 0xa0..=0xbf | 0xd9..=0xdb) {
-            return string(self.lua, self.take(len)?);
+            return string_item(self.lua, self.take(len)?);
         }
-        // The length is not used to allocate, because the input may not have that many values.
-        let (table, is_map) = (self.lua.create_table()?, matches!(marker, 0x80..=0x8f | 0xde | 0xdf));
+        let is_map = matches!(marker, 0x80..=0x8f | 0xde | 0xdf);
+        // An array gets no room in advance, which would change its length if it contains nil.
+        let table = self.lua.create_table_with_capacity(0, if is_map { len.min(RESERVED_MAX) as usize } else { 0 })?;
         for index in 1..=len {
-            let key = if is_map { self.value(depth + 1)? } else { Value::Number(index as f64) };
+            let key = if is_map { self.value(depth + 1)? } else { Either::Right(Value::Number(index as f64)) };
             table.raw_set(key, self.value(depth + 1)?)?;
         }
-        Ok(Value::Table(table))
+        Ok(Either::Right(Value::Table(table)))
     }
 
     fn scalar(&mut self, marker: u8) -> Result<Value> {

@@ -1,7 +1,7 @@
 -- Builds the environment of scripts: the safe part of Lua 5.1's library, and the libraries that Redis adds. Everything is read-only,
 -- so no script can affect another.
 local native = ...
-local call, describe, protect, freeze = native.call, native.describe, pcall, table.freeze
+local describe, command_error, protect, protect_with, freeze = native.describe, native.command_error, pcall, xpcall, table.freeze
 
 local function keep(library, names)
   local kept = {}
@@ -31,13 +31,14 @@ end
 
 _G.pcall = function(...) return with_text_error(protect(...)) end
 
+-- A handler expects the error of a command to be a table.
+_G.xpcall = function(body, handler, ...)
+  return protect_with(body, function(raised) return handler(command_error(raised) or raised) end, ...)
+end
+
 _G.redis = freeze({
-  call = function(...)
-    local reply, failed = call(...)
-    if failed then error(reply) end
-    return reply
-  end,
-  pcall = function(...) return (call(...)) end,
+  call = native.call,
+  pcall = native.pcall,
   error_reply = function(text)
     text = string.gsub(text, '^%-', '')
     return {err = string.find(text, ' ', 1, true) and text or 'ERR ' .. text}
