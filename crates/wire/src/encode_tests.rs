@@ -47,7 +47,7 @@ fn the_worked_example_is_written() {
 }
 
 #[test]
-fn answers_of_the_connection() {
+fn connection_responses() {
     let mut out = BytesMut::new();
     encode_error(&mut out, None, "Invalid token");
     assert_eq!(unframe(&out), json!({"ok": false, "error": "Invalid token"}));
@@ -66,7 +66,7 @@ fn answers_of_the_connection() {
 }
 
 #[test]
-fn small_answers_have_their_shapes() {
+fn small_responses_have_the_expected_shape() {
     let page = |blob| Reply::Result { id: id("a"), key: None, result: blob };
     let waited = |completed, result, failed| Reply::Waited { key: None, completed, result, failed };
     for (reply, expected) in [
@@ -134,7 +134,7 @@ fn counts_are_integers() {
         encoded(&Reply::PriorityCounts { queue: "q".into(), counts: vec![(-5, 1), (0, 2)] }),
         json!({"ok": true, "queue": "q", "counts": {"-5": 1, "0": 2}})
     );
-    let totals = Totals { pushed: 4, collapsed: 9, pulled: 3, completed: 2, failed: 1, ..Totals::default() };
+    let totals = Totals { pushed: 4, deduplicated: 9, pulled: 3, completed: 2, failed: 1, ..Totals::default() };
     let broker = encoded(&Reply::Totals { totals, counts });
     assert_eq!(broker["metrics"], json!({"totalPushed": 4, "totalPulled": 3, "totalCompleted": 2, "totalFailed": 1}));
     assert_eq!(
