@@ -135,7 +135,7 @@ fn flatten(options: &[Named]) -> Vec<(String, Value)> {
 /// Labels two payloads with the first values in which they differ.
 fn labels(kept: &str, discarded: &str) -> [String; 2] {
     let texts = match (kept.parse(), discarded.parse()) {
-        (Ok(kept), Ok(discarded)) => first_difference(&kept, &discarded),
+        (Ok(kept), Ok(discarded)) => first_difference("", &kept, &discarded),
         _ => [kept, discarded].map(str::to_owned),
     };
     let common = texts[0].chars().zip(texts[1].chars()).take_while(|(a, b)| a == b).count();
@@ -153,15 +153,21 @@ fn labels(kept: &str, discarded: &str) -> [String; 2] {
     if is_usable { labels } else { ["older data", "newer data"].map(str::to_owned) }
 }
 
-/// Returns the first values that differ, as text.
-fn first_difference(a: &Value, b: &Value) -> [String; 2] {
-    let children: Vec<(&Value, &Value)> = match (a, b) {
-        (Value::Object(a), Value::Object(b)) => a.iter().filter_map(|(name, a)| Some((a, b.get(name)?))).collect(),
-        (Value::Array(a), Value::Array(b)) => a.iter().zip(b).collect(),
+/// Returns the first values that differ, as text. Values that are not words get the name of their field, as in `amount=2`.
+fn first_difference(field: &str, a: &Value, b: &Value) -> [String; 2] {
+    let children: Vec<(&str, &Value, &Value)> = match (a, b) {
+        (Value::Object(a), Value::Object(b)) => {
+            a.iter().filter_map(|(name, a)| Some((&**name, a, b.get(name)?))).collect()
+        }
+        (Value::Array(a), Value::Array(b)) => a.iter().zip(b).map(|(a, b)| (field, a, b)).collect(),
         _ => Vec::new(),
     };
-    match children.into_iter().find(|(a, b)| a != b) {
-        Some((a, b)) => first_difference(a, b),
-        None => [a, b].map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned)),
+    if let Some((field, a, b)) = children.into_iter().find(|(_, a, b)| a != b) {
+        return first_difference(field, a, b);
     }
+    let is_word = |value: &Value| value.as_str().is_some_and(|text| text.contains(char::is_alphabetic));
+    let texts = [a, b].map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned));
+    let named = texts.each_ref().map(|text| format!("{field}={text}"));
+    let fits = named.iter().all(|text| text.chars().count() <= PAYLOAD_CHARS_MAX);
+    if fits && !field.is_empty() && !(is_word(a) && is_word(b)) { named } else { texts }
 }

@@ -101,6 +101,7 @@ fn any_two_payloads_get_distinct_labels() {
     let cases = [
         (long("a"), long("b"), ["…ééé/a", "…ééé/b"]),
         ("[1, [2]]".to_owned(), "[1, [3]]".to_owned(), ["2", "3"]),
+        (r#"{"cart": {"items": 1}}"#.to_owned(), r#"{"cart": {"items": 2}}"#.to_owned(), ["items=1", "items=2"]),
         (r#"{"a": 1}"#.to_owned(), r#"{"a": 1, "b": 2}"#.to_owned(), [r#"{"a":1}"#, r#"{"a":1,"b":2}"#]),
         ("{\"cut".to_owned(), "{\"off".to_owned(), ["{\"cut", "{\"off"]),
         ("1".to_owned(), "\"1\"".to_owned(), ["older data", "newer data"]),
