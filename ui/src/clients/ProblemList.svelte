@@ -26,7 +26,7 @@
       <li data-testid="clients.problem">
         <div class="line">
           <span class="t3"><Moment at={problem.at} log /></span>
-          <b>{capitalized(problem.label.replace(/^bad /, 'invalid '))}</b>
+          <b>{capitalized(problem.label)}</b>
           <span class="t2 cut">{visible(problem.client)}</span>
           <span class="end"><CopyButton text={report(problem)} what="the error and raw bytes" /></span>
         </div>

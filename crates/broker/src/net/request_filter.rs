@@ -167,10 +167,10 @@ fn is_unreadable(error: &DecodeError) -> bool {
 
 fn refuse_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
     let label = match error.kind {
-        DecodeErrorKind::BadFrame => "bad frame",
+        DecodeErrorKind::BadFrame => "invalid frame",
         DecodeErrorKind::BadCommand => "no command",
         DecodeErrorKind::Unknown => "unknown command",
-        DecodeErrorKind::Invalid => "bad field",
+        DecodeErrorKind::Invalid => "invalid field",
     };
     let problem = Some(problem(label, &format!("{error}."), payload));
     CoreRequest::Refuse(Box::new(Refusal { text: error.text, add: error.add, problem }))

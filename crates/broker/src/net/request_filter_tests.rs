@@ -50,7 +50,7 @@ fn without_tokens_everybody_may_ask() {
             (&frame(&[("cmd", "UnsubscribeEvents")]), "unsubscribe", None),
             (&frame(&[("cmd", "Nonsense")]), "Unknown command: Nonsense", Some("unknown command")),
             (&frame(&[]), "Invalid command", Some("no command")),
-            (b"\xc1", "Invalid command format", Some("bad frame")),
+            (b"\xc1", "Invalid command format", Some("invalid frame")),
         ],
     );
 }
@@ -64,7 +64,7 @@ fn with_tokens_auth_comes_first() {
             (&frame(&[("cmd", "Ping")]), "Not authenticated", Some("not authenticated")),
             (&frame(&[("cmd", "Nonsense")]), "Not authenticated", None),
             (&frame(&[("cmd", "PUSH")]), "Not authenticated", None),
-            (b"\xc1", "Invalid command format", Some("bad frame")),
+            (b"\xc1", "Invalid command format", Some("invalid frame")),
             (&frame(&[]), "Invalid command", Some("no command")),
             (&frame(&[("cmd", "Auth"), ("token", "three")]), "Invalid token", Some("invalid token")),
             (&frame(&[("cmd", "Hello")]), "Not authenticated", None),

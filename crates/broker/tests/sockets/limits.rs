@@ -71,10 +71,10 @@ fn every_kind_of_problem_is_kept_and_only_so_many() {
     while client.read().is_some() {}
     let told = problems(&broker);
     let labels: Vec<_> = told.iter().rev().map(|entry| entry.problem.label).collect();
-    let expected = ["not authenticated", "invalid token", "bad frame", "unknown command", "bad field", "HTTP"];
+    let expected = ["not authenticated", "invalid token", "invalid frame", "unknown command", "invalid field", "HTTP"];
     assert_eq!(labels, expected);
     for entry in &told {
-        let is_unreadable = entry.problem.label == "bad frame";
+        let is_unreadable = entry.problem.label == "invalid frame";
         assert_eq!(!entry.problem.bytes.is_empty(), is_unreadable, "bytes may hold secrets: {entry:?}");
         assert!(entry.client.conn.0 == 1 && entry.at >= entry.client.connected_at, "{entry:?}");
     }
