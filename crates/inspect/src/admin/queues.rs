@@ -1,7 +1,7 @@
 //! The queue list, with each queue's counts, settings and available actions.
 
 use crate::admin::{queue_limits, rules};
-use crate::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
+use crate::api::view::{Action, ActionStatus, QueueConfig, QueueNoteKind, QueueRow, QueuesView};
 use crate::jobs::row::total_count;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
@@ -48,6 +48,7 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
         paused: queue.paused,
         limits: queue_limits::limits(&queue.limits),
         note: note.map(str::to_owned),
+        note_kind: (idle && !queue.paused).then_some(QueueNoteKind::NoWorkers),
         throttle: None,
         rule: None,
         config: QueueConfig {

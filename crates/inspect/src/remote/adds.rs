@@ -4,7 +4,7 @@ use crate::adds::row::Field;
 use crate::adds::search::build_filter;
 use crate::api::request::{AddsChip, AddsQuery};
 use crate::api::view::{
-    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, IdKind, Named, Text,
+    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, FactKind, IdKind, Named, Text,
 };
 use crate::payload::{self, Needle};
 use crate::query::core_access::add_not_found;
@@ -90,7 +90,7 @@ fn stuck_fact(key: &Key) -> Fact {
         Some(StuckReason::Stray) => "This key never expires. It blocks new jobs until you release it.".to_owned(),
         _ => holder(key).replacen("Stuck: job", "Job", 1).trim_start_matches("Stuck: ").to_owned(),
     };
-    Fact { label: label.to_owned(), text, warn: true }
+    Fact { label: label.to_owned(), text, warn: true, kind: None }
 }
 
 /// Returns up to `max` of a key's adds, newest first.
@@ -245,6 +245,7 @@ impl Cache {
             label: "payload discarded".to_owned(),
             text: "The job kept its original payload. This add had a different one.".to_owned(),
             warn: true,
+            kind: Some(FactKind::PayloadDiscarded),
         });
         let decision = code(&add.decision);
         let (id_kind, id_text) = match (&add.key, &add.job) {
@@ -266,7 +267,7 @@ impl Cache {
             chip: chip(decision),
             warn: stuck.is_some(),
             job_id: add.job.as_ref().map(|job| qualified_id(queue, job)),
-            short: why.clone(),
+            short: logged_remote_sentence(&Add { key: None, data: None, ..add.clone() }),
             why,
             lost: None,
             facts: stuck.into_iter().chain(discarded).collect(),

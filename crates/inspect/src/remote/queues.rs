@@ -2,8 +2,8 @@
 
 use crate::api::request::{SchedulesQuery, SchedulesSort};
 use crate::api::view::{
-    Action, ActionStatus, ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueRow, QueuesView, RateLimit,
-    ScheduleRow, SchedulesView,
+    Action, ActionStatus, ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueNoteKind, QueueRow, QueuesView,
+    RateLimit, ScheduleRow, SchedulesView,
 };
 use crate::payload::Needle;
 use crate::remote::cache::Cache;
@@ -12,7 +12,7 @@ use crate::text::content::incomplete_note;
 use crate::text::queue::{STRANDED_LABEL, lacks_workers, stop_cause, throttle_label, throttle_sentence};
 use crate::text::schedule::describe;
 use onceover_backend::{
-    Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState,
+    Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState, Throttle,
 };
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
@@ -42,11 +42,16 @@ pub fn view(connection: &Connection) -> QueuesView {
 fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let jobs_in = |state| queue.counts.get(&state).copied().unwrap_or_default();
     let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
-    let note = match queue.throttle() {
-        _ if queue.is_paused == Some(true) => Some("paused"),
-        _ if queue.stranded > 0 => Some(STRANDED_LABEL),
-        _ if lacks_workers(queue) => Some("no workers"),
-        throttle => throttle.map(throttle_label),
+    let kind_of = |throttle| match throttle {
+        Throttle::Rate(window) if window.is_exhausted => Some(QueueNoteKind::RateLimited),
+        Throttle::Rate(_) => Some(QueueNoteKind::MaybeRateLimited),
+        Throttle::Concurrency(_) => None,
+    };
+    let (note, note_kind) = match queue.throttle() {
+        _ if queue.is_paused == Some(true) => (Some("paused"), None),
+        _ if queue.stranded > 0 => (Some(STRANDED_LABEL), None),
+        _ if lacks_workers(queue) => (Some("no workers"), Some(QueueNoteKind::NoWorkers)),
+        throttle => (throttle.map(throttle_label), throttle.and_then(kind_of)),
     };
     let rate = queue.limits.rate.map(|rate| RateLimit { max: rate.max, duration_ms: rate.duration_ms });
     QueueRow {
@@ -66,6 +71,7 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
         paused: queue.is_paused == Some(true),
         limits: QueueLimits { concurrency: queue.limits.concurrency, rate, ..QueueLimits::default() },
         note: note.map(str::to_owned),
+        note_kind,
         throttle: throttle_sentence(queue, cache.now()),
         config: QueueConfig::default(),
         can: Vec::new(),

@@ -70,9 +70,14 @@ pub fn facts(add: &Add, tense: Tense) -> impl Iterator<Item = Fact> {
         ("number rounded", add.rounded().map(rounded)),
         ("unknown option", unknown_options(add)),
     ];
-    let injected =
-        add.fault().map(|injected| Fact { label: INJECTED_FAULT.to_owned(), text: fault(injected), warn: false });
-    let warnings =
-        texts.into_iter().filter_map(|(label, text)| Some(Fact { label: label.to_owned(), text: text?, warn: true }));
+    let injected = add.fault().map(|injected| Fact {
+        label: INJECTED_FAULT.to_owned(),
+        text: fault(injected),
+        warn: false,
+        kind: None,
+    });
+    let warnings = texts
+        .into_iter()
+        .filter_map(|(label, text)| Some(Fact { label: label.to_owned(), text: text?, warn: true, kind: None }));
     injected.into_iter().chain(warnings)
 }

@@ -65,7 +65,7 @@ pub use schedules::{ScheduleRow, SchedulesView};
 pub use settings::{DataChoice, DataKind, SettingChange, SettingsView};
 pub use system::{
     BrokerState, ClientProcess, ClientRole, ClientsView, ConfigureQueue, DedupWindow, Lease, NavCounts, Notice,
-    Overview, ProtocolProblem, QueueConfig, QueueRow, QueuesView, RedisPortView, WorkerRow,
+    Overview, ProtocolProblem, QueueConfig, QueueNoteKind, QueueRow, QueuesView, RedisPortView, WorkerRow,
 };
 pub use webhooks::{WebhookRow, WebhooksView};
 pub use what_if::{ActiveRule, WhatIfAdd, WhatIfField, WhatIfGroup, WhatIfQueue, WhatIfValue, WhatIfView};
@@ -315,6 +315,18 @@ pub struct Fact {
     pub text: String,
     /// Whether data was lost.
     pub warn: bool,
+    /// Set for the facts that the UI presents in another way.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub kind: Option<FactKind>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub enum FactKind {
+    PayloadDiscarded,
+    Replay,
 }
 
 /// A protocol field and its value, formatted for display.

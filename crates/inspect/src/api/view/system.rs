@@ -174,6 +174,10 @@ pub struct QueueRow {
     pub limits: super::QueueLimits,
     /// A short warning, such as `no workers`.
     pub note: Option<String>,
+    /// Set for the notes that the UI filters by or adds to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub note_kind: Option<QueueNoteKind>,
     /// Explains which limit holds the waiting jobs back, on a remote server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
@@ -185,6 +189,15 @@ pub struct QueueRow {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub unknown: Vec<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub enum QueueNoteKind {
+    NoWorkers,
+    RateLimited,
+    MaybeRateLimited,
 }
 
 /// A queue's settings for stalled jobs and dead letters.

@@ -1,6 +1,6 @@
 //! The steps, warnings and key states behind a decision of the local broker.
 
-use crate::api::view::{Fact, KeySnapshot};
+use crate::api::view::{Fact, FactKind, KeySnapshot};
 use crate::text::decision::local::{Describer, initial_state};
 use crate::text::notes;
 use crate::text::words::{self, Tense, code, short_id, visible};
@@ -151,13 +151,18 @@ fn facts_in(tense: Tense, record: &AddRecord, took_us: u64) -> Vec<Fact> {
     let (was, keeps, has) = (tense.pick("was", "will be"), tense.pick("kept", "keeps"), tense.pick("had", "has"));
     let describer = Describer::long(record);
     let mut facts: Vec<Fact> = notes::facts(&record.add, tense).collect();
-    let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
     let flags = record.decision.facts;
     if flags.data_differs {
         let text =
             format!("Job {} {keeps} its original payload. This add {has} a different one.", describer.owner_id());
-        fact("payload discarded".to_owned(), text, true);
+        facts.push(Fact {
+            label: "payload discarded".to_owned(),
+            text,
+            warn: true,
+            kind: Some(FactKind::PayloadDiscarded),
+        });
     }
+    let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn, kind: None });
     if flags.ignored_fields_differ {
         let text =
             format!("The payload differs from job {} only in fields that the rule ignores.", describer.owner_id());
@@ -195,11 +200,13 @@ fn facts_in(tense: Tense, record: &AddRecord, took_us: u64) -> Vec<Fact> {
         fact(format!("bulk {index}/{total}"), format!("Entry {index} of {total} in a bulk add."), false);
     }
     if let Some(seq) = record.replay_of {
-        fact(format!("replay of #{seq}"), format!("Replayed manually with the options of add #{seq}."), false);
+        let text = format!("Replayed manually with the options of add #{seq}.");
+        facts.push(Fact { label: format!("replay of #{seq}"), text, warn: false, kind: Some(FactKind::Replay) });
     }
     if took_us >= SLOW_US {
         let took = words::duration(Millis(i64::try_from(took_us / 1_000).unwrap_or(i64::MAX)));
-        fact(format!("slow {took}"), format!("The broker took {took} to respond to this add."), false);
+        let text = format!("The broker took {took} to respond to this add.");
+        facts.push(Fact { label: format!("slow {took}"), text, warn: false, kind: None });
     }
     facts
 }
