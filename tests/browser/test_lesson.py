@@ -104,6 +104,20 @@ def test_compares_a_local_add(page):
     expect(page.at("playground.ran")).to_have_text(["Ran once: draft", "Ran once: final", "Ran once: draft"])
 
 
+def test_a_compared_add_stays_with_its_server(redis, broker, stage):
+    """the playground of another server does not show the local add"""
+    with broker.connect() as wire:
+        for version in ("draft", "final"):
+            wire.call("PUSH", queue="docs", data={"version": version}, uniqueKey="doc-7")
+    compare_newest_add(stage.at, stage.page)
+    stage.page.reload()
+    expect(stage.at("playground.title")).to_have_text("Your add")
+    connect(stage, redis.url)
+    stage.click("nav.playground")
+    expect(stage.at("playground.options").first).to_contain_text("BullMQ")
+    expect(stage.at("playground.title")).not_to_have_text("Your add")
+
+
 def test_compares_a_bullmq_add(redis, bullmq, stage):
     """a captured BullMQ duplicate is played with BullMQ's rules and the options of the existing job"""
     def send(version):

@@ -1,11 +1,12 @@
 // Opens a deduplicated add in the playground.
 import type { AddDetail } from '../bindings/AddDetail';
 import { ask } from '../lib/live.svelte';
-import { go } from '../lib/route.svelte';
+import { currentTarget, go } from '../lib/route.svelte';
 import { connectedSystem } from '../lib/system';
-import { play } from './play.svelte';
+import { COMPARED_ID, COMPARED_KEY, play } from './play.svelte';
 
 export async function compareInPlayground({ row, asked, keyBefore, data, ownerData }: AddDetail): Promise<void> {
+  const target = currentTarget();
   // Most remote servers do not record a duplicate's options, so those of the existing job are used.
   const job = asked.length === 0 && row.jobId ? await ask({ type: 'job', id: row.jobId }).catch(() => null) : null;
   const add = {
@@ -17,5 +18,7 @@ export async function compareInPlayground({ row, asked, keyBefore, data, ownerDa
     kept: ownerData?.text ?? '',
     discarded: data?.text ?? '',
   };
-  if (await play.act({ do: 'compare', add })) go('playground', { s: 'your-add' });
+  if (!(await play.act({ do: 'compare', add }))) return;
+  sessionStorage.setItem(COMPARED_KEY, target);
+  go('playground', { s: COMPARED_ID });
 }

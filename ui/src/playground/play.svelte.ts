@@ -24,6 +24,10 @@ const FRAME_SHARE = 0.25;
 const NAME_KEY = 'onceover.playground';
 const SYSTEM_KEY = 'onceover.playground.system';
 const FILES_KEY = 'onceover.playground.files';
+/** The ID of the scenario that is built from the user's add. */
+export const COMPARED_ID = 'your-add';
+/** Stores the server that this add came from. */
+export const COMPARED_KEY = 'onceover.playground.compared';
 /** The most scenario files that stay in the list. */
 const FILES_MAX = 10;
 

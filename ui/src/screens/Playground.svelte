@@ -5,14 +5,14 @@
   import Sentence from '../components/Sentence.svelte';
   import { composer } from '../lib/composer.svelte';
   import { readText } from '../lib/readText';
-  import { route, setParams } from '../lib/route.svelte';
+  import { currentTarget, route, setParams } from '../lib/route.svelte';
   import { inChord, isTyping, singleKey } from '../lib/shortcuts';
   import { connectedSystem } from '../lib/system';
   import { toasts } from '../lib/toasts.svelte';
   import Controls, { type NextAdd } from '../playground/Controls.svelte';
   import Lanes from '../playground/Lanes.svelte';
   import PlayBar from '../playground/PlayBar.svelte';
-  import { play, present, presentation } from '../playground/play.svelte';
+  import { COMPARED_ID, COMPARED_KEY, play, present, presentation } from '../playground/play.svelte';
   import PlayLog from '../playground/PlayLog.svelte';
   import ShareDialog, { type ShareTab } from '../playground/ShareDialog.svelte';
   import Story from '../playground/Story.svelte';
@@ -59,7 +59,8 @@
   $effect(() => {
     const wanted = route.place.params.s;
     if (!run || system === null || play.scenarios.length === 0 || wanted === opened) return;
-    const scenario = play.original(wanted) ?? play.original(run.scenario.id);
+    const isOtherServers = run.scenario.id === COMPARED_ID && sessionStorage.getItem(COMPARED_KEY) !== currentTarget();
+    const scenario = play.original(wanted) ?? (isOtherServers ? play.scenarios[0] : play.original(run.scenario.id));
     const isStale = opened === null && play.needsReload(scenario);
     if (scenario && (isStale || scenario.id !== run.scenario.id || (opened !== null && scenario.id === wanted))) {
       next.v = '';
