@@ -71,21 +71,24 @@
   const isIncomplete = (screen: Screen) => incompleteNote(screen === 'jobs' ? 'queues' : screen) !== undefined;
 </script>
 
-<nav aria-label="Screens">
+<nav aria-label="Screens" class:collapsed>
   {#each entries as entry (entry.screen)}
     {#if entry === firstAtBottom && hasQueues}
       <div class="queues" role="group" aria-label="Filter by queue">
         {#each queues.value?.rows ?? [] as { name } (name)}
           <button
-            class="cut"
+            class="hstack queue"
             class:on={isSelected(name)}
             type="button"
             title={name}
+            aria-label={name}
             aria-pressed={isSelected(name)}
             data-testid="nav.queue"
             data-queue={name}
-            onclick={() => toggleQueue(name)}>{name}</button
+            onclick={() => toggleQueue(name)}
           >
+            {#if collapsed}<small>{[...name].slice(0, 2).join('')}</small>{/if}<span class="cut">{name}</span>
+          </button>
         {/each}
       </div>
     {/if}
@@ -150,11 +153,36 @@
     border-top: 1px solid var(--line);
     overflow: hidden auto;
   }
-  .cut {
-    display: block;
+  /* The collapsed sidebar shows two letters of each name, and opens the list over the screen while it is in use. */
+  .collapsed .queues:not(:hover, :has(:focus-visible)) .cut {
+    display: none;
+  }
+  .collapsed:has(.queues:hover, .queue:focus-visible) {
+    z-index: 5;
+    overflow: visible;
+  }
+  .collapsed .queues:is(:hover, :has(:focus-visible)) {
+    width: 200px;
+    border-radius: var(--r2);
+    background: var(--bg2);
+    box-shadow:
+      0 0 0 1px var(--line),
+      var(--shadow2);
+  }
+  .queue small {
+    flex: none;
+    width: 24px;
+    margin-left: -4px;
+    border-radius: 4px;
+    background: var(--hover);
+    color: inherit;
+    line-height: 20px;
+    text-align: center;
+  }
+  .queue {
     width: 100%;
     height: 26px;
-    padding: 0 min(9px, 6%);
+    padding: 0 9px;
     border: 0;
     border-radius: var(--r2);
     background: none;
@@ -162,12 +190,12 @@
     text-align: left;
     cursor: pointer;
   }
-  .cut:hover,
+  .queue:hover,
   a:hover {
     background: var(--hover);
     text-decoration: none;
   }
-  .cut.on,
+  .queue.on,
   a.on {
     background: var(--raised);
     box-shadow:

@@ -108,8 +108,12 @@
   .table-row[aria-selected='true'] {
     background: var(--sel);
   }
+  /* Opacity would take the text below the minimum contrast. */
   .table-row.past {
-    opacity: 0.5;
+    --text: var(--text3);
+    --text2: var(--text3);
+    color: var(--text3);
+    filter: grayscale(1);
   }
   .table-row.active {
     box-shadow: inset 2px 0 var(--ctl);
