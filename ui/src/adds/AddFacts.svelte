@@ -17,7 +17,7 @@
 
   const row = $derived(add.row);
   const hasLog = $derived(supports('addLog'));
-  const notes = $derived(row.facts.filter((fact) => !fact.warn && !fact.label.startsWith('replay of')));
+  const notes = $derived(row.facts.filter((fact) => !fact.warn && fact.kind !== 'replay'));
   const changedKey = $derived(add.keyBefore !== null && JSON.stringify(add.keyBefore) !== JSON.stringify(add.keyAfter));
 </script>
 

@@ -16,12 +16,10 @@
   }
   let { add, isCompared }: Props = $props();
 
-  /** Must match `facts` in crates/inspect/src/text/decision/details.rs. */
-  const DISCARDED = 'payload discarded';
   const hasLog = $derived(supports('addLog'));
   const warnings = $derived(add.row.facts.filter((fact) => fact.warn));
   /** The local broker does not warn if the payloads differ only in fields that a rule ignores. */
-  const isLoss = $derived(!hasLog || warnings.some((fact) => fact.label === DISCARDED));
+  const isLoss = $derived(!hasLog || warnings.some((fact) => fact.kind === 'payloadDiscarded'));
 </script>
 
 {#snippet warning(label: string, text: string)}
@@ -32,7 +30,7 @@
 {/snippet}
 
 {#if isCompared && add.data && add.ownerData}
-  {#if isLoss}{@render warning(DISCARDED, '')}
+  {#if isLoss}{@render warning('Payload discarded', '')}
   {:else}<h3>Payload differences</h3>{/if}
   {#if hasLog || (add.data.complete && add.ownerData.complete)}
     <Diff removed={add.data.text} added={add.ownerData.text} removedLabel="Discarded" addedLabel="Kept" addedFirst />
@@ -48,7 +46,7 @@
     </p>
   {/if}
 {/if}
-{#each warnings.filter((fact) => !isCompared || fact.label !== DISCARDED) as fact (fact.label)}
+{#each warnings.filter((fact) => !isCompared || fact.kind !== 'payloadDiscarded') as fact (fact.label)}
   {@render warning(fact.label, fact.text)}
 {/each}
 

@@ -3,11 +3,11 @@
   import type { AddRow } from '../bindings/AddRow';
   import Sentence from '../components/Sentence.svelte';
   import { plainText } from '../lib/textWidth';
-  import { isOrdinary, leadingWord, rowSentence, sentenceLines, toneOf, warningLines, warningOf } from './decision';
+  import { isOrdinary, leadingWord, sentenceLines, toneOf, warningLines, warningOf } from './decision';
 
   let { row, width, compact }: { row: AddRow; width: number; compact: boolean } = $props();
 
-  const sentence = $derived(rowSentence(row));
+  const sentence = $derived(row.short);
   const word = $derived(isOrdinary(row) ? '' : leadingWord(sentence));
   const warning = $derived(warningOf(row));
   const lines = $derived(compact ? 1 : sentenceLines(row, width));

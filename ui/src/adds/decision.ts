@@ -6,8 +6,6 @@ import { capitalized } from '../lib/format';
 import { lineCount } from '../lib/textWidth';
 import { CHIPS } from '../lib/words';
 
-/** Must match `describe` in crates/inspect/src/adds/lost.rs. */
-const WHOLE_ADD = 'the entire add';
 /** Heights in px of a further line of the sentence, and of each line of the warning below it. */
 const [LINE_PX, WARNING_PX] = [20, 18];
 /** Allows for the bold first word and for errors in the estimate, in px. */
@@ -25,33 +23,30 @@ export function toneOf(row: AddRow): Tone {
   return row.chip === 'created' && row.warn ? 'warn' : (CHIPS[row.chip].color as Tone);
 }
 
-/** Returns the name of the decision that a sentence starts with, including its colon. */
+/** Returns the one or two words before a sentence's colon, or else its first word. They name the decision. */
 export function leadingWord(sentence: string): string {
-  return /^(Key transferred|\w+( again)?):?/.exec(sentence)?.[0] ?? '';
+  return /^\w+(( \w+)?:)?/.exec(sentence)?.[0] ?? '';
 }
 
 /** Returns the explanation of a decision without the decision's name, which the drawer's headline already shows. */
 export function explanation(row: AddRow): string {
-  const reason = decisionReason(row.why);
+  const reason = decisionReason(row.why, CHIPS[row.chip].text);
   return row.chip === 'returned' || row.chip === 'extended' ? `No job was created. ${reason}` : reason;
-}
-
-/** Returns the sentence for a row. Remote sentences repeat the key, which has a column of its own. */
-export function rowSentence(row: AddRow): string {
-  return row.idKind === 'key' ? row.short.replace(`held \`${row.idText}\``, 'held this key') : row.short;
 }
 
 /** Returns what an add lost or risks, or an empty string. */
 export function warningOf(row: AddRow): string {
-  if (row.lost === WHOLE_ADD) return row.chip === 'rejected' ? '' : 'No job was created';
-  if (row.lost !== null) return `Payload discarded: ${row.lost}`;
+  if (row.lost !== null) {
+    if (row.chip === 'rejected') return '';
+    return row.decision === 'existing.elsewhere' ? 'No job was created' : `Payload discarded: ${row.lost}`;
+  }
   const labels = row.facts.filter((fact) => fact.warn).map((fact) => fact.label);
   return capitalized(labels.join(', '));
 }
 
 /** Returns the number of lines that a row's sentence takes in `width` px. */
 export function sentenceLines(row: AddRow, width: number): number {
-  const text = row.fault ? `Fault: ${row.fault} .. ${rowSentence(row)}` : rowSentence(row);
+  const text = row.fault ? `Fault: ${row.fault} .. ${row.short}` : row.short;
   return Math.min(lineCount(text, Math.max(width - MARGIN_PX, 1)), LINES_MAX);
 }
 

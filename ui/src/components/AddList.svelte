@@ -1,7 +1,7 @@
 <!-- @component Adds as a short list: decision, time, sentence. Each opens in the log. -->
 <script lang="ts">
   import type { AddRow } from '../bindings/AddRow';
-  import { isOrdinary, leadingWord, rowSentence, toneOf } from '../adds/decision';
+  import { isOrdinary, leadingWord, toneOf } from '../adds/decision';
   import { visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
   import { CHIPS } from '../lib/words';
@@ -24,7 +24,7 @@
       <a href={hrefTo('adds', { open: String(add.seq) })}>
         <Icon name={CHIPS[add.chip].icon} size={16} />
         <span class="grow">
-          <span class="toned medium">{word}</span><Sentence text={rowSentence(add).slice(word.length)} />
+          <span class="toned medium">{word}</span><Sentence text={add.short.slice(word.length)} />
           <span class="sub source"><Moment at={add.at} log />{add.client ? ` · ${visible(add.client)}` : ''}</span>
         </span>
       </a>

@@ -38,9 +38,9 @@
   const dry = $derived(composer.draft.queue === '' ? null : composer.dry);
 
   /** A remote prediction starts with its own headline. A local one is worded like an entry in the add log. */
-  function explain({ why, chip, uncertain }: DryRun): { headline: string; reason: string } {
-    if (!uncertain && !why.startsWith('This add will'))
-      return { headline: HEADLINES[chip], reason: decisionReason(why) };
+  function explain({ why, chip }: DryRun): { headline: string; reason: string } {
+    if (!route.place.at || chip === 'rejected')
+      return { headline: HEADLINES[chip], reason: decisionReason(why, CHIPS[chip].text) };
     const end = why.indexOf('. ') + 1 || why.length;
     return { headline: why.slice(0, end), reason: why.slice(end + 1) };
   }

@@ -116,7 +116,7 @@
             >{/if}
           <span class="sub push"><Moment at={entry.at} log /></span>
         </div>
-        {#if entry.text}<p class="t2"><Sentence text={decisionReason(entry.text)} /></p>{/if}
+        {#if entry.text}<p class="t2"><Sentence text={decisionReason(entry.text, entry.label)} /></p>{/if}
       </li>
     {/each}
   </ol>

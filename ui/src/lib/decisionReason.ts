@@ -1,11 +1,8 @@
 import { capitalized } from './format';
 
-/** Returns a decision's explanation without its leading "Created:" or "Deduplicated:", for use below a heading that says it. */
-export function decisionReason(why: string): string {
-  const reason = why.replace(
-    /^(Created|Deduplicated|Extended|Replaced|Deferred|Rejected|Key transferred)(: |\. |\.$)/,
-    '',
-  );
-  // Without that prefix, the text is an error message, which can start with the name of an option.
-  return reason === why ? why : capitalized(reason);
+/** Returns a decision's explanation for use below `heading`. Opening words that only repeat the heading are removed. */
+export function decisionReason(why: string, heading: string): string {
+  const [opening = '', name = ''] = /^([^:.]+)[:.]( |$)/.exec(why) ?? [];
+  // Any other text may be an error message that starts with the name of an option, so its case is kept.
+  return name && capitalized(heading).startsWith(name) ? capitalized(why.slice(opening.length)) : why;
 }

@@ -33,7 +33,7 @@
           <td class="num">{seconds(add.t)}</td>
           <td>{visible(payloadLabel(payloads, add.v))}</td>
           <td><WordMark word={CHIPS[add.chip]} warn={add.warn} /></td>
-          <td><Sentence text={decisionReason(add.why)} /></td>
+          <td><Sentence text={decisionReason(add.why, CHIPS[add.chip].text)} /></td>
         </tr>
       {:else}
         <tr><td colspan="4" class="t3">No adds yet.</td></tr>

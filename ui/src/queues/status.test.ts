@@ -24,11 +24,12 @@ it.each<[Partial<QueueRow>, string]>([
   [{ workers: 0 }, 'Idle'],
   [{ workers: 0, active: 1 }, 'Active jobs'],
   [{ workers: null, active: 1 }, 'Running'],
-  [{ workers: 0, waiting: 3, note: 'no workers' }, 'No workers'],
+  [{ workers: 0, waiting: 3, note: 'no workers', noteKind: 'noWorkers' }, 'No workers'],
   [{ workers: null, waiting: 3 }, 'Not paused'],
   [{ unknown: ['paused'] }, 'Unknown'],
   [{ paused: true, note: 'paused', limits: LIMITED }, 'Paused'],
   [{ limits: LIMITED }, 'Rate limited · 100/min'],
+  [{ limits: LIMITED, note: 'rate-limited', noteKind: 'rateLimited' }, 'Rate limited · 100/min'],
   [{ limits: LIMITED, note: 'at concurrency limit' }, 'At concurrency limit'],
 ])('labels %o as %s', (fields, label) => {
   expect(statusOf(queue(fields)).label).toBe(label);

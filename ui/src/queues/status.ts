@@ -23,9 +23,9 @@ export function rateOf({ limits }: QueueRow, short = false): string {
   return rate ? perPeriod(rate.max, rate.durationMs, short) : '';
 }
 
-export const lacksWorkers = (row: QueueRow): boolean => row.note === 'no workers';
+export const lacksWorkers = (row: QueueRow): boolean => row.noteKind === 'noWorkers';
 
-export const isRateLimited = (row: QueueRow): boolean => rateOf(row) !== '' || row.note === 'rate-limited';
+export const isRateLimited = (row: QueueRow): boolean => rateOf(row) !== '' || row.noteKind === 'rateLimited';
 
 export function statusOf(row: QueueRow): QueueStatus {
   if (row.paused) return { label: 'Paused', tone: 'gray', icon: 'pause', title: 'Workers receive no jobs' };
@@ -53,8 +53,9 @@ function limitStatus(row: QueueRow): QueueStatus | null {
   const rate = rateOf(row, true);
   if (row.note === null && rate === '') return null;
   const words = capitalized(row.note ?? 'rate limited').replace('-', ' ');
+  const isAboutRate = row.note === null || row.noteKind === 'rateLimited' || row.noteKind === 'maybeRateLimited';
   return {
-    label: rate && /rate/i.test(words) ? `${words} · ${rate}` : words,
+    label: rate && isAboutRate ? `${words} · ${rate}` : words,
     tone: row.note === null ? 'accent' : 'warn',
     icon: 'stateDelayed',
     title: row.throttle ?? `At most ${rateOf(row)}`,

@@ -6,7 +6,7 @@
   import type { AddsQuery } from '../bindings/AddsQuery';
   import { ADD_ACTIONS, uncut, addName } from '../adds/addActions';
   import AddDetails from '../adds/AddDetails.svelte';
-  import { extraHeight, isOrdinary, rowSentence, toneOf } from '../adds/decision';
+  import { extraHeight, isOrdinary, toneOf } from '../adds/decision';
   import DecisionCell from '../adds/DecisionCell.svelte';
   import ElsewhereNote from '../adds/ElsewhereNote.svelte';
   import GroupDetails from '../adds/GroupDetails.svelte';
@@ -64,7 +64,7 @@
       id: 'what',
       label: 'Decision',
       width: 236,
-      fit: (row) => sentenceWidth(rowSentence(row)) + 8,
+      fit: (row) => sentenceWidth(row.short) + 8,
       max: 300,
       wraps: true,
       grow: 1,

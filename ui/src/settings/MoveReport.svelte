@@ -1,4 +1,4 @@
-<!-- @component The preview or result of a move: a summary line, then notes. Indented lines are the items of the note above them. -->
+<!-- @component The preview of a move: a summary line, notes, and last a warning. Indented lines are the items of the note above them. -->
 <script lang="ts">
   import { visible } from '../lib/format';
 
@@ -12,7 +12,7 @@
   <ul>
     {#each notes as note, index (index)}
       {@const [heading, ...items] = note.split(/\n +/)}
-      <li class:warning={note.startsWith('Warning:')}>
+      <li class:warning={index === notes.length - 1}>
         {heading}
         {#if items.length > 0}
           <ul class="items">

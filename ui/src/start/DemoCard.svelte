@@ -80,7 +80,7 @@
                   <b class="toned grow">{capitalized(word.text)}</b>
                   <span class="sub">{index === 0 ? 'First add' : `Second add, ${took(add.at - firstAt)} later`}</span>
                 </div>
-                <p class="t2"><Sentence text={decisionReason(add.why)} /></p>
+                <p class="t2"><Sentence text={decisionReason(add.why, word.text)} /></p>
               </div>
             </li>
           {/each}
