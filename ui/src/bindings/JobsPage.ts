@@ -3,8 +3,8 @@ import type { JobCounts } from "./JobCounts";
 import type { JobRow } from "./JobRow";
 
 /**
- * A page of jobs, ordered by state and then by queue: active, ready (next to run first), delayed (soonest first), waiting for
- * children, failed and completed (newest first).
+ * A page of jobs. Processing order is by state and then by queue: active, ready (next to run first), delayed (soonest first),
+ * waiting for children, failed and completed (newest first).
  */
 export type JobsPage = { revision: number, now: number, rows: Array<JobRow>, next: string | null, 
 /**

@@ -3,6 +3,7 @@ import type { ActionStatus } from "./ActionStatus";
 import type { ActiveRule } from "./ActiveRule";
 import type { QueueConfig } from "./QueueConfig";
 import type { QueueLimits } from "./QueueLimits";
+import type { QueueNoteKind } from "./QueueNoteKind";
 
 export type QueueRow = { name: string, 
 /**
@@ -33,6 +34,10 @@ workers: number | null, paused: boolean, limits: QueueLimits,
  * A short warning, such as `no workers`.
  */
 note: string | null, 
+/**
+ * Set for the notes that the UI filters by or adds to.
+ */
+noteKind?: QueueNoteKind, 
 /**
  * Explains which limit holds the waiting jobs back, on a remote server.
  */
