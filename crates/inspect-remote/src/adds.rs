@@ -7,15 +7,13 @@ use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::{
-    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, IdKind, Named, Text,
+    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, FactKind, IdKind, Named, Text,
 };
-use onceover_explain::payload::{self};
+use onceover_explain::payload;
 use onceover_explain::query::filter::Row;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
-use onceover_explain::rows::add::AddFacts;
-use onceover_explain::rows::add::{Field, build_filter};
-use onceover_explain::rows::values::payload_text;
-use onceover_explain::rows::values::{Data, Id, Queue};
+use onceover_explain::rows::add::{AddFacts, Field, build_filter};
+use onceover_explain::rows::values::{Data, Id, Queue, payload_text};
 use onceover_explain::text::content::{text_or_size, undecided_note};
 use onceover_explain::text::decision::logged_remote_sentence;
 use onceover_explain::text::key::holder;
@@ -86,7 +84,7 @@ fn stuck_fact(key: &Key) -> Fact {
         Some(StuckReason::Stray) => "This key never expires. It blocks new jobs until you release it.".to_owned(),
         _ => holder(key).replacen("Stuck: job", "Job", 1).trim_start_matches("Stuck: ").to_owned(),
     };
-    Fact { label: label.to_owned(), text, warn: true }
+    Fact { label: label.to_owned(), text, warn: true, kind: None }
 }
 
 /// Returns up to `max` of a key's adds, newest first.
@@ -250,11 +248,13 @@ impl Cache {
             label: "payload discarded".to_owned(),
             text: "The job kept its original payload. This add had a different one.".to_owned(),
             warn: true,
+            kind: Some(FactKind::PayloadDiscarded),
         });
         let facts = self.add_facts(seq, add, self.now());
         let may_lack_key =
             (add.data.is_none() && add.client.is_none()) || facts.decision == DecisionCode::RejectedInvalid;
-        let row = facts.row(why.clone(), why, if may_lack_key { IdKind::Unknown } else { IdKind::None });
+        let short = logged_remote_sentence(&Add { key: None, data: None, ..add.clone() });
+        let row = facts.row(why, short, if may_lack_key { IdKind::Unknown } else { IdKind::None });
         AddRow { warn: stuck.is_some(), facts: stuck.into_iter().chain(discarded).collect(), ..row }
     }
 }

@@ -12,11 +12,10 @@ use onceover_explain::api::view::{
 };
 use onceover_explain::rows::alert_codes::stuck_code;
 use onceover_explain::text::queue::stop_cause;
-use onceover_monitoring::alerts::AlertCauseExt;
-use onceover_monitoring::alerts::AlertKindExt;
 use onceover_monitoring::alerts::monitor::{AffectedKeys, Check, QueueMetrics};
 use onceover_monitoring::alerts::remote::RemoteTrackers;
 use onceover_monitoring::alerts::tracker::SharedTracker;
+use onceover_monitoring::alerts::{AlertCauseExt, AlertKindExt};
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 

@@ -13,13 +13,11 @@ use onceover_explain::api::view::{
     ApiError, JobState, KeyAlert, KeyAlertCode, KeyCounts, KeyDetail, KeyKind, KeyRow, KeysPage, ReleasePreview,
     ReleasedKey, Severity, Strategy,
 };
-use onceover_explain::changes::keys::JOB_ID_NOT_RELEASABLE;
-use onceover_explain::changes::keys::key_not_found;
+use onceover_explain::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
 use onceover_explain::query::filter::Row;
 use onceover_explain::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use onceover_explain::query::paging::Rank;
-use onceover_explain::rows::alert_codes::AlertCodes;
-use onceover_explain::rows::alert_codes::stuck_alert;
+use onceover_explain::rows::alert_codes::{AlertCodes, stuck_alert};
 use onceover_explain::rows::key::{self, Field, KeyFacts, ParsedQuery};
 use onceover_explain::rows::values::{Id, Queue as QueueLabel};
 use onceover_explain::text::content::undecided_note;

@@ -2,9 +2,9 @@
 //!
 //! An expected rejection is an `ActionResult` with `ok: false`. `ApiError` is for requests that could not be processed.
 
-use crate::api::view::DedupWindow;
 use crate::api::view::{
-    ActionResult, AlertSummary, ApiError, ApiErrorCode, BrokerState, NavCounts, Overview, RedisPortView, RefusalCode,
+    ActionResult, AlertSummary, ApiError, ApiErrorCode, BrokerState, DedupWindow, NavCounts, Overview, RedisPortView,
+    RefusalCode,
 };
 use onceover_backend::ErrorKind;
 

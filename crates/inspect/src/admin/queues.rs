@@ -5,7 +5,7 @@ use crate::jobs::row::total_count;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
 use onceover_engine::time::Millis;
-use onceover_explain::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
+use onceover_explain::api::view::{Action, ActionStatus, QueueConfig, QueueNoteKind, QueueRow, QueuesView};
 
 /// Lists queues by name. Runs on the core thread.
 pub fn view(core: &CoreView<'_>) -> QueuesView {
@@ -48,6 +48,7 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
         paused: queue.paused,
         limits: queue_limits::limits(&queue.limits),
         note: note.map(str::to_owned),
+        note_kind: (idle && !queue.paused).then_some(QueueNoteKind::NoWorkers),
         throttle: None,
         rule: None,
         config: QueueConfig {

@@ -7,9 +7,8 @@ use crate::admin::http::{self, HttpHost};
 use crate::admin::transfer::{self, MovePlans};
 use crate::admin::{backup, ephemeral, redis_port};
 use crate::query::core_access::{act, read_core};
-use onceover_broker::Progress;
 use onceover_broker::common::config::parse_path;
-use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
+use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace, Progress};
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{

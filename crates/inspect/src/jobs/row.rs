@@ -15,8 +15,7 @@ use onceover_explain::api::view::{ApiError, ApiErrorCode, JobCounts, JobHolder, 
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::job_errors::{finish_time, last_error_message};
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
-use onceover_explain::rows::job::JobFacts;
-use onceover_explain::rows::job::{Field, count_in_state, parse_filter};
+use onceover_explain::rows::job::{Field, JobFacts, count_in_state, parse_filter};
 use onceover_explain::rows::values::{Data, Id, Queue};
 use onceover_explain::text::words::{self, count};
 use std::cell::Cell;

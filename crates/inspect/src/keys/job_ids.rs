@@ -7,18 +7,14 @@ use onceover_backend::JobState;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::Generation;
-use onceover_engine::model::job::Job;
-use onceover_engine::model::job::StoredState;
+use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::KeysSort;
-use onceover_explain::api::view::Strategy;
-use onceover_explain::api::view::{KeyCounts, KeyKind, KeyRow, KeysPage};
+use onceover_explain::api::view::{KeyCounts, KeyKind, KeyRow, KeysPage, Strategy};
 use onceover_explain::query::limits::JOB_ID_SCAN_MAX;
 use onceover_explain::query::paging::Rank;
-use onceover_explain::rows::alert_codes::AlertCodes;
-use onceover_explain::rows::alert_codes::stuck_alert;
-use onceover_explain::rows::key::KeyFacts;
-use onceover_explain::rows::key::ParsedQuery;
+use onceover_explain::rows::alert_codes::{AlertCodes, stuck_alert};
+use onceover_explain::rows::key::{KeyFacts, ParsedQuery};
 use onceover_explain::rows::values::{Id, Queue};
 
 /// Returns a page of job IDs, with `counts` for the chips. Scans only the newest IDs, starting at the cursor if the

@@ -10,8 +10,7 @@ use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::view::{ApiError, ReleasePreview};
-use onceover_explain::changes::keys::JOB_ID_NOT_RELEASABLE;
-use onceover_explain::changes::keys::key_not_found;
+use onceover_explain::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
 use onceover_explain::text::key::{DEFERRED_ADD_REMAINS, release_effect};
 use onceover_explain::text::words::{code, short_id, state_view};
 

@@ -6,9 +6,8 @@ use crate::whatif::simulate::Prediction;
 use onceover_explain::api::view::{Chip, WhatIfAdd, WhatIfGroup, WhatIfValue};
 use onceover_explain::payload::line;
 use onceover_explain::text::words::visible;
-use onceover_wire::field_at;
-use onceover_wire::fingerprint;
 use onceover_wire::msgpack::{Raw, Value};
+use onceover_wire::{field_at, fingerprint};
 use std::cmp::Reverse;
 
 /// Adds shown per group.

@@ -1,12 +1,10 @@
 //! The alerts, mutes and queue samples of one server, and when they are saved.
 
-use crate::alerts::kinds::AlertKindExt;
-use crate::alerts::kinds::past_alert;
+use crate::alerts::kinds::{AlertKindExt, past_alert};
 use crate::alerts::log::{AlertLog, OpenAlert};
 use crate::alerts::monitor::{Check, MINUTE, Monitor};
 use crate::alerts::mutes::Mutes;
-use crate::alerts::notifications::AlertCauseExt;
-use crate::alerts::notifications::{AlertsByCause, Notifications};
+use crate::alerts::notifications::{AlertCauseExt, AlertsByCause, Notifications};
 use crate::alerts::sampler::Sampler;
 use crate::history::charts::{add_samples, period};
 use onceover_broker::alert_store::{AlertFile, AlertFileError, LoggedAlert, Mute, MuteScope, Samples};
