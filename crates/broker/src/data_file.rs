@@ -152,7 +152,7 @@ fn swap_file(
     engine: &EngineConfig,
     time: TimeSource,
 ) -> Result<(AnyCore, Outcome), CoreError> {
-    let previous = match onceover_store::exchange(file, Some(next)) {
+    let previous = match onceover_store::replace_database(file, Some(next)) {
         Ok(previous) => previous.unwrap_or_default(),
         Err(error) => return Ok((reopen(file, engine, time)?, Err(error.into()))),
     };
@@ -185,7 +185,7 @@ fn reopen(file: &Path, engine: &EngineConfig, time: TimeSource) -> Result<AnyCor
 /// The backup cannot be used, or a broker has the database open. Nothing was changed.
 pub fn restore_offline(backup: &Path, file: &Path, config: &BrokerConfig) -> Result<Option<PathBuf>, StartError> {
     let temp = checked_copy(backup, file, engine_config(config), config.time)?;
-    Ok(onceover_store::exchange(file, Some(temp))?)
+    Ok(onceover_store::replace_database(file, Some(temp))?)
 }
 
 /// Copies a backup, and loads the copy to check that its rows are consistent.

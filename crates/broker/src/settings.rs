@@ -12,7 +12,7 @@ use crate::handle::{ActiveListener, BrokerHandle, Data, Shared, State};
 use crate::net::certificate::Certificate;
 use crate::net::listener::{accept, bind, try_bind};
 use crate::net::tls::{HandshakeError, handshake};
-use onceover_store::{SqliteStore, is_same};
+use onceover_store::{SqliteStore, is_same_file};
 use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -130,7 +130,7 @@ impl BrokerHandle {
         self.expect_file()?;
         let _alone = self.0.switching.lock().await;
         let before = self.0.state().data.clone();
-        if is_same(&before.file, &location.file()) {
+        if is_same_file(&before.file, &location.file()) {
             self.0.state().data.location = location;
             return Ok(());
         }

@@ -3,7 +3,7 @@
 //! Only the broker's account can read the file, so only those who can read the data can run maintenance commands.
 
 use onceover_broker::common::secret::random_hex;
-use onceover_store::{beside, remove};
+use onceover_store::{remove, with_suffix};
 use serde::{Deserialize, Serialize};
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -49,5 +49,5 @@ impl Credentials {
 }
 
 pub(crate) fn path(database: &Path) -> PathBuf {
-    beside(database, ".control")
+    with_suffix(database, ".control")
 }

@@ -5,7 +5,7 @@ use crate::command::{Maintenance, Report, Step, backup_report, reset_report, res
 use crate::error::Error;
 use onceover_broker::{Broker, BrokerConfig, DataPlace, Progress, StartError, StoreError, restore_offline};
 use onceover_migrate::MovePlan;
-use onceover_store::{beside, check_backup_source, check_backup_target};
+use onceover_store::{check_backup_source, check_backup_target, with_suffix};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -78,7 +78,7 @@ impl Run {
                 let kept = restore_offline(backup, database, config)?;
                 restore_report(database, backup, kept.as_deref())
             }
-            Maintenance::Reset => reset_report(database, onceover_store::exchange(database, None)?.as_deref()),
+            Maintenance::Reset => reset_report(database, onceover_store::replace_database(database, None)?.as_deref()),
             Maintenance::Move(_) if !database.exists() => {
                 return Err(Error::Failed(format!("cannot move queues: {} does not exist.", database.display())));
             }
@@ -128,7 +128,7 @@ impl Run {
 
 fn stamp(database: &Path) -> FileStamp {
     ["", "-wal"].map(|suffix| {
-        let file = beside(database, suffix).metadata().ok()?;
+        let file = with_suffix(database, suffix).metadata().ok()?;
         Some((file.len(), file.modified().ok()?))
     })
 }

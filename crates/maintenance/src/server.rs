@@ -9,7 +9,7 @@ use crate::socket::{Listener, NEEDS_FILE, Stream};
 use onceover_broker::common::secret::same_secret;
 use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerHandle, BrokerStatus, Progress};
-use onceover_store::{beside, is_same, remove};
+use onceover_store::{is_same_file, remove, with_suffix};
 use serde::de::IgnoredAny;
 use std::io;
 use std::net::SocketAddr;
@@ -101,7 +101,7 @@ impl Sockets {
         let commands = Listener::bind(&credentials.socket)?;
         // Earlier versions exchanged commands through these files, and a leftover may contain a token.
         for suffix in [".asked", ".answer"].into_iter().filter(|_| !broker.is_ephemeral()) {
-            let _ = remove(&beside(&broker.data_file(), suffix));
+            let _ = remove(&with_suffix(&broker.data_file(), suffix));
         }
         let shared = Arc::new(Shared { broker, credentials, running: Mutex::new(()) });
         let mut sockets = Sockets { shared, commands, address: None, database: None };
@@ -248,7 +248,8 @@ impl Shared {
     async fn handshake(&self, connection: &mut Connection) -> io::Result<(PathBuf, Maintenance)> {
         let hello: Hello = connection.receive().await?;
         let database = self.broker.data_file();
-        let is_ours = hello.database == database.to_string_lossy() || is_same(Path::new(&hello.database), &database);
+        let is_ours =
+            hello.database == database.to_string_lossy() || is_same_file(Path::new(&hello.database), &database);
         if !same_secret(self.credentials.client_secret.as_bytes(), hello.secret.as_bytes()) || !is_ours {
             return Err(io::ErrorKind::PermissionDenied.into());
         }

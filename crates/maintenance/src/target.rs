@@ -3,7 +3,7 @@
 use crate::client::{Client, announced_database, find_database};
 use crate::error::Error;
 use onceover_broker::common::config::{PORT_DEFAULT, data_file, parse_host, parse_port};
-use onceover_store::is_same;
+use onceover_store::is_same_file;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -72,7 +72,7 @@ async fn check_agreement(database: PathBuf, address: SocketAddr) -> Result<PathB
         return Ok(database);
     }
     match find(address).await? {
-        Some(found) if found == database || is_same(&found, &database) => Ok(database),
+        Some(found) if found == database || is_same_file(&found, &database) => Ok(database),
         Some(found) => Err(conflict(format!("the broker on {address} uses {}", found.display()))),
         None if onceover_store::is_in_use(&database) => Err(conflict(not_on(&database, address))),
         None if is_local(address.ip()) && is_listening(address).await => {

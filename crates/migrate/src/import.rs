@@ -121,7 +121,7 @@ async fn prepare(
     progress: &Progress,
 ) -> Result<(BunqueueFile, QueueNames), ImportError> {
     let Import { file, rename_queues } = import;
-    if onceover_store::is_same(&file, &broker.data_file()) {
+    if onceover_store::is_same_file(&file, &broker.data_file()) {
         return Err(ImportError::OwnFile);
     }
     let open = move || {

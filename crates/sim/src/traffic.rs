@@ -16,7 +16,7 @@ use onceover_engine::model::job_spec::{Add, DedupRequest, JobSpec, Payload, Rare
 use onceover_engine::model::job_state::CleanState;
 use onceover_engine::model::webhook::{Reach, Secret, WebhookEvent};
 use onceover_engine::time::Millis;
-use onceover_store::PIECE_BYTES;
+use onceover_store::CHUNK_BYTES;
 use std::sync::Arc;
 
 const QUEUES: [&str; 3] = ["a", "b", "c"];
@@ -238,7 +238,7 @@ fn data(random: &mut Random) -> Payload {
 
 /// A MessagePack bin that is written in pieces, a piece a turn.
 fn long_data(random: &mut Random) -> Payload {
-    let bytes = 2 * PIECE_BYTES + random.below(PIECE_BYTES);
+    let bytes = 2 * CHUNK_BYTES + random.below(CHUNK_BYTES);
     let head = u32::try_from(bytes).expect("a few pieces").to_be_bytes();
     [0xc6].into_iter().chain(head).chain(std::iter::repeat_n(7, bytes)).collect()
 }

@@ -161,7 +161,7 @@ impl World {
             assert!(client.open.is_empty(), "never answered: {:?}", client.open);
         }
         // A resume that is lost with its commit would leave a queue paused.
-        self.disk.fail_no_commit();
+        self.disk.clear_commit_failure();
         self.armed = None;
         self.throttles.wind_up();
         self.send(0, Ticks::stop(self.engine()));
@@ -310,7 +310,7 @@ impl World {
 
     fn commit_will_fail(&mut self) {
         let torn = CommitFailure::Torn(self.random.below(6));
-        let how = self.random.pick(&[CommitFailure::Refused, torn, CommitFailure::StoredAllTheSame]);
+        let how = self.random.pick(&[CommitFailure::DiskFull, torn, CommitFailure::StoredButFailed]);
         self.disk.fail_next_commit(how);
         self.armed = Some(how);
     }
@@ -395,11 +395,11 @@ impl World {
         }
         self.inbox.clear();
         match how {
-            CommitFailure::Refused | CommitFailure::Torn(_) => {
+            CommitFailure::DiskFull | CommitFailure::Torn(_) => {
                 self.stored.expect_restored(self.engine(), self.now, true)
             }
             // The file decides, and nobody was told: the next commit shows what it holds.
-            CommitFailure::StoredAllTheSame => self.ledger.finished_may_return(),
+            CommitFailure::StoredButFailed => self.ledger.finished_may_return(),
         }
         self.forget_what_is_open();
         self.clients.clear();
@@ -414,12 +414,12 @@ impl World {
         match how {
             Crash::Idle | Crash::PowerCut => {}
             Crash::BeforeCommit => {
-                self.disk.fail_next_commit(CommitFailure::Refused);
-                self.armed = Some(CommitFailure::Refused);
+                self.disk.fail_next_commit(CommitFailure::DiskFull);
+                self.armed = Some(CommitFailure::DiskFull);
                 self.turn_unread();
             }
             Crash::AfterCommit => {
-                self.disk.fail_no_commit();
+                self.disk.clear_commit_failure();
                 self.turn_unread();
             }
         }
@@ -427,7 +427,7 @@ impl World {
         self.core = None;
         self.ticks.crashed();
         self.throttles.restarted();
-        self.disk.fail_no_commit();
+        self.disk.clear_commit_failure();
         self.ledger.restarted();
         if matches!(how, Crash::PowerCut) {
             self.tally.power_cuts += 1;

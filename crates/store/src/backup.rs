@@ -5,10 +5,10 @@
 
 use crate::connect::{BUSY_TIMEOUT, create_folder, open_existing, sync_folder};
 use crate::error::StoreError;
-use crate::identify::{FileKind, identify, is_wal_mode, open_alone};
-use crate::lock_file::{FileLock, beside, owner_only_options};
+use crate::identify::{FileKind, identify, is_wal_mode, open_immutable};
+use crate::lock_file::{FileLock, owner_only_options, with_suffix};
 use crate::schema::{self, APPLICATION_ID};
-use crate::seal::{WalStatus, wal_status};
+use crate::wal_check::{WalStatus, wal_status};
 use crate::{permissions, space};
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
@@ -36,7 +36,7 @@ pub fn back_up(file: &Path, target: &Path) -> Result<(), StoreError> {
         return Err(StoreError::Missing { file: file.to_owned() });
     }
     let _lock = FileLock::take(file)?;
-    permissions::set_owner(permissions::owner(file), &[&beside(file, ".lock")]);
+    permissions::set_owner(permissions::owner(file), &[&with_suffix(file, ".lock")]);
     back_up_connection(&open_offline(file)?, file, target)
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn back_up_connection(conn: &Connection, file: &Path, target: &Path) 
     if fs::symlink_metadata(target).is_ok() {
         return Err(exists());
     }
-    let partial = beside(target, &format!("{PARTIAL_INFIX}{}", std::process::id()));
+    let partial = with_suffix(target, &format!("{PARTIAL_INFIX}{}", std::process::id()));
     // Signals to other backups that this one is running. If the folder does not support locks, they remove nothing.
     let _lock = match FileLock::take(&partial) {
         Err(StoreError::InUse { .. }) => return Err(exists()),
@@ -114,12 +114,12 @@ impl SpaceReservation {
 pub struct TempDatabase(PathBuf);
 
 impl TempDatabase {
-    /// Copies `backup`, without modifying it, for an [`exchange`] with `file`.
+    /// Copies `backup`, without modifying it, for an [`replace_database`] with `file`.
     ///
     /// # Errors
     /// `backup` is missing, or cannot be used as a data file.
     pub fn from_backup(backup: &Path, file: &Path) -> Result<TempDatabase, StoreError> {
-        if is_same(backup, file) {
+        if is_same_file(backup, file) {
             return Err(StoreError::SameFile { file: file.to_owned() });
         }
         if identify(backup)? == FileKind::Empty {
@@ -139,7 +139,7 @@ impl TempDatabase {
 
     /// Picks the draft's path and removes any files of an earlier draft. Does not create the file.
     pub(crate) fn with_suffix(file: &Path, suffix: &str) -> TempDatabase {
-        let temp = TempDatabase(beside(file, suffix));
+        let temp = TempDatabase(with_suffix(file, suffix));
         temp.remove();
         temp
     }
@@ -168,7 +168,7 @@ impl TempDatabase {
     fn remove(&self) {
         for suffix in ["", "-wal", "-shm", "-journal", ".lock"] {
             // A file that cannot be removed blocks the next draft, which reports the error.
-            drop(fs::remove_file(beside(&self.0, suffix)));
+            drop(fs::remove_file(with_suffix(&self.0, suffix)));
         }
     }
 }
@@ -184,7 +184,7 @@ impl Drop for TempDatabase {
 ///
 /// # Errors
 /// The old database is still at `file`.
-pub fn exchange(file: &Path, next: Option<TempDatabase>) -> Result<Option<PathBuf>, StoreError> {
+pub fn replace_database(file: &Path, next: Option<TempDatabase>) -> Result<Option<PathBuf>, StoreError> {
     let failed = |cause| StoreError::from_io("move aside", file, cause);
     if next.is_none() && !file.exists() {
         return Ok(None);
@@ -193,7 +193,7 @@ pub fn exchange(file: &Path, next: Option<TempDatabase>) -> Result<Option<PathBu
     let (kept, owner) = (unused_kept_path(file), permissions::owner(file));
     let replace = || {
         for suffix in DATABASE_SUFFIXES {
-            link_or_rename(&beside(file, suffix), &beside(&kept, suffix))?;
+            link_or_rename(&with_suffix(file, suffix), &with_suffix(&kept, suffix))?;
         }
         match &next {
             Some(next) => fs::rename(&next.0, file)?,
@@ -201,9 +201,9 @@ pub fn exchange(file: &Path, next: Option<TempDatabase>) -> Result<Option<PathBu
         }
         // SQLite would replay the old WAL into the new database.
         for suffix in ["-wal", "-shm"] {
-            remove(&beside(file, suffix))?;
+            remove(&with_suffix(file, suffix))?;
         }
-        permissions::set_owner(owner, &[file, &beside(file, ".lock")]);
+        permissions::set_owner(owner, &[file, &with_suffix(file, ".lock")]);
         sync_folder(file)
     };
     if let Err(cause) = replace() {
@@ -222,18 +222,18 @@ pub fn undo_replace(kept: &Path, file: &Path) -> Result<(), StoreError> {
     let failed = |cause| StoreError::from_io("move back", file, cause);
     let _lock = FileLock::take(file)?;
     for suffix in ["-wal", "-shm"] {
-        remove(&beside(file, suffix)).map_err(failed)?;
+        remove(&with_suffix(file, suffix)).map_err(failed)?;
     }
     rename_back(kept, file).and_then(|()| sync_folder(file)).map_err(failed)
 }
 
 fn rename_back(kept: &Path, file: &Path) -> io::Result<()> {
     for suffix in ["-wal", ""] {
-        match fs::rename(beside(kept, suffix), beside(file, suffix)) {
+        match fs::rename(with_suffix(kept, suffix), with_suffix(file, suffix)) {
             Err(cause) if cause.kind() != io::ErrorKind::NotFound => return Err(cause),
             Err(_) => {}
             // A rename does nothing if both names lead to the same file.
-            Ok(()) => remove(&beside(kept, suffix))?,
+            Ok(()) => remove(&with_suffix(kept, suffix))?,
         }
     }
     Ok(())
@@ -241,8 +241,8 @@ fn rename_back(kept: &Path, file: &Path) -> io::Result<()> {
 
 /// Opens a database that no broker has open. Checks that the WAL belongs to the database before SQLite can replay it.
 fn open_offline(file: &Path) -> Result<Connection, StoreError> {
-    let is_alone = !beside(file, "-wal").exists() || wal_status(file) == WalStatus::Foreign;
-    let conn = if is_alone { open_alone(file) } else { open_existing(file) };
+    let is_alone = !with_suffix(file, "-wal").exists() || wal_status(file) == WalStatus::Foreign;
+    let conn = if is_alone { open_immutable(file) } else { open_existing(file) };
     validate(conn.map_err(|cause| StoreError::from_sqlite("copy", file, cause))?, file)
 }
 
@@ -270,7 +270,7 @@ fn validate(conn: Connection, file: &Path) -> Result<Connection, StoreError> {
 
 /// Returns whether both paths refer to the same file. While a connection has a file open, only SQLite may open it again: closing another
 /// descriptor would release the connection's locks.
-pub fn is_same(one: &Path, other: &Path) -> bool {
+pub fn is_same_file(one: &Path, other: &Path) -> bool {
     #[cfg(unix)]
     {
         use std::os::unix::fs::MetadataExt;
@@ -314,9 +314,9 @@ pub fn remove(path: &Path) -> io::Result<()> {
 
 /// Returns the first unused name among `<file>.kept`, `.kept2`, `.kept3` and so on.
 pub(crate) fn unused_kept_path(file: &Path) -> PathBuf {
-    let first = std::iter::once(beside(file, ".kept"));
-    let more = (2..).map(|number: u32| beside(file, &format!(".kept{number}")));
-    let is_free = |path: &PathBuf| DATABASE_SUFFIXES.iter().all(|suffix| !beside(path, suffix).exists());
+    let first = std::iter::once(with_suffix(file, ".kept"));
+    let more = (2..).map(|number: u32| with_suffix(file, &format!(".kept{number}")));
+    let is_free = |path: &PathBuf| DATABASE_SUFFIXES.iter().all(|suffix| !with_suffix(path, suffix).exists());
     first.chain(more).find(is_free).expect("names are without end")
 }
 

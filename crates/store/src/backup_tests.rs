@@ -57,16 +57,16 @@ fn replacing_keeps_the_old_database_and_its_wal() {
     add(&mut store, 10..20);
     let crashed = TempDir::new();
     for suffix in ["", "-wal"] {
-        fs::copy(beside(&file, suffix), beside(&crashed.file(), suffix)).unwrap();
+        fs::copy(with_suffix(&file, suffix), with_suffix(&crashed.file(), suffix)).unwrap();
     }
     let file = crashed.file();
-    let kept = exchange(&file, Some(TempDatabase::from_backup(&backup, &file).unwrap())).unwrap().unwrap();
-    assert_eq!(kept, beside(&file, ".kept"));
+    let kept = replace_database(&file, Some(TempDatabase::from_backup(&backup, &file).unwrap())).unwrap().unwrap();
+    assert_eq!(kept, with_suffix(&file, ".kept"));
     expect_jobs(&file, 1..10);
     undo_replace(&kept, &file).unwrap();
     expect_jobs(&file, 1..20);
-    assert_eq!(exchange(&file, None).unwrap(), Some(kept.clone()));
-    assert_eq!(exchange(&file, None).unwrap(), None);
+    assert_eq!(replace_database(&file, None).unwrap(), Some(kept.clone()));
+    assert_eq!(replace_database(&file, None).unwrap(), None);
     expect_jobs(&file, 1..1);
     expect_jobs(&kept, 1..20);
     assert!(!crashed.names().iter().any(|name| name.contains("restored")), "{:?}", crashed.names());
@@ -77,7 +77,7 @@ fn a_database_in_use_is_not_replaced() {
     let folder = TempDir::new();
     let store = SqliteStore::open(&folder.file()).unwrap();
     assert!(is_in_use(&folder.file()));
-    assert!(matches!(exchange(&folder.file(), None), Err(StoreError::InUse { .. })));
+    assert!(matches!(replace_database(&folder.file(), None), Err(StoreError::InUse { .. })));
     assert!(matches!(TempDatabase::from_backup(&folder.file(), &folder.file()), Err(StoreError::SameFile { .. })));
     drop(store);
     assert!(!is_in_use(&folder.file()));
@@ -107,7 +107,7 @@ fn a_failed_replace_keeps_the_database_and_leaves_no_file() {
     Box::new(store).close().unwrap();
     let before = folder.names();
     // The draft was never created, so it cannot be renamed.
-    assert!(exchange(&folder.file(), Some(TempDatabase::empty(&folder.file()))).is_err());
+    assert!(replace_database(&folder.file(), Some(TempDatabase::empty(&folder.file()))).is_err());
     assert_eq!(folder.names(), before);
     expect_jobs(&folder.file(), 1..10);
 }

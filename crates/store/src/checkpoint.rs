@@ -3,9 +3,9 @@
 //! A checkpoint copies WAL pages into the database and syncs twice. A thread does this on its own connection, so commits do not wait. The
 //! WAL can restart only when it is fully checkpointed, so the thread repeats until nothing is left. The core's thread then checkpoints the
 //! few pages written in the meantime and restarts the WAL, because only the writer can update the counters that distinguish the file from
-//! older copies (see [`crate::seal`]).
+//! older copies (see [`crate::wal_check`]).
 
-use crate::seal::{mark_complete, mark_incomplete, restart_wal};
+use crate::wal_check::{mark_complete, mark_incomplete, restart_wal};
 use rusqlite::Connection;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};

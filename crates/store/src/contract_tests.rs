@@ -3,7 +3,7 @@
 use crate::fixtures::{
     TempDir, bytes, full_job, full_key, full_schedule, insert_job, plain_job, plain_key, put_key, settings, update_job,
 };
-use crate::{BlobKind, PIECE_BYTES, SimDisk, SqliteStore, Storage, StoreError};
+use crate::{BlobKind, CHUNK_BYTES, SimDisk, SqliteStore, Storage, StoreError};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::Effects;
 use onceover_engine::model::ids::{EntryId, Generation, Origin, QueueId};
@@ -338,8 +338,8 @@ fn a_key_entry_is_written_in_its_current_state() {
 #[test]
 fn a_payload_is_staged_in_chunks_before_its_job() {
     on_each_store(|store| {
-        let data: Payload = vec![7; 2 * PIECE_BYTES + 1].into();
-        assert!(store.stage(&vec![7; PIECE_BYTES].into()).unwrap(), "it is short");
+        let data: Payload = vec![7; 2 * CHUNK_BYTES + 1].into();
+        assert!(store.stage(&vec![7; CHUNK_BYTES].into()).unwrap(), "it is short");
         let staged: Vec<bool> = (0..4).map(|_| store.stage(&data).unwrap()).collect();
         assert_eq!(staged, [false, false, true, true]);
         let job = Job { data: Blob::InMemory(data.clone()), ..plain_job(1) };
@@ -352,7 +352,7 @@ fn a_payload_is_staged_in_chunks_before_its_job() {
 #[test]
 fn a_load_discards_staged_payloads() {
     on_each_store(|store| {
-        let data: Payload = vec![7; 2 * PIECE_BYTES + 1].into();
+        let data: Payload = vec![7; 2 * CHUNK_BYTES + 1].into();
         assert!(!store.stage(&data).unwrap());
         assert_eq!(text(&loaded(store)), text(&Snapshot::default()), "nobody has it yet");
         let staged: Vec<bool> = (0..3).map(|_| store.stage(&data).unwrap()).collect();

@@ -5,7 +5,7 @@
 //! database or its WAL has been unlinked, which every commit checks. On Windows an open database cannot be deleted or renamed, so there is
 //! nothing to compare.
 
-use crate::lock_file::beside;
+use crate::lock_file::with_suffix;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -51,12 +51,12 @@ impl FileWatch {
         let handle = File::open(file)?;
         let mut wal_files = Vec::new();
         for suffix in ["-wal", "-shm"] {
-            let path = beside(file, suffix);
+            let path = with_suffix(file, suffix);
             if let Some(identity) = identity(&path)? {
                 wal_files.push((path, identity));
             }
         }
-        let wal = File::open(beside(file, "-wal")).ok();
+        let wal = File::open(with_suffix(file, "-wal")).ok();
         let (checked_at, last) = (Instant::now(), FileStatus::InPlace);
         Ok(FileWatch {
             handle,

@@ -2,7 +2,7 @@
 //! uses SQLite's immutable mode, which takes no lock, writes nothing and creates no files.
 
 use crate::error::StoreError;
-use crate::lock_file::beside;
+use crate::lock_file::with_suffix;
 use crate::schema::{self, APPLICATION_ID};
 use rusqlite::{Connection, OpenFlags};
 use std::fs::File;
@@ -82,11 +82,11 @@ fn number_at(header: &[u8], at: usize) -> u32 {
 /// Rejects a WAL or journal next to a missing or empty database, because SQLite would replay it into the new database. If a `.lock` file
 /// exists, the log is Onceover's and `set_wal_aside` moves it later. Otherwise its owner is unknown.
 fn reject_leftovers(file: &Path) -> Result<(), StoreError> {
-    if beside(file, ".lock").exists() {
+    if with_suffix(file, ".lock").exists() {
         return Ok(());
     }
     for suffix in ["-wal", "-journal"] {
-        let leftover = beside(file, suffix);
+        let leftover = with_suffix(file, suffix);
         if leftover.metadata().is_ok_and(|found| found.len() > 0) {
             let what = format!(
                 "it is missing or empty, but {} from an earlier database is in the same folder",
@@ -101,12 +101,12 @@ fn reject_leftovers(file: &Path) -> Result<(), StoreError> {
 /// Looks for bunqueue's tables in the file, and in its WAL in case bunqueue was killed or is still running.
 fn is_bunqueue(file: &Path) -> bool {
     table_names(file).is_ok_and(|names| BUNQUEUE_TABLES.iter().all(|table| names.iter().any(|name| name == table)))
-        || wal_creates_tables(&beside(file, "-wal")).unwrap_or(false)
+        || wal_creates_tables(&with_suffix(file, "-wal")).unwrap_or(false)
 }
 
 /// Opens the file read-only, ignoring its WAL. The file must not be open elsewhere in this process: closing this connection would release
 /// the other connection's locks.
-pub fn open_alone(file: &Path) -> rusqlite::Result<Connection> {
+pub fn open_immutable(file: &Path) -> rusqlite::Result<Connection> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     // In a URI, a relative path would be read as starting at the root.
     let file = std::path::absolute(file).map_err(|_| rusqlite::Error::InvalidPath(file.to_owned()))?;
@@ -114,7 +114,7 @@ pub fn open_alone(file: &Path) -> rusqlite::Result<Connection> {
 }
 
 fn table_names(file: &Path) -> Result<Vec<String>, rusqlite::Error> {
-    let conn = open_alone(file)?;
+    let conn = open_immutable(file)?;
     let mut names = conn.prepare("SELECT name FROM sqlite_master WHERE type = 'table'")?;
     names.query_map([], |row| row.get(0))?.collect()
 }

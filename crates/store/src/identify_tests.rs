@@ -3,7 +3,7 @@
 use super::{FileKind, identify};
 use crate::error::StoreError;
 use crate::fixtures::TempDir;
-use crate::lock_file::beside;
+use crate::lock_file::with_suffix;
 use crate::schema::NEWEST;
 use crate::sqlite::SqliteStore;
 use crate::{Storage, schema};
@@ -91,14 +91,14 @@ fn an_open_bunqueue_database_is_recognized_and_rejected() {
     let bunqueue = Connection::open(folder.file()).unwrap();
     bunqueue.pragma_update_and_check(None, "journal_mode", "WAL", |_| Ok(())).unwrap();
     bunqueue.execute_batch(BUNQUEUE).unwrap();
-    assert!(fs::metadata(beside(&folder.file(), "-wal")).unwrap().len() > 0, "the tables are in the log only");
+    assert!(fs::metadata(with_suffix(&folder.file(), "-wal")).unwrap().len() > 0, "the tables are in the log only");
     assert!(matches!(open_error(&folder), StoreError::ForeignBunqueue { .. }));
 }
 
 #[test]
 fn the_wal_of_a_deleted_database_is_not_replayed_into_a_new_one() {
     let folder = TempDir::new();
-    fs::write(beside(&folder.file(), "-wal"), "frames").unwrap();
+    fs::write(with_suffix(&folder.file(), "-wal"), "frames").unwrap();
     let error = open_error(&folder);
     assert!(error.to_string().contains("-wal from an earlier database is in the same folder"), "{error}");
 }
@@ -107,7 +107,7 @@ fn the_wal_of_a_deleted_database_is_not_replayed_into_a_new_one() {
 fn a_newer_format_is_rejected() {
     let folder = TempDir::new();
     Box::new(SqliteStore::open(&folder.file()).unwrap()).close().unwrap();
-    fs::remove_file(beside(&folder.file(), ".lock")).unwrap();
+    fs::remove_file(with_suffix(&folder.file(), ".lock")).unwrap();
     let newer = Connection::open(folder.file()).unwrap();
     newer.pragma_update(None, "user_version", NEWEST + 1).unwrap();
     newer.close().unwrap();
@@ -125,7 +125,7 @@ fn a_newer_format_in_the_wal_is_rejected() {
     // Copy the files as a kill would leave them: the header in the main file still has the old format.
     let killed = TempDir::new();
     for suffix in ["", "-wal"] {
-        fs::copy(beside(&folder.file(), suffix), beside(&killed.file(), suffix)).unwrap();
+        fs::copy(with_suffix(&folder.file(), suffix), with_suffix(&killed.file(), suffix)).unwrap();
     }
     let before = contents(killed.path());
     assert_eq!(identify(&killed.file()).unwrap(), FileKind::Onceover);

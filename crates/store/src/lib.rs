@@ -11,6 +11,7 @@ pub mod alerts;
 mod backup;
 mod backup_path;
 mod checkpoint;
+mod chunks;
 mod connect;
 mod error;
 mod file_watch;
@@ -22,15 +23,14 @@ mod load;
 mod lock_file;
 mod memory;
 mod permissions;
-mod pieces;
 mod records;
-mod rescue;
+mod recovery;
 mod schema;
-mod seal;
 mod set_aside;
 mod space;
 mod sqlite;
 mod volume;
+mod wal_check;
 mod writer;
 
 #[cfg(any(test, feature = "sim"))]
@@ -45,12 +45,14 @@ mod fixtures;
 #[cfg(test)]
 mod inline_key_tests;
 
-pub use backup::{SpaceReservation, TempDatabase, back_up, exchange, is_in_use, is_same, remove, undo_replace};
+pub use backup::{
+    SpaceReservation, TempDatabase, back_up, is_in_use, is_same_file, remove, replace_database, undo_replace,
+};
 pub use backup_path::{BackupPathError, check_backup_source, check_backup_target};
 pub use connect::real_path;
 pub use error::{StoreError, program};
-pub use identify::{HEADER_BYTES, MAGIC, file_uri, open_alone};
-pub use lock_file::beside;
+pub use identify::{HEADER_BYTES, MAGIC, file_uri, open_immutable};
+pub use lock_file::with_suffix;
 pub use memory::{MEMORY_PATH, MemoryStore};
 pub use records::HistoryChange;
 pub use schema::NEWEST as DATA_FORMAT;
@@ -79,7 +81,7 @@ pub type RowSink<'a> = dyn FnMut(Change<'_>) -> Result<(), StoreError> + 'a;
 pub type RowSource<'a> = dyn FnMut(&mut RowSink<'_>) -> Result<(), StoreError> + 'a;
 
 /// Longer payloads are written in chunks of this size, before the commit of the rows that refer to them.
-pub const PIECE_BYTES: usize = 128 * 1024;
+pub const CHUNK_BYTES: usize = 128 * 1024;
 
 /// The outcome of an incremental load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,7 +142,7 @@ pub trait Storage: Send {
     }
 
     /// Adds the next chunk of a payload to the next commit, so that the job's own commit does not have to write it. Returns whether the
-    /// whole payload is staged, which is immediately true up to [`PIECE_BYTES`]. Once the last reference to a staged payload is dropped,
+    /// whole payload is staged, which is immediately true up to [`CHUNK_BYTES`]. Once the last reference to a staged payload is dropped,
     /// its chunks are deleted.
     ///
     /// # Errors

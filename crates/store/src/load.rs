@@ -6,8 +6,8 @@
 mod delivered;
 mod row_reader;
 
+use crate::chunks::{ChunkStore, payload_of};
 use crate::error::StoreError;
-use crate::pieces::{ChunkStore, payload_of};
 use crate::set_aside::UnreadableRow;
 use crate::writer::RESERVED;
 use crate::writer::{CONTINUED, DROPPED, IGNORED, MET, VALUE, timeline_from_columns};

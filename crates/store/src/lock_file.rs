@@ -25,7 +25,7 @@ pub(crate) struct FileLock {
 impl FileLock {
     /// Acquires the lock for `database`, or returns an error that names the holder.
     pub(crate) fn take(database: &Path) -> Result<FileLock, StoreError> {
-        let path = beside(database, ".lock");
+        let path = with_suffix(database, ".lock");
         let failed = |cause| StoreError::from_io("lock", &path, cause);
         let mut file =
             owner_only_options().read(true).write(true).create(true).truncate(false).open(&path).map_err(failed)?;
@@ -45,7 +45,7 @@ impl FileLock {
 
     /// Returns whether the lock for `database` is held, without creating or changing any file.
     pub(crate) fn is_held(database: &Path) -> bool {
-        let found = File::open(beside(database, ".lock"));
+        let found = File::open(with_suffix(database, ".lock"));
         found.is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
     }
 
@@ -96,7 +96,7 @@ fn read_holder(file: &mut File) -> Option<u32> {
 
 /// Appends `suffix` to the full file name of `database`.
 #[must_use]
-pub fn beside(database: &Path, suffix: &str) -> PathBuf {
+pub fn with_suffix(database: &Path, suffix: &str) -> PathBuf {
     let mut name = database.as_os_str().to_owned();
     name.push(suffix);
     PathBuf::from(name)

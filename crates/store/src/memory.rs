@@ -1,8 +1,8 @@
 //! The storage of an ephemeral broker: an in-memory SQLite database with the same tables as a file.
 
+use crate::chunks::{ChunkStore, blob_of};
 use crate::connect::STATEMENT_CACHE_SIZE;
 use crate::error::StoreError;
-use crate::pieces::{ChunkStore, blob_of};
 use crate::records::{self, HistoryChange};
 use crate::sqlite::{PAYLOAD, RESULT};
 use crate::writer::{Scratch, Writer, row_id};

@@ -1,7 +1,7 @@
 //! Keeps the database files private, because they contain payloads and webhook secrets. New files are created private, but a restored copy
 //! may have other permissions.
 
-use crate::lock_file::beside;
+use crate::lock_file::with_suffix;
 use std::path::Path;
 
 /// Removes group and other permissions. Returns a warning if any were removed.
@@ -11,7 +11,7 @@ pub(crate) fn restrict(file: &Path) -> Option<String> {
     use std::os::unix::fs::PermissionsExt;
     let mut were_open = false;
     for suffix in ["", "-wal", "-shm"] {
-        let path = beside(file, suffix);
+        let path = with_suffix(file, suffix);
         let Ok(mode) = path.metadata().map(|found| found.permissions().mode()) else { continue };
         if mode & 0o077 == 0 {
             continue;

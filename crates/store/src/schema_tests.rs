@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fixtures::TempDir;
-use crate::{PIECE_BYTES, SqliteStore, Storage};
+use crate::{CHUNK_BYTES, SqliteStore, Storage};
 use onceover_engine::model::ids::{EntryId, Generation, JobId};
 use onceover_engine::model::job::{Blob, Extra, StoredState};
 use onceover_engine::model::job_spec::{Add, DedupRequest};
@@ -112,7 +112,7 @@ fn migration_keeps_existing_key_rows() {
 fn migration_keeps_inline_payloads_at_any_size() {
     let folder = TempDir::new();
     let conn = file_of(&folder, 12);
-    let long = vec![7; 3 * PIECE_BYTES];
+    let long = vec![7; 3 * CHUNK_BYTES];
     let insert = "
 INSERT INTO jobs (generation, id, created_at_ms, payload_fingerprint, spec, payload) VALUES (?1, ?2, 5, 0, ?3, ?4)";
     let spec = r#"{"queue":"mail","name":"n","max_attempts":3}"#;

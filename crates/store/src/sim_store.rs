@@ -3,9 +3,9 @@
 //! A `SimDisk` outlives the stores opened on it, as a disk outlives processes. Like `SqliteStore`, it does not store deliveries or lock
 //! tokens, and does not load the payloads of finished jobs.
 
+use crate::chunks::is_same_payload;
 use crate::error::StoreError;
-use crate::pieces::is_same_payload;
-use crate::{PIECE_BYTES, RowSource, Storage};
+use crate::{CHUNK_BYTES, RowSource, Storage};
 use onceover_engine::model::ids::{EntryId, Generation, QueueId};
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
 use onceover_engine::model::job::{Blob, Job};
@@ -22,11 +22,11 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CommitFailure {
     /// The disk is full: nothing is stored.
-    Refused,
+    DiskFull,
     /// The write fails after this many rows. Nothing is stored.
     Torn(usize),
     /// Everything is stored, but the commit returns an error, as if the process died between the commit and the response.
-    StoredAllTheSame,
+    StoredButFailed,
 }
 
 /// Counts of stored commits.
@@ -90,7 +90,7 @@ impl SimDisk {
     }
 
     /// Cancels `fail_next_commit`.
-    pub fn fail_no_commit(&self) {
+    pub fn clear_commit_failure(&self) {
         self.lock().commit_failure = None;
     }
 
@@ -158,10 +158,10 @@ impl Storage for SimStore {
 
     /// Takes one call per chunk, and can fail like a commit.
     fn stage(&mut self, payload: &Payload) -> Result<bool, StoreError> {
-        if payload.len() <= PIECE_BYTES {
+        if payload.len() <= CHUNK_BYTES {
             return Ok(true);
         }
-        if self.disk.lock().commit_failure.take_if(|how| *how == CommitFailure::Refused).is_some() {
+        if self.disk.lock().commit_failure.take_if(|how| *how == CommitFailure::DiskFull).is_some() {
             return Err(StoreError::Full { operation: "write to", file: name() });
         }
         self.staged.retain(|(staged, _)| staged.strong_count() > 0);
@@ -170,7 +170,7 @@ impl Storage for SimStore {
             self.staged.len() - 1
         });
         let written = &mut self.staged[at].1;
-        *written = payload.len().min(*written + PIECE_BYTES);
+        *written = payload.len().min(*written + CHUNK_BYTES);
         Ok(*written == payload.len())
     }
 
@@ -192,9 +192,9 @@ impl Storage for SimStore {
         if result.is_ok() && written == 0 && !durable {
             return Ok(());
         }
-        self.disk.fail_no_commit();
+        self.disk.clear_commit_failure();
         result?;
-        if matches!(failure, Some(CommitFailure::Refused | CommitFailure::Torn(_))) {
+        if matches!(failure, Some(CommitFailure::DiskFull | CommitFailure::Torn(_))) {
             return Err(StoreError::Full { operation: "write to", file: name() });
         }
         let mut disk = self.disk.lock();

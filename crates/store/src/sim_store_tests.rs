@@ -26,10 +26,10 @@ fn a_disk_outlives_its_stores_and_serves_one_at_a_time() {
 fn the_next_commit_fails_once() {
     let disk = SimDisk::default();
     let mut store = disk.open().unwrap();
-    disk.fail_next_commit(CommitFailure::Refused);
+    disk.fail_next_commit(CommitFailure::DiskFull);
     assert!(matches!(add(&mut store, 1, true), Err(StoreError::Full { .. })));
     assert_eq!(jobs(&mut store), 0);
-    disk.fail_next_commit(CommitFailure::StoredAllTheSame);
+    disk.fail_next_commit(CommitFailure::StoredButFailed);
     assert!(matches!(add(&mut store, 1, true), Err(StoreError::Io { .. })));
     assert_eq!(jobs(&mut store), 1);
     add(&mut store, 2, false).unwrap();

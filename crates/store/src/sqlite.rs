@@ -4,20 +4,20 @@
 //! is sent, so it survives a killed process. A `durable` commit is also synced to disk.
 
 use crate::checkpoint::Checkpoints;
+use crate::chunks::{ChunkStore, blob_of};
 use crate::connect::{connect_and_watch, create, create_folder, real_path};
 use crate::error::{StoreError, program};
 use crate::file_watch::FileWatch;
 use crate::identify::{FileKind, identify};
-use crate::lock_file::{FileLock, beside};
-use crate::pieces::{ChunkStore, blob_of};
+use crate::lock_file::{FileLock, with_suffix};
 use crate::records::{self, HistoryChange};
-use crate::seal::{WalStatus, check_integrity, set_wal_aside, wal_status, without_waiting};
 use crate::set_aside::set_aside;
 use crate::space::{self, STEP_INTERVAL, VacuumStep};
 use crate::volume::{self, Access};
+use crate::wal_check::{WalStatus, check_integrity, set_wal_aside, wal_status, without_waiting};
 use crate::writer::{Scratch, Writer, row_id};
 use crate::{
-    BlobKind, LoadOutcome, PIECE_BYTES, RowSource, Storage, backup, import_log, keyspace, last_adds, load, permissions,
+    BlobKind, CHUNK_BYTES, LoadOutcome, RowSource, Storage, backup, import_log, keyspace, last_adds, load, permissions,
 };
 use onceover_engine::model::history::Curve;
 use onceover_engine::model::ids::Generation;
@@ -217,7 +217,7 @@ impl Storage for SqliteStore {
     }
 
     fn stage(&mut self, payload: &Payload) -> Result<bool, StoreError> {
-        if payload.len() <= PIECE_BYTES {
+        if payload.len() <= CHUNK_BYTES {
             return Ok(true);
         }
         self.begin_write(|conn| run(conn, BEGIN))?;
@@ -336,7 +336,7 @@ impl Storage for SqliteStore {
 
     fn file_bytes(&self) -> u64 {
         let size = |path: &Path| path.metadata().map_or(0, |found| found.len());
-        size(&self.file) + size(&beside(&self.file, "-wal"))
+        size(&self.file) + size(&with_suffix(&self.file, "-wal"))
     }
 
     fn close(mut self: Box<Self>) -> Result<(), StoreError> {
@@ -352,7 +352,10 @@ impl Storage for SqliteStore {
 
 /// Opens the WAL, which a connection must already have created.
 fn open_wal(file: &Path) -> Result<File, StoreError> {
-    File::options().write(true).open(beside(file, "-wal")).map_err(|cause| StoreError::from_io("open", file, cause))
+    File::options()
+        .write(true)
+        .open(with_suffix(file, "-wal"))
+        .map_err(|cause| StoreError::from_io("open", file, cause))
 }
 
 /// Runs a statement that has no parameters and returns no rows.

@@ -4,7 +4,7 @@ use super::SqliteStore;
 use crate::connect::create;
 use crate::error::StoreError;
 use crate::fixtures::{TempDir, bytes, insert_job, plain_job};
-use crate::lock_file::beside;
+use crate::lock_file::with_suffix;
 use crate::schema::{APPLICATION_ID, NEWEST};
 use crate::{Access, RowSink, Storage};
 use onceover_engine::model::ids::Generation;
@@ -34,7 +34,7 @@ fn a_new_database_has_the_application_id_and_is_private() {
     assert_eq!(pragma::<String>(&store, "journal_mode"), "wal");
     assert!(store.file_bytes() > 0);
     #[cfg(unix)]
-    for (path, expected) in [(&*file, 0o600), (&beside(&file, ".lock"), 0o600), (file.parent().unwrap(), 0o700)] {
+    for (path, expected) in [(&*file, 0o600), (&with_suffix(&file, ".lock"), 0o600), (file.parent().unwrap(), 0o700)] {
         let mode = std::os::unix::fs::PermissionsExt::mode(&path.metadata().unwrap().permissions());
         assert_eq!(mode & 0o777, expected, "{}", path.display());
     }
@@ -55,7 +55,7 @@ fn closing_leaves_one_file_and_the_lock_file() {
 #[test]
 fn a_temporary_database_left_by_a_crash_is_replaced() {
     let folder = TempDir::new();
-    fs::write(beside(&folder.file(), ".new"), "half a database").unwrap();
+    fs::write(with_suffix(&folder.file(), ".new"), "half a database").unwrap();
     create(&folder.file()).unwrap();
     assert_eq!(folder.names(), ["queue é#1.db"]);
 }
@@ -66,7 +66,7 @@ fn only_durable_commits_wait_for_the_disk() {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     assert_eq!(pragma::<i64>(&store, "synchronous"), 1, "commits do not wait by themselves");
     let log = store.wal.metadata().unwrap();
-    assert_eq!(log.len(), beside(&folder.file(), "-wal").metadata().unwrap().len());
+    assert_eq!(log.len(), with_suffix(&folder.file(), "-wal").metadata().unwrap().len());
     add(&mut store, &plain_job(1), true).unwrap();
     assert!(store.wal.metadata().unwrap().len() > log.len(), "what is waited for is the log that SQLite writes");
     // Syncing a pipe always fails.
@@ -100,7 +100,7 @@ fn a_second_store_is_rejected_until_the_first_closes() {
     let folder = TempDir::new();
     let first = SqliteStore::open(&folder.file()).unwrap();
     let rejected = SqliteStore::open(&folder.file()).unwrap_err();
-    let lock = beside(&folder.file(), ".lock");
+    let lock = with_suffix(&folder.file(), ".lock");
     assert!(matches!(&rejected, StoreError::InUse { lock: named, .. } if *named == lock));
     assert!(rejected.to_string().contains(&*lock.to_string_lossy()), "{rejected}");
     #[cfg(unix)]
@@ -235,13 +235,13 @@ fn exclusive_mode_works_but_blocks_other_readers() {
         add(&mut store, &plain_job(key), key % 8 == 0).unwrap();
     }
     assert_eq!(pragma::<String>(&store, "journal_mode"), "wal");
-    assert!(!beside(&folder.file(), "-shm").exists(), "{:?}", folder.names());
+    assert!(!with_suffix(&folder.file(), "-shm").exists(), "{:?}", folder.names());
     assert_eq!(store.load().unwrap().jobs.len(), 49);
     store.back_up(&folder.path().join("copy")).unwrap();
     // Copy the files as a killed process would leave them.
     let crashed = TempDir::new();
     for suffix in ["", "-wal"] {
-        fs::copy(beside(&folder.file(), suffix), beside(&crashed.file(), suffix)).unwrap();
+        fs::copy(with_suffix(&folder.file(), suffix), with_suffix(&crashed.file(), suffix)).unwrap();
     }
     for file in [crashed.file(), folder.path().join("copy")] {
         let mut store = SqliteStore::open_as(&file, |_| Access::Exclusive).unwrap();
@@ -267,7 +267,7 @@ fn permissions_of_an_existing_database_are_restricted() {
     fs::set_permissions(folder.file(), fs::Permissions::from_mode(0o644)).unwrap();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     for suffix in ["", "-wal", "-shm"] {
-        let mode = beside(&folder.file(), suffix).metadata().unwrap().permissions().mode();
+        let mode = with_suffix(&folder.file(), suffix).metadata().unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "{suffix}");
     }
     assert!(store.take_warnings()[0].contains("was readable by other users"));

@@ -4,8 +4,8 @@
 
 mod job_rows;
 
+use crate::chunks::ChunkStore;
 use crate::error::StoreError;
-use crate::pieces::ChunkStore;
 use job_rows::{DELETE_DELIVERED, DROP_INLINE_KEY, DirtyParts, NewJob, SET_CREATED_AT, SpecJsonCache};
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};

@@ -12,7 +12,7 @@ use onceover_engine::model::job_spec::{Add, JobSpec, Payload};
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::model::limits::ANSWER_BYTES_MAX;
 use onceover_engine::time::Millis;
-use onceover_store::{CommitFailure, PIECE_BYTES, SimDisk, SimStore};
+use onceover_store::{CHUNK_BYTES, CommitFailure, SimDisk, SimStore};
 
 pub(super) const CONN: ConnId = ConnId(1);
 
@@ -157,7 +157,7 @@ fn payloads_on_disk_are_loaded() {
 fn a_failed_commit_undoes_its_turn_and_notifies_all_clients() {
     let mut harness = Harness::new(EngineConfig::default());
     harness.request(vec![push("kept")]);
-    harness.disk.fail_next_commit(CommitFailure::Refused);
+    harness.disk.fail_next_commit(CommitFailure::DiskFull);
     let (respond_to, mut responded) = oneshot::channel();
     let act = Message::Execute { command: Box::new(push("acted")), respond_to };
     let ping = CoreRequest::Ping;
@@ -189,7 +189,7 @@ fn a_failed_commit_undoes_its_turn_and_notifies_all_clients() {
 #[test]
 fn frames_after_a_failed_commit_are_dropped_with_their_connection() {
     let mut harness = Harness::new(EngineConfig::default());
-    harness.disk.fail_next_commit(CommitFailure::Refused);
+    harness.disk.fail_next_commit(CommitFailure::DiskFull);
     harness.request(vec![push("lost")]);
     let late = harness.frames(vec![CoreRequest::Engine(push("late"))]);
     harness.turn(vec![late, Message::Disconnected(CONN)]).unwrap();
@@ -199,7 +199,7 @@ fn frames_after_a_failed_commit_are_dropped_with_their_connection() {
 #[test]
 fn a_commit_stored_despite_an_error_is_reloaded() {
     let mut harness = Harness::new(EngineConfig::default());
-    harness.disk.fail_next_commit(CommitFailure::StoredAllTheSame);
+    harness.disk.fail_next_commit(CommitFailure::StoredButFailed);
     let received = harness.request(vec![push("a")]);
     assert!(received[0].starts_with("1 refused Storage error"), "{received:?}");
     assert!(harness.core.engine().job_by_id(&JobId::parse("a")).is_some(), "the file decides");
@@ -208,7 +208,7 @@ fn a_commit_stored_despite_an_error_is_reloaded() {
 #[test]
 fn a_failed_reload_stops_the_core() {
     let mut harness = Harness::new(EngineConfig::default());
-    harness.disk.fail_next_commit(CommitFailure::Refused);
+    harness.disk.fail_next_commit(CommitFailure::DiskFull);
     harness.disk.fail_next_load();
     let message = harness.frames(vec![CoreRequest::Engine(push("a"))]);
     assert!(matches!(harness.turn(vec![message]), Err(CoreError::Store(_))));
@@ -360,7 +360,7 @@ fn oversized_lists_are_rejected_for_payloads_in_memory_or_on_disk() {
 /// Returns an add whose payload is written in three chunks.
 fn push_long(id: &str) -> Command {
     let Command::Push { add, .. } = push(id) else { unreachable!("it is one") };
-    Command::Push { add: Add { data: Some(vec![0; 2 * PIECE_BYTES + 1].into()), ..add }, replay_of: None }
+    Command::Push { add: Add { data: Some(vec![0; 2 * CHUNK_BYTES + 1].into()), ..add }, replay_of: None }
 }
 
 #[test]
@@ -386,7 +386,7 @@ fn a_large_payload_takes_several_turns_and_keeps_command_order() {
 #[test]
 fn a_failed_chunk_write_is_a_failed_commit() {
     let mut harness = Harness::new(EngineConfig::default());
-    harness.disk.fail_next_commit(CommitFailure::Refused);
+    harness.disk.fail_next_commit(CommitFailure::DiskFull);
     let received = harness.request(vec![push("a"), push_long("b")]);
     assert!(received[0].starts_with("1 refused Storage error"), "{received:?}");
     assert!(received[1].starts_with("2 refused Storage error"), "{received:?}");

@@ -15,7 +15,7 @@ use onceover_engine::model::ids::{ConnId, Generation, JobId};
 use onceover_engine::model::job_spec::{Add, JobSpec, Payload};
 use onceover_engine::model::job_state::CleanState;
 use onceover_engine::model::rows::{Change, Snapshot};
-use onceover_store::{PIECE_BYTES, RowSource, Storage, StoreError};
+use onceover_store::{CHUNK_BYTES, RowSource, Storage, StoreError};
 use std::cell::Cell;
 
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
@@ -88,7 +88,7 @@ impl Storage for Counting {
     fn commit_rows(&mut self, _: bool, rows: &mut RowSource<'_>) -> Result<(), StoreError> {
         rows(&mut |change| {
             let bytes = match change {
-                Change::PutJob { job, data: true, .. } if job.payload_bytes() <= PIECE_BYTES => job.payload_bytes(),
+                Change::PutJob { job, data: true, .. } if job.payload_bytes() <= CHUNK_BYTES => job.payload_bytes(),
                 _ => 0,
             };
             count(|done| (done.rows, done.bytes) = (done.rows + 1, done.bytes + bytes));
@@ -98,11 +98,11 @@ impl Storage for Counting {
     }
 
     fn stage(&mut self, payload: &Payload) -> Result<bool, StoreError> {
-        if payload.len() <= PIECE_BYTES || self.staged == payload.len() {
+        if payload.len() <= CHUNK_BYTES || self.staged == payload.len() {
             self.staged = 0;
             return Ok(true);
         }
-        let piece = PIECE_BYTES.min(payload.len() - self.staged);
+        let piece = CHUNK_BYTES.min(payload.len() - self.staged);
         self.staged += piece;
         count(|done| done.bytes += piece);
         pass(ROW * 100);
@@ -280,7 +280,7 @@ fn assert_bounded(done: Done) {
     // Two rows for the interactive client's add, and one that reserves numbers.
     let rows = SHORT_TURN_COMMANDS_MAX.max(SHORT_CHUNK_JOBS_MAX) + 3;
     assert!(
-        done.turns <= 2 && done.rows <= rows && done.responses <= rows && done.bytes <= 2 * PIECE_BYTES,
+        done.turns <= 2 && done.rows <= rows && done.responses <= rows && done.bytes <= 2 * CHUNK_BYTES,
         "{done:?}"
     );
 }
@@ -339,7 +339,7 @@ fn a_disconnect_with_many_active_jobs_blocks_no_other_client() {
 #[test]
 fn large_payloads_block_no_other_client() {
     let mut fixture = FairnessFixture::new();
-    let data: Payload = vec![0xc0; 40 * PIECE_BYTES].into();
+    let data: Payload = vec![0xc0; 40 * CHUNK_BYTES].into();
     let message = fixture.bulk.frames(vec![batch(1, Some(&data))]);
     assert_bounded(fixture.max_work_before_response(vec![message], has_responses(1)));
 }

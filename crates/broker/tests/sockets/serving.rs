@@ -145,7 +145,7 @@ fn a_failed_commit_returns_an_error_and_the_broker_reloads() {
     assert_eq!(bystander.call("Ping", json!({}))["ok"], true);
     let before = client.call("PUSH", json!({"queue": "q", "data": 1, "jobId": "before"}));
     assert_eq!(before["ok"], true);
-    disk.fail_next_commit(CommitFailure::Refused);
+    disk.fail_next_commit(CommitFailure::DiskFull);
     let rejected = client.call("PUSH", json!({"queue": "q", "data": 2, "jobId": "lost"}));
     assert_eq!((&rejected["ok"], &rejected["reqId"]), (&json!(false), &json!("2")));
     assert!(rejected["error"].as_str().unwrap().starts_with("Storage error: "), "{rejected}");
@@ -161,7 +161,7 @@ fn a_failed_reload_stops_the_broker_with_a_message() {
     let disk = SimDisk::default();
     let broker = start(&disk, &[]);
     let mut client = connect(&broker);
-    disk.fail_next_commit(CommitFailure::Refused);
+    disk.fail_next_commit(CommitFailure::DiskFull);
     disk.fail_next_load();
     assert_eq!(client.call("PUSH", json!({"queue": "q", "data": 2}))["ok"], false);
     assert_eq!(client.read(), None);

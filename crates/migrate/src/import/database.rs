@@ -1,6 +1,6 @@
 //! Reads a bunqueue database in place, without changing, locking or copying it.
 
-use onceover_store::{HEADER_BYTES, MAGIC, beside, file_uri, open_alone, real_path};
+use onceover_store::{HEADER_BYTES, MAGIC, file_uri, open_immutable, real_path, with_suffix};
 use rusqlite::config::DbConfig;
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ErrorCode, OpenFlags, Params};
@@ -141,7 +141,7 @@ struct FileVersion {
 impl FileVersion {
     fn of(file: &Path) -> Result<FileVersion> {
         let metadata = file.metadata()?;
-        let wal_header = match first_bytes(&beside(file, "-wal"), WAL_HEADER_BYTES) {
+        let wal_header = match first_bytes(&with_suffix(file, "-wal"), WAL_HEADER_BYTES) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             header => header?,
         };
@@ -165,7 +165,7 @@ impl BunqueueFile {
         }
         let opened_as = FileVersion::of(&file)?;
         check_header(&file, opened_as.bytes)?;
-        let conn = if opened_as.wal_header.is_empty() { open_alone(&file)? } else { open_with_wal(&file)? };
+        let conn = if opened_as.wal_header.is_empty() { open_immutable(&file)? } else { open_with_wal(&file)? };
         let mut opened = BunqueueFile { conn, file, version: 0, opened_as };
         let version = opened.checked_version();
         opened.check_unchanged()?;

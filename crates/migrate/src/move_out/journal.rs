@@ -3,7 +3,7 @@
 
 use crate::Error;
 use crate::plural::counted;
-use onceover_store::{beside, remove};
+use onceover_store::{remove, with_suffix};
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -48,7 +48,7 @@ impl Journal {
 
     /// Reads the journal of an interrupted move. That move must continue to the same server, which may already have some of the jobs.
     pub(super) fn read(data: &Path, to: &str) -> Result<Option<Journal>, Error> {
-        let file = beside(data, SUFFIX);
+        let file = with_suffix(data, SUFFIX);
         let text = match fs::read(&file) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             read => read.map_err(failed(&file))?,
@@ -70,7 +70,7 @@ impl Journal {
 
     /// Replaces the file atomically.
     pub(super) fn write(&self, data: &Path) -> Result<(), Error> {
-        let (file, temporary) = (beside(data, SUFFIX), beside(data, TEMPORARY_SUFFIX));
+        let (file, temporary) = (with_suffix(data, SUFFIX), with_suffix(data, TEMPORARY_SUFFIX));
         let written = File::create(&temporary).and_then(|mut out| {
             out.write_all(&serde_json::to_vec(self)?)?;
             out.sync_all()
@@ -88,7 +88,7 @@ impl Journal {
     }
 
     pub(super) fn remove(data: &Path) -> Result<(), Error> {
-        let file = beside(data, SUFFIX);
+        let file = with_suffix(data, SUFFIX);
         remove(&file).map_err(failed(&file))
     }
 

@@ -2,7 +2,7 @@
 
 use crate::alerts::samples::{self, Samples};
 use crate::connect::create_folder;
-use crate::lock_file::{beside, owner_only_options};
+use crate::lock_file::{owner_only_options, with_suffix};
 use onceover_engine::model::history::Period;
 use rusqlite::{Connection, ErrorCode, OpenFlags, Row, TransactionBehavior, params};
 use std::path::{Path, PathBuf};
@@ -251,7 +251,7 @@ impl AlertFile {
         let mut result = self.try_transaction(behavior, &work);
         if let (Some(path), Err(Cause::Sqlite(error))) = (&self.path, &result)
             && matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase))
-            && let copy = beside(path, ".damaged")
+            && let copy = with_suffix(path, ".damaged")
             && std::fs::rename(path, &copy).is_ok()
         {
             tracing::warn!(%error, "the alert file is damaged and was moved to {}", copy.display());

@@ -13,7 +13,7 @@ struct Harness {
 
 /// Returns a payload of three chunks, the last of which is short.
 fn long(fill: u8) -> Payload {
-    let bytes: Vec<u8> = (0..2 * PIECE_BYTES + 7).map(|at| fill ^ (at / 1_000) as u8).collect();
+    let bytes: Vec<u8> = (0..2 * CHUNK_BYTES + 7).map(|at| fill ^ (at / 1_000) as u8).collect();
     bytes.into()
 }
 

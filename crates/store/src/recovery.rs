@@ -12,7 +12,7 @@ use crate::checkpoint::checkpoint;
 use crate::connect::{create_folder, sync_folder};
 use crate::error::{StoreError, program};
 use crate::file_watch::FileStatus;
-use crate::lock_file::{FileLock, beside};
+use crate::lock_file::{FileLock, with_suffix};
 use crate::sqlite::SqliteStore;
 use std::fs;
 
@@ -84,7 +84,7 @@ impl SqliteStore {
         temp.copy_from(&self.conn, &self.file)?;
         // SQLite would replay the old WAL into the new database.
         for suffix in ["-wal", "-shm"] {
-            remove(&beside(&self.file, suffix)).map_err(failed)?;
+            remove(&with_suffix(&self.file, suffix)).map_err(failed)?;
         }
         fs::rename(temp.path(), &self.file).and_then(|()| sync_folder(&self.file)).map_err(failed)?;
         self.reconnect()?;
@@ -103,5 +103,5 @@ impl SqliteStore {
 
 #[cfg(unix)]
 #[cfg(test)]
-#[path = "rescue_tests.rs"]
-mod rescue_tests;
+#[path = "recovery_tests.rs"]
+mod recovery_tests;

@@ -13,7 +13,7 @@ fn add(store: &mut SqliteStore, key: u64) {
 fn crashed(store: &SqliteStore) -> TempDir {
     let folder = TempDir::new();
     for suffix in ["", "-wal"] {
-        fs::copy(beside(store.file(), suffix), beside(&folder.file(), suffix)).unwrap();
+        fs::copy(with_suffix(store.file(), suffix), with_suffix(&folder.file(), suffix)).unwrap();
     }
     folder
 }
@@ -63,7 +63,7 @@ fn a_later_wal_is_foreign_and_a_missing_one_is_detected() {
     fs::copy(&copy, later.file()).unwrap();
     assert_eq!(wal_status(&later.file()), WalStatus::Foreign);
     let alone = crashed(&store);
-    fs::remove_file(beside(&alone.file(), "-wal")).unwrap();
+    fs::remove_file(with_suffix(&alone.file(), "-wal")).unwrap();
     assert_eq!(wal_status(&alone.file()), WalStatus::Missing);
     Box::new(store).close().unwrap();
     assert_eq!(wal_status(&folder.file()), WalStatus::Matches);
@@ -77,7 +77,7 @@ fn a_foreign_wal_is_detected_even_with_unchanged_counters() {
     let log_after = |sql: &str| {
         let conn = Connection::open(other.file()).unwrap();
         conn.execute_batch(sql).unwrap();
-        fs::copy(beside(&other.file(), "-wal"), beside(&own.file(), "-wal")).unwrap();
+        fs::copy(with_suffix(&other.file(), "-wal"), with_suffix(&own.file(), "-wal")).unwrap();
         wal_status(&own.file())
     };
     assert_eq!(

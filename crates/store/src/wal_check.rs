@@ -8,8 +8,8 @@
 use crate::backup::remove;
 use crate::connect::{BUSY_TIMEOUT, open_existing};
 use crate::error::StoreError;
-use crate::identify::{is_wal_mode, open_alone};
-use crate::lock_file::beside;
+use crate::identify::{is_wal_mode, open_immutable};
+use crate::lock_file::with_suffix;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, params};
 use std::fs;
@@ -93,8 +93,8 @@ pub(crate) enum WalStatus {
 
 /// Checks the WAL of a database that is not open in this process. Changes neither file.
 pub(crate) fn wal_status(file: &Path) -> WalStatus {
-    let alone = open_alone(file).and_then(|conn| WalCounters::read(&conn));
-    let has_log = beside(file, "-wal").metadata().is_ok_and(|found| found.len() > 0);
+    let alone = open_immutable(file).and_then(|conn| WalCounters::read(&conn));
+    let has_log = with_suffix(file, "-wal").metadata().is_ok_and(|found| found.len() > 0);
     match alone {
         // The file is damaged, perhaps because it was copied during a write.
         Err(_) if !has_log && is_wal_mode(file) => WalStatus::Missing,
@@ -144,24 +144,24 @@ pub(crate) fn set_wal_aside(file: &Path) -> Result<Option<PathBuf>, StoreError> 
     let failed = |cause| StoreError::from_io("move aside the write-ahead log of", file, cause);
     let mut moved = None;
     for suffix in ["-wal", "-journal"] {
-        let log = beside(file, suffix);
+        let log = with_suffix(file, suffix);
         if !log.metadata().is_ok_and(|found| found.len() > 0) {
             continue;
         }
         let names = (1..).map(|number: u32| {
-            beside(&log, &format!(".kept{}", if number == 1 { String::new() } else { number.to_string() }))
+            with_suffix(&log, &format!(".kept{}", if number == 1 { String::new() } else { number.to_string() }))
         });
         let name = names.into_iter().find(|name| !name.exists()).expect("names are without end");
         fs::rename(&log, &name).map_err(failed)?;
         moved = Some(name);
     }
-    remove(&beside(file, "-shm")).map_err(failed)?;
+    remove(&with_suffix(file, "-shm")).map_err(failed)?;
     Ok(moved)
 }
 
 /// Rejects a copy whose pages are from different points in time.
 pub(crate) fn check_integrity(file: &Path) -> Result<(), StoreError> {
-    match open_alone(file).and_then(quick_check) {
+    match open_immutable(file).and_then(quick_check) {
         Ok(verdict) if verdict == "ok" => Ok(()),
         Ok(what) => Err(StoreError::Inconsistent { file: file.to_owned(), what }),
         Err(cause) => match StoreError::from_sqlite("open", file, cause) {
@@ -172,5 +172,5 @@ pub(crate) fn check_integrity(file: &Path) -> Result<(), StoreError> {
 }
 
 #[cfg(test)]
-#[path = "seal_tests.rs"]
-mod seal_tests;
+#[path = "wal_check_tests.rs"]
+mod wal_check_tests;

@@ -4,7 +4,7 @@
 //! stores a payload number instead of the bytes. Each commit deletes one unreferenced chunk, left by a deleted job, an add that created no
 //! job, or an interrupted process. Only the payloads of new jobs are chunked. Results, updated payloads and schedules are written whole.
 
-use crate::PIECE_BYTES;
+use crate::CHUNK_BYTES;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
@@ -65,8 +65,8 @@ impl ChunkStore {
         if rest.is_empty() {
             return Ok(true);
         }
-        let chunk = &rest[..rest.len().min(PIECE_BYTES)];
-        let values = params![*number, (*written / PIECE_BYTES) as i64, payload.len() as i64, chunk];
+        let chunk = &rest[..rest.len().min(CHUNK_BYTES)];
+        let values = params![*number, (*written / CHUNK_BYTES) as i64, payload.len() as i64, chunk];
         conn.prepare_cached(PUT_CHUNK)?.execute(values)?;
         *written += chunk.len();
         Ok(*written == payload.len())
@@ -167,5 +167,5 @@ pub(crate) fn blob_of(
 }
 
 #[cfg(test)]
-#[path = "pieces_tests.rs"]
-mod pieces_tests;
+#[path = "chunks_tests.rs"]
+mod chunks_tests;

@@ -1,7 +1,7 @@
 //! Tests deleting, renaming and replacing the file while the store is open.
 
 use crate::fixtures::{TempDir, insert_job, plain_job};
-use crate::lock_file::beside;
+use crate::lock_file::with_suffix;
 use crate::{RowSink, SqliteStore, Storage, StoreError};
 use std::fs;
 use std::path::Path;
@@ -60,7 +60,7 @@ fn a_deleted_database_is_recreated() {
         // Copy the files as a killed process would leave them.
         let copy = TempDir::new();
         for suffix in ["", "-wal"] {
-            fs::copy(beside(&folder.file(), suffix), beside(&copy.file(), suffix)).unwrap();
+            fs::copy(with_suffix(&folder.file(), suffix), with_suffix(&copy.file(), suffix)).unwrap();
         }
         expect_jobs(&copy.file(), 4);
         drop(store);
@@ -79,15 +79,15 @@ fn a_deleted_database_is_recreated_on_close() {
 fn a_deleted_wal_is_recreated() {
     for suffix in ["-wal", "-shm"] {
         let folder = TempDir::new();
-        let mut store = damaged_store(&folder, |file| fs::remove_file(beside(file, suffix)).unwrap());
+        let mut store = damaged_store(&folder, |file| fs::remove_file(with_suffix(file, suffix)).unwrap());
         add(&mut store, 3).unwrap();
         assert_eq!(store.take_warnings().len(), 1);
         // Check this first, because copying the file in this process releases the lock.
-        assert!(beside(&folder.file(), "-shm").exists());
+        assert!(with_suffix(&folder.file(), "-shm").exists());
         assert!(!can_lock_exclusively(&folder.file()), "the lock that keeps others from removing the log is gone");
         let copy = TempDir::new();
         for suffix in ["", "-wal"] {
-            fs::copy(beside(&folder.file(), suffix), beside(&copy.file(), suffix)).unwrap();
+            fs::copy(with_suffix(&folder.file(), suffix), with_suffix(&copy.file(), suffix)).unwrap();
         }
         expect_jobs(&copy.file(), 3);
     }
@@ -133,7 +133,7 @@ fn a_replacement_file_is_never_modified() {
     assert!(rejected.to_string().contains("replaced by another file"), "{rejected}");
     Box::new(store).close().unwrap();
     assert_eq!(fs::read(folder.file()).unwrap(), b"another");
-    expect_jobs(&beside(&folder.file(), ".kept"), 2);
+    expect_jobs(&with_suffix(&folder.file(), ".kept"), 2);
 }
 
 #[test]
