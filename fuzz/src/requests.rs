@@ -4,7 +4,7 @@ use crate::source::Source;
 use crate::values::{field, fields_of, wire_name};
 use crate::world::World;
 use bytes::BytesMut;
-use onceover_engine::api::command::{Command, JobCommand, KeyCommand, WindowChange};
+use onceover_engine::api::command::{Command, JobCommand, KeyCommand, TtlChange};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::time::Millis;
 use onceover_wire::decode::command_names;
@@ -73,18 +73,18 @@ fn step(world: &mut World, source: &mut Source<'_>) {
 /// What the window does with one of the jobs it has seen, or with the key `k`.
 fn by_hand(world: &mut World, source: &mut Source<'_>) {
     let id = world.known.ids.iter().rev().nth(source.below(4)).map_or(JobId::parse("a"), |id| JobId::parse(id));
-    let (generation, seen) = world.generation_of(&id);
+    let (generation, expected_fingerprint) = world.generation_of(&id);
     let (queue, key) = (Arc::from("q"), Arc::from("k"));
     let command = match source.below(6) {
         0 => Command::Job(JobCommand::RemoveJob { id }),
         1 => Command::Job(JobCommand::RetryJob { id }),
-        2 => Command::Job(JobCommand::EditData { id, generation, seen, data: Some(vec![0xc0].into()) }),
+        2 => Command::Job(JobCommand::EditData { id, generation, expected_fingerprint, data: Some(vec![0xc0].into()) }),
         3 => Command::Key(KeyCommand::ReleaseKey { queue, key, owner: id, generation }),
         4 => Command::Key(KeyCommand::RestoreKey { queue, key, generation }),
         _ => {
             let ttl = Some(Millis(source.pick(&TIMES))).filter(|ttl| ttl.0 > 0);
             let until = ttl.map(|ttl| world.now().plus(ttl));
-            Command::Key(KeyCommand::SetKeyWindow(WindowChange { queue, key, owner: id, generation, ttl, until }))
+            Command::Key(KeyCommand::SetKeyTtl(TtlChange { queue, key, owner: id, generation, ttl, until }))
         }
     };
     world.act(command);

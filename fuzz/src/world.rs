@@ -82,7 +82,7 @@ impl World {
     pub fn hang_up(&mut self, conn: u64) {
         let mut effects = Effects::default();
         self.engine.tick(self.now, &mut effects);
-        self.engine.hang_up(self.now, ConnId(conn), &mut effects);
+        self.engine.close_requests(self.now, ConnId(conn), &mut effects);
         self.settle(effects, None);
     }
 
@@ -111,7 +111,7 @@ impl World {
 
     /// The generation that has an id now and the fingerprint of its data, as the window would have seen them.
     pub fn generation_of(&self, id: &JobId) -> (Generation, u64) {
-        self.engine.job_by_id(id).map_or((Generation(0), 0), |job| (job.key, job.fingerprint))
+        self.engine.job_by_id(id).map_or((Generation(0), 0), |job| (job.generation, job.fingerprint))
     }
 
     /// A command of the window.

@@ -163,7 +163,7 @@ impl UnstartedBroker {
     ) -> Result<UnstartedBroker, StartError> {
         let tls = config.tls.clone().map(Tls::new).transpose()?.map(Arc::new);
         let engine = core.engine().config().clone();
-        tracing::info!(own = %engine.zones.own.name(), rules = %engine.zones.rules, "time zones");
+        tracing::info!(default_zone = %engine.zones.default_zone.name(), rules = %engine.zones.rules, "time zones");
         let runtime = runtime.enable_all().build().map_err(StartError::System)?;
         let (inbox, mailbox) = Inbox::new();
         let (lookups, found) = net::peer_process::channel();

@@ -6,7 +6,7 @@ use crate::api::reply::Reply;
 use crate::api::worker_command::{Fail, Pull, WorkerInfo};
 use crate::model::ids::{JobId, Origin};
 use crate::model::job_spec::{Add, JobSpec};
-use crate::model::limits::{ANSWER_RECORDS_MAX, STACK_LINE_BYTES_MAX, TEXT_BYTES_MAX, WORKER_BYTES_MAX, WORKERS_MAX};
+use crate::model::limits::{RESPONSE_RECORDS_MAX, STACK_LINE_BYTES_MAX, TEXT_BYTES_MAX, WORKER_BYTES_MAX, WORKERS_MAX};
 use crate::state::{Engine, EngineConfig};
 use crate::testing::new_job;
 use crate::time::{Millis, Timestamp};
@@ -98,15 +98,16 @@ fn workers_are_bounded_in_number_and_size() {
 
 #[test]
 fn an_oversized_dead_letter_list_is_rejected() {
-    let config = EngineConfig { failed_max: ANSWER_RECORDS_MAX + 1, ..EngineConfig::default() };
+    let config = EngineConfig { failed_max: RESPONSE_RECORDS_MAX + 1, ..EngineConfig::default() };
     let mut engine = Engine::new(config, 7);
-    for _ in 0..=ANSWER_RECORDS_MAX {
+    for _ in 0..=RESPONSE_RECORDS_MAX {
         let id = pulled_job(&mut engine);
         request(&mut engine, fail(id, "no".to_owned(), Vec::new()));
     }
-    let list =
-        |count| Command::Dead(DeadLetterCommand::List { queue: Arc::from("q"), count, filter: DlqFilter::default() });
+    let list = |count| {
+        Command::DeadLetter(DeadLetterCommand::List { queue: Arc::from("q"), count, filter: DlqFilter::default() })
+    };
     assert!(rejection(&mut engine, list(None)).starts_with("The response is too large"));
-    let Reply::Dlq(records) = request(&mut engine, list(Some(ANSWER_RECORDS_MAX))) else { panic!("they fit") };
-    assert_eq!(records.len(), ANSWER_RECORDS_MAX);
+    let Reply::Dlq(records) = request(&mut engine, list(Some(RESPONSE_RECORDS_MAX))) else { panic!("they fit") };
+    assert_eq!(records.len(), RESPONSE_RECORDS_MAX);
 }

@@ -8,7 +8,7 @@ use crate::collections::ranked_set::RankedSet;
 use crate::collections::seeded_hash::SeededHasher;
 use crate::model::ids::{ConnId, JobId, Origin, QueueId};
 use crate::model::key::FreedBy;
-use crate::model::limits::{RESERVE_STEP, SWEEP_EVERY};
+use crate::model::limits::{RESERVE_STEP, SWEEP_INTERVAL};
 use crate::model::rows::{RestoreError, Snapshot};
 use crate::rules::notify::notify_command;
 use crate::rules::restore::EngineLoader;
@@ -91,7 +91,7 @@ impl Engine {
     pub fn tick(&mut self, now: Timestamp, effects: &mut Effects) -> bool {
         if !self.sweeps_started {
             self.sweeps_started = true;
-            self.timers.set(now.plus(SWEEP_EVERY), Timer::Sweep);
+            self.timers.set(now.plus(SWEEP_INTERVAL), Timer::Sweep);
         }
         self.run_due(now, effects);
         let ran_chunk = self.run_next_chunk(now, effects);
@@ -127,14 +127,14 @@ impl Engine {
     }
 
     /// Drops the parked requests and unregisters the workers of a connection that will no longer send or receive.
-    pub fn hang_up(&mut self, now: Timestamp, conn: ConnId, effects: &mut Effects) {
+    pub fn close_requests(&mut self, now: Timestamp, conn: ConnId, effects: &mut Effects) {
         self.drop_parked_of(conn);
         self.workers.disconnect(now, conn, effects);
     }
 
-    /// Handles a closed connection: calls `hang_up`, then starts returning the jobs delivered to it to their queues.
+    /// Handles a closed connection: calls `close_requests`, then starts returning the jobs delivered to it to their queues.
     pub fn disconnect(&mut self, now: Timestamp, conn: ConnId, effects: &mut Effects) {
-        self.hang_up(now, conn, effects);
+        self.close_requests(now, conn, effects);
         self.begin_release(now, conn, effects);
         self.run_due(now, effects);
     }
@@ -171,7 +171,7 @@ impl Engine {
             if let Some((end, entry)) = self.keys.next_expiration().filter(|(end, _)| end.is_due(now))
                 && self.timers.next().is_none_or(|next| end <= next)
             {
-                self.free_key(entry, FreedBy::WindowEnded, now);
+                self.free_key(entry, FreedBy::TtlExpired, now);
                 continue;
             }
             let Some((at, timer)) = self.timers.next_due(now) else { break };
@@ -190,7 +190,7 @@ impl Engine {
                 Timer::Sweep => {
                     self.sweep(now, effects);
                     self.timers.cancel(at, timer);
-                    self.timers.set(now.plus(SWEEP_EVERY), Timer::Sweep);
+                    self.timers.set(now.plus(SWEEP_INTERVAL), Timer::Sweep);
                 }
             }
             self.report_to_parents(now, effects);

@@ -113,6 +113,6 @@ pub(crate) fn snapshot(engine: &Engine) -> Snapshot {
         Ok(())
     });
     none.expect("collecting cannot fail");
-    rows.jobs.sort_by_key(|row| row.job.key);
+    rows.jobs.sort_by_key(|row| row.job.generation);
     rows
 }

@@ -1,11 +1,11 @@
 //! Shared test fixtures: hand-built adds and decisions. All durations are in milliseconds.
 
-use onceover_engine::api::effects::{AddRecord, Decision, Facts};
+use onceover_engine::api::effects::{AddFacts, AddRecord, Decision};
 use onceover_engine::model::ids::{ConnId, EntryId, Generation, JobId, KeyText, Origin, QueueId};
 use onceover_engine::model::job_spec::{Add, DedupRequest, JobSpec};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{
-    DecisionCode, FreedBy, FreedSeen, KeyCounters, KeyEntry, KeySeen, KeyStats, OwnerSeen, TtlWindow,
+    DecisionCode, FreedBy, KeyCounters, KeyEntry, KeyStats, ObservedKey, ObservedOwner, ObservedRelease, TtlWindow,
 };
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
@@ -52,15 +52,15 @@ pub fn entry(remaining: Option<i64>) -> KeyEntry {
     }
 }
 
-pub fn owner(state: Option<JobState>) -> OwnerSeen {
-    OwnerSeen { key: Generation(1), id: old_id(), state, attempts: 0, ended_at: None }
+pub fn owner(state: Option<JobState>) -> ObservedOwner {
+    ObservedOwner { generation: Generation(1), id: old_id(), state, attempts: 0, finished_at: None }
 }
 
 /// Describes a key that was freed `ago` before [`NOW`], with `unused` left of its TTL.
-pub fn freed(by: FreedBy, ago: i64, unused: Option<i64>) -> FreedSeen {
+pub fn freed(by: FreedBy, ago: i64, unused: Option<i64>) -> ObservedRelease {
     let at = Timestamp(NOW.0 - ago);
-    let would_end_at = unused.map(|unused| at.plus(Millis(unused)));
-    FreedSeen { owner_id: old_id(), by, at, would_end_at }
+    let would_expire_at = unused.map(|unused| at.plus(Millis(unused)));
+    ObservedRelease { owner_id: old_id(), by, at, would_expire_at }
 }
 
 /// Returns a decision that creates [`new_id`] and finds no owner.
@@ -68,12 +68,12 @@ pub fn decision(code: DecisionCode) -> Decision {
     Decision {
         code,
         job: Some(new_id()),
-        job_key: Some(Generation(2)),
+        generation: Some(Generation(2)),
         owner: None,
-        elsewhere: None,
+        other_queue: None,
         freed: None,
-        refusal: None,
-        facts: Facts::default(),
+        rejection: None,
+        facts: AddFacts::default(),
     }
 }
 
@@ -98,8 +98,8 @@ pub fn held_key_record(code: DecisionCode, state: Option<JobState>, remaining: O
 }
 
 /// Returns the log's snapshot of [`entry`].
-pub fn key_snapshot(remaining: Option<i64>) -> KeySeen {
-    KeySeen::from(&entry(remaining))
+pub fn key_snapshot(remaining: Option<i64>) -> ObservedKey {
+    ObservedKey::from(&entry(remaining))
 }
 
 pub fn with_spec(mut record: AddRecord, change: impl FnOnce(&mut JobSpec)) -> AddRecord {

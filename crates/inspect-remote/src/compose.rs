@@ -112,7 +112,7 @@ async fn predict(
         return Ok(predict_duplicate(job, &held, policy.map_or(backend.system(), |policy| policy.system)));
     }
     let rule = policy.and_then(|policy| serde_json::from_str::<DeduplicationRule>(&policy.rule?).ok());
-    let reason = match (&job.key, &job.id, rule.filter(|rule| !rule.mark)) {
+    let reason = match (&job.key, &job.id, rule.filter(|rule| !rule.dry_run)) {
         (Some(_), ..) => "The key is not in use.",
         (None, Some(_), _) => "The job ID is not in use.",
         (None, None, None) => "The add has no key or job ID, so deduplication does not apply.",

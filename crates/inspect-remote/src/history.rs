@@ -7,7 +7,7 @@ use crate::cache::{Cache, name_of_add};
 use crate::connection::{Connection, locked};
 use onceover_backend::{Backend, Capability, Instant, Job, JobState, JobsQuery, MinuteCount, QueueName};
 use onceover_broker::alert_store::{FinishedJobs, Sample as QueueSample, Samples};
-use onceover_engine::model::history::Curve;
+use onceover_engine::model::history::Series;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::request::{HistoryQuery, HotspotsQuery};
 use onceover_explain::api::view::{ApiError, HistoryView, HotspotsView};
@@ -37,7 +37,7 @@ pub struct Sample {
 
 pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<HistoryView, ApiError> {
     let (now, sample) = (Timestamp(connection.backend.now().await?), sample(connection, query.queue.as_deref()).await?);
-    let (mut curve, mut with_metrics) = (Curve::new(period(query.period), now), BTreeSet::new());
+    let (mut curve, mut with_metrics) = (Series::new(period(query.period), now), BTreeSet::new());
     for queue in &sample.queues {
         let Some(counts) = counts_per_minute(connection, queue, curve.from.0).await? else { continue };
         with_metrics.insert(connection.cache().names.display(queue).to_owned());
@@ -59,8 +59,8 @@ pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<Hist
             continue;
         };
         curve.count(Timestamp(finished), |tally| {
-            tally.waited.record(Millis(started - added));
-            tally.ran.record(Millis(finished - started));
+            tally.wait_time.record(Millis(started - added));
+            tally.run_time.record(Millis(finished - started));
         });
     }
     let cache = connection.cache();
@@ -77,10 +77,10 @@ pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<Hist
 }
 
 /// Counts the finished jobs of queues without metrics. Every source is a lower bound, so the largest one is used.
-fn count_observed(curve: &mut Curve, observed: &Samples, retained: &Samples, with_metrics: &BTreeSet<String>) {
+fn count_observed(curve: &mut Series, observed: &Samples, retained: &Samples, with_metrics: &BTreeSet<String>) {
     let period = curve.period;
     for step in 0..curve.tallies.len() {
-        let at = curve.moment(step).0;
+        let at = curve.step_start(step).0;
         let Some(interval) = observed.interval(period, at) else { continue };
         for (queue, sample) in interval.iter().filter(|(queue, _)| !with_metrics.contains(*queue)) {
             let find = |samples: &Samples, at| samples.interval(period, at)?.get(queue).copied();

@@ -193,13 +193,13 @@ impl Fixture {
         for (index, group) in names.iter().enumerate() {
             let action = match index % 3 {
                 0 => GroupAction::Pause,
-                1 => GroupAction::Hold(Millis(HOUR_MS)),
+                1 => GroupAction::RateLimitFor(Millis(HOUR_MS)),
                 _ => continue,
             };
-            self.act(Command::Group(GroupCommand::Of {
+            self.act(Command::Group(GroupCommand::Single {
                 queue: "groups".into(),
                 group: group.as_str().into(),
-                about: action,
+                action,
             }))?;
         }
         let pull = json!({ "queue": "groups", "count": 1_000, "group": one_per_minute() });

@@ -95,7 +95,7 @@ fn removal_refusal(core: &CoreView<'_>, job: &Job) -> Option<Refusal> {
     if job.delivery.is_some() {
         return Some(Refusal::Locked);
     }
-    core.engine.dependants(&job.id).next().map(|_| Refusal::Awaited)
+    core.engine.dependents_of(&job.id).next().map(|_| Refusal::Awaited)
 }
 
 fn check_queue(core: &CoreView<'_>, facts: &Facts) -> Result<(), ApiError> {

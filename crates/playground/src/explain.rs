@@ -18,7 +18,7 @@ pub fn sentence(rules: RuleSet, record: &AddRecord) -> String {
     }
     match record.decision.code {
         DecisionCode::RejectedInvalid if rules != RuleSet::Onceover => {
-            format!("Rejected by {system}: {}.", record.decision.refusal.as_deref().unwrap_or("the add is invalid"))
+            format!("Rejected by {system}: {}.", record.decision.rejection.as_deref().unwrap_or("the add is invalid"))
         }
         DecisionCode::ExistingKey if record.add.spec.dedup.replace => {
             format!("{text} In {system}, `replace` applies only to delayed jobs.")
@@ -92,7 +92,7 @@ pub fn predicate(rules: RuleSet, record: &AddRecord) -> String {
         | DecisionCode::RejectedInvalid
         | DecisionCode::RejectedLimit
         | DecisionCode::RejectedStorage => {
-            format!("rejected the add because {}", record.decision.refusal.as_deref().unwrap_or("the add is invalid"))
+            format!("rejected the add because {}", record.decision.rejection.as_deref().unwrap_or("the add is invalid"))
         }
     }
 }
@@ -104,10 +104,10 @@ fn creation_reason(rules: RuleSet, record: &AddRecord, job: &str) -> String {
         return format!("its `replace` takes the key from {job}");
     }
     let reason = match (record.decision.freed.as_ref().map(|freed| freed.by), record.decision.code) {
-        (Some(FreedBy::WindowEnded), _) if inherits_ttl(rules, record) => {
+        (Some(FreedBy::TtlExpired), _) if inherits_ttl(rules, record) => {
             "the TTL had expired (its `replace` resets the TTL only with `extend`)"
         }
-        (Some(FreedBy::WindowEnded), _) => "the TTL had expired",
+        (Some(FreedBy::TtlExpired), _) => "the TTL had expired",
         (Some(FreedBy::AttemptFailed), _) => "it releases the key when an attempt fails",
         (Some(FreedBy::Stalled), DecisionCode::CreatedTwin) => "it releases the key when a lock expires",
         (Some(_), _) if add.spec.dedup.ttl.is_some() && table.window == DedupWindow::UntilDone => {

@@ -187,11 +187,12 @@ impl Lane {
         while self.worker.auto && !self.assignments.iter().any(Assignment::is_alive) && self.pull(now) {}
         let engine = &self.engine;
         self.assignments.retain(|assignment| {
-            let delivery = engine.job_by_key(assignment.key).and_then(|job| job.delivery.as_ref());
+            let delivery = engine.job_by_generation(assignment.key).and_then(|job| job.delivery.as_ref());
             delivery.is_some_and(|delivery| delivery.number == assignment.number)
         });
-        let worker_crashed =
-            |job: &Job| self.assignments.iter().any(|assignment| assignment.key == job.key && !assignment.is_alive());
+        let worker_crashed = |job: &Job| {
+            self.assignments.iter().any(|assignment| assignment.key == job.generation && !assignment.is_alive())
+        };
         self.timeline.update(&Snapshot { engine, now, worker_crashed: &worker_crashed });
         // Lanes have no database. Discard the changed rows so that they do not accumulate.
         self.engine.committed();
@@ -212,13 +213,13 @@ impl Lane {
 
     fn assign(&mut self, now: Timestamp, delivered: Delivered) {
         let job = delivered.record.job;
-        let delivery = self.engine.job_by_key(job.key).and_then(|job| job.delivery.as_ref());
+        let delivery = self.engine.job_by_generation(job.generation).and_then(|job| job.delivery.as_ref());
         let number = delivery.map_or(0, |delivery| delivery.number);
         let done_at = self.worker.auto.then(|| now.plus(Millis(i64::from(self.worker.duration_ms))));
         let heartbeat_at = Some(self.next_heartbeat(now));
         self.assignments.push(Assignment {
             id: job.id,
-            key: job.key,
+            key: job.generation,
             number,
             token: delivered.token,
             heartbeat_at,
@@ -246,7 +247,7 @@ impl Lane {
     fn kill(&mut self, now: Timestamp, index: usize) {
         let assignment = &mut self.assignments[index];
         (assignment.heartbeat_at, assignment.done_at) = (None, None);
-        let delivery = self.engine.job_by_key(assignment.key).and_then(|job| job.delivery.as_ref());
+        let delivery = self.engine.job_by_generation(assignment.key).and_then(|job| job.delivery.as_ref());
         let lock_left = delivery.and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.expires_at.since(now));
         let lock_note = lock_left
             .map_or_else(String::new, |remaining| format!(" Its lock expires in {}.", words::duration(remaining)));

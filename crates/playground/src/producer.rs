@@ -5,7 +5,7 @@
 
 use crate::rule_set::RuleSetExt;
 use onceover_engine::Engine;
-use onceover_engine::api::effects::{AddRecord, Decision, Facts};
+use onceover_engine::api::effects::{AddFacts, AddRecord, Decision};
 use onceover_engine::model::ids::{ConnId, JobId, Origin};
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, JobSpec, Payload};
 use onceover_engine::model::key::DecisionCode;
@@ -61,7 +61,7 @@ fn backoff(rules: RuleSet) -> Backoff {
     Backoff { delay: Millis(delay), fixed: true, as_object: true, max_delay }
 }
 
-/// Returns the record of an add that the engine would accept but the lane's system rejects. Its `refusal` is a clause that
+/// Returns the record of an add that the engine would accept but the lane's system rejects. Its `rejection` is a clause that
 /// gives the reason.
 pub fn rejection(rules: RuleSet, engine: &Engine, now: Timestamp, add: &Add) -> Option<AddRecord> {
     let reason = match add.custom_id.as_ref().and_then(|id| engine.job_by_id(id)) {
@@ -75,12 +75,12 @@ pub fn rejection(rules: RuleSet, engine: &Engine, now: Timestamp, add: &Add) -> 
     let decision = Decision {
         code: DecisionCode::RejectedInvalid,
         job: None,
-        job_key: None,
+        generation: None,
         owner: None,
-        elsewhere: None,
+        other_queue: None,
         freed: None,
-        refusal: Some(reason),
-        facts: Facts::default(),
+        rejection: Some(reason),
+        facts: AddFacts::default(),
     };
     let origin = Origin::Client { conn: CONN, request: 0 };
     Some(AddRecord { origin, decision, ..engine.dry_run(now, add) })

@@ -207,7 +207,7 @@ impl Timeline {
         if !follows {
             self.outcomes.push(AddOutcome::new(self.rules, &displayed, v));
         }
-        if let (Some(key), Some(id)) = (record.decision.job_key, &record.decision.job)
+        if let (Some(key), Some(id)) = (record.decision.generation, &record.decision.job)
             && !words::is_deduplicated(record.decision.code)
         {
             let view = LaneJob {
@@ -345,8 +345,8 @@ impl Timeline {
         let Identifier::Key { queue, key } = &self.identifiers[index] else { return };
         let Some(freed) = snapshot.engine.freed(queue, key) else { return };
         let cause = match freed.by {
-            FreedBy::WindowEnded => "when its TTL expired".to_owned(),
-            FreedBy::ReleasedByClient | FreedBy::ReleasedByHand => "on request".to_owned(),
+            FreedBy::TtlExpired => "when its TTL expired".to_owned(),
+            FreedBy::ReleasedByClient | FreedBy::ReleasedManually => "on request".to_owned(),
             by => format!("when job {} {}", self.job_label(&freed.owner_id), words::freed(by)),
         };
         let text = format!("Key {} was released {cause}.", words::code(key));
@@ -363,7 +363,7 @@ impl TrackedJob {
     /// Updates the job's spans and returns whether they changed.
     fn update(&mut self, snapshot: &Snapshot<'_>) -> bool {
         let t = snapshot.now.0;
-        let Some(job) = snapshot.engine.job_by_key(self.key) else {
+        let Some(job) = snapshot.engine.job_by_generation(self.key) else {
             return self.finish(t, self.finished.unwrap_or(LaneEnding::Removed));
         };
         let state = snapshot.engine.reported_state(job, snapshot.now);
@@ -411,13 +411,13 @@ fn find_ownership(identifier: &Identifier, snapshot: &Snapshot<'_>) -> Option<Ow
         Identifier::Id(id) => {
             let is_retained = snapshot.engine.config().rule_set.rules().retains_job_ids;
             let job = snapshot.engine.job_by_id(id).filter(|job| job.is_live() || is_retained);
-            job.map(|job| Ownership { owner: job.key, from: job.created_at, until: None })
+            job.map(|job| Ownership { owner: job.generation, from: job.created_at, until: None })
         }
     }
 }
 
 fn is_live(engine: &Engine, owner: Generation) -> bool {
-    engine.job_by_key(owner).is_some_and(Job::is_live)
+    engine.job_by_generation(owner).is_some_and(Job::is_live)
 }
 
 fn retry_text(name: &str, job: Option<&Job>, now: Timestamp) -> String {

@@ -60,7 +60,7 @@ impl Ledger {
     /// It runs under another valid lock.
     pub fn delivered(&mut self, conn: ConnId, pull: &Pull, job: &Delivered, now: Timestamp) -> Held {
         let Delivered { record, token } = job;
-        let key = record.job.key;
+        let key = record.job.generation;
         self.deliveries += 1;
         if let Some(other) = self.leases.remove(&key) {
             let ended = other.until.min(other.timeout.unwrap_or(other.until)).is_due(now);

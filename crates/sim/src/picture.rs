@@ -72,9 +72,10 @@ impl Picture {
         let queues = engine.queues();
         let dead_letters: BTreeMap<_, _> = queues.iter().map(|queue| (queue.name.clone(), queue.dlq)).collect();
         // What schedules make is counted by `ticks`: a start may make up for a run.
-        let jobs = engine.jobs().filter(|job| job.made_by().is_none());
-        let jobs = jobs.map(|job| (job.key, Look::of(engine, &dead_letters, job)));
-        let of_schedule = |owner: Generation| engine.job_by_key(owner).is_some_and(|job| job.made_by().is_some());
+        let jobs = engine.jobs().filter(|job| job.schedule_name().is_none());
+        let jobs = jobs.map(|job| (job.generation, Look::of(engine, &dead_letters, job)));
+        let of_schedule =
+            |owner: Generation| engine.job_by_generation(owner).is_some_and(|job| job.schedule_name().is_some());
         let keys = engine.keys().filter(|entry| !of_schedule(entry.owner));
         let keys = keys.map(|entry| (entry.entry, entry.clone()));
         let paused = queues.iter().filter(|queue| queue.paused).map(|queue| queue.name.clone());
@@ -159,8 +160,7 @@ impl Picture {
             assert!(ended || gone, "a key is lost at {now:?}: {old:?}, owner {owner:?}");
             return;
         };
-        let plain =
-            |entry: &KeyEntry| KeyEntry { queue: QueueId(0), stats: KeyCounters::made_earlier(), ..entry.clone() };
+        let plain = |entry: &KeyEntry| KeyEntry { queue: QueueId(0), stats: KeyCounters::restored(), ..entry.clone() };
         if set_back {
             assert_eq!((old.owner, old.ttl()), (new.owner, new.ttl()), "a restart changes no key");
             let most = new.ttl().map(|ttl| now.plus(ttl));
@@ -170,7 +170,7 @@ impl Picture {
         assert_eq!(plain(old), plain(new), "a restart changes no key");
         // An add that followed may have met this key, which counts.
         let (before, after) = (old.stats(), new.stats());
-        let behind = after.collapsed <= before.collapsed && after.extended <= before.extended;
+        let behind = after.deduplicated <= before.deduplicated && after.extended <= before.extended;
         assert!(behind || may_follow, "a restart counts nothing that did not happen: {before:?} became {after:?}");
     }
 }
@@ -217,7 +217,7 @@ impl Look {
             retry_at: job.failure().and_then(|failure| failure.next_retry_at).filter(|_| is_wanted),
             expires_at: job.failure().and_then(|failure| failure.expires_at),
             retried_at_once: is_wanted && config.auto_retry_interval == Millis(0),
-            followed: job.extra.rare.as_deref().is_some_and(|rare| rare.stored_next.is_some()),
+            followed: job.extra.rare.as_deref().is_some_and(|rare| rare.deferred_add.is_some()),
             run_at: job.run_at,
             rest,
         }

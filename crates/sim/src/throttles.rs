@@ -13,7 +13,7 @@ use onceover_engine::api::worker_command::Pull;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_spec::{Add, Group, JobSpec, RareOptions};
-use onceover_engine::model::settings::{Affinity, GroupLimits, GroupWants, Limits, Rate};
+use onceover_engine::model::settings::{Affinity, GroupLimits, GroupOptions, Limits, Rate};
 use onceover_engine::time::{Millis, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -148,9 +148,9 @@ impl Throttles {
         let stayed = |job: &Job| job.state == StoredState::Queued || was_taken(job);
         let is_late =
             |job: &&Job| *job.spec.queue == *TURNS && job.completed_at == Some(now) && job.started_at.is_none();
-        let is_gone = |key: &Generation| engine.job_by_key(*key).is_none();
+        let is_gone = |key: &Generation| engine.job_by_generation(*key).is_none();
         let has_late = engine.jobs().any(|job| is_late(&job)) || self.active.iter().any(is_gone);
-        if has_late || !self.ready.iter().all(|key| engine.job_by_key(*key).is_some_and(stayed)) {
+        if has_late || !self.ready.iter().all(|key| engine.job_by_generation(*key).is_some_and(stayed)) {
             self.waiting.clear();
         }
         let group = |job: &Job| job.group().cloned();
@@ -164,9 +164,9 @@ impl Throttles {
         }
         let is_ready =
             |job: &&Job| *job.spec.queue == *TURNS && job.state == StoredState::Queued && job.run_at.is_due(now);
-        self.ready = engine.jobs().filter(is_ready).map(|job| job.key).collect();
+        self.ready = engine.jobs().filter(is_ready).map(|job| job.generation).collect();
         let is_active = |job: &&Job| *job.spec.queue == *TURNS && job.state == StoredState::Active;
-        self.active = engine.jobs().filter(is_active).map(|job| job.key).collect();
+        self.active = engine.jobs().filter(is_active).map(|job| job.generation).collect();
         let ready: Vec<Arc<str>> = engine.jobs().filter(is_ready).filter_map(group).collect();
         self.waiting.retain(|group, _| ready.contains(group));
         for group in ready {
@@ -214,7 +214,7 @@ pub fn work(random: &mut Random, pull: Pull) -> Command {
         return grouped(random, queue);
     }
     let limits = GroupLimits { concurrency: Some(OWN_CONCURRENCY), rate: None };
-    let group = (queue == LIMITED).then(|| Arc::new(GroupWants { affinity: Affinity::Any, limits }));
+    let group = (queue == LIMITED).then(|| Arc::new(GroupOptions { affinity: Affinity::Any, limits }));
     // Whoever holds no lock could complete a job that has been delivered to somebody else.
     let owner = pull.owner.or_else(|| Some("worker".into()));
     Command::Pull(Pull { queue: queue.into(), group, owner, ..pull })
@@ -235,15 +235,15 @@ pub fn change(random: &mut Random, queue: Arc<str>) -> Command {
         });
     }
     let rate = Rate { max: rate.max.max(1), ..rate };
-    let about = match random.below(8) {
+    let action = match random.below(8) {
         0 | 1 => GroupAction::Pause,
         2 | 3 => GroupAction::Resume,
-        4 => GroupAction::Hold(Millis(random.pick(&[300, 6_000]))),
+        4 => GroupAction::RateLimitFor(Millis(random.pick(&[300, 6_000]))),
         5 => GroupAction::SetConcurrency(1 + random.below(3) as u64),
         6 => GroupAction::SetRate(rate),
         _ => random.pick(&[GroupAction::RemoveConcurrency, GroupAction::RemoveRate]),
     };
-    Command::Group(GroupCommand::Of { queue, group: random.pick(&GROUPS).into(), about })
+    Command::Group(GroupCommand::Single { queue, group: random.pick(&GROUPS).into(), action })
 }
 
 /// Everything that holds jobs back for good is taken away.
@@ -253,7 +253,7 @@ pub fn let_go(engine: &Engine) -> Vec<Command> {
         let queue = view.name;
         for group in engine.groups(&queue).filter(|group| group.settings.paused) {
             let (queue, group) = (queue.clone(), group.name);
-            all.push(Command::Group(GroupCommand::Of { queue, group, about: GroupAction::Resume }));
+            all.push(Command::Group(GroupCommand::Single { queue, group, action: GroupAction::Resume }));
         }
         all.push(Command::Limit(LimitCommand::ClearRate { queue: queue.clone() }));
         all.push(Command::Limit(LimitCommand::ClearConcurrency { queue }));

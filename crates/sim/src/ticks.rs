@@ -8,7 +8,7 @@ use crate::random::Random;
 use onceover_engine::Engine;
 use onceover_engine::api::command::{Command, SaveSchedule, ScheduleCommand};
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
-use onceover_engine::model::schedule::{Rule, Schedule, ScheduleId, Timing, overlap_key};
+use onceover_engine::model::schedule::{Schedule, ScheduleId, ScheduleSpec, Timing, overlap_key};
 use onceover_engine::time::calendar::Pattern;
 use onceover_engine::time::{Millis, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,12 +45,12 @@ fn is_tick(name: &str) -> bool {
     name.starts_with("tick ")
 }
 
-fn save(name: &str, timing: Timing, limit: Option<u64>) -> Rule {
+fn save(name: &str, timing: Timing, limit: Option<u64>) -> ScheduleSpec {
     let name: Arc<str> = name.into();
     let rare = RareOptions { schedule: Some(name.clone()), ..RareOptions::default() };
     let queue = if is_tick(&name) { "ticks" } else { TIMED };
     let spec = JobSpec { rare: Some(Box::new(rare)), ..JobSpec::new(queue, "tick") };
-    Rule {
+    ScheduleSpec {
         name,
         timing,
         also_every: None,
@@ -83,12 +83,12 @@ pub fn request(random: &mut Random) -> Command {
         spec.rare.as_mut().expect("it names its schedule").drop_if_lost = true;
         rule.spec = Arc::new(spec);
     }
-    let (immediately, takes_back) = (random.chance(30), random.chance(30));
+    let (immediately, removes_queued_job) = (random.chance(30), random.chance(30));
     Command::Schedule(ScheduleCommand::Save(Box::new(SaveSchedule {
         rule: Arc::new(rule),
         data: None,
         immediately,
-        takes_back,
+        removes_queued_job,
     })))
 }
 
@@ -100,7 +100,7 @@ impl Ticks {
         }
         self.made += 1;
         let rule = save(&format!("tick {}", self.made), Timing::Every(Millis(7_000)), Some(LIMIT));
-        let save = SaveSchedule { rule: Arc::new(rule), data: None, immediately: false, takes_back: false };
+        let save = SaveSchedule { rule: Arc::new(rule), data: None, immediately: false, removes_queued_job: false };
         Some(Command::Schedule(ScheduleCommand::Save(Box::new(save))))
     }
 
@@ -139,7 +139,7 @@ impl Ticks {
         for Schedule { rule, executions, next_run, .. } in stands.values().copied() {
             assert!(*next_run > now, "{}: {next_run:?} at {now:?}", rule.name);
             if is_tick(&rule.name) {
-                let jobs = engine.jobs().filter(|job| job.made_by() == Some(&rule.name)).count() as u64;
+                let jobs = engine.jobs().filter(|job| job.schedule_name() == Some(&rule.name)).count() as u64;
                 assert_eq!(jobs, *executions, "{}: each firing makes a job, each job is of a firing", rule.name);
             }
         }

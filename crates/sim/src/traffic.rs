@@ -14,7 +14,7 @@ use onceover_engine::api::worker_command::{Ack, Claim, Fail, Pull, Renewal};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, DedupRequest, JobSpec, Payload, RareOptions};
 use onceover_engine::model::job_state::CleanState;
-use onceover_engine::model::webhook::{Reach, Secret, WebhookEvent};
+use onceover_engine::model::webhook::{AddressClass, Secret, WebhookEvent};
 use onceover_engine::time::Millis;
 use onceover_store::CHUNK_BYTES;
 use std::sync::Arc;
@@ -278,11 +278,11 @@ fn webhook(random: &mut Random, known: &[Arc<str>]) -> Command {
         (1, Some(id)) => WebhookCommand::SetEnabled { id, enabled: random.chance(50) },
         (2, Some(id)) => {
             let (successes, failures) = (random.below(3) as u64, random.below(3) as u64);
-            WebhookCommand::Called { id, event: None, successes, failures, error: None }
+            WebhookCommand::RecordCalls { id, event: None, successes, failures, error: None }
         }
         _ => WebhookCommand::Add(NewWebhook {
             url: "https://hooks.example/a".into(),
-            reach: Reach::World,
+            address_class: AddressClass::Public,
             events: vec![random.pick(&WebhookEvent::ALL)],
             queue: random.chance(50).then(|| queue(random)),
             secret: random.chance(50).then(|| Secret("secret".into())),
@@ -303,7 +303,7 @@ fn dead_letters(random: &mut Random) -> Command {
         max_age: Some(random.pick(&[None, Some(Millis(2_000)), Some(Millis(604_800_000))])),
         max_entries: random.chance(30).then(|| random.pick(&[1, 3])),
     };
-    Command::Dead(DeadLetterCommand::Configure { queue, patch })
+    Command::DeadLetter(DeadLetterCommand::Configure { queue, patch })
 }
 
 /// Commands about all jobs of a queue.

@@ -5,7 +5,7 @@
 
 use crate::random::Random;
 use onceover_engine::Engine;
-use onceover_engine::api::command::{Command, FlowCommand, Planned};
+use onceover_engine::api::command::{Command, FlowCommand, FlowJob};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_spec::{Add, JobSpec, RareOptions};
@@ -84,7 +84,7 @@ fn of(command: &Command) -> Option<Vec<JobId>> {
 /// A job waits although everything it waits for has completed, or for one that waits for it.
 pub fn check_blocked(engine: &Engine) {
     for job in engine.jobs().filter(|job| job.state == StoredState::Blocked) {
-        for id in engine.waits_for(job.key) {
+        for id in engine.waits_for(job.generation) {
             let state = engine.job_by_id(id).map(|other| other.state);
             let can_be = matches!(state, None | Some(StoredState::Failed | StoredState::Blocked));
             assert!(can_be, "{} still waits for {id}, which is {state:?} when all work is done", job.id);
@@ -117,7 +117,7 @@ pub fn flow(random: &mut Random, queue: impl Fn(&mut Random) -> Arc<str>, with_p
         spec.remove_on_complete = with_policies && random.chance(30);
         spec.remove_on_fail = with_policies && random.chance(20);
         spec.rare = Some(Box::new(rare));
-        jobs.push(Planned { id: id(at), add: Add::new(spec) });
+        jobs.push(FlowJob { id: id(at), add: Add::new(spec) });
     }
     Command::Flow(FlowCommand::Push(jobs))
 }

@@ -15,7 +15,7 @@ fn add(store: &mut SqliteStore, keys: std::ops::Range<u64>) {
 #[track_caller]
 fn expect_jobs(file: &Path, keys: std::ops::Range<u64>) {
     let mut store = SqliteStore::open(file).unwrap();
-    let found: Vec<u64> = store.load().unwrap().jobs.iter().map(|row| row.job.key.0).collect();
+    let found: Vec<u64> = store.load().unwrap().jobs.iter().map(|row| row.job.generation.0).collect();
     assert_eq!(found, keys.collect::<Vec<_>>());
 }
 

@@ -67,7 +67,7 @@ impl Harness {
 
     /// Loads the jobs and returns their payloads.
     fn loaded(&mut self) -> Vec<(u64, Blob)> {
-        self.store.load().unwrap().jobs.into_iter().map(|row| (row.job.key.0, row.job.data)).collect()
+        self.store.load().unwrap().jobs.into_iter().map(|row| (row.job.generation.0, row.job.data)).collect()
     }
 
     fn sweep(&mut self) {

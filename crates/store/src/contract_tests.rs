@@ -11,7 +11,7 @@ use onceover_engine::model::job::{Blob, Delivery, Job, StoredState, TimelineEntr
 use onceover_engine::model::job_spec::{Add, Payload};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::TtlWindow;
-use onceover_engine::model::rows::{Change, DependencyRecord, Ending, Snapshot};
+use onceover_engine::model::rows::{Change, DependencyOutcome, DependencyRecord, Snapshot};
 use onceover_engine::model::schedule::ScheduleId;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_engine::{Engine, EngineConfig};
@@ -105,11 +105,11 @@ fn every_row_type_round_trips() {
 /// Returns one `DependencyRecord` of each kind, in ascending order.
 fn dependency_records() -> Vec<DependencyRecord> {
     let kinds = [
-        Ending::Completed,
-        Ending::Value(Generation(9)),
-        Ending::Continued("a\0b".into()),
-        Ending::Ignored(String::new()),
-        Ending::Dropped,
+        DependencyOutcome::Completed,
+        DependencyOutcome::Value(Generation(9)),
+        DependencyOutcome::Continued("a\0b".into()),
+        DependencyOutcome::Ignored(String::new()),
+        DependencyOutcome::Dropped,
     ];
     let number = 100..;
     number.zip(kinds).map(|(number, outcome)| DependencyRecord { number, queue: "mail".into(), outcome }).collect()
@@ -188,9 +188,9 @@ fn the_creation_time_can_be_updated() {
         let job = plain_job(3);
         commit(store, vec![insert_job(&job)]).unwrap();
         let created_at = Timestamp(job.created_at.0 - 7);
-        commit(store, vec![Change::SetCreatedAt { generation: job.key, created_at }]).unwrap();
+        commit(store, vec![Change::SetCreatedAt { generation: job.generation, created_at }]).unwrap();
         assert_eq!(loaded(store).jobs[0].job.created_at, created_at);
-        assert_eq!(store.payload(job.key).unwrap(), Some(bytes("payload")));
+        assert_eq!(store.payload(job.generation).unwrap(), Some(bytes("payload")));
     });
 }
 
@@ -415,7 +415,7 @@ fn engine_changes_are_written_once() {
     assert_eq!(found.jobs.len(), 1);
     assert_eq!(found.jobs[0].job.created_at, Timestamp(5));
     assert_eq!(found.jobs[0].job.data, Blob::InMemory(bytes("payload")));
-    assert!(found.reserved > found.jobs[0].job.key.0);
+    assert!(found.reserved > found.jobs[0].job.generation.0);
 }
 
 #[test]
@@ -424,7 +424,7 @@ fn jobs_load_in_generation_order() {
         for key in [300, 2, 70_000, 1] {
             commit(store, vec![insert_job(&plain_job(key))]).unwrap();
         }
-        let order: Vec<u64> = loaded(store).jobs.iter().map(|row| row.job.key.0).collect();
+        let order: Vec<u64> = loaded(store).jobs.iter().map(|row| row.job.generation.0).collect();
         assert_eq!(order, [1, 2, 300, 70_000]);
     });
 }

@@ -12,7 +12,7 @@ use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, KeyCounters, KeyEntry, KeyStats, LastAdd, TtlWindow};
 use onceover_engine::model::links::Links;
 use onceover_engine::model::rows::Change;
-use onceover_engine::model::schedule::{LastRun, Rule, RunOutcome, Schedule, ScheduleId, Timing};
+use onceover_engine::model::schedule::{LastRun, RunOutcome, Schedule, ScheduleId, ScheduleSpec, Timing};
 use onceover_engine::model::settings::{DlqConfig, Limits, QueueSettings, Rate, StallConfig};
 use onceover_engine::time::calendar::Pattern;
 use onceover_engine::time::{Millis, Timestamp};
@@ -64,7 +64,7 @@ pub(crate) fn bytes(text: &str) -> Payload {
 pub(crate) fn plain_job(key: u64) -> Job {
     let spec = JobSpec::new("mail", "send");
     Job {
-        key: Generation(key),
+        generation: Generation(key),
         id: JobId::parse(&format!("0198c0de-0000-7000-8000-{key:012x}")),
         queue: QueueId(0),
         spec: Arc::new(spec),
@@ -197,7 +197,7 @@ fn full_extra(follower: Arc<JobSpec>) -> Extra {
         }],
         unresolved: vec![JobId::parse("a")],
         parked_by_worker: true,
-        stored_next: Some(Box::new(Add {
+        deferred_add: Some(Box::new(Add {
             custom_id: Some(JobId::parse("next")),
             dedup_key: Some(Arc::from("k\"1")),
             data: Some(bytes("next")),
@@ -237,14 +237,20 @@ pub(crate) fn full_key(entry: u64, owner: u64) -> KeyEntry {
     KeyEntry {
         from_hash: true,
         window: TtlWindow::new(Some(Millis(60_000)), Some(Timestamp(61_000))),
-        stats: KeyCounters::new(KeyStats { collapsed: 1, data_differs: 2, extended: 3, replaced: 4, last: Some(last) }),
+        stats: KeyCounters::new(KeyStats {
+            deduplicated: 1,
+            data_differs: 2,
+            extended: 3,
+            replaced: 4,
+            last: Some(last),
+        }),
         ..plain_key(entry, owner)
     }
 }
 
 /// Returns a cron schedule with every optional field set.
 pub(crate) fn full_schedule(number: u64) -> Schedule {
-    let rule = Rule {
+    let rule = ScheduleSpec {
         name: format!("nightly {number} \u{e9}").into(),
         timing: Timing::Calendar(Pattern::parse("30 2 * * mon-fri", Some("Europe/Berlin")).unwrap()),
         also_every: Some(Millis(7)),
@@ -255,7 +261,7 @@ pub(crate) fn full_schedule(number: u64) -> Schedule {
         spec: full_job(1).spec,
         dedup_key: Some("k\"1".into()),
     };
-    let last = LastRun { at: Timestamp(5), outcome: RunOutcome::Collapsed, job: Some(JobId::parse("order 7")) };
+    let last = LastRun { at: Timestamp(5), outcome: RunOutcome::Deduplicated, job: Some(JobId::parse("order 7")) };
     Schedule {
         id: ScheduleId(number),
         rule: Arc::new(rule),
@@ -275,11 +281,11 @@ pub(crate) fn settings() -> QueueSettings {
     let dlq = DlqConfig { auto_retry: true, max_age: None, max_entries: Some(7), ..DlqConfig::default() };
     let rule = DeduplicationRule {
         queue: Arc::from("mail"),
-        same: Some(vec![Arc::from("customer.id"), Arc::from("\"é")]),
+        fields: Some(vec![Arc::from("customer.id"), Arc::from("\"é")]),
         ttl: Some(Millis(9)),
         extend: true,
         replace: false,
-        mark: true,
+        dry_run: true,
     };
     QueueSettings { paused: true, stall, limits, dlq, rule: Some(Arc::new(rule)), position: 3 }
 }

@@ -72,7 +72,7 @@ impl StorePair {
 fn plain(rows: Snapshot) -> Vec<(KeyEntry, Arc<str>)> {
     let row = |KeyRow { mut entry, queue }| {
         if entry.stats_to_store().is_none() {
-            entry.stats = KeyCounters::made_earlier();
+            entry.stats = KeyCounters::restored();
         }
         (entry, queue)
     };

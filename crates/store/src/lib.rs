@@ -63,7 +63,7 @@ pub use volume::Access;
 pub use sim_store::{CommitFailure, SimDisk, SimStore};
 
 use onceover_engine::Engine;
-use onceover_engine::model::history::Curve;
+use onceover_engine::model::history::Series;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job_spec::Payload;
@@ -251,7 +251,7 @@ pub trait Storage: Send {
     ///
     /// # Errors
     /// The file cannot be read.
-    fn read_history(&self, _queue: &str, _series: &mut Curve) -> Result<(), StoreError> {
+    fn read_history(&self, _queue: &str, _series: &mut Series) -> Result<(), StoreError> {
         Ok(())
     }
 
@@ -391,7 +391,7 @@ impl Storage for Box<dyn Storage> {
         (**self).record(record)
     }
 
-    fn read_history(&self, queue: &str, series: &mut Curve) -> Result<(), StoreError> {
+    fn read_history(&self, queue: &str, series: &mut Series) -> Result<(), StoreError> {
         (**self).read_history(queue, series)
     }
 

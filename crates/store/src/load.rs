@@ -17,8 +17,10 @@ use onceover_engine::model::ids::{EntryId, Generation, KeyText, QueueId};
 use onceover_engine::model::job::{Blob, Extra, Job, StoredState};
 use onceover_engine::model::job_spec::{JobSpec, Payload};
 use onceover_engine::model::key::{KeyCounters, KeyEntry, KeyStats, TtlWindow};
-use onceover_engine::model::rows::{DependencyRecord, DependencyRow, Ending, GroupRow, JobRow, KeyRow, Snapshot};
-use onceover_engine::model::schedule::{LastRun, Rule, Schedule, ScheduleId};
+use onceover_engine::model::rows::{
+    DependencyOutcome, DependencyRecord, DependencyRow, GroupRow, JobRow, KeyRow, Snapshot,
+};
+use onceover_engine::model::schedule::{LastRun, Schedule, ScheduleId, ScheduleSpec};
 use onceover_engine::model::settings::{DlqConfig, GroupSettings, Limits, QueueSettings, StallConfig};
 use onceover_engine::model::webhook::{Secret, Webhook, WebhookEvent};
 use onceover_engine::time::{Millis, Timestamp};
@@ -115,7 +117,7 @@ pub(crate) fn load(
     chunks.begin_load();
     let read = |reader: &mut RowReader<'_, '_>| {
         let (mut row, key) = job(reader, &taken, &mut names, &mut specs)?;
-        row.job.data = payload(reader, &transaction, row.job.key, chunks)?;
+        row.job.data = payload(reader, &transaction, row.job.generation, chunks)?;
         Ok((row, key))
     };
     let batch = |batch: Vec<(JobRow, Option<KeyRow>)>| {
@@ -182,13 +184,13 @@ fn job(
     names: &mut NameInterner,
     specs: &mut SpecCache,
 ) -> Result<(JobRow, Option<KeyRow>), String> {
-    let key = Generation(row.number("generation")?);
+    let generation = Generation(row.number("generation")?);
     let id = row.id("id")?;
     let created_at = row.timestamp("created_at_ms")?;
     let fingerprint = row.take::<i64>("payload_fingerprint")?.cast_unsigned();
     let spec = row.spec(names, specs)?;
     let mut job = Job {
-        key,
+        generation,
         id,
         queue: QueueId(0),
         has_custom_id: row.take("has_custom_id")?,
@@ -213,14 +215,14 @@ fn job(
         delivery: None,
         has_state_row: false,
     };
-    job_state(row, taken.get(&key), &mut job)?;
+    job_state(row, taken.get(&generation), &mut job)?;
     if row.take("has_result")? {
         job.result = Blob::OnDisk;
     }
     let queue = Arc::clone(&job.spec.queue);
     let key = match row.take::<Option<bool>>("took_key")? {
         Some(true) => {
-            let entry = KeyEntry::of(&job, job.key.first_entry(), job.created_at);
+            let entry = KeyEntry::of(&job, job.generation.first_entry(), job.created_at);
             let entry =
                 entry.ok_or("columns took_key and dedup_key: the job owns a key but has no deduplication key")?;
             Some(KeyRow { entry, queue: Arc::clone(&queue) })
@@ -293,7 +295,7 @@ fn key(row: &mut RowReader<'_, '_>, names: &mut NameInterner) -> Result<KeyRow, 
             TtlWindow::new(ttl, row.take::<Option<i64>>("expires_at_ms")?.map(Timestamp))
         },
         registered_at: row.timestamp("registered_at_ms")?,
-        stats: row.json::<Option<KeyStats>>("tally")?.map_or_else(KeyCounters::made_earlier, KeyCounters::new),
+        stats: row.json::<Option<KeyStats>>("tally")?.map_or_else(KeyCounters::restored, KeyCounters::new),
     };
     Ok(KeyRow { entry, queue })
 }
@@ -333,7 +335,7 @@ fn schedule(row: &mut RowReader<'_, '_>) -> Result<Schedule, String> {
     let name: Arc<str> = row.take("name")?;
     let (next_run, executions) = (row.timestamp("next_run_at_ms")?, row.number("executions")?);
     let last = row.json::<Option<LastRun>>("last_run")?;
-    let rule: Rule = row.json("rule")?;
+    let rule: ScheduleSpec = row.json("rule")?;
     if rule.name != name {
         return Err(format!("columns name and rule: the schedule names '{name}' and '{}' do not match", rule.name));
     }
@@ -367,11 +369,11 @@ fn dependency(row: &mut RowReader<'_, '_>, names: &mut NameInterner) -> Result<D
     let result: Option<i64> = row.take("result_generation")?;
     let error: Option<String> = row.take("error")?;
     let outcome = match (&*ending, result.map(u64::try_from), error) {
-        (MET, None, None) => Ending::Completed,
-        (DROPPED, None, None) => Ending::Dropped,
-        (VALUE, Some(Ok(child)), None) => Ending::Value(Generation(child)),
-        (CONTINUED, None, Some(error)) => Ending::Continued(error),
-        (IGNORED, None, Some(error)) => Ending::Ignored(error),
+        (MET, None, None) => DependencyOutcome::Completed,
+        (DROPPED, None, None) => DependencyOutcome::Dropped,
+        (VALUE, Some(Ok(child)), None) => DependencyOutcome::Value(Generation(child)),
+        (CONTINUED, None, Some(error)) => DependencyOutcome::Continued(error),
+        (IGNORED, None, Some(error)) => DependencyOutcome::Ignored(error),
         _ => {
             return Err(format!("columns ending, result_generation and error: inconsistent values for '{ending}'"));
         }

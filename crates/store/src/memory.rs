@@ -7,7 +7,7 @@ use crate::records::{self, HistoryChange};
 use crate::sqlite::{PAYLOAD, RESULT};
 use crate::writer::{Scratch, Writer, row_id};
 use crate::{RowSource, Storage, backup, import_log, keyspace, load, schema, space};
-use onceover_engine::model::history::Curve;
+use onceover_engine::model::history::Series;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job_spec::Payload;
@@ -122,7 +122,7 @@ impl Storage for MemoryStore {
         records::write(&self.conn, record).map_err(failed(WRITE))
     }
 
-    fn read_history(&self, queue: &str, series: &mut Curve) -> Result<(), StoreError> {
+    fn read_history(&self, queue: &str, series: &mut Series) -> Result<(), StoreError> {
         records::read(&self.conn, queue, series).map_err(failed(READ))
     }
 

@@ -4,7 +4,7 @@
 //! only the intervals written during that time.
 
 use onceover_engine::model::histogram::Histogram;
-use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, Period, QueueSample, Tally};
+use onceover_engine::model::history::{ALL_QUEUES, HISTORY_QUEUES_MAX, Period, QueueSample, Series, Tally};
 use onceover_engine::time::{Millis, Timestamp};
 use rusqlite::{Connection, OptionalExtension, Result, Row, Transaction, TransactionBehavior, params};
 use std::collections::BTreeSet;
@@ -50,10 +50,10 @@ pub(crate) fn write(conn: &Connection, record: HistoryChange<'_>) -> Result<()> 
 }
 
 /// Fills a chart with a queue's history.
-pub(crate) fn read(conn: &Connection, queue: &str, series: &mut Curve) -> Result<()> {
+pub(crate) fn read(conn: &Connection, queue: &str, series: &mut Series) -> Result<()> {
     let all = conn.unchecked_transaction()?;
     for step in 0..series.tallies.len() {
-        series.tallies[step] = read_tally(conn, series.period, series.moment(step), queue)?.unwrap_or_default();
+        series.tallies[step] = read_tally(conn, series.period, series.step_start(step), queue)?.unwrap_or_default();
     }
     all.commit()
 }
@@ -97,8 +97,8 @@ fn add(conn: &Connection, period: Period, more: &QueueSample) -> Result<()> {
     let mut sum = before.unwrap_or_default();
     sum.add(&more.tally);
     let [created, deduplicated, replaced, rejected, completed, failed] =
-        [sum.created, sum.absorbed, sum.replaced, sum.rejected, sum.completed, sum.failed].map(u64::cast_signed);
-    let (oldest, waited, ran) = (sum.oldest_wait.0, sum.waited.to_bytes(), sum.ran.to_bytes());
+        [sum.created, sum.deduplicated, sum.replaced, sum.rejected, sum.completed, sum.failed].map(u64::cast_signed);
+    let (oldest, waited, ran) = (sum.oldest_wait.0, sum.wait_time.to_bytes(), sum.run_time.to_bytes());
     let row = params![
         step,
         slot,
@@ -134,14 +134,14 @@ fn tally(row: &Row<'_>) -> Tally {
     let durations = |name| Histogram::from_bytes(row.get_ref(name).ok()?.as_blob().ok()?);
     Tally {
         created: count("created"),
-        absorbed: count("absorbed"),
+        deduplicated: count("absorbed"),
         replaced: count("replaced"),
         rejected: count("rejected"),
         completed: count("completed"),
         failed: count("failed"),
         oldest_wait: Millis(count("oldest_wait_ms").cast_signed()),
-        waited: durations("waited").unwrap_or_default(),
-        ran: durations("ran").unwrap_or_default(),
+        wait_time: durations("waited").unwrap_or_default(),
+        run_time: durations("ran").unwrap_or_default(),
     }
 }
 
@@ -165,7 +165,7 @@ mod records_tests {
     }
 
     fn created(store: &SqliteStore, period: Period, minute: i64, queue: &str) -> u64 {
-        let mut series = Curve::new(period, Timestamp(minute * MINUTE));
+        let mut series = Series::new(period, Timestamp(minute * MINUTE));
         store.read_history(queue, &mut series).unwrap();
         series.tallies.iter().map(|tally| tally.created).sum()
     }

@@ -37,7 +37,7 @@ fn replaced(folder: &TempDir) -> SqliteStore {
 #[track_caller]
 fn expect_jobs(file: &Path, jobs: u64) {
     let mut store = SqliteStore::open(file).unwrap();
-    let found: Vec<u64> = store.load().unwrap().jobs.iter().map(|row| row.job.key.0).collect();
+    let found: Vec<u64> = store.load().unwrap().jobs.iter().map(|row| row.job.generation.0).collect();
     assert_eq!(found, (1..=jobs).collect::<Vec<_>>());
 }
 

@@ -42,7 +42,7 @@ fn migration_moves_keys_and_job_ids_out_of_the_spec() {
     assert_eq!((jobs[0].dedup_key.as_deref(), jobs[1].dedup_key.as_deref()), (Some(&*key), None));
     assert_eq!((&jobs[0].spec.dedup, jobs[0].spec.priority), (&requested, 2));
     assert_eq!(jobs[1].spec.dedup, DedupRequest::default());
-    let next = jobs[1].rare().unwrap().stored_next.as_deref().unwrap();
+    let next = jobs[1].rare().unwrap().deferred_add.as_deref().unwrap();
     let data = Some([1].into());
     assert_eq!(
         *next,

@@ -242,10 +242,10 @@ impl Rows {
             Change::PutJob { job, queue, is_new, data, result, took_key: _, covered_by_list: _ } => {
                 self.put_job(job, queue, is_new)?;
                 if data {
-                    put_blob(&mut self.payloads, job.key, &job.data);
+                    put_blob(&mut self.payloads, job.generation, &job.data);
                 }
                 if result {
-                    put_blob(&mut self.results, job.key, &job.result);
+                    put_blob(&mut self.results, job.generation, &job.result);
                 }
             }
             Change::SetCreatedAt { generation, created_at } => {
@@ -300,7 +300,7 @@ impl Rows {
         let mut kept = Job { queue: QueueId(0), ready: false, ..job.as_stored() };
         (kept.data, kept.result) = (Blob::Absent, Blob::Absent);
         let mut queue = Arc::from(queue);
-        match (self.jobs.get(&job.key), is_new) {
+        match (self.jobs.get(&job.generation), is_new) {
             (None, true) => {}
             (Some(row), false) => {
                 queue = row.queue.clone();
@@ -308,12 +308,15 @@ impl Rows {
                     Job { id: row.job.id.clone(), spec: row.job.spec.clone(), created_at: row.job.created_at, ..kept };
             }
             (None, false) | (Some(_), true) => {
-                let what =
-                    format!("table jobs, row {}: it is {}there already", job.key.0, if is_new { "" } else { "not " });
+                let what = format!(
+                    "table jobs, row {}: it is {}there already",
+                    job.generation.0,
+                    if is_new { "" } else { "not " }
+                );
                 return Err(StoreError::Corrupt { operation: "write to", file: name(), what });
             }
         }
-        self.jobs.insert(job.key, Arc::new(JobRow { job: kept, queue }));
+        self.jobs.insert(job.generation, Arc::new(JobRow { job: kept, queue }));
         Ok(())
     }
 
@@ -333,7 +336,7 @@ impl Rows {
     fn snapshot(&self) -> Snapshot {
         let with_blobs = |row: &Arc<JobRow>| {
             let mut row = JobRow::clone(row);
-            let generation = row.job.key;
+            let generation = row.job.generation;
             row.job.data = match self.payloads.get(&generation) {
                 Some(bytes) if row.job.is_live() || row.job.repeats() => Blob::InMemory(bytes.clone()),
                 Some(_) => Blob::OnDisk,

@@ -19,7 +19,7 @@ use crate::writer::{Scratch, Writer, row_id};
 use crate::{
     BlobKind, CHUNK_BYTES, LoadOutcome, RowSource, Storage, backup, import_log, keyspace, last_adds, load, permissions,
 };
-use onceover_engine::model::history::Curve;
+use onceover_engine::model::history::Series;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job_spec::Payload;
@@ -299,7 +299,7 @@ impl Storage for SqliteStore {
         written.map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
     }
 
-    fn read_history(&self, queue: &str, series: &mut Curve) -> Result<(), StoreError> {
+    fn read_history(&self, queue: &str, series: &mut Series) -> Result<(), StoreError> {
         records::read(&self.conn, queue, series).map_err(self.read_error())
     }
 

@@ -219,7 +219,7 @@ fn a_killed_process_keeps_its_commits_and_releases_its_lock() {
     let jobs = store.load().unwrap().jobs;
     assert!(jobs.len() as u64 >= last, "{} jobs, {last} were committed", jobs.len());
     for (row, key) in jobs.iter().zip(1..) {
-        assert_eq!(row.job.key, Generation(key));
+        assert_eq!(row.job.generation, Generation(key));
         assert_eq!(store.payload(Generation(key)).unwrap(), Some(bytes("payload")));
     }
     let integrity: String = pragma(&store, "integrity_check");

@@ -10,7 +10,7 @@ use job_rows::{DELETE_DELIVERED, DROP_INLINE_KEY, DirtyParts, NewJob, SET_CREATE
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
 use onceover_engine::model::key::KeyEntry;
-use onceover_engine::model::rows::{Change, DependencyRecord, Ending};
+use onceover_engine::model::rows::{Change, DependencyOutcome, DependencyRecord};
 use onceover_engine::model::schedule::Schedule;
 use onceover_engine::model::settings::{DlqConfig, GroupSettings, Limits, QueueSettings, Rate, StallConfig};
 use onceover_engine::model::webhook::Webhook;
@@ -225,9 +225,9 @@ impl<'s> Writer<'s> {
     fn put_dependency(&mut self, job: Generation, dependency: &str, end: &DependencyRecord) -> Result<(), StoreError> {
         let DependencyRecord { number, queue, outcome } = end;
         let (result, error) = match outcome {
-            Ending::Completed | Ending::Dropped => (None, None),
-            Ending::Value(child) => (Some(row_id(child.0)), None),
-            Ending::Continued(error) | Ending::Ignored(error) => (None, Some(error)),
+            DependencyOutcome::Completed | DependencyOutcome::Dropped => (None, None),
+            DependencyOutcome::Value(child) => (Some(row_id(child.0)), None),
+            DependencyOutcome::Continued(error) | DependencyOutcome::Ignored(error) => (None, Some(error)),
         };
         let (number, job) = (row_id(*number), row_id(job.0));
         self.run(PUT_DEPENDENCY, params![number, job, dependency, &**queue, outcome_text(outcome), result, error])
@@ -296,13 +296,13 @@ impl Statements<'_> {
     }
 }
 
-fn outcome_text(outcome: &Ending) -> &'static str {
+fn outcome_text(outcome: &DependencyOutcome) -> &'static str {
     match outcome {
-        Ending::Completed => MET,
-        Ending::Value(_) => VALUE,
-        Ending::Continued(_) => CONTINUED,
-        Ending::Ignored(_) => IGNORED,
-        Ending::Dropped => DROPPED,
+        DependencyOutcome::Completed => MET,
+        DependencyOutcome::Value(_) => VALUE,
+        DependencyOutcome::Continued(_) => CONTINUED,
+        DependencyOutcome::Ignored(_) => IGNORED,
+        DependencyOutcome::Dropped => DROPPED,
     }
 }
 

@@ -35,7 +35,7 @@ fn empty_values_are_null() {
     let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     let (plain, full, counted) = (plain_job(1), full_job(2), full_key(4, 2));
-    let entry = KeyEntry { stats: KeyCounters::made_earlier(), ..plain_key(3, 1) };
+    let entry = KeyEntry { stats: KeyCounters::restored(), ..plain_key(3, 1) };
     let rows = |sink: &mut crate::RowSink<'_>| {
         sink(insert_job(&plain))?;
         sink(insert_job(&full))?;

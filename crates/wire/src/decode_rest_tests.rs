@@ -279,13 +279,16 @@ fn finished_jobs() {
         ),
         (
             json!({"cmd": "Dlq", "queue": "q", "count": 3, "filter": {"reason": "", "olderThan": 0, "limit": 0}}),
-            Command::Dead(DeadLetterCommand::List {
+            Command::DeadLetter(DeadLetterCommand::List {
                 queue: queue.clone(),
                 count: Some(3),
                 filter: DlqFilter::default(),
             }),
         ),
-        (json!({"cmd": "GetDlqStats", "queue": "q"}), Command::Dead(DeadLetterCommand::Stats { queue: queue.clone() })),
+        (
+            json!({"cmd": "GetDlqStats", "queue": "q"}),
+            Command::DeadLetter(DeadLetterCommand::Stats { queue: queue.clone() }),
+        ),
         (
             json!({"cmd": "RetryDlq", "queue": "q", "jobId": "a", "filter": {"$undefined": true}}),
             Command::Chunked(ChunkedCommand::RetryDlq {
@@ -312,7 +315,7 @@ fn finished_jobs() {
         ),
         (
             json!({"cmd": "Dlq", "queue": "q", "filter": {"expired": true, "limit": 5}}),
-            Command::Dead(DeadLetterCommand::List {
+            Command::DeadLetter(DeadLetterCommand::List {
                 queue: queue.clone(),
                 count: None,
                 filter: DlqFilter { limit: Some(0), ..DlqFilter::default() },
@@ -321,7 +324,7 @@ fn finished_jobs() {
         (json!({"cmd": "PurgeDlq", "queue": "q"}), Command::Chunked(ChunkedCommand::PurgeDlq { queue: queue.clone() })),
         (
             json!({"cmd": "RemoveDlqJob", "queue": "q", "jobId": "a"}),
-            Command::Dead(DeadLetterCommand::Remove { queue, id: id() }),
+            Command::DeadLetter(DeadLetterCommand::Remove { queue, id: id() }),
         ),
     ]);
     check_rejected(vec![
@@ -351,10 +354,13 @@ fn stall_configuration() {
 
 #[test]
 fn configuration_of_dead_letters() {
-    let set = |patch| Command::Dead(DeadLetterCommand::Configure { queue: "q".into(), patch });
+    let set = |patch| Command::DeadLetter(DeadLetterCommand::Configure { queue: "q".into(), patch });
     let config = |config: Json| json!({"cmd": "SetDlqConfig", "queue": "q", "config": config});
     check(vec![
-        (json!({"cmd": "GetDlqConfig", "queue": "q"}), Command::Dead(DeadLetterCommand::Config { queue: "q".into() })),
+        (
+            json!({"cmd": "GetDlqConfig", "queue": "q"}),
+            Command::DeadLetter(DeadLetterCommand::Config { queue: "q".into() }),
+        ),
         (config(json!({"autoRetry": null, "maxEntries": {"$undefined": true}, "else": 1})), set(DlqPatch::default())),
         (
             config(

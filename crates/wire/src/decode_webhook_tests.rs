@@ -4,7 +4,7 @@ use crate::decode::decode;
 use crate::request::Request as Decoded;
 use crate::testing::pack;
 use onceover_engine::api::command::{Command, NewWebhook, WebhookCommand};
-use onceover_engine::model::webhook::{Reach, Secret, WebhookEvent};
+use onceover_engine::model::webhook::{AddressClass, Secret, WebhookEvent};
 use serde_json::{Value as Json, json};
 
 fn check(cases: Vec<(Json, Command)>) {
@@ -23,7 +23,7 @@ fn check_rejected(cases: Vec<(Json, &str)>) {
 fn each_command() {
     let new = NewWebhook {
         url: "http://example.com/hook?a=1".into(),
-        reach: Reach::World,
+        address_class: AddressClass::Public,
         events: vec![WebhookEvent::Failed, WebhookEvent::Pushed],
         queue: Some("q".into()),
         secret: Some(Secret("s".into())),
@@ -80,41 +80,43 @@ fn each_bad_field() {
 #[test]
 fn urls_are_classified_by_address() {
     let table = [
-        ("http://example.com", Reach::World),
-        ("https://8.8.8.8/", Reach::World),
-        ("http://localhost:8080/", Reach::Localhost),
-        ("http://LocalHost./", Reach::Localhost),
-        ("http://a.localhost/", Reach::Localhost),
-        ("http://127.0.0.1/", Reach::Localhost),
-        ("http://2130706433/", Reach::Localhost),
-        ("http://0x7f.1/", Reach::Localhost),
-        ("http://[::1]/", Reach::Localhost),
-        ("http://127.0.0.2/", Reach::Loopback),
-        ("http://[::ffff:127.0.0.1]/", Reach::Loopback),
-        ("http://10.1.2.3/", Reach::Private),
-        ("http://172.31.0.1/", Reach::Private),
-        ("http://172.32.0.1/", Reach::World),
-        ("http://192.168.1.1/", Reach::Private),
-        ("http://[::ffff:10.0.0.1]/", Reach::Private),
-        ("http://100.64.0.1/", Reach::Private),
-        ("http://224.0.0.1/", Reach::Private),
-        ("http://169.254.169.254/", Reach::LinkLocal),
-        ("http://[fe80::1]/", Reach::LinkLocal),
-        ("http://0.0.0.0/", Reach::Unspecified),
-        ("http://[::]/", Reach::Unspecified),
-        ("http://[fd00::1]/", Reach::UniqueLocal),
-        ("http://[64:ff9b::a00:1]/", Reach::Private),
-        ("http://metadata.google.internal/", Reach::Metadata),
-        ("http://100.100.100.200/", Reach::Metadata),
-        ("http://[::ffff:100.100.100.200]/", Reach::Metadata),
-        ("http://[fd00:ec2::254]/", Reach::Metadata),
-        ("http://host.docker.internal/", Reach::Private),
-        ("http://[2606:4700::1111]/", Reach::World),
+        ("http://example.com", AddressClass::Public),
+        ("https://8.8.8.8/", AddressClass::Public),
+        ("http://localhost:8080/", AddressClass::Localhost),
+        ("http://LocalHost./", AddressClass::Localhost),
+        ("http://a.localhost/", AddressClass::Localhost),
+        ("http://127.0.0.1/", AddressClass::Localhost),
+        ("http://2130706433/", AddressClass::Localhost),
+        ("http://0x7f.1/", AddressClass::Localhost),
+        ("http://[::1]/", AddressClass::Localhost),
+        ("http://127.0.0.2/", AddressClass::Loopback),
+        ("http://[::ffff:127.0.0.1]/", AddressClass::Loopback),
+        ("http://10.1.2.3/", AddressClass::Private),
+        ("http://172.31.0.1/", AddressClass::Private),
+        ("http://172.32.0.1/", AddressClass::Public),
+        ("http://192.168.1.1/", AddressClass::Private),
+        ("http://[::ffff:10.0.0.1]/", AddressClass::Private),
+        ("http://100.64.0.1/", AddressClass::Private),
+        ("http://224.0.0.1/", AddressClass::Private),
+        ("http://169.254.169.254/", AddressClass::LinkLocal),
+        ("http://[fe80::1]/", AddressClass::LinkLocal),
+        ("http://0.0.0.0/", AddressClass::Unspecified),
+        ("http://[::]/", AddressClass::Unspecified),
+        ("http://[fd00::1]/", AddressClass::UniqueLocal),
+        ("http://[64:ff9b::a00:1]/", AddressClass::Private),
+        ("http://metadata.google.internal/", AddressClass::Metadata),
+        ("http://100.100.100.200/", AddressClass::Metadata),
+        ("http://[::ffff:100.100.100.200]/", AddressClass::Metadata),
+        ("http://[fd00:ec2::254]/", AddressClass::Metadata),
+        ("http://host.docker.internal/", AddressClass::Private),
+        ("http://[2606:4700::1111]/", AddressClass::Public),
     ];
     for (url, expected) in table {
         let frame = pack(&json!({"cmd": "AddWebhook", "url": url, "events": []}));
         match decode(&frame).result {
-            Ok(Decoded::Engine(Command::Webhook(WebhookCommand::Add(new)))) => assert_eq!(new.reach, expected, "{url}"),
+            Ok(Decoded::Engine(Command::Webhook(WebhookCommand::Add(new)))) => {
+                assert_eq!(new.address_class, expected, "{url}")
+            }
             other => panic!("{url}: {other:?}"),
         }
     }

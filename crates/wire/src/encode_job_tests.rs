@@ -27,7 +27,7 @@ fn spec() -> JobSpec {
 
 fn record(spec: JobSpec) -> JobRecord {
     let job = Job {
-        key: Generation(1),
+        generation: Generation(1),
         id: JobId::parse("01a22a99-ec97-773e-ad45-81e56b25646a"),
         queue: QueueId(0),
         spec: Arc::new(spec),

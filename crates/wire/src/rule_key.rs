@@ -22,7 +22,7 @@ const NIL: &[u8] = &[0xc0];
 pub fn rule_key(rule: &DeduplicationRule, name: &str, data: Option<&[u8]>) -> Result<String, SkipCause> {
     let data = data.unwrap_or(NIL);
     let mut text = serde_json::to_string(name).map_err(|_| SkipCause::NotText)?;
-    match &rule.same {
+    match &rule.fields {
         None => append(&mut text, data, None)?,
         Some(paths) => {
             let data = Raw::parse(data).ok();

@@ -3,12 +3,12 @@
 use crate::rule_key;
 use crate::testing::pack;
 use onceover_engine::model::add_notes::SkipCause;
-use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_key_of_rule};
+use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_rule_key};
 use serde_json::{Value as Json, json};
 
 fn rule(same: Json) -> DeduplicationRule {
     let rule: DeduplicationRule = serde_json::from_value(json!({"queue": "invoices", "same": same})).unwrap();
-    rule.checked().unwrap()
+    rule.validate().unwrap()
 }
 
 fn key(same: Json, name: &str, data: &Json) -> Option<String> {
@@ -46,7 +46,7 @@ fn all_data_is_compared_whatever_its_order_and_length() {
     let long = key(all.clone(), "n", &json!({"text": "x".repeat(1_000)})).unwrap();
     assert_eq!(long.len(), "rule:[]".len() + 64);
     assert_ne!(Some(&long), key(all, "n", &json!({"text": "x".repeat(1_001)})).as_ref());
-    assert!(is_key_of_rule(&long) && !is_key_of_rule("rule:42"));
+    assert!(is_rule_key(&long) && !is_rule_key("rule:42"));
 }
 
 #[test]

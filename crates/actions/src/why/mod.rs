@@ -135,7 +135,7 @@ impl Facts {
 
     /// Points to the queue's rule, which can be the reason for a missing job although the text blocks nothing.
     fn rule_note(&self, diagnosis: &Diagnosis) -> Option<String> {
-        let rule = self.rule.as_ref().filter(|rule| !rule.mark && !diagnosis.blocked)?;
+        let rule = self.rule.as_ref().filter(|rule| !rule.dry_run && !diagnosis.blocked)?;
         let mut keys = self.recent.rows.iter().flatten().filter_map(|add| add.key.as_deref());
         let hint = keys.find(|key| recent::is_rule_key_with(key, &self.text)).map(|key| {
             format!(" The rule gave the key {} to recent adds with this value. Check that key too.", code(key))

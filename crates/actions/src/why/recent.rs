@@ -1,7 +1,7 @@
 //! Selects the recent adds that had a key or job ID.
 
 use onceover_backend::Add;
-use onceover_engine::model::deduplication_rule::is_key_of_rule;
+use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_explain::api::view::RecentAdd;
 use onceover_explain::query::limits::{KEY_ADDS_MAX, REMOTE_ADD_BYTES_MAX, WHY_ADDS_SCAN_MAX};
 use onceover_explain::text::decision::remote_sentence;
@@ -76,7 +76,7 @@ pub fn is_relevant(text: &str, key: Option<&str>, job: Option<&str>, replaced: O
 
 /// Returns whether a rule built the key from this value. Such a key is `rule:` and a JSON array of the job name and the values.
 pub fn is_rule_key_with(key: &str, value: &str) -> bool {
-    let Some((_, json)) = key.split_once(':').filter(|_| is_key_of_rule(key) && key.contains(value)) else {
+    let Some((_, json)) = key.split_once(':').filter(|_| is_rule_key(key) && key.contains(value)) else {
         return false;
     };
     let is_value = |field: &Value| match field {

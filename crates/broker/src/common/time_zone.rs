@@ -63,7 +63,7 @@ pub fn zones() -> Zones {
         }
     };
     let zones = Zones::new(Zone::utc(), &rules, named);
-    Zones { own: local_zone(&zones), ..zones }
+    Zones { default_zone: local_zone(&zones), ..zones }
 }
 
 /// Returns the local time zone: `TZ` if set, otherwise the system's, otherwise UTC, as in other programs.
@@ -136,7 +136,7 @@ impl ZoneWatch {
             jiff::tz::reset_system_time_zone_cache();
             let zones = zones();
             if has_changed {
-                tracing::info!(zone = %zones.own.name(), rules = %zones.rules, "reloaded the time zone settings");
+                tracing::info!(zone = %zones.default_zone.name(), rules = %zones.rules, "reloaded the time zone settings");
             }
             zones
         })

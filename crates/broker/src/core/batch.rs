@@ -85,7 +85,7 @@ impl Batches {
             let origin = Origin::Client { conn, request };
             let adds = Command::PushBulk { adds: adds.into() };
             let command = match rule {
-                Some(rule) => Command::UnderRule { rule, adds: Box::new(adds) },
+                Some(rule) => Command::PushWithRule { rule, adds: Box::new(adds) },
                 None => adds,
             };
             engine.handle(now, origin, command, effects);

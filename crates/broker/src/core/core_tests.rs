@@ -10,7 +10,7 @@ use onceover_engine::api::worker_command::{Ack, Pull};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, JobSpec, Payload};
 use onceover_engine::model::key::DecisionCode;
-use onceover_engine::model::limits::ANSWER_BYTES_MAX;
+use onceover_engine::model::limits::RESPONSE_BYTES_MAX;
 use onceover_engine::time::Millis;
 use onceover_store::{CHUNK_BYTES, CommitFailure, SimDisk, SimStore};
 
@@ -83,7 +83,7 @@ impl Harness {
         let decided = entries.into_iter().rev().filter_map(|entry| Some((entry, entry.decided()?)));
         decided
             .map(|(entry, record)| {
-                (entry.seq, record.decision.code, record.decision.refusal.clone(), entry.source.label())
+                (entry.seq, record.decision.code, record.decision.rejection.clone(), entry.source.label())
             })
             .collect()
     }
@@ -326,7 +326,7 @@ fn a_turn_ends_when_its_commands_have_changed_many_jobs() {
 #[test]
 fn oversized_lists_are_rejected_for_payloads_in_memory_or_on_disk() {
     let mut harness = Harness::new(EngineConfig::default());
-    let large: Payload = vec![0xc0; ANSWER_BYTES_MAX / 7].into();
+    let large: Payload = vec![0xc0; RESPONSE_BYTES_MAX / 7].into();
     for number in 0..8 {
         let mut add = push(&number.to_string());
         if let Command::Push { add, .. } = &mut add {

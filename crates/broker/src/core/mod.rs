@@ -252,7 +252,7 @@ impl<S: Storage> Core<S> {
             }
             Message::Frames(frames) => return self.frames(now, frames, turn, outbox).map(Message::Frames),
             Message::HungUp(conn) => {
-                self.engine.hang_up(now, conn, &mut turn.effects);
+                self.engine.close_requests(now, conn, &mut turn.effects);
                 self.route_effects(turn, outbox, None);
                 turn.end.changed = true;
             }
@@ -313,7 +313,7 @@ impl<S: Storage> Core<S> {
         match turn.may_write {
             Some(true) => self.engine.disconnect(now, conn, &mut turn.effects),
             // The connection holds no jobs to release.
-            Some(false) | None => self.engine.hang_up(now, conn, &mut turn.effects),
+            Some(false) | None => self.engine.close_requests(now, conn, &mut turn.effects),
         }
         self.route_effects(turn, outbox, None);
         if let Some(client) = self.conns.client(conn) {

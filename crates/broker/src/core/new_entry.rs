@@ -30,7 +30,7 @@ pub(crate) fn owner_data(engine: &Engine, add: &LoggedAdd) -> Option<Payload> {
     if !facts.data_differs && !facts.ignored_fields_differ {
         return None;
     }
-    match &engine.job_by_key(record.decision.owner.as_ref()?.key)?.data {
+    match &engine.job_by_generation(record.decision.owner.as_ref()?.generation)?.data {
         Blob::InMemory(data) if data.len() <= LOGGED_OWNER_DATA_BYTES_MAX => Some(data.clone()),
         Blob::InMemory(_) | Blob::OnDisk | Blob::Absent => None,
     }
@@ -41,9 +41,9 @@ pub(crate) fn mark_not_stored(adds: &mut [NewEntry], text: &str) {
     for NewEntry { add, .. } in adds {
         let LoggedAdd::Decided(record) = add else { continue };
         record.decision.code = DecisionCode::RejectedStorage;
-        record.decision.refusal = Some(text.to_owned());
+        record.decision.rejection = Some(text.to_owned());
         record.decision.job = None;
-        record.decision.job_key = None;
+        record.decision.generation = None;
         record.key_after.clone_from(&record.key_before);
     }
 }
@@ -70,7 +70,7 @@ pub(crate) fn mark_replay(command: &mut Command, client: &Client) {
     };
     match command {
         Command::Push { replay_of, .. } => set_replay(replay_of),
-        Command::UnderRule { adds, .. } => {
+        Command::PushWithRule { adds, .. } => {
             if let Command::Push { replay_of, .. } = &mut **adds {
                 set_replay(replay_of);
             }

@@ -7,7 +7,7 @@ use onceover_engine::api::rejection::Rejection;
 use onceover_engine::api::reply::{FlowReply, JobRecord, Reply};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job};
-use onceover_engine::model::limits::ANSWER_BYTES_MAX;
+use onceover_engine::model::limits::RESPONSE_BYTES_MAX;
 use onceover_store::{BlobKind, Storage, StoreError};
 use std::sync::Arc;
 
@@ -55,7 +55,7 @@ pub fn load_reply_payloads(reply: &mut Reply, storage: &dyn Storage) -> Result<(
         }
         Reply::Flow(FlowReply::Failures(failures)) => {
             let bytes: usize = failures.iter().map(|child| child.error.len()).sum();
-            if bytes > ANSWER_BYTES_MAX { Err(LoadError::TooLong) } else { Ok(()) }
+            if bytes > RESPONSE_BYTES_MAX { Err(LoadError::TooLong) } else { Ok(()) }
         }
         Reply::Flow(FlowReply::Detached(_))
         | Reply::Pulled { job: None, .. }
@@ -113,8 +113,8 @@ pub enum LoadError {
 
 fn load_records<'a>(records: impl Iterator<Item = &'a mut JobRecord>, storage: &dyn Storage) -> Result<(), LoadError> {
     let blobs = records.flat_map(|record| {
-        let Job { key, data, result, .. } = &mut record.job;
-        [(BlobKind::Payload, *key, data), (BlobKind::Result, *key, result)]
+        let Job { generation, data, result, .. } = &mut record.job;
+        [(BlobKind::Payload, *generation, data), (BlobKind::Result, *generation, result)]
     });
     load_all(blobs, storage)
 }
@@ -141,14 +141,14 @@ fn load_all<'a>(
             if let Some(blob) = empty.next() {
                 *blob = Blob::from(found);
             }
-            bytes <= ANSWER_BYTES_MAX
+            bytes <= RESPONSE_BYTES_MAX
         })?;
     }
-    if bytes > ANSWER_BYTES_MAX { Err(LoadError::TooLong) } else { Ok(()) }
+    if bytes > RESPONSE_BYTES_MAX { Err(LoadError::TooLong) } else { Ok(()) }
 }
 
 fn load_record(record: &mut JobRecord, storage: &dyn Storage) -> Result<(), StoreError> {
-    let job: Generation = record.job.key;
+    let job: Generation = record.job.generation;
     load_blob(&mut record.job.data, || storage.payload(job))?;
     load_blob(&mut record.job.result, || storage.result(job))
 }
@@ -162,7 +162,7 @@ pub fn load_event(event: &mut Arc<Event>, storage: &dyn Storage, engine: &Engine
         return Ok(());
     }
     // A deleted job no longer has a payload.
-    let job = event.job.as_ref().and_then(|id| engine.job_by_id(id)).map(|job| job.key);
+    let job = event.job.as_ref().and_then(|id| engine.job_by_id(id)).map(|job| job.generation);
     let bytes = job.map_or(Ok(None), |job| storage.payload(job))?;
     if let EventKind::Failed { data, .. } = &mut Arc::make_mut(event).kind {
         *data = bytes.map(Blob::InMemory);

@@ -7,7 +7,7 @@ use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame};
 use onceover_engine::api::command::Command;
 use onceover_engine::model::add_notes::{RuleSkipped, SkipCause};
-use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_for};
+use onceover_engine::model::deduplication_rule::{DeduplicationRule, applies_to};
 use onceover_engine::model::job_spec::Add;
 use onceover_wire::long_integer::exact_payload;
 use onceover_wire::rule_key;
@@ -82,14 +82,14 @@ impl RuleCache {
         }
         if let Some(rule) = self.assign_all_keys(command.adds_mut()) {
             let adds = std::mem::replace(command, Command::PushBulk { adds: Vec::new() });
-            *command = Command::UnderRule { rule, adds: Box::new(adds) };
+            *command = Command::PushWithRule { rule, adds: Box::new(adds) };
         }
     }
 
     /// Applies the queue's rule to an add, to preview its decision. Ignores dry-run rules.
     pub(crate) fn applied_to(&self, mut add: Add) -> Add {
         let all = std::slice::from_mut(&mut add);
-        if let Some(rule) = self.rule_for(all).filter(|rule| !rule.mark) {
+        if let Some(rule) = self.rule_for(all).filter(|rule| !rule.dry_run) {
             assign_rule_keys(&rule, all);
             rule.apply_options(&mut add);
         }
@@ -104,7 +104,7 @@ impl RuleCache {
 }
 
 fn assign_rule_keys(rule: &DeduplicationRule, adds: &mut [Add]) {
-    for add in adds.iter_mut().filter(|add| is_for(add)) {
+    for add in adds.iter_mut().filter(|add| applies_to(add)) {
         let data = add.data.as_deref().map(|data| exact_payload(add, data));
         let key = rule_key(rule, &add.spec.name, data.as_deref());
         // A replayed job has only its rounded payload, but brings the key that the rule made of the exact digits.
@@ -112,6 +112,6 @@ fn assign_rule_keys(rule: &DeduplicationRule, adds: &mut [Add]) {
             continue;
         }
         add.dedup_key = key.as_deref().ok().map(Arc::from);
-        add.set_rule_skipped(key.err().map(|cause| RuleSkipped { cause, dry_run: rule.mark }));
+        add.set_rule_skipped(key.err().map(|cause| RuleSkipped { cause, dry_run: rule.dry_run }));
     }
 }

@@ -1,7 +1,7 @@
 //! Tests of the add log's numbering, limits and payload truncation.
 
 use super::*;
-use onceover_engine::api::effects::{Decision, Facts};
+use onceover_engine::api::effects::{AddFacts, Decision};
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::model::key::DecisionCode;
 
@@ -12,12 +12,12 @@ fn decided(queue: &str, key: Option<&str>, data_bytes: usize) -> LoggedAdd {
     let decision = Decision {
         code: DecisionCode::Created,
         job: None,
-        job_key: None,
+        generation: None,
         owner: None,
-        elsewhere: None,
+        other_queue: None,
         freed: None,
-        refusal: None,
-        facts: Facts::default(),
+        rejection: None,
+        facts: AddFacts::default(),
     };
     LoggedAdd::Decided(Box::new(AddRecord {
         at: Timestamp(1),

@@ -7,7 +7,7 @@ use crate::observe::history::History;
 use crate::observe::last_minute::LastMinute;
 use crate::observe::metrics::Metrics;
 use onceover_engine::Engine;
-use onceover_engine::model::history::{Curve, Period};
+use onceover_engine::model::history::{Period, Series};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
@@ -59,7 +59,7 @@ impl CoreView<'_> {
         match &job.data {
             Blob::InMemory(bytes) => Ok(Some(bytes.clone())),
             Blob::Absent => Ok(None),
-            Blob::OnDisk => self.payload(job.key),
+            Blob::OnDisk => self.payload(job.generation),
         }
     }
 
@@ -75,8 +75,8 @@ impl CoreView<'_> {
     ///
     /// # Errors
     /// The database cannot be read.
-    pub fn history(&self, queue: &str, period: Period) -> Result<Curve, StoreError> {
-        let mut series = Curve::new(period, self.now);
+    pub fn history(&self, queue: &str, period: Period) -> Result<Series, StoreError> {
+        let mut series = Series::new(period, self.now);
         self.history.fill(queue, &mut series, self.storage)?;
         Ok(series)
     }

@@ -2,7 +2,7 @@
 //! minute of counts.
 
 use onceover_engine::Engine;
-use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, JobOutcome, Period, QueueSample, Tally};
+use onceover_engine::model::history::{ALL_QUEUES, HISTORY_QUEUES_MAX, JobOutcome, Period, QueueSample, Series, Tally};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_store::{HistoryChange, Storage, StoreError};
 use std::collections::{BTreeSet, HashMap, VecDeque};
@@ -101,7 +101,7 @@ impl History {
     }
 
     /// Fills `series` with the saved and unsaved history of one queue, or of all queues.
-    pub(crate) fn fill(&self, queue: &str, series: &mut Curve, storage: &dyn Storage) -> Result<(), StoreError> {
+    pub(crate) fn fill(&self, queue: &str, series: &mut Series, storage: &dyn Storage) -> Result<(), StoreError> {
         storage.read_history(queue, series)?;
         for counted in self.unsaved.iter().filter(|counted| *counted.queue == *queue) {
             series.count(counted.at, |tally| tally.add(&counted.tally));

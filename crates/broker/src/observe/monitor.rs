@@ -11,7 +11,7 @@ use crate::observe::metrics::Histogram;
 use crate::observe::process::{CPU_UNIT, ProcessMetrics};
 use crate::observe::prometheus;
 use onceover_engine::api::reply::{JobCounts, WorkerRecord};
-use onceover_engine::api::view::{JobsQuery, Look, QueueView};
+use onceover_engine::api::view::{JobsQuery, QueueView, ScanAction};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::schedule::{Schedule, Timing};
@@ -369,8 +369,12 @@ fn listed(
     show: fn(&CoreView<'_>, &Job) -> Value,
 ) -> Vec<Value> {
     let query = JobsQuery { queue: Some(Arc::clone(queue)), state: Some(state), after: None, limit };
-    let page = core.engine.jobs_page(&query, core.now, &mut |_| Look::Take);
-    page.jobs.iter().filter_map(|generation| core.engine.job_by_key(*generation)).map(|job| show(core, job)).collect()
+    let page = core.engine.jobs_page(&query, core.now, &mut |_| ScanAction::Include);
+    page.jobs
+        .iter()
+        .filter_map(|generation| core.engine.job_by_generation(*generation))
+        .map(|job| show(core, job))
+        .collect()
 }
 
 fn short_job(_: &CoreView<'_>, job: &Job) -> Value {

@@ -2,11 +2,11 @@
 
 use super::*;
 use crate::observe::add_log::{AddSource, InvalidEntry, LoggedAdd};
-use onceover_engine::api::effects::{AddRecord, Decision, Facts};
+use onceover_engine::api::effects::{AddFacts, AddRecord, Decision};
 use onceover_engine::model::ids::{Generation, JobId, Origin};
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{DecisionCode, FreedBy, FreedSeen, KeySeen, OwnerSeen, TtlWindow};
+use onceover_engine::model::key::{DecisionCode, FreedBy, ObservedKey, ObservedOwner, ObservedRelease, TtlWindow};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_wire::request::RefusedAdd;
 
@@ -15,14 +15,15 @@ const AT: Timestamp = Timestamp(1_700_000_000_000);
 /// Returns an add whose record has its optional fields set.
 fn full(data_bytes: usize) -> LoggedAdd {
     let id = JobId::parse("order-1");
-    let owner = OwnerSeen {
-        key: Generation(7),
+    let owner = ObservedOwner {
+        generation: Generation(7),
         id: id.clone(),
         state: Some(JobState::Active),
         attempts: 2,
-        ended_at: Some(AT),
+        finished_at: Some(AT),
     };
-    let key = KeySeen { owner: Generation(7), owner_id: id.clone(), window: TtlWindow::new(Some(Millis(5)), Some(AT)) };
+    let key =
+        ObservedKey { owner: Generation(7), owner_id: id.clone(), window: TtlWindow::new(Some(Millis(5)), Some(AT)) };
     LoggedAdd::Decided(Box::new(AddRecord {
         at: AT,
         origin: Origin::Internal,
@@ -37,12 +38,17 @@ fn full(data_bytes: usize) -> LoggedAdd {
         decision: Decision {
             code: DecisionCode::CreatedTwin,
             job: Some(id.clone()),
-            job_key: Some(Generation(9)),
+            generation: Some(Generation(9)),
             owner: Some(owner),
-            elsewhere: Some("other".into()),
-            freed: Some(Box::new(FreedSeen { owner_id: id, by: FreedBy::WindowEnded, at: AT, would_end_at: None })),
-            refusal: Some("no".to_owned()),
-            facts: Facts { data_differs: true, ..Facts::default() },
+            other_queue: Some("other".into()),
+            freed: Some(Box::new(ObservedRelease {
+                owner_id: id,
+                by: FreedBy::TtlExpired,
+                at: AT,
+                would_expire_at: None,
+            })),
+            rejection: Some("no".to_owned()),
+            facts: AddFacts { data_differs: true, ..AddFacts::default() },
         },
         key_before: Some(key.clone()),
         key_after: Some(key),

@@ -168,7 +168,7 @@ impl WebhookDispatcher {
             let failures = backlog.dropped.swap(0, Ordering::Relaxed);
             tracing::warn!(webhook = %id, failures, "webhook calls dropped: too many are pending for this endpoint");
             let error = Some("too many calls are pending for this endpoint".to_owned());
-            report(WebhookCommand::Called { id, event: None, successes: 0, failures, error });
+            report(WebhookCommand::RecordCalls { id, event: None, successes: 0, failures, error });
         });
     }
 }
@@ -210,7 +210,7 @@ impl Call {
     /// Reports that the call succeeded, or failed permanently with `error`.
     fn ended(&self, error: Option<String>) {
         let (successes, failures) = if error.is_none() { (1, 0) } else { (0, 1) };
-        (self.report)(WebhookCommand::Called {
+        (self.report)(WebhookCommand::RecordCalls {
             id: self.hook.id.clone(),
             event: Some(self.kind),
             successes,

@@ -7,7 +7,7 @@ use crate::model::history::JobOutcome;
 use crate::model::ids::{Generation, JobId, Origin};
 use crate::model::job_spec::Add;
 use crate::model::job_state::JobState;
-use crate::model::key::{DecisionCode, FreedSeen, KeySeen, OwnerSeen};
+use crate::model::key::{DecisionCode, ObservedKey, ObservedOwner, ObservedRelease};
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -58,8 +58,8 @@ pub struct AddRecord {
     /// For a replay, the number of the original add.
     pub replay_of: Option<u64>,
     pub decision: Decision,
-    pub key_before: Option<KeySeen>,
-    pub key_after: Option<KeySeen>,
+    pub key_before: Option<ObservedKey>,
+    pub key_after: Option<ObservedKey>,
 }
 
 /// The decision for an add, with the facts at the time it was made.
@@ -68,16 +68,19 @@ pub struct Decision {
     pub code: DecisionCode,
     /// The job that represents the add: the new job, the existing one or the active one. `None` if the add was rejected.
     pub job: Option<JobId>,
-    pub job_key: Option<Generation>,
+    #[serde(rename = "job_key")]
+    pub generation: Option<Generation>,
     /// The other job involved: the existing owner, the owner that was replaced or lost the key, or the twin.
-    pub owner: Option<OwnerSeen>,
+    pub owner: Option<ObservedOwner>,
     /// The existing job's queue, if it differs from the add's queue.
-    pub elsewhere: Option<Arc<str>>,
+    #[serde(rename = "elsewhere")]
+    pub other_queue: Option<Arc<str>>,
     /// How the key was released before this add.
-    pub freed: Option<Box<FreedSeen>>,
+    pub freed: Option<Box<ObservedRelease>>,
     /// For a rejected add, the exact error message that the client received.
-    pub refusal: Option<String>,
-    pub facts: Facts,
+    #[serde(rename = "refusal")]
+    pub rejection: Option<String>,
+    pub facts: AddFacts,
 }
 
 impl Decision {
@@ -92,7 +95,7 @@ impl Decision {
 
 /// The parts of an add that were silently discarded, and related details.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Facts {
+pub struct AddFacts {
     /// The payload differs from the existing job's and was discarded.
     pub data_differs: bool,
     /// The payload differs from the existing job's, but only in fields that the queue's rule ignores. Nothing is lost.

@@ -55,7 +55,7 @@ fn only_applied_changes_produce_notices() {
 
 #[test]
 fn a_flow_produces_notices_from_creation_to_completion() {
-    use crate::api::command::{FlowCommand, Planned};
+    use crate::api::command::{FlowCommand, FlowJob};
     use crate::api::worker_command::{Ack, Pull};
     use crate::model::job_spec::RareOptions;
     use crate::time::Millis;
@@ -63,7 +63,7 @@ fn a_flow_produces_notices_from_creation_to_completion() {
     let node = |name: &str, queue: &str, rare: RareOptions| {
         let mut spec = new_job(queue);
         spec.rare = Some(Box::new(rare));
-        Planned { id: id(name), add: Add::new(spec) }
+        FlowJob { id: id(name), add: Add::new(spec) }
     };
     let child = RareOptions { parent_id: Some(id("p")), ..RareOptions::default() };
     let parent = RareOptions { depends_on: vec![id("c")], children_ids: vec![id("c")], ..RareOptions::default() };

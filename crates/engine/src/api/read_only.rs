@@ -21,7 +21,7 @@ impl Command {
             | Command::ListWorkers => true,
             Command::Push { .. }
             | Command::PushBulk { .. }
-            | Command::UnderRule { .. }
+            | Command::PushWithRule { .. }
             | Command::Pull(_)
             | Command::Ack(_)
             | Command::AckBulk { .. }
@@ -54,9 +54,9 @@ impl Command {
                 WebhookCommand::Add(_)
                 | WebhookCommand::Remove { .. }
                 | WebhookCommand::SetEnabled { .. }
-                | WebhookCommand::Called { .. } => false,
+                | WebhookCommand::RecordCalls { .. } => false,
             },
-            Command::Dead(request) => match request {
+            Command::DeadLetter(request) => match request {
                 DeadLetterCommand::List { .. } | DeadLetterCommand::Stats { .. } | DeadLetterCommand::Config { .. } => {
                     true
                 }
@@ -71,8 +71,8 @@ impl Command {
                 | FlowCommand::RemoveChildDependency(_)
                 | FlowCommand::RemoveUnprocessedChildren(_) => false,
             },
-            Command::Group(GroupCommand::JobsOfAll { .. }) => true,
-            Command::Group(GroupCommand::Of { about, .. }) => about.is_read_only(),
+            Command::Group(GroupCommand::TotalJobCount { .. }) => true,
+            Command::Group(GroupCommand::Single { action, .. }) => action.is_read_only(),
         }
     }
 }
@@ -92,7 +92,7 @@ impl GroupAction {
             | GroupAction::RemoveConcurrency
             | GroupAction::Pause
             | GroupAction::Resume
-            | GroupAction::Hold(_) => false,
+            | GroupAction::RateLimitFor(_) => false,
         }
     }
 }

@@ -2,11 +2,11 @@
 //! and responses").
 
 use crate::model::ids::JobId;
-use crate::model::limits::ANSWER_BYTES_MAX;
-use crate::model::limits::ANSWER_RECORDS_MAX;
 use crate::model::limits::GROUP_PRIORITY_MAX;
 use crate::model::limits::PRIORITY_MAX;
-use crate::model::webhook::Reach;
+use crate::model::limits::RESPONSE_BYTES_MAX;
+use crate::model::limits::RESPONSE_RECORDS_MAX;
+use crate::model::webhook::AddressClass;
 use crate::time::calendar::InvalidPattern;
 use std::fmt;
 use std::sync::Arc;
@@ -76,7 +76,7 @@ pub enum Rejection {
     ResponseTooLarge,
     WebhookNotFound,
     /// The webhook URL points to an address that is not allowed.
-    WebhookAddress(Reach),
+    WebhookAddress(AddressClass),
     /// The limit on webhooks has been reached.
     TooManyWebhooks(usize),
     /// A connection exceeded its limit of parked requests.
@@ -133,9 +133,9 @@ impl fmt::Display for Rejection {
             Rejection::CannotCancel => out.write_str("Job not found or cannot be cancelled"),
             Rejection::ResponseTooLarge => write!(
                 out,
-                "The response is too large (max {ANSWER_RECORDS_MAX} jobs and {} MB); request fewer jobs with \
+                "The response is too large (max {RESPONSE_RECORDS_MAX} jobs and {} MB); request fewer jobs with \
                      limit and offset",
-                ANSWER_BYTES_MAX >> 20
+                RESPONSE_BYTES_MAX >> 20
             ),
             Rejection::WebhookNotFound => out.write_str("Webhook not found"),
             Rejection::WebhookAddress(reach) => write!(out, "Webhook URL cannot point to {reach}"),

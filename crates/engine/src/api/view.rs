@@ -85,7 +85,7 @@ pub enum JobOrder {
 
 #[derive(Clone, Debug, Default)]
 pub struct JobsPage {
-    /// Look these up with `Engine::job_by_key`.
+    /// Look these up with `Engine::job_by_generation`.
     pub jobs: Vec<Generation>,
     /// The cursor for the next page. `None` on the last page.
     pub next: Option<String>,
@@ -95,17 +95,17 @@ pub struct JobsPage {
 
 /// A filter's verdict on a job during a page scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Look {
+pub enum ScanAction {
     /// Include the job in the page.
-    Take,
+    Include,
     /// Skip the job.
-    Pass,
+    Skip,
     /// End the page before this job, without checking it.
     Stop,
 }
 
-impl Look {
-    pub fn take_if(matches: bool) -> Look {
-        if matches { Look::Take } else { Look::Pass }
+impl ScanAction {
+    pub fn include_if(matches: bool) -> ScanAction {
+        if matches { ScanAction::Include } else { ScanAction::Skip }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::model::ids::JobId;
 use crate::model::job_spec::Payload;
-use crate::model::settings::GroupWants;
+use crate::model::settings::GroupOptions;
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ pub struct Pull {
     /// For a pull without an `owner`, whether the job stays active after the connection closes.
     pub detach: bool,
     /// `None` accepts any job and sets no group limits.
-    pub group: Option<Arc<GroupWants>>,
+    pub group: Option<Arc<GroupOptions>>,
 }
 
 /// `ACK`, or one entry of `ACKB`.

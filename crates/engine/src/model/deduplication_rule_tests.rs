@@ -1,32 +1,32 @@
 //! Tests for rule validation.
 
-use super::{DeduplicationRule, RULE_FIELD_CHARS_MAX, RULE_PARTS_MAX};
+use super::{DeduplicationRule, RULE_FIELD_CHARS_MAX, RULE_FIELDS_MAX};
 use crate::time::Millis;
 use std::sync::Arc;
 
 fn rule(parts: &[&str]) -> DeduplicationRule {
     DeduplicationRule {
         queue: Arc::from("invoices"),
-        same: Some(parts.iter().copied().map(Arc::from).collect()),
+        fields: Some(parts.iter().copied().map(Arc::from).collect()),
         ttl: Some(Millis(600_000)),
         extend: false,
         replace: false,
-        mark: false,
+        dry_run: false,
     }
 }
 
 #[test]
 fn fields_are_sorted_and_unique() {
-    let checked = rule(&["invoice", "customer.id", "invoice"]).checked().unwrap();
+    let checked = rule(&["invoice", "customer.id", "invoice"]).validate().unwrap();
     assert_eq!(checked, rule(&["customer.id", "invoice"]));
-    let all = DeduplicationRule { same: None, ttl: None, replace: true, ..rule(&[]) };
-    assert_eq!(all.clone().checked(), Ok(all));
+    let all = DeduplicationRule { fields: None, ttl: None, replace: true, ..rule(&[]) };
+    assert_eq!(all.clone().validate(), Ok(all));
 }
 
 #[test]
 fn invalid_rules_are_rejected_with_the_field_name() {
     let good = || rule(&["invoice"]);
-    let many: Vec<String> = (0..=RULE_PARTS_MAX).map(|at| format!("part{at}")).collect();
+    let many: Vec<String> = (0..=RULE_FIELDS_MAX).map(|at| format!("part{at}")).collect();
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
     for (bad, text) in [
         (rule(&[]), "same must list at least one payload field; omit it to compare the entire payload"),
@@ -48,6 +48,6 @@ fn invalid_rules_are_rejected_with_the_field_name() {
         (DeduplicationRule { ttl: None, extend: true, ..good() }, "extend requires a ttl"),
         (DeduplicationRule { extend: true, replace: true, ..good() }, "extend and replace are mutually exclusive"),
     ] {
-        assert_eq!(bad.checked().unwrap_err().to_string(), text);
+        assert_eq!(bad.validate().unwrap_err().to_string(), text);
     }
 }

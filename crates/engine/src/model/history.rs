@@ -40,7 +40,7 @@ impl Period {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     pub created: u64,
-    pub absorbed: u64,
+    pub deduplicated: u64,
     /// Adds whose job took the key from another job.
     pub replaced: u64,
     pub rejected: u64,
@@ -50,8 +50,8 @@ pub struct Tally {
     /// The longest observed wait of a ready job that had not been pulled.
     pub oldest_wait: Millis,
     /// Wait times of the last attempts of finished jobs. `ran` has their run times.
-    pub waited: Histogram,
-    pub ran: Histogram,
+    pub wait_time: Histogram,
+    pub run_time: Histogram,
 }
 
 /// How a job finished.
@@ -68,7 +68,7 @@ impl Tally {
         *match decision.outcome() {
             Outcome::Created if matches!(decision, DecisionCode::Replaced | DecisionCode::Moved) => &mut self.replaced,
             Outcome::Created => &mut self.created,
-            Outcome::Deduplicated => &mut self.absorbed,
+            Outcome::Deduplicated => &mut self.deduplicated,
             Outcome::Rejected => &mut self.rejected,
         } += adds;
     }
@@ -76,21 +76,21 @@ impl Tally {
     pub fn count_outcome(&mut self, end: JobOutcome) {
         *(if end.failed { &mut self.failed } else { &mut self.completed }) += 1;
         if let Some((waited, ran)) = end.durations {
-            self.waited.record(waited);
-            self.ran.record(ran);
+            self.wait_time.record(waited);
+            self.run_time.record(ran);
         }
     }
 
     pub fn add(&mut self, other: &Tally) {
         self.created += other.created;
-        self.absorbed += other.absorbed;
+        self.deduplicated += other.deduplicated;
         self.replaced += other.replaced;
         self.rejected += other.rejected;
         self.completed += other.completed;
         self.failed += other.failed;
         self.oldest_wait = self.oldest_wait.max(other.oldest_wait);
-        self.waited.add(&other.waited);
-        self.ran.add(&other.ran);
+        self.wait_time.add(&other.wait_time);
+        self.run_time.add(&other.run_time);
     }
 }
 
@@ -104,22 +104,22 @@ pub struct QueueSample {
 
 /// A time series with one tally for each retained step of a period, oldest first. The last step is the current one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Curve {
+pub struct Series {
     pub period: Period,
     /// The start of the first step.
     pub from: Timestamp,
     pub tallies: Vec<Tally>,
 }
 
-impl Curve {
+impl Series {
     /// Creates an empty series that ends with the step that contains `now`.
-    pub fn new(period: Period, now: Timestamp) -> Curve {
+    pub fn new(period: Period, now: Timestamp) -> Series {
         let from = Timestamp(period.step_of(now).0 - (period.retention() - 1) * period.step.0);
-        Curve { period, from, tallies: vec![Tally::default(); period.retention() as usize] }
+        Series { period, from, tallies: vec![Tally::default(); period.retention() as usize] }
     }
 
     /// Returns the start of the step with this index.
-    pub fn moment(&self, step: usize) -> Timestamp {
+    pub fn step_start(&self, step: usize) -> Timestamp {
         self.from.plus(Millis(step as i64 * self.period.step.0))
     }
 

@@ -44,7 +44,7 @@ pub enum StoredState {
 /// [`RareState`], and fields that similar jobs share in [`JobSpec`].
 #[derive(Clone, Debug)]
 pub struct Job {
-    pub key: Generation,
+    pub generation: Generation,
     pub id: JobId,
     pub queue: QueueId,
     /// The requested options, shared among similar jobs.
@@ -139,7 +139,8 @@ pub struct RareState {
     pub remove_when_linked: bool,
     /// The deferred add (`keepLastIfActive`) to apply when this job finishes.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub stored_next: Option<Box<Add>>,
+    #[serde(rename = "stored_next")]
+    pub deferred_add: Option<Box<Add>>,
     /// For a repeating job, the run that its completion created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_run: Option<Generation>,
@@ -385,7 +386,7 @@ impl Job {
     }
 
     /// Returns the name of the schedule that created the job.
-    pub fn made_by(&self) -> Option<&Arc<str>> {
+    pub fn schedule_name(&self) -> Option<&Arc<str>> {
         self.spec.rare.as_ref()?.schedule.as_ref()
     }
 

@@ -77,11 +77,11 @@ impl KeyEntry {
             queue: job.queue,
             key: job.dedup_key.clone()?,
             from_hash: job.spec.dedup.from_hash,
-            owner: job.key,
+            owner: job.generation,
             owner_id: job.id.clone(),
             window: TtlWindow::from_request(&job.spec.dedup, since),
             registered_at: since,
-            stats: KeyCounters::made_earlier(),
+            stats: KeyCounters::restored(),
         })
     }
 
@@ -91,8 +91,8 @@ impl KeyEntry {
     pub fn is_derivable_from(&self, owner: &Job) -> bool {
         let KeyEntry { entry, queue, key, from_hash, owner: by, owner_id: _, window, registered_at, stats: _ } = self;
         let requested = &owner.spec.dedup;
-        *by == owner.key
-            && *entry == owner.key.first_entry()
+        *by == owner.generation
+            && *entry == owner.generation.first_entry()
             && *registered_at == owner.created_at
             && *window == TtlWindow::from_request(requested, owner.created_at)
             && *from_hash == requested.from_hash
@@ -141,7 +141,7 @@ impl KeyCounters {
 
     /// Returns the counters of a key that a plain add created in an earlier process, and that has seen no add since.
     #[must_use]
-    pub fn made_earlier() -> KeyCounters {
+    pub fn restored() -> KeyCounters {
         KeyCounters { full: None, created_by: NO_CREATOR - 1 }
     }
 }
@@ -186,7 +186,8 @@ impl TtlWindow {
 #[serde(default)]
 pub struct KeyStats {
     /// Number of deduplicated adds.
-    pub collapsed: u64,
+    #[serde(rename = "collapsed")]
+    pub deduplicated: u64,
     /// Number of deduplicated adds whose payload differed from the owner's and was discarded.
     pub data_differs: u64,
     /// Number of times that the TTL was reset.
@@ -405,7 +406,8 @@ impl DedupPolicy {
 pub enum FreedBy {
     Completed,
     /// The owner failed permanently.
-    FailedForGood,
+    #[serde(rename = "FailedForGood")]
+    Failed,
     /// The owner's last attempt timed out.
     TimedOut,
     /// The owner stalled or lost its lock for the last time.
@@ -418,13 +420,16 @@ pub enum FreedBy {
     Obliterated,
     /// The owner's own `ttl` expired before it was pulled.
     JobExpired,
-    WindowEnded,
+    #[serde(rename = "WindowEnded")]
+    TtlExpired,
     /// A client command released the key.
     ReleasedByClient,
     /// A user released the key in the UI.
-    ReleasedByHand,
+    #[serde(rename = "ReleasedByHand")]
+    ReleasedManually,
     /// The rule that generated the key was removed or changed.
-    RuleStopped,
+    #[serde(rename = "RuleStopped")]
+    RuleRemoved,
     /// One of the owner's attempts failed, under a rule set that releases the key before a retry.
     AttemptFailed,
 }
@@ -445,45 +450,48 @@ pub struct FreedKey {
 
 /// A snapshot of a key's owner at the time of a decision.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct OwnerSeen {
-    pub key: Generation,
+pub struct ObservedOwner {
+    #[serde(rename = "key")]
+    pub generation: Generation,
     pub id: JobId,
     /// `None` if the job no longer existed.
     pub state: Option<JobState>,
     /// Number of attempts made so far.
     pub attempts: u32,
     /// When the job finished, if it had finished and the time is known.
-    pub ended_at: Option<Timestamp>,
+    #[serde(rename = "ended_at")]
+    pub finished_at: Option<Timestamp>,
 }
 
 /// A snapshot of a key at the time of an add, as stored in the add log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct KeySeen {
+pub struct ObservedKey {
     pub owner: Generation,
     pub owner_id: JobId,
     pub window: TtlWindow,
 }
 
-impl From<&KeyEntry> for KeySeen {
-    fn from(entry: &KeyEntry) -> KeySeen {
-        KeySeen { owner: entry.owner, owner_id: entry.owner_id.clone(), window: entry.window }
+impl From<&KeyEntry> for ObservedKey {
+    fn from(entry: &KeyEntry) -> ObservedKey {
+        ObservedKey { owner: entry.owner, owner_id: entry.owner_id.clone(), window: entry.window }
     }
 }
 
 /// How a key was released before an add, as stored in the add log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct FreedSeen {
+pub struct ObservedRelease {
     /// The last owner's public ID.
     pub owner_id: JobId,
     pub by: FreedBy,
     pub at: Timestamp,
     /// When the TTL would have expired.
-    pub would_end_at: Option<Timestamp>,
+    #[serde(rename = "would_end_at")]
+    pub would_expire_at: Option<Timestamp>,
 }
 
-impl From<&FreedKey> for FreedSeen {
-    fn from(freed: &FreedKey) -> FreedSeen {
+impl From<&FreedKey> for ObservedRelease {
+    fn from(freed: &FreedKey) -> ObservedRelease {
         let FreedKey { owner_id, by, at, would_expire_at, .. } = freed;
-        FreedSeen { owner_id: owner_id.clone(), by: *by, at: *at, would_end_at: *would_expire_at }
+        ObservedRelease { owner_id: owner_id.clone(), by: *by, at: *at, would_expire_at: *would_expire_at }
     }
 }

@@ -30,15 +30,15 @@ pub const FREED_KEYS_MAX: usize = 1_000;
 /// Manually released keys that Undo can restore. This is as many as one bulk action releases.
 pub const RELEASED_KEYS_MAX: usize = 10_000;
 /// Keys tracked for dry-run rules. When the limit is reached, all of them are cleared.
-pub const MARKS_MAX: usize = 100_000;
+pub const DRY_RUN_KEYS_MAX: usize = 100_000;
 /// IDs of completed and removed jobs that still satisfy a later `dependsOn`.
 pub const COMPLETED_IDS_MAX: usize = 50_000;
 /// Jobs or keys in one response. Collecting them blocks the core for a few milliseconds. Clients page through more with `offset` and
 /// `limit`, usually 1,000 at a time. A longer job list is rejected instead of truncated, because clients treat a short page as the last
 /// one.
-pub const ANSWER_RECORDS_MAX: usize = 10_000;
+pub const RESPONSE_RECORDS_MAX: usize = 10_000;
 /// Bytes of payloads and results in one response. Clients do not accept frames larger than 64 MiB.
-pub const ANSWER_BYTES_MAX: usize = 60 * 1024 * 1024;
+pub const RESPONSE_BYTES_MAX: usize = 60 * 1024 * 1024;
 /// Payload bytes in one `PULLB` response. Beyond this, it returns fewer jobs than requested, but always at least one.
 pub const DELIVERY_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Children that can be linked to one parent, equal to the size limit of a flow. Each child makes linking the next one slower.
@@ -48,13 +48,13 @@ pub const PAGE_SCAN_MAX: usize = 10_000;
 /// Generations reserved in one write, so that no number is assigned twice, even after a crash.
 pub const RESERVE_STEP: u64 = 10_000;
 /// The interval between checks for expired locks and stalls. Clients expect this interval.
-pub const SWEEP_EVERY: Millis = Millis(5_000);
+pub const SWEEP_INTERVAL: Millis = Millis(5_000);
 /// Jobs in one chunk of a bulk command, such as a command on a whole queue. The broker uses smaller chunks while others are waiting.
 pub const CHUNK_JOBS_MAX: usize = 1_000;
 /// In-memory payload bytes that count as one extra job in a chunk. Freeing their database pages takes as long as changing a job.
 pub const CHUNK_BYTES_PER_JOB: usize = 20 * 1024;
 /// Jobs in an `ACKB` that always complete in one step, regardless of the chunk size. Larger batches may be chunked.
-pub const ACKS_AT_ONCE_MAX: usize = 100;
+pub const UNCHUNKED_ACKS_MAX: usize = 100;
 /// Checks of active jobs, for an expired lock or an `ACKB` token, that take as long as changing one job.
 pub const CHECKED_PER_JOB: usize = 10;
 /// Jobs that one `Clean` removes. The limit exists because the response lists their IDs.
@@ -68,7 +68,7 @@ pub const WORKER_STALE_AFTER: Millis = Millis(30_000);
 /// A worker that has had no free slot for this long is reported as overloaded.
 pub const WORKER_OVERLOADED_AFTER: Millis = Millis(30_000);
 /// A worker that has not been seen for this long is no longer listed.
-pub const WORKER_SILENT_MAX: Millis = Millis(90_000);
+pub const WORKER_EXPIRES_AFTER: Millis = Millis(90_000);
 /// Registered workers. This is as many as one response can list.
 pub const WORKERS_MAX: usize = 10_000;
 /// Combined bytes of a worker's ID, name, hostname and queue names.

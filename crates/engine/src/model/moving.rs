@@ -36,7 +36,7 @@ impl MoveVersion {
     pub(crate) fn of(job: &Job, key: Option<&KeyEntry>) -> Result<MoveVersion, Obstacle> {
         #[rustfmt::skip]
         let Job {
-            key: generation, id, spec, state, fingerprint, priority, lifo, created_at, run_at, attempts, extra,
+            generation, id, spec, state, fingerprint, priority, lifo, created_at, run_at, attempts, extra,
             // Copied, and covered by the generation, the fingerprint or `key`.
             queue: _, dedup_key: _, has_custom_id: _, data: _,
             // The history of earlier attempts, which the preview says is not copied.
@@ -70,14 +70,14 @@ impl Obstacle {
     fn in_state(state: &RareState) -> Option<Obstacle> {
         #[rustfmt::skip]
         let RareState {
-            stored_next, logs,
+            deferred_add, logs,
             // Checked by `Engine::is_in_flow`.
             unresolved: _, parked_by_worker: _, links: _, remove_when_linked: _,
             // The history of earlier attempts.
             initial_state: _, progress_message: _, stacktrace: _, failure: _, failed_attempts: _, auto_retries: _,
             next_run: _, late_token: _, timed_out: _,
         } = state;
-        match stored_next {
+        match deferred_add {
             Some(_) => Some(Obstacle::DeferredAdd),
             None => (!logs.is_empty()).then_some(Obstacle::LogLines),
         }

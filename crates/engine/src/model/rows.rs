@@ -220,7 +220,7 @@ impl std::error::Error for RestoreError {}
 
 /// The outcome of a dependency, from the dependent job's point of view.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Ending {
+pub enum DependencyOutcome {
     /// The dependency completed and has no result to read.
     Completed,
     /// The child with this generation completed, and its result is kept.
@@ -240,5 +240,5 @@ pub struct DependencyRecord {
     pub number: u64,
     /// The dependency's queue.
     pub queue: Arc<str>,
-    pub outcome: Ending,
+    pub outcome: DependencyOutcome,
 }

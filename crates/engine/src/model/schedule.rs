@@ -44,7 +44,7 @@ pub struct ScheduleId(pub u64);
 
 /// A schedule's definition, as the client requested it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Rule {
+pub struct ScheduleSpec {
     /// Unique in the broker, and never empty.
     pub name: Arc<str>,
     pub timing: Timing,
@@ -72,7 +72,7 @@ pub struct Rule {
 pub struct Schedule {
     /// Preserved when the schedule is updated.
     pub id: ScheduleId,
-    pub rule: Arc<Rule>,
+    pub rule: Arc<ScheduleSpec>,
     /// The payload of each job.
     pub data: Option<Payload>,
     /// When the next run is due. For an exhausted schedule, when the schedule is removed.
@@ -111,8 +111,10 @@ pub struct LastRun {
 pub enum RunOutcome {
     Added,
     /// The add was deduplicated.
-    Collapsed,
-    Refused,
+    #[serde(rename = "collapsed")]
+    Deduplicated,
+    #[serde(rename = "refused")]
+    Rejected,
     /// Skipped because the queue had no worker.
     NoWorker,
     /// Skipped because the run became due while the broker was stopped.

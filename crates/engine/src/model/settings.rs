@@ -132,7 +132,7 @@ pub enum Affinity {
 
 /// The group options of a pull.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct GroupWants {
+pub struct GroupOptions {
     pub affinity: Affinity,
     pub limits: GroupLimits,
 }

@@ -53,9 +53,9 @@ impl WebhookEvent {
 
 /// The class of a URL's host or an IP address, which determines whether a webhook may call it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reach {
+pub enum AddressClass {
     /// A public address, or a host name that has yet to be resolved.
-    World,
+    Public,
     /// `localhost`, 127.0.0.1, ::1.
     Localhost,
     /// The rest of 127/8, and such addresses embedded in IPv6.
@@ -72,29 +72,31 @@ pub enum Reach {
     Metadata,
 }
 
-impl Reach {
+impl AddressClass {
     /// Returns whether a webhook may call this class of address. Local and private addresses are allowed for development, unless
     /// `strict` is set.
     pub fn is_allowed(self, strict: bool) -> bool {
         match self {
-            Reach::World => true,
-            Reach::Localhost | Reach::Loopback | Reach::Private | Reach::UniqueLocal => !strict,
-            Reach::LinkLocal | Reach::Unspecified | Reach::Metadata => false,
+            AddressClass::Public => true,
+            AddressClass::Localhost | AddressClass::Loopback | AddressClass::Private | AddressClass::UniqueLocal => {
+                !strict
+            }
+            AddressClass::LinkLocal | AddressClass::Unspecified | AddressClass::Metadata => false,
         }
     }
 }
 
-impl fmt::Display for Reach {
+impl fmt::Display for AddressClass {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(match self {
-            Reach::World => "public address",
-            Reach::Localhost => "localhost",
-            Reach::Loopback => "loopback IP",
-            Reach::Private => "private IP",
-            Reach::UniqueLocal => "private (ULA) IP",
-            Reach::LinkLocal => "link-local IP",
-            Reach::Unspecified => "unspecified IP",
-            Reach::Metadata => "cloud metadata endpoints",
+            AddressClass::Public => "public address",
+            AddressClass::Localhost => "localhost",
+            AddressClass::Loopback => "loopback IP",
+            AddressClass::Private => "private IP",
+            AddressClass::UniqueLocal => "private (ULA) IP",
+            AddressClass::LinkLocal => "link-local IP",
+            AddressClass::Unspecified => "unspecified IP",
+            AddressClass::Metadata => "cloud metadata endpoints",
         })
     }
 }

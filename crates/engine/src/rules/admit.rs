@@ -7,7 +7,7 @@ use crate::api::reply::{Added, Reply};
 use crate::model::ids::{EntryId, Generation, JobId, KeyText, Origin, QueueId};
 use crate::model::job::{Blob, Extra, Job, StoredState};
 use crate::model::job_spec::Add;
-use crate::model::key::{DecisionCode, KeySeen, LastAdd, Outcome};
+use crate::model::key::{DecisionCode, LastAdd, ObservedKey, Outcome};
 use crate::rules::custom_id::IdDecision;
 use crate::rules::notify::notify_waiting;
 use crate::rules::plan::{Action, Plan, blank, rejected};
@@ -95,7 +95,7 @@ impl Engine {
         }
         let taken = |job: Generation| self.keys.get(job.first_entry()).filter(|entry| entry.owner == job);
         let known = match action {
-            Action::Create { .. } => decision.job_key.and_then(taken),
+            Action::Create { .. } => decision.generation.and_then(taken),
             _ => action.held().and_then(|entry| self.keys.get(entry)),
         };
         let found = || self.keys.find(queue, add.dedup_key.as_ref()?);
@@ -103,7 +103,7 @@ impl Engine {
         if let Some(entry) = entry {
             self.count_add(now, source.origin, entry, &decision);
         }
-        let key_after = entry.and_then(|entry| self.keys.get(entry)).map(KeySeen::from);
+        let key_after = entry.and_then(|entry| self.keys.get(entry)).map(ObservedKey::from);
         let Source { origin, bulk, replay_of } = source;
         let add = self.with_shared_spec(Some(queue), add);
         effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
@@ -144,7 +144,7 @@ impl Engine {
             Action::RejectDependents(entry) => Err(Rejection::CannotReplace(owner(self, entry).1)),
             Action::Defer { owner, entry } => {
                 self.set_key_ttl(entry, None, None);
-                self.job_mut(owner).rare_mut().stored_next = Some(Box::new(add.clone()));
+                self.job_mut(owner).rare_mut().deferred_add = Some(Box::new(add.clone()));
                 self.dirty.job(owner);
                 let id = self.job(owner).id.clone();
                 Ok(self.deduplicated(now, add, (owner, id), "keepLast", effects))
@@ -201,7 +201,7 @@ impl Engine {
         let job = self.job(generation);
         let (id, queue) = (job.id.clone(), job.queue);
         decision.job = Some(id.clone());
-        decision.job_key = Some(generation);
+        decision.generation = Some(generation);
         self.totals.pushed += 1;
         self.queues.get_mut(queue).totals.pushed += 1;
         self.emit(effects, queue, Some(&id), now, EventKind::Pushed);
@@ -227,7 +227,7 @@ impl Engine {
     ) -> Generation {
         self.register(queue);
         let spec = self.queues.get_mut(queue).intern_spec(&add.spec);
-        let key = Generation(self.next_number());
+        let generation = Generation(self.next_number());
         let id = planned.or_else(|| add.custom_id.clone()).unwrap_or_else(|| self.new_id(now));
         let rare = add.spec.rare.as_deref();
         let created_at = rare.and_then(|rare| rare.timestamp).unwrap_or(now);
@@ -235,7 +235,7 @@ impl Engine {
         let waits_for = self.to_wait_for(depends_on, |id| self.has_completed(id));
         let state = if waits_for.is_empty() { StoredState::Queued } else { StoredState::Blocked };
         let mut job = Job {
-            key,
+            generation,
             id,
             queue,
             spec,
@@ -267,11 +267,11 @@ impl Engine {
         if admitted != job.requested_state() {
             job.rare_mut().initial_state = Some(admitted);
         }
-        self.dirty.job_created(key);
+        self.dirty.job_created(generation);
         self.jobs.insert(job);
-        self.enter(key, now);
-        self.retain_child_results(key);
-        key
+        self.enter(generation, now);
+        self.retain_child_results(generation);
+        generation
     }
 
     /// Returns when a new job is due. A client clock that is ahead adds no delay, and a repeating job waits for its first occurrence.
@@ -318,12 +318,12 @@ impl Engine {
     /// unfinished job now owns the key.
     pub(crate) fn admit_repeat(&mut self, now: Timestamp, add: &Add, effects: &mut Effects) -> Generation {
         let mut decision = blank(DecisionCode::Created);
-        let key_before = self.entry_of(add).map(KeySeen::from);
+        let key_before = self.entry_of(add).map(ObservedKey::from);
         let queue = self.queues.ensure(&add.spec.queue);
         let generation = self.insert_job(now, queue, add, None);
         self.reclaim_key(generation, now);
         self.record_new_job(now, generation, &mut decision, effects);
-        let key_after = self.entry_of(add).map(KeySeen::from);
+        let key_after = self.entry_of(add).map(ObservedKey::from);
         let add = self.with_shared_spec(Some(queue), add.clone());
         let (origin, bulk, replay_of) = (Origin::Internal, None, None);
         effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
@@ -371,12 +371,12 @@ impl Engine {
         let deduplicated = code.outcome() == Outcome::Deduplicated;
         let extended = matches!(code, DecisionCode::Extended | DecisionCode::RejectedExtend);
         if extended
-            && let Some(owner) = decision.owner.as_ref().filter(|job| job.state.is_none() || job.ended_at.is_some())
+            && let Some(owner) = decision.owner.as_ref().filter(|job| job.state.is_none() || job.finished_at.is_some())
         {
             self.record_renewal_after_finish(entry, owner, now);
         }
         self.count_for_key(entry, now, |stats| {
-            stats.collapsed += u64::from(deduplicated);
+            stats.deduplicated += u64::from(deduplicated);
             stats.data_differs += u64::from(facts.data_differs);
             stats.extended += u64::from(extended);
             stats.last = Some(LastAdd { decision: *code, at: now, conn });
@@ -393,7 +393,7 @@ impl Engine {
     ) {
         let Source { origin, bulk, replay_of } = source;
         let decision = rejected(reason);
-        let key = self.entry_of(add).map(KeySeen::from);
+        let key = self.entry_of(add).map(ObservedKey::from);
         let (key_before, key_after) = (key.clone(), key);
         let add = self.with_shared_spec(self.queues.find(&add.spec.queue).map(|queue| queue.id), add.clone());
         effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });

@@ -1,7 +1,7 @@
 //! Tests an add's side effects: its add log record, key counters, events and totals.
 
 use crate::api::command::{ChunkedCommand, JobCommand, KeyCommand, *};
-use crate::api::effects::{AddRecord, Effects, Facts, Output};
+use crate::api::effects::{AddFacts, AddRecord, Effects, Output};
 use crate::api::event::EventKind;
 use crate::api::reply::Reply;
 use crate::api::worker_command::{Ack, Pull};
@@ -69,7 +69,7 @@ fn pull(engine: &mut Engine) {
     run(engine, Command::Pull(Pull { queue, count, bulk, timeout, owner, lock_ttl, detach, group: None }));
 }
 
-fn facts(first: &str, second: &str) -> Facts {
+fn facts(first: &str, second: &str) -> AddFacts {
     let mut engine = engine();
     push(&mut engine, first);
     push(&mut engine, second).decision.facts
@@ -77,19 +77,19 @@ fn facts(first: &str, second: &str) -> Facts {
 
 #[test]
 fn facts_report_silently_discarded_parts() {
-    let none = Facts::default();
+    let none = AddFacts::default();
     assert_eq!(facts("key=k data=1", "key=k data=1"), none);
-    assert_eq!(facts("key=k data=1", "key=k data=2"), Facts { data_differs: true, ..none });
-    assert_eq!(facts("key=k data=1", "key=k"), Facts { data_differs: true, ..none });
+    assert_eq!(facts("key=k data=1", "key=k data=2"), AddFacts { data_differs: true, ..none });
+    assert_eq!(facts("key=k data=1", "key=k"), AddFacts { data_differs: true, ..none });
     assert_eq!(facts("key=k hash data=1", "key=k hash data=2"), none, "a hash is of the data");
-    assert_eq!(facts("key=k ttl=50", "key=k ttl=50 extend data=2"), Facts { data_differs: true, ..none });
+    assert_eq!(facts("key=k ttl=50", "key=k ttl=50 extend data=2"), AddFacts { data_differs: true, ..none });
     assert_eq!(facts("key=k data=1", "key=k replace data=2"), none, "the new data won");
-    assert_eq!(facts("key=k", "key=k id=x"), Facts { job_id_not_used: true, ..none });
-    assert_eq!(facts("id=x", "id=x key=k"), Facts { key_not_taken: true, ..none });
+    assert_eq!(facts("key=k", "key=k id=x"), AddFacts { job_id_not_used: true, ..none });
+    assert_eq!(facts("id=x", "id=x key=k"), AddFacts { key_not_taken: true, ..none });
     assert_eq!(facts("id=x key=k", "id=x key=k"), none);
     assert_eq!(
         facts("id=x key=k data=1", "id=x key=l data=2"),
-        Facts { key_not_taken: true, data_differs: true, ..none }
+        AddFacts { key_not_taken: true, data_differs: true, ..none }
     );
 }
 
@@ -119,8 +119,8 @@ fn a_rejected_extend_discards_nothing_silently() {
     push(&mut engine, "key=k ttl=50 data=1");
     pull(&mut engine);
     let rejected = push(&mut engine, "key=k ttl=50 extend data=2 id=x").decision;
-    assert_eq!((rejected.code, rejected.facts), (DecisionCode::RejectedExtend, Facts::default()));
-    assert_eq!(rejected.refusal.as_deref(), Some("Duplicate unique_key (extended TTL)"));
+    assert_eq!((rejected.code, rejected.facts), (DecisionCode::RejectedExtend, AddFacts::default()));
+    assert_eq!(rejected.rejection.as_deref(), Some("Duplicate unique_key (extended TTL)"));
     assert_eq!((rejected.job, rejected.owner.is_some()), (None, true));
 }
 
@@ -145,13 +145,13 @@ fn a_key_counts_duplicates_since_its_owner_acquired_it() {
         push(&mut engine, words);
     }
     let stats = engine.key("q", "k", NOW).expect("the key is held").stats();
-    assert_eq!((stats.collapsed, stats.data_differs, stats.extended, stats.replaced), (3, 1, 1, 0));
+    assert_eq!((stats.deduplicated, stats.data_differs, stats.extended, stats.replaced), (3, 1, 1, 0));
     let last = stats.last.expect("an add met it");
     assert_eq!((last.decision, last.at, last.conn), (DecisionCode::ExistingKey, NOW, 7));
     push(&mut engine, "key=k replace");
     push(&mut engine, "key=k id=x");
     let stats = engine.key("q", "k", NOW).expect("the key is held").stats();
-    assert_eq!((stats.collapsed, stats.extended, stats.replaced), (1, 0, 1));
+    assert_eq!((stats.deduplicated, stats.extended, stats.replaced), (1, 0, 1));
     push(&mut engine, "id=y");
     push(&mut engine, "id=y key=k");
     let after = engine.key("q", "k", NOW).expect("the key is held").stats();
@@ -206,8 +206,8 @@ fn jobs_with_equal_options_share_one_spec() {
     let mut engine = engine();
     let pairs = [("data=1", "data=2", true), ("id=x", "key=k data=3", true), ("key=l ttl=5", "key=m", false)];
     for (one, other, shared) in pairs {
-        let (one, other) = (push(&mut engine, one).decision.job_key, push(&mut engine, other).decision.job_key);
-        let [one, other] = [one, other].map(|generation| &engine.job_by_key(generation.unwrap()).unwrap().spec);
+        let (one, other) = (push(&mut engine, one).decision.generation, push(&mut engine, other).decision.generation);
+        let [one, other] = [one, other].map(|generation| &engine.job_by_generation(generation.unwrap()).unwrap().spec);
         assert_eq!(Arc::ptr_eq(one, other), shared, "{one:?}");
     }
     let first = engine.jobs.iter().next().unwrap().spec.clone();
@@ -215,8 +215,8 @@ fn jobs_with_equal_options_share_one_spec() {
         let spec = JobSpec { name: Arc::from(format!("job-{name}")), ..new_job("q") };
         run(&mut engine, Command::Push { add: Add::new(spec), replay_of: None });
     }
-    let again = push(&mut engine, "data=4").decision.job_key.unwrap();
-    let again = &engine.job_by_key(again).unwrap().spec;
+    let again = push(&mut engine, "data=4").decision.generation.unwrap();
+    let again = &engine.job_by_generation(again).unwrap().spec;
     assert!(!Arc::ptr_eq(again, &first) && *again == first, "only the newest kinds are remembered");
 }
 
@@ -254,7 +254,7 @@ fn a_batch_keeps_adds_before_a_rejection_and_records_their_positions() {
     };
     let effects = run(&mut engine, Command::PushBulk { adds: vec![add("id=b"), missing("nowhere")] });
     assert_eq!(effects.adds.len(), 1, "everything is checked before anything is stored");
-    assert_eq!(effects.adds[0].decision.refusal.as_deref(), Some("jobs[1]: Dependency job not found: nowhere"));
+    assert_eq!(effects.adds[0].decision.rejection.as_deref(), Some("jobs[1]: Dependency job not found: nowhere"));
     assert_eq!(engine.counts(Some("q")).waiting, 2);
 }
 
@@ -266,7 +266,7 @@ fn a_full_group_allows_replacing_only_its_own_jobs() {
     push(&mut engine, "key=l");
     let rejected = push(&mut engine, "group=g key=l replace").decision;
     assert_eq!(rejected.code, DecisionCode::RejectedLimit);
-    assert_eq!(rejected.refusal.as_deref(), Some("Group g has reached its maximum size of 1"));
+    assert_eq!(rejected.rejection.as_deref(), Some("Group g has reached its maximum size of 1"));
     assert_eq!(engine.counts(Some("q")).waiting, 2, "what was to be replaced stays");
     pull(&mut engine);
     pull(&mut engine);
@@ -283,13 +283,13 @@ fn a_duplicate_reports_the_owners_generation_and_state() {
     for again in ["id=x", "id=x queue=r", "key=k"] {
         let decision = push(&mut engine, again).decision;
         let owner = decision.owner.expect("the job it met");
-        assert_eq!((&decision.job, decision.job_key), (&first.job, first.job_key), "{again}");
-        assert_eq!((Some(&owner.id), Some(owner.key)), (first.job.as_ref(), first.job_key), "{again}");
+        assert_eq!((&decision.job, decision.generation), (&first.job, first.generation), "{again}");
+        assert_eq!((Some(&owner.id), Some(owner.generation)), (first.job.as_ref(), first.generation), "{again}");
         assert_eq!((owner.state, owner.attempts), (Some(JobState::Active), 0), "{again}");
     }
-    let other_queue = push(&mut engine, "id=x queue=r").decision.elsewhere;
+    let other_queue = push(&mut engine, "id=x queue=r").decision.other_queue;
     assert_eq!(other_queue.as_deref(), Some("q"));
-    assert_eq!(push(&mut engine, "id=x").decision.elsewhere, None);
+    assert_eq!(push(&mut engine, "id=x").decision.other_queue, None);
 }
 
 #[test]
@@ -298,8 +298,8 @@ fn reusing_the_freed_key_of_an_unfinished_job_creates_a_twin() {
     let first = push(&mut engine, "key=k").decision;
     run(&mut engine, Command::Key(KeyCommand::RemoveDeduplicationKey { queue: Arc::from("q"), key: Arc::from("k") }));
     let twin = push(&mut engine, "key=k").decision;
-    let owner = twin.owner.map(|owner| (owner.key, owner.id)).unwrap();
-    assert_eq!((twin.code, Some(owner.0)), (DecisionCode::CreatedTwin, first.job_key));
+    let owner = twin.owner.map(|owner| (owner.generation, owner.id)).unwrap();
+    assert_eq!((twin.code, Some(owner.0)), (DecisionCode::CreatedTwin, first.generation));
     assert_eq!(twin.freed.map(|freed| freed.owner_id), Some(owner.1));
     run(&mut engine, Command::Chunked(ChunkedCommand::Drain { queue: Arc::from("q") }));
     let free = push(&mut engine, "key=k").decision;
@@ -315,8 +315,12 @@ fn reusing_an_id_reports_how_and_when_its_job_finished() {
         run(&mut engine, Command::Ack(Ack { id: JobId::parse("x"), token: None, result: None, remove }));
         let again = push(&mut engine, "id=x").decision;
         let owner = again.owner.clone().expect("the job that ended");
-        assert_eq!((again.code, owner.key), (DecisionCode::CreatedAgain, first.job_key.unwrap()), "removed: {remove}");
-        assert_eq!((owner.state, owner.ended_at), (Some(JobState::Completed), Some(NOW)));
+        assert_eq!(
+            (again.code, owner.generation),
+            (DecisionCode::CreatedAgain, first.generation.unwrap()),
+            "removed: {remove}"
+        );
+        assert_eq!((owner.state, owner.finished_at), (Some(JobState::Completed), Some(NOW)));
         assert!(again.may_run_twice());
         let dry = engine.dry_run(NOW, &add("id=y")).decision;
         assert_eq!((dry.code, dry.may_run_twice()), (DecisionCode::Created, false));
@@ -332,7 +336,7 @@ fn rejected_replaces_and_duplicate_hashes_have_their_own_codes() {
     run(&mut engine, Command::Push { add: waits, replay_of: None });
     let rejected = push(&mut engine, "key=k replace").decision;
     let text = format!("Cannot replace deduplicated job {owner} because live jobs depend on it");
-    assert_eq!((rejected.code, rejected.refusal), (DecisionCode::RejectedDependents, Some(text)));
+    assert_eq!((rejected.code, rejected.rejection), (DecisionCode::RejectedDependents, Some(text)));
     push(&mut engine, "key=h hash");
     assert_eq!(push(&mut engine, "key=h hash").decision.code, DecisionCode::ExistingHash);
     assert_eq!(push(&mut engine, "key=k").decision.code, DecisionCode::ExistingKey);

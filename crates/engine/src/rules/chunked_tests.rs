@@ -8,7 +8,7 @@ use crate::api::worker_command::{Ack, Pull};
 use crate::model::ids::{ConnId, JobId, Origin};
 use crate::model::job_spec::{Add, JobSpec, Payload, RareOptions};
 use crate::model::job_state::CleanState;
-use crate::model::limits::{ACKS_AT_ONCE_MAX, CHECKED_PER_JOB, CHUNK_BYTES_PER_JOB};
+use crate::model::limits::{CHECKED_PER_JOB, CHUNK_BYTES_PER_JOB, UNCHUNKED_ACKS_MAX};
 use crate::model::settings::Rate;
 use crate::state::{Engine, EngineConfig};
 use crate::testing::new_job;
@@ -319,7 +319,7 @@ fn pulled(harness: &mut Harness, number: usize) -> Vec<Ack> {
 #[test]
 fn a_large_ack_runs_in_chunks_and_responds_at_the_end() {
     let number = MANY;
-    assert!(number > ACKS_AT_ONCE_MAX);
+    assert!(number > UNCHUNKED_ACKS_MAX);
     let mut harness = Harness::with_jobs(number);
     let acks = pulled(&mut harness, number);
     let last = acks[number - 1].clone();

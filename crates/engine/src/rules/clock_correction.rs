@@ -18,7 +18,7 @@ impl Engine {
         let skew = ClockSkew::Since(since, by);
         self.apply_clock_jump(Millis(-by.0));
         let touched = self.jobs.iter().filter(|job| skew.offset_at(job.last_event_at()) > Millis(0));
-        let touched: Vec<Generation> = touched.map(|job| job.key).collect();
+        let touched: Vec<Generation> = touched.map(|job| job.generation).collect();
         touched.into_iter().for_each(|generation| self.correct_job(generation, now, skew));
         let keys: Vec<EntryId> = self.keys.iter().map(|entry| entry.entry).collect();
         for entry in keys {

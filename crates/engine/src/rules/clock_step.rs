@@ -5,7 +5,7 @@
 
 use crate::api::effects::Effects;
 use crate::model::ids::Generation;
-use crate::model::limits::{CLOCK_STEP_RUNS_MAX, SWEEP_EVERY};
+use crate::model::limits::{CLOCK_STEP_RUNS_MAX, SWEEP_INTERVAL};
 use crate::model::schedule::{Schedule, Timing};
 use crate::state::Engine;
 use crate::state::timers::Timer;
@@ -115,8 +115,8 @@ impl ClockStep {
         self.record_deliveries(engine, now);
         let next_change = engine.next_deadline().unwrap_or(NEVER).min(self.check_at).min(self.target.plus(Millis(1)));
         let wait = if has_lost_jobs { 0 } else { next_change.since(now).0 };
-        let sweeps = wait.max(1).unsigned_abs().div_ceil(SWEEP_EVERY.0.unsigned_abs());
-        self.next_sweep = now.plus(Millis(SWEEP_EVERY.0 * sweeps.cast_signed()));
+        let sweeps = wait.max(1).unsigned_abs().div_ceil(SWEEP_INTERVAL.0.unsigned_abs());
+        self.next_sweep = now.plus(Millis(SWEEP_INTERVAL.0 * sweeps.cast_signed()));
     }
 }
 

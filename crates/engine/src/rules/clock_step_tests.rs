@@ -8,7 +8,7 @@ use crate::api::worker_command::{Fail, Pull};
 use crate::collections::seeded_hash::SeededHasher;
 use crate::model::ids::{ConnId, Origin};
 use crate::model::job_spec::{Add, Backoff, DedupRequest, JobSpec, RareOptions};
-use crate::model::schedule::{Rule, Timing};
+use crate::model::schedule::{ScheduleSpec, Timing};
 use crate::model::settings::Rate;
 use crate::state::id_source::Ids;
 use crate::state::{Engine, EngineConfig};
@@ -85,7 +85,7 @@ impl World {
                     .maybe_duration()
                     .map_or_else(|| calendar(pattern), |every| Timing::Every(Millis(every.0.max(5_000))));
                 let dedup_key = (self.below(2) == 0).then(|| "cron".into());
-                save_schedule(Rule { dedup_key, ..rule(&queue, timing) })
+                save_schedule(ScheduleSpec { dedup_key, ..rule(&queue, timing) })
             }
             1 => {
                 let rate = Rate { max: 1, duration: self.duration() };
@@ -100,7 +100,7 @@ impl World {
                     max_age,
                     max_entries: None,
                 };
-                Command::Dead(DeadLetterCommand::Configure { queue, patch })
+                Command::DeadLetter(DeadLetterCommand::Configure { queue, patch })
             }
             3..=6 => {
                 let (owner, lock_ttl) = ((self.below(4) > 0).then(|| "worker".into()), self.duration());
@@ -181,9 +181,9 @@ fn calendar(pattern: &str) -> Timing {
     Timing::Calendar(Pattern::parse(pattern, None).unwrap())
 }
 
-fn rule(queue: &str, timing: Timing) -> Rule {
+fn rule(queue: &str, timing: Timing) -> ScheduleSpec {
     let rare = Some(Box::new(RareOptions { schedule: Some(queue.into()), ..RareOptions::default() }));
-    Rule {
+    ScheduleSpec {
         name: queue.into(),
         timing,
         also_every: None,
@@ -196,8 +196,8 @@ fn rule(queue: &str, timing: Timing) -> Rule {
     }
 }
 
-fn save_schedule(rule: Rule) -> Command {
-    let save = SaveSchedule { rule: Arc::new(rule), data: None, immediately: false, takes_back: false };
+fn save_schedule(rule: ScheduleSpec) -> Command {
+    let save = SaveSchedule { rule: Arc::new(rule), data: None, immediately: false, removes_queued_job: false };
     Command::Schedule(ScheduleCommand::Save(Box::new(save)))
 }
 
@@ -255,7 +255,7 @@ fn a_step_with_too_many_schedule_runs_is_rejected_before_any_run() {
 #[test]
 fn a_schedules_own_limit_counts_towards_the_bound() {
     let mut world = World::empty(1);
-    world.send(Origin::Internal, save_schedule(Rule { limit: Some(3), ..rule("q", Timing::Every(Millis(1))) }));
+    world.send(Origin::Internal, save_schedule(ScheduleSpec { limit: Some(3), ..rule("q", Timing::Every(Millis(1))) }));
     world.step(DAY).unwrap();
     assert_eq!(world.engine.jobs_len(), 3);
 }

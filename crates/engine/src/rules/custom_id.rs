@@ -23,9 +23,9 @@ impl Engine {
     pub(crate) fn decide_id(&self, id: Option<&JobId>) -> Result<IdDecision, Rejection> {
         let Some(id) = id else { return Ok(IdDecision::Free) };
         match self.jobs.by_id(id) {
-            Some(job) if job.is_live() => Ok(IdDecision::Live(job.key)),
-            Some(job) if self.config.rule_set.rules().retains_job_ids => Ok(IdDecision::Live(job.key)),
-            Some(job) => Ok(IdDecision::Retire(job.key)),
+            Some(job) if job.is_live() => Ok(IdDecision::Live(job.generation)),
+            Some(job) if self.config.rule_set.rules().retains_job_ids => Ok(IdDecision::Live(job.generation)),
+            Some(job) => Ok(IdDecision::Retire(job.generation)),
             None if self.completed_ids.contains(id) && self.dependents.contains_key(id) => {
                 Err(Rejection::UnresolvedConsumers(id.clone()))
             }

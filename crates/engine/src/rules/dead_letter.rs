@@ -10,7 +10,7 @@ use crate::api::reply::{DlqStats, Reply};
 use crate::model::ids::{Generation, JobId, QueueId};
 use crate::model::job::{AutoRetries, FailureReason, StoredState};
 use crate::model::key::FreedBy;
-use crate::model::limits::ANSWER_RECORDS_MAX;
+use crate::model::limits::RESPONSE_RECORDS_MAX;
 use crate::model::settings::{DlqConfig, default_settings};
 use crate::state::Engine;
 use crate::time::Timestamp;
@@ -23,7 +23,7 @@ impl Engine {
             DeadLetterCommand::List { queue, count, filter } => {
                 let mut keys = self.dead(&queue, &filter);
                 keys.truncate(count.unwrap_or(usize::MAX));
-                if keys.len() > ANSWER_RECORDS_MAX {
+                if keys.len() > RESPONSE_RECORDS_MAX {
                     return Err(Rejection::ResponseTooLarge);
                 }
                 Reply::Dlq(keys.into_iter().map(|generation| self.record(self.job(generation), now)).collect())

@@ -7,13 +7,13 @@ use crate::api::command::{Command, RuleCommand};
 use crate::api::effects::{AddRecord, Effects, Output};
 use crate::api::rejection::Rejection;
 use crate::api::reply::{Reply, RuleReply};
-use crate::model::deduplication_rule::{DeduplicationRule, is_key_of_rule};
+use crate::model::deduplication_rule::{DeduplicationRule, is_rule_key};
 use crate::model::ids::{EntryId, Origin};
 use crate::model::job::Job;
 use crate::model::job_spec::Add;
 use crate::model::job_state::JobState;
 use crate::model::key::{DecisionCode, DedupWindow, FreedBy};
-use crate::model::limits::MARKS_MAX;
+use crate::model::limits::DRY_RUN_KEYS_MAX;
 use crate::state::Engine;
 use crate::state::chunked::ChunkedWork;
 use crate::state::dry_run_keys::DryRunKey;
@@ -45,7 +45,7 @@ impl Engine {
             RuleCommand::List => Ok(Some(Reply::Rule(RuleReply::All(self.rules())))),
             RuleCommand::Set(rule) => {
                 let before = self.replace_rule(&rule.queue, Some(Arc::clone(&rule)), effects);
-                let keys_stay = before.is_some_and(|before| before.same == rule.same) && !rule.mark;
+                let keys_stay = before.is_some_and(|before| before.fields == rule.fields) && !rule.dry_run;
                 let (queue, response) = (Arc::clone(&rule.queue), Reply::Rule(RuleReply::One(Some(rule))));
                 if keys_stay { Ok(Some(response)) } else { self.free_rule_keys(now, origin, queue, response, effects) }
             }
@@ -100,8 +100,8 @@ impl Engine {
             queue.keys.slice(first..first.saturating_add(max)).copied().take_while(|entry| *entry < end).collect();
         for entry in &chunk {
             *next = EntryId(entry.0 + 1);
-            if self.keys.get(*entry).is_some_and(|entry| is_key_of_rule(&entry.key)) {
-                self.free_key(*entry, FreedBy::RuleStopped, now);
+            if self.keys.get(*entry).is_some_and(|entry| is_rule_key(&entry.key)) {
+                self.free_key(*entry, FreedBy::RuleRemoved, now);
                 effects.bulk_jobs_changed += 1;
             }
         }
@@ -118,12 +118,12 @@ impl Engine {
         mut adds: Command,
         effects: &mut Effects,
     ) -> Result<Option<Reply>, Rejection> {
-        let rule = self.rule_of(&source_rule.queue).filter(|rule| rule.same == source_rule.same);
-        if let Some(rule) = rule.as_ref().filter(|rule| !rule.mark) {
+        let rule = self.rule_of(&source_rule.queue).filter(|rule| rule.fields == source_rule.fields);
+        if let Some(rule) = rule.as_ref().filter(|rule| !rule.dry_run) {
             adds.adds_mut().iter_mut().for_each(|add| rule.apply_options(add));
             return self.dispatch(now, origin, adds, effects);
         }
-        let take_key = |add: &mut Add| add.dedup_key.take_if(|key| is_key_of_rule(key));
+        let take_key = |add: &mut Add| add.dedup_key.take_if(|key| is_rule_key(key));
         let keys: Vec<Option<Arc<str>>> = adds.adds_mut().iter_mut().map(take_key).collect();
         let first = effects.adds.len();
         let reply = self.dispatch(now, origin, adds, effects);
@@ -138,12 +138,12 @@ impl Engine {
     /// Records in the add log what a dry-run rule would have done with an add that created a job.
     fn record_dry_run(&mut self, rule: &DeduplicationRule, key: Arc<str>, record: &mut AddRecord) {
         let decision = &mut record.decision;
-        let Some((owner, owner_id)) = decision.job_key.zip(decision.job.clone()) else { return };
+        let Some((owner, owner_id)) = decision.generation.zip(decision.job.clone()) else { return };
         let Some(queue) = self.queues.find(&rule.queue).map(|queue| queue.id) else { return };
         let (now, key) = (record.at, (queue, key));
         let new = DryRunKey { owner, owner_id, expires_at: rule.ttl.map(|ttl| now.plus(ttl)) };
         let Some(held) = self.dry_run_keys.get(&key).filter(|entry| self.would_hold(entry, now)).cloned() else {
-            if self.dry_run_keys.len() >= MARKS_MAX {
+            if self.dry_run_keys.len() >= DRY_RUN_KEYS_MAX {
                 self.dry_run_keys.clear();
             }
             return self.dry_run_keys.set(key, new);

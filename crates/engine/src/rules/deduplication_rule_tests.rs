@@ -13,14 +13,14 @@ use crate::time::Millis;
 const MINUTE: i64 = 60_000;
 
 fn rule(field: &str) -> DeduplicationRule {
-    let same = Some(vec![Arc::from(field)]);
+    let fields = Some(vec![Arc::from(field)]);
     DeduplicationRule {
         queue: Arc::from("q"),
-        same,
+        fields,
         ttl: Some(Millis(MINUTE)),
         extend: false,
         replace: false,
-        mark: false,
+        dry_run: false,
     }
 }
 
@@ -29,7 +29,7 @@ fn add(key: &str) -> Add {
 }
 
 fn with_rule(rule: &DeduplicationRule, add: Add) -> Command {
-    Command::UnderRule { rule: Arc::new(rule.clone()), adds: Box::new(Command::Push { add, replay_of: None }) }
+    Command::PushWithRule { rule: Arc::new(rule.clone()), adds: Box::new(Command::Push { add, replay_of: None }) }
 }
 
 fn pull() -> Command {
@@ -163,7 +163,7 @@ fn traffic(seed: u64, set: Option<&DeduplicationRule>) -> (Vec<String>, Vec<Deci
         transcript.push(format!("{:?}", effects.outputs));
         codes.extend(effects.adds.iter().map(|record| record.decision.code));
     }
-    transcript.push(format!("{:?}", engine.jobs.iter().map(|job| job.key).max().map(|Generation(last)| last)));
+    transcript.push(format!("{:?}", engine.jobs.iter().map(|job| job.generation).max().map(|Generation(last)| last)));
     (transcript, codes)
 }
 
@@ -176,7 +176,7 @@ fn dry_run_rules_change_no_response_and_log_their_decision() {
             ttl: Some(Millis(MINUTE)).filter(|_| !until_done),
             extend: seed % 4 == 1,
             replace: seed % 3 == 1 && seed % 4 != 1,
-            mark: true,
+            dry_run: true,
             ..rule("part")
         };
         let (plain, _) = traffic(seed, None);

@@ -63,7 +63,7 @@ impl Engine {
                 found.at = at;
             }
             if found.at == at {
-                found.jobs.push(job.key);
+                found.jobs.push(job.generation);
             }
         }
         (found.jobs.len() >= LIST_MIN).then_some(found)

@@ -7,7 +7,7 @@
 
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::{Job, StoredState};
-use crate::model::rows::{DependencyRecord, Ending};
+use crate::model::rows::{DependencyOutcome, DependencyRecord};
 use crate::state::Engine;
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,11 +31,11 @@ impl Engine {
     /// Returns whether a job has a parent, children, dependencies or dependents.
     pub fn is_in_flow(&self, job: &Job) -> bool {
         let is_linked = job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty();
-        is_linked || self.dependants(&job.id).next().is_some()
+        is_linked || self.dependents_of(&job.id).next().is_some()
     }
 
     /// Returns the blocked jobs that depend on `id`.
-    pub fn dependants(&self, id: &JobId) -> impl Iterator<Item = &Job> {
+    pub fn dependents_of(&self, id: &JobId) -> impl Iterator<Item = &Job> {
         self.dependents.get(id).into_iter().flatten().map(|generation| self.job(*generation))
     }
 
@@ -140,7 +140,7 @@ impl Engine {
         waiting: Generation,
         id: &JobId,
         queue: &Arc<str>,
-        outcome: Ending,
+        outcome: DependencyOutcome,
         now: Timestamp,
     ) -> bool {
         if !self.is_waiting_for(waiting, id) {
@@ -150,7 +150,7 @@ impl Engine {
         dependencies.unresolved -= 1;
         let was_last = dependencies.unresolved == 0;
         // The last dependency needs no row unless it has a result or error: the job's own row shows that it is unblocked.
-        if !was_last || !matches!(outcome, Ending::Completed | Ending::Dropped) {
+        if !was_last || !matches!(outcome, DependencyOutcome::Completed | DependencyOutcome::Dropped) {
             self.record_outcome(waiting, id.clone(), queue.clone(), outcome);
         }
         if was_last {
@@ -170,12 +170,18 @@ impl Engine {
     }
 
     /// Records a dependency's outcome, for restarts and for the parent to read. Replaces any earlier outcome.
-    pub(crate) fn record_outcome(&mut self, waiting: Generation, id: JobId, queue: Arc<str>, outcome: Ending) {
+    pub(crate) fn record_outcome(
+        &mut self,
+        waiting: Generation,
+        id: JobId,
+        queue: Arc<str>,
+        outcome: DependencyOutcome,
+    ) {
         let before = self.dependencies.get_mut(&waiting).and_then(|dependencies| dependencies.outcomes.remove(&id));
         if let Some(before) = before {
             self.remove_outcome(waiting, &before);
         }
-        if let Ending::Value(child) = outcome {
+        if let DependencyOutcome::Value(child) = outcome {
             self.retain_result(child, waiting);
         }
         self.dirty.dependency(waiting, id.clone());
@@ -185,7 +191,7 @@ impl Engine {
 
     fn remove_outcome(&mut self, waiting: Generation, record: &DependencyRecord) {
         self.dirty.dependency_deleted(record.number);
-        if let Ending::Value(child) = record.outcome {
+        if let DependencyOutcome::Value(child) = record.outcome {
             self.release_result(child, waiting);
         }
     }

@@ -5,7 +5,7 @@ use crate::api::effects::Effects;
 use crate::api::rejection::Rejection;
 use crate::api::reply::Reply;
 use crate::model::ids::Origin;
-use crate::model::limits::ACKS_AT_ONCE_MAX;
+use crate::model::limits::UNCHUNKED_ACKS_MAX;
 use crate::state::Engine;
 use crate::state::chunked::{Acks, ChunkedWork};
 use crate::time::Timestamp;
@@ -22,12 +22,12 @@ impl Engine {
         let reply = match command {
             Command::Push { add, replay_of } => self.push(now, origin, add, replay_of, effects)?,
             Command::PushBulk { adds } => self.push_bulk(now, origin, adds, effects)?,
-            Command::UnderRule { rule, adds } => return self.add_with_rule(now, origin, &rule, *adds, effects),
+            Command::PushWithRule { rule, adds } => return self.add_with_rule(now, origin, &rule, *adds, effects),
             Command::Flow(request) => self.flow(now, origin, request, effects)?,
             Command::Pull(pull) => return self.pull(now, origin, pull, effects),
             Command::WaitJob { id, timeout } => return self.wait_job(now, origin, &id, timeout),
             Command::Ack(ack) => self.ack(now, ack, effects)?,
-            Command::AckBulk { acks } if acks.len() > ACKS_AT_ONCE_MAX => {
+            Command::AckBulk { acks } if acks.len() > UNCHUNKED_ACKS_MAX => {
                 return self.begin(now, origin, ChunkedWork::Acks(Acks::new(acks)), effects).transpose();
             }
             Command::AckBulk { acks } => self.ack_bulk(now, acks, effects)?,
@@ -45,7 +45,7 @@ impl Engine {
             Command::Limit(request) => self.dispatch_limit(now, request),
             Command::Group(request) => self.dispatch_group(now, request),
             Command::Webhook(request) => self.webhook(now, request, effects)?,
-            Command::Dead(request) => self.dead_letters(now, request)?,
+            Command::DeadLetter(request) => self.dead_letters(now, request)?,
             Command::Schedule(request) => self.dispatch_schedule(now, request, effects)?,
             Command::Job(change) => self.change_job(now, change, effects)?,
             Command::Key(change) => self.change_key(now, change)?,
@@ -80,7 +80,9 @@ impl Engine {
             JobCommand::Discard { claim } => self.discard(now, &claim, effects),
             JobCommand::RemoveJob { id } => self.remove_manually(now, &id, effects),
             JobCommand::RemoveMoved { id, copied } => self.remove_moved(now, &id, copied, effects),
-            JobCommand::EditData { id, generation, seen, data } => self.edit_manually(now, &id, generation, seen, data),
+            JobCommand::EditData { id, generation, expected_fingerprint, data } => {
+                self.edit_manually(now, &id, generation, expected_fingerprint, data)
+            }
             JobCommand::RetryJob { id } => self.retry_manually(now, &id),
             JobCommand::ApplyPlan { change, jobs } => Ok(self.apply_plan(now, &change, &jobs, effects)),
             JobCommand::AddLog { id, message, level } => self.add_log(now, &id, message, level),
@@ -95,7 +97,7 @@ impl Engine {
             KeyCommand::ReleaseKey { queue, key, owner, generation } => {
                 self.release_key(now, &queue, &key, &owner, generation)?
             }
-            KeyCommand::SetKeyWindow(change) => self.set_ttl_manually(now, change)?,
+            KeyCommand::SetKeyTtl(change) => self.set_ttl_manually(now, change)?,
             KeyCommand::RestoreKey { queue, key, generation } => self.restore_key(now, &queue, &key, generation)?,
         })
     }

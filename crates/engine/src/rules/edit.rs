@@ -45,7 +45,7 @@ impl Engine {
     pub(crate) fn active_or(&self, id: &JobId, now: Timestamp) -> Result<Generation, Rejection> {
         let job = self.jobs.by_id(id).ok_or(Rejection::JobNotFound)?;
         match job.state {
-            StoredState::Active => Ok(job.key),
+            StoredState::Active => Ok(job.generation),
             StoredState::Queued | StoredState::Blocked | StoredState::Completed | StoredState::Failed => {
                 Err(Rejection::WrongState(job.state_name(now).as_str()))
             }
@@ -73,7 +73,7 @@ impl Engine {
         while let Some(next) = job.rare().and_then(|rare| rare.next_run).filter(|_| !job.is_live()) {
             job = self.jobs.get(next)?;
         }
-        job.is_live().then_some(job.key)
+        job.is_live().then_some(job.generation)
     }
 
     pub(crate) fn change_priority(
@@ -97,7 +97,7 @@ impl Engine {
     }
 
     fn queued(&self, id: &JobId) -> Option<Generation> {
-        self.jobs.by_id(id).filter(|job| job.state == StoredState::Queued).map(|job| job.key)
+        self.jobs.by_id(id).filter(|job| job.state == StoredState::Queued).map(|job| job.generation)
     }
 
     pub(crate) fn change_delay(
@@ -151,7 +151,7 @@ impl Engine {
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
         let Some(job) = self.jobs.by_id(&claim.id) else { return Err(Rejection::CannotMoveToWait("unknown")) };
-        let (generation, queue, state) = (job.key, job.queue, job.state_name(now));
+        let (generation, queue, state) = (job.generation, job.queue, job.state_name(now));
         match job.state {
             StoredState::Active => {
                 self.claimed(claim)?;
@@ -210,14 +210,14 @@ impl Engine {
 
     pub(crate) fn promote(&mut self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).filter(|job| job.state_name(now) == JobState::Delayed);
-        let generation = job.map(|job| job.key).ok_or(Rejection::NotDelayed)?;
+        let generation = job.map(|job| job.generation).ok_or(Rejection::NotDelayed)?;
         self.make_due(generation, now);
         Ok(Reply::Ok)
     }
 
     pub(crate) fn cancel(&mut self, now: Timestamp, id: &JobId, effects: &mut Effects) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).filter(|job| job.is_live() && job.state != StoredState::Active);
-        let (generation, queue) = job.map(|job| (job.key, job.queue)).ok_or(Rejection::CannotCancel)?;
+        let (generation, queue) = job.map(|job| (job.generation, job.queue)).ok_or(Rejection::CannotCancel)?;
         self.remove_job(generation, Some(FreedBy::Cancelled), now);
         // Always report `waiting`, as bunqueue 2.9.5 clients expect.
         self.emit(effects, queue, Some(id), now, EventKind::Removed { prev: JobState::Waiting });
@@ -232,7 +232,7 @@ impl Engine {
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).ok_or(Rejection::JobNotFound)?;
-        let (generation, queue, prev) = (job.key, job.queue, job.state_name(now));
+        let (generation, queue, prev) = (job.generation, job.queue, job.state_name(now));
         if job.state == StoredState::Active {
             return Err(Rejection::CannotCancel);
         }
@@ -250,7 +250,7 @@ impl Engine {
         seen: u64,
         data: Option<Payload>,
     ) -> Result<Reply, Rejection> {
-        let job = self.jobs.by_id(id).filter(|job| job.key == generation).ok_or(Rejection::JobNotFound)?;
+        let job = self.jobs.by_id(id).filter(|job| job.generation == generation).ok_or(Rejection::JobNotFound)?;
         match job.state {
             StoredState::Queued | StoredState::Blocked => {}
             StoredState::Active | StoredState::Completed | StoredState::Failed => {
@@ -266,7 +266,7 @@ impl Engine {
     /// Handles the UI's Retry action. Requeues a finished job unless another unfinished job owns its key.
     pub(crate) fn retry_manually(&mut self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).ok_or(Rejection::JobNotFound)?;
-        let generation = job.key;
+        let generation = job.generation;
         if job.is_live() {
             let state = job.state_name(now).as_str();
             return Err(Rejection::Changed(format!(
@@ -290,7 +290,7 @@ impl Engine {
     pub(crate) fn discard(&mut self, now: Timestamp, claim: &Claim, effects: &mut Effects) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(&claim.id).ok_or(Rejection::JobNotFound)?;
         let generation = match job.state {
-            StoredState::Queued => job.key,
+            StoredState::Queued => job.generation,
             StoredState::Active => self.claimed(claim)?.ok_or(Rejection::JobNotFound)?,
             StoredState::Blocked | StoredState::Completed | StoredState::Failed => return Err(Rejection::JobNotFound),
         };

@@ -58,9 +58,9 @@ impl Engine {
             return Ok(DeliveryStatus::TimedOut);
         }
         match job.state {
-            StoredState::Active => self.check_token(job, token).map(|()| DeliveryStatus::Current(job.key)),
+            StoredState::Active => self.check_token(job, token).map(|()| DeliveryStatus::Current(job.generation)),
             StoredState::Queued if job.rare().and_then(|rare| rare.late_token.as_ref()).is_some_and(has_token) => {
-                Ok(DeliveryStatus::Late(job.key))
+                Ok(DeliveryStatus::Late(job.generation))
             }
             StoredState::Queued | StoredState::Blocked | StoredState::Completed | StoredState::Failed => Err(unknown()),
         }
@@ -188,7 +188,7 @@ impl Engine {
                 FailureReason::ExplicitFail
                 | FailureReason::MaxAttemptsExceeded
                 | FailureReason::Stalled
-                | FailureReason::Unknown => (FailureReason::MaxAttemptsExceeded, FreedBy::FailedForGood),
+                | FailureReason::Unknown => (FailureReason::MaxAttemptsExceeded, FreedBy::Failed),
             };
             self.fail_permanently(generation, now, FinalFailure { reason, error, freed, remove }, effects);
             return;
@@ -349,7 +349,7 @@ impl Engine {
     /// Responds to the requests that wait for a finished job, and applies its deferred `keepLastIfActive` add.
     fn after_finish(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
         self.respond_to_waits(generation, effects);
-        let next = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.stored_next.take());
+        let next = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.deferred_add.take());
         if let Some(next) = next {
             self.admit_deferred(now, *next, effects);
         }

@@ -10,7 +10,7 @@ use crate::model::job::{FailureReason, Job, StoredState};
 use crate::model::job_state::JobState;
 use crate::model::key::FreedBy;
 use crate::model::links::{FailurePolicy, is_pending};
-use crate::model::rows::Ending;
+use crate::model::rows::DependencyOutcome;
 use crate::rules::finish::FinalFailure;
 use crate::state::Engine;
 use crate::state::flows::FailedChild;
@@ -48,7 +48,7 @@ impl Engine {
             ("error", error.as_deref().unwrap_or(NO_TEXT).into()),
         ];
         effects.notify(now, "flow:failed", fields);
-        let Some(generation) = Some(job).filter(waits).map(|job| job.key) else { return };
+        let Some(generation) = Some(job).filter(waits).map(|job| job.generation) else { return };
         let text = || error.clone().unwrap_or_else(|| NO_TEXT.to_owned());
         match policy {
             FailurePolicy::KeepWaiting => {}
@@ -56,7 +56,7 @@ impl Engine {
                 self.fail_parent(generation, format!("Child job {id} failed: {}", text()), now, effects)
             }
             FailurePolicy::Continue => {
-                self.record_outcome(generation, id, queue, Ending::Continued(text()));
+                self.record_outcome(generation, id, queue, DependencyOutcome::Continued(text()));
                 if self.job(generation).state == StoredState::Blocked {
                     self.job_mut(generation).run_at = now;
                     self.unblock(generation, now);
@@ -64,13 +64,13 @@ impl Engine {
                 }
             }
             FailurePolicy::Ignore if self.is_waiting_for(generation, &id) => {
-                if self.resolve_dependency(generation, &id, &queue, Ending::Ignored(text()), now) {
+                if self.resolve_dependency(generation, &id, &queue, DependencyOutcome::Ignored(text()), now) {
                     self.notify_unblocked(generation, now, effects);
                 }
             }
-            FailurePolicy::Ignore => self.record_outcome(generation, id, queue, Ending::Ignored(text())),
+            FailurePolicy::Ignore => self.record_outcome(generation, id, queue, DependencyOutcome::Ignored(text())),
             FailurePolicy::Remove => {
-                if self.resolve_dependency(generation, &id, &queue, Ending::Dropped, now) {
+                if self.resolve_dependency(generation, &id, &queue, DependencyOutcome::Dropped, now) {
                     self.notify_unblocked(generation, now, effects);
                 }
             }
@@ -82,7 +82,7 @@ impl Engine {
         let (id, queue, remove) = (job.id.clone(), job.queue, job.spec.remove_on_fail);
         let kind = EventKind::Failed { error: Some(error.clone()), data: Some(job.data.clone()), terminal: Some(true) };
         self.emit(effects, queue, Some(&id), now, kind);
-        let (reason, freed) = (FailureReason::Unknown, FreedBy::FailedForGood);
+        let (reason, freed) = (FailureReason::Unknown, FreedBy::Failed);
         self.fail_permanently(generation, now, FinalFailure { reason, error: Some(error), freed, remove }, effects);
     }
 

@@ -12,7 +12,7 @@ use crate::model::job_state::JobState;
 use crate::model::key::FreedBy;
 use crate::model::limits::CHILDREN_MAX;
 use crate::model::links::is_pending;
-use crate::model::rows::Ending;
+use crate::model::rows::DependencyOutcome;
 use crate::state::Engine;
 use crate::time::Timestamp;
 use std::sync::Arc;
@@ -71,7 +71,7 @@ impl Engine {
         let Some(rare) = self.job(generation).spec.rare.clone() else { return };
         for child in &rare.children_ids {
             let waits = |job: &&Job| job.is_parent_pending();
-            if let Some(child) = self.jobs.by_id(child).filter(waits).map(|job| job.key) {
+            if let Some(child) = self.jobs.by_id(child).filter(waits).map(|job| job.generation) {
                 self.resolve_parent(child, generation, now);
             }
         }
@@ -81,7 +81,8 @@ impl Engine {
             let job = self.job(generation);
             job.state == StoredState::Blocked && self.waiting_on(&parent.id).contains(&job.id)
         };
-        let parent = parent.filter(|parent| parent.key != generation && !waits_for(parent)).map(|job| job.key);
+        let parent =
+            parent.filter(|parent| parent.generation != generation && !waits_for(parent)).map(|job| job.generation);
         if let Some(parent) = parent {
             self.link(generation, parent, now);
         }
@@ -108,7 +109,7 @@ impl Engine {
                     self.dependencies.get(&parent).is_some_and(|dependencies| dependencies.outcomes.contains_key(&id));
                 let needs = self.job(parent).state != StoredState::Completed && !has_outcome;
                 if needs && job.result != Blob::Absent {
-                    self.record_outcome(parent, id.clone(), queue, Ending::Value(child));
+                    self.record_outcome(parent, id.clone(), queue, DependencyOutcome::Value(child));
                 }
                 if is_removable {
                     self.remove_job(child, None, now);
@@ -169,11 +170,11 @@ impl Engine {
         let is_declared = of.is_some_and(|job| job.children_ids().contains(child));
         let Some(job) = self.jobs.by_id(child) else {
             // The child finished and was removed before it could be linked, and the parent already has its outcome.
-            let is_known = of.is_some_and(|parent| is_declared && !self.is_waiting_for(parent.key, child));
+            let is_known = of.is_some_and(|parent| is_declared && !self.is_waiting_for(parent.generation, child));
             return if is_known { Ok(()) } else { Err(FlowRejection::UnknownChild(child.clone())) };
         };
         let Some(of) = of else { return Err(FlowRejection::ParentNotFound(parent.clone())) };
-        let (child_generation, parent_generation) = (job.key, of.key);
+        let (child_generation, parent_generation) = (job.generation, of.generation);
         match job.parent_id() {
             Some(other) if other != parent && !is_pending(other) => {
                 return Err(FlowRejection::HasParent { child: child.clone(), parent: other.clone() });
@@ -213,9 +214,11 @@ impl Engine {
         let Some(parent) = child.parent_id().filter(|parent| !is_pending(parent)) else {
             return Err(FlowRejection::NoParent(id.clone()));
         };
-        let child = child.key;
-        let waits = |parent: &&Job| self.is_waiting_for(parent.key, id);
-        let Some(parent) = self.jobs.by_id(parent).filter(waits).map(|parent| parent.key) else { return Ok(false) };
+        let child = child.generation;
+        let waits = |parent: &&Job| self.is_waiting_for(parent.generation, id);
+        let Some(parent) = self.jobs.by_id(parent).filter(waits).map(|parent| parent.generation) else {
+            return Ok(false);
+        };
         let links = self.job_mut(child).links_mut();
         (links.parent, links.parent_queue) = (None, None);
         self.dirty.job(child);
@@ -227,10 +230,10 @@ impl Engine {
     /// 2.9.5 leaves the parent blocked permanently.
     pub(crate) fn remove_unprocessed_children(&mut self, now: Timestamp, id: &JobId, effects: &mut Effects) {
         let Some(parent) = self.jobs.by_id(id) else { return };
-        let (generation, children) = (parent.key, parent.children_ids().to_vec());
+        let (generation, children) = (parent.generation, parent.children_ids().to_vec());
         let mut gone = Vec::new();
         for child in children {
-            match self.jobs.by_id(&child).map(|job| (job.key, job.queue, job.state)) {
+            match self.jobs.by_id(&child).map(|job| (job.generation, job.queue, job.state)) {
                 Some((child_generation, queue, StoredState::Queued | StoredState::Blocked)) => {
                     self.remove_job(child_generation, Some(FreedBy::Cancelled), now);
                     let kind = EventKind::Removed { prev: JobState::Waiting };

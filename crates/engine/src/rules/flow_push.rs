@@ -1,6 +1,6 @@
 //! PUSHF: creates all jobs of a flow atomically (docs/queues.md, "Flows").
 
-use crate::api::command::Planned;
+use crate::api::command::FlowJob;
 use crate::api::effects::{AddRecord, Effects};
 use crate::api::rejection::{FlowRejection, Rejection};
 use crate::api::reply::JobRecord;
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The jobs of a flow, indexed by ID.
 struct Topology<'a> {
-    jobs: &'a [Planned],
+    jobs: &'a [FlowJob],
     at: BTreeMap<&'a JobId, usize>,
     /// Each job's children.
     children: Vec<BTreeSet<&'a JobId>>,
@@ -24,14 +24,14 @@ struct Topology<'a> {
 }
 
 impl<'a> Topology<'a> {
-    fn new(jobs: &'a [Planned]) -> Result<Topology<'a>, (usize, FlowRejection)> {
+    fn new(jobs: &'a [FlowJob]) -> Result<Topology<'a>, (usize, FlowRejection)> {
         let mut at = BTreeMap::default();
-        for (position, Planned { id, .. }) in jobs.iter().enumerate() {
+        for (position, FlowJob { id, .. }) in jobs.iter().enumerate() {
             if at.insert(id, position).is_some() {
                 return Err((position, FlowRejection::DuplicateId(id.clone())));
             }
         }
-        let of = |job: &'a Planned| job.add.spec.rare.as_deref().map_or(&[][..], |rare| &rare.children_ids);
+        let of = |job: &'a FlowJob| job.add.spec.rare.as_deref().map_or(&[][..], |rare| &rare.children_ids);
         let children = jobs.iter().map(|job| of(job).iter().collect()).collect();
         Ok(Topology { jobs, at, children, no_options: RareOptions::default() })
     }
@@ -83,7 +83,7 @@ impl Engine {
         &mut self,
         now: Timestamp,
         origin: Origin,
-        jobs: &[Planned],
+        jobs: &[FlowJob],
         effects: &mut Effects,
     ) -> Result<Vec<JobRecord>, Rejection> {
         let of = u32::try_from(jobs.len()).unwrap_or(u32::MAX);
@@ -93,7 +93,7 @@ impl Engine {
             reason
         })?;
         let mut records = Vec::with_capacity(jobs.len());
-        for (at, Planned { id, add }) in jobs.iter().enumerate() {
+        for (at, FlowJob { id, add }) in jobs.iter().enumerate() {
             effects.durable |= add.spec.durable;
             let mut decision = blank(DecisionCode::Created);
             let queue = self.queues.ensure(&add.spec.queue);
@@ -120,13 +120,13 @@ impl Engine {
     }
 
     /// Validates a flow without changing anything. An error includes the index of the offending job.
-    fn check_flow(&self, jobs: &[Planned]) -> Result<(), (usize, Rejection)> {
+    fn check_flow(&self, jobs: &[FlowJob]) -> Result<(), (usize, Rejection)> {
         let rejected = |(at, reason): (usize, FlowRejection)| (at, Rejection::from(reason));
         let topology = Topology::new(jobs).map_err(rejected)?;
         for position in 0..jobs.len() {
             topology.check(position).map_err(|reason| rejected((position, reason)))?;
         }
-        for (position, Planned { id, .. }) in jobs.iter().enumerate() {
+        for (position, FlowJob { id, .. }) in jobs.iter().enumerate() {
             // An ID that a job depends on counts as used, even if its job was removed.
             if self.is_known_id(id) || self.dependents.contains_key(id) {
                 return Err(rejected((position, FlowRejection::Exists(id.clone()))));
@@ -142,9 +142,9 @@ impl Engine {
     }
 
     /// Checks that each group has room for all of the flow's jobs that would be queued in it.
-    fn check_flow_groups(&self, jobs: &[Planned], topology: &Topology<'_>) -> Result<(), (usize, Rejection)> {
+    fn check_flow_groups(&self, jobs: &[FlowJob], topology: &Topology<'_>) -> Result<(), (usize, Rejection)> {
         let mut before: BTreeMap<(&str, &str), u64> = BTreeMap::default();
-        for (position, Planned { add: Add { spec, .. }, .. }) in jobs.iter().enumerate() {
+        for (position, FlowJob { add: Add { spec, .. }, .. }) in jobs.iter().enumerate() {
             let options = topology.options(position);
             let Some(group) = options.group.as_ref().filter(|_| options.depends_on.is_empty()) else { continue };
             let size = before

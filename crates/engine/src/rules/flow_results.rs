@@ -7,18 +7,18 @@ use crate::api::effects::Effects;
 use crate::api::reply::{ChildFailure, ChildValue};
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::{Blob, StoredState};
-use crate::model::rows::{DependencyRecord, Ending};
+use crate::model::rows::{DependencyOutcome, DependencyRecord};
 use crate::state::Engine;
 use crate::time::Timestamp;
 
 impl Engine {
     /// Returns the outcome to record for a dependent of a completed job. Only a parent gets the result.
-    pub(crate) fn outcome_for(&self, completed: Generation, waiting: Generation) -> Ending {
+    pub(crate) fn outcome_for(&self, completed: Generation, waiting: Generation) -> DependencyOutcome {
         let (child, parent) = (self.job(completed), self.job(waiting));
         let is_child = child.parent_id() == Some(&parent.id) || parent.children_ids().contains(&child.id);
         match is_child && child.result != Blob::Absent {
-            true => Ending::Value(completed),
-            false => Ending::Completed,
+            true => DependencyOutcome::Value(completed),
+            false => DependencyOutcome::Completed,
         }
     }
 
@@ -26,12 +26,12 @@ impl Engine {
     pub(crate) fn keep_for_parent(&mut self, completed: Generation) {
         let child = self.job(completed);
         let parent = child.parent_id().and_then(|id| self.jobs.by_id(id)).filter(|parent| parent.is_live());
-        let Some(parent) = parent.filter(|parent| !self.is_waiting_for(parent.key, &child.id)) else { return };
+        let Some(parent) = parent.filter(|parent| !self.is_waiting_for(parent.generation, &child.id)) else { return };
         if child.result == Blob::Absent || !parent.children_ids().contains(&child.id) {
             return;
         }
-        let (id, queue, parent) = (child.id.clone(), self.queues.get(child.queue).name.clone(), parent.key);
-        self.record_outcome(parent, id, queue, Ending::Value(completed));
+        let (id, queue, parent) = (child.id.clone(), self.queues.get(child.queue).name.clone(), parent.generation);
+        self.record_outcome(parent, id, queue, DependencyOutcome::Value(completed));
     }
 
     /// Retains the results of a new parent's children that have already completed.
@@ -40,8 +40,8 @@ impl Engine {
         for child in children {
             let done = self.jobs.by_id(&child).filter(|job| job.state == StoredState::Completed);
             if let Some(job) = done.filter(|job| job.result != Blob::Absent) {
-                let (generation, queue) = (job.key, self.queues.get(job.queue).name.clone());
-                self.record_outcome(parent, child, queue, Ending::Value(generation));
+                let (generation, queue) = (job.generation, self.queues.get(job.queue).name.clone());
+                self.record_outcome(parent, child, queue, DependencyOutcome::Value(generation));
             }
         }
     }
@@ -62,7 +62,7 @@ impl Engine {
             effects.notify(now, "job:dependencies-resolved", [("jobId", (&job.id).into()), ("queue", queue.into())]);
         }
         let Some(parent) = self.job(child).parent_id().and_then(|id| self.jobs.by_id(id)) else { return };
-        let is_open = self.dependencies.get(&parent.key).is_some_and(|dependencies| dependencies.unresolved > 0);
+        let is_open = self.dependencies.get(&parent.generation).is_some_and(|dependencies| dependencies.unresolved > 0);
         let children = parent.children_ids();
         if !is_open && children.contains(&self.job(child).id) && children.iter().all(|id| self.has_completed(id)) {
             let (queue, count) = (&self.queues.get(parent.queue).name, children.len() as u64);
@@ -112,9 +112,9 @@ impl Engine {
     /// Handles GetChildrenValues. Returns the results in the order of the children, or an empty list for an unknown job.
     pub(crate) fn children_values(&self, id: &JobId) -> Vec<ChildValue> {
         let Some(parent) = self.jobs.by_id(id) else { return Vec::new() };
-        let records = self.dependencies.get(&parent.key).map(|dependencies| &dependencies.outcomes);
+        let records = self.dependencies.get(&parent.generation).map(|dependencies| &dependencies.outcomes);
         let value = |child: &JobId| {
-            if let Some(DependencyRecord { queue, outcome: Ending::Value(generation), .. }) =
+            if let Some(DependencyRecord { queue, outcome: DependencyOutcome::Value(generation), .. }) =
                 records.and_then(|records| records.get(child))
             {
                 let value = self.result_of(*generation)?;
@@ -122,7 +122,7 @@ impl Engine {
             }
             let job = self.jobs.by_id(child)?;
             let queue = self.queues.get(job.queue).name.clone();
-            Some(ChildValue { queue, id: child.clone(), key: job.key, value: self.result_of(job.key)? })
+            Some(ChildValue { queue, id: child.clone(), key: job.generation, value: self.result_of(job.generation)? })
         };
         parent.children_ids().iter().filter_map(value).collect()
     }
@@ -138,7 +138,7 @@ impl Engine {
     /// Handles GetFailedChildrenValues.
     pub(crate) fn failed_children(&self, id: &JobId) -> Vec<ChildFailure> {
         self.failures(id, |outcome| match outcome {
-            Ending::Continued(error) => Some(error),
+            DependencyOutcome::Continued(error) => Some(error),
             _ => None,
         })
     }
@@ -146,13 +146,13 @@ impl Engine {
     /// Handles GetIgnoredChildrenFailures.
     pub(crate) fn ignored_children(&self, id: &JobId) -> Vec<ChildFailure> {
         self.failures(id, |outcome| match outcome {
-            Ending::Ignored(error) => Some(error),
+            DependencyOutcome::Ignored(error) => Some(error),
             _ => None,
         })
     }
 
     /// Returns the matching child failures in the order in which they occurred.
-    fn failures(&self, id: &JobId, matches: impl Fn(&Ending) -> Option<&String>) -> Vec<ChildFailure> {
+    fn failures(&self, id: &JobId, matches: impl Fn(&DependencyOutcome) -> Option<&String>) -> Vec<ChildFailure> {
         let dependencies = self.jobs.generation_of(id).and_then(|generation| self.dependencies.get(&generation));
         let mut records: Vec<(&JobId, &DependencyRecord)> =
             dependencies.into_iter().flat_map(|dependencies| &dependencies.outcomes).collect();

@@ -4,7 +4,7 @@ use crate::api::command::{GroupAction, GroupCommand};
 use crate::api::reply::{GroupReply, Reply};
 use crate::api::view::GroupView;
 use crate::model::ids::QueueId;
-use crate::model::settings::{GroupSettings, GroupWants};
+use crate::model::settings::{GroupOptions, GroupSettings};
 use crate::state::Engine;
 use crate::state::groups::Group;
 use crate::state::timers::Timer;
@@ -25,10 +25,10 @@ impl Engine {
 
     pub(crate) fn dispatch_group(&mut self, now: Timestamp, request: GroupCommand) -> Reply {
         Reply::Group(match request {
-            GroupCommand::JobsOfAll { queue } => {
+            GroupCommand::TotalJobCount { queue } => {
                 GroupReply::Count(self.queues.find(&queue).map_or(0, |queue| queue.groups.queued()))
             }
-            GroupCommand::Of { queue, group, about } => self.apply_group_action(now, &queue, &group, about),
+            GroupCommand::Single { queue, group, action } => self.apply_group_action(now, &queue, &group, action),
         })
     }
 
@@ -54,7 +54,7 @@ impl Engine {
             GroupAction::RemoveConcurrency => GroupSettings { concurrency: None, ..settings },
             GroupAction::Pause => GroupSettings { paused: true, ..settings },
             GroupAction::Resume => GroupSettings { paused: false, ..settings },
-            GroupAction::Hold(duration) => GroupSettings { held_until: Some(now.plus(duration)), ..settings },
+            GroupAction::RateLimitFor(duration) => GroupSettings { held_until: Some(now.plus(duration)), ..settings },
         };
         let changed = next != settings;
         if changed {
@@ -76,7 +76,7 @@ impl Engine {
     }
 
     /// Counts a delivered job against its group's rate limits.
-    pub(crate) fn count_start(&mut self, id: QueueId, name: &Arc<str>, options: &GroupWants, now: Timestamp) {
+    pub(crate) fn count_start(&mut self, id: QueueId, name: &Arc<str>, options: &GroupOptions, now: Timestamp) {
         let queue = self.queues.get_mut(id);
         queue.groups.take(name, &options.limits, now);
         queue.ready.refresh_group(name, &queue.groups);

@@ -8,15 +8,15 @@ use crate::api::worker_command::{Ack, Pull};
 use crate::model::ids::JobId;
 use crate::model::job_spec::{Add, Group, JobSpec, RareOptions};
 use crate::model::limits::{GROUP_LIMITS_IDLE, GROUP_LIMITS_MAX, PARKED_GROUP_OPTIONS_MAX};
-use crate::model::settings::{Affinity, GroupLimits, GroupWants, Rate};
+use crate::model::settings::{Affinity, GroupLimits, GroupOptions, Rate};
 use crate::state::{Engine, EngineConfig};
 use crate::testing::{Harness, START, new_job, snapshot};
 use crate::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 impl Harness {
-    fn group_action(&mut self, group: &str, about: GroupAction) -> GroupReply {
-        let request = GroupCommand::Of { queue: "q".into(), group: group.into(), about };
+    fn group_action(&mut self, group: &str, action: GroupAction) -> GroupReply {
+        let request = GroupCommand::Single { queue: "q".into(), group: group.into(), action };
         match self.request(Command::Group(request)) {
             Reply::Group(response) => response,
             other => panic!("no answer about a group: {other:?}"),
@@ -35,7 +35,7 @@ impl Harness {
     }
 
     /// Pulls without waiting and returns the delivered IDs.
-    fn take_ids(&mut self, count: u32, options: GroupWants) -> String {
+    fn take_ids(&mut self, count: u32, options: GroupOptions) -> String {
         ids_of(&self.request(pull(count, 0, options)))
     }
 
@@ -43,7 +43,7 @@ impl Harness {
         self.step(Some(Command::Ack(Ack { id: JobId::parse(id), token: None, result: None, remove: false })))
     }
 
-    fn park(&mut self, options: GroupWants) -> u64 {
+    fn park(&mut self, options: GroupOptions) -> u64 {
         assert!(self.step(Some(pull(1, 50_000, options))).is_empty(), "it is parked");
         self.last_request
     }
@@ -60,32 +60,32 @@ fn response_time(harness: &mut Harness, request: u64) -> (Timestamp, String) {
     (at, ids_of(&reply))
 }
 
-fn pull(count: u32, timeout: i64, options: GroupWants) -> Command {
+fn pull(count: u32, timeout: i64, options: GroupOptions) -> Command {
     let (queue, lock_ttl, timeout) = (Arc::from("q"), Millis(600_000), Millis(timeout));
-    let group = Some(options).filter(|options| *options != GroupWants::default()).map(Arc::new);
+    let group = Some(options).filter(|options| *options != GroupOptions::default()).map(Arc::new);
     Command::Pull(Pull { queue, count, bulk: true, timeout, owner: None, lock_ttl, detach: false, group })
 }
 
-fn any() -> GroupWants {
-    GroupWants::default()
+fn any() -> GroupOptions {
+    GroupOptions::default()
 }
 
-fn concurrency(concurrency: u64) -> GroupWants {
+fn concurrency(concurrency: u64) -> GroupOptions {
     let limits = GroupLimits { concurrency: Some(concurrency), rate: None };
-    GroupWants { limits, ..any() }
+    GroupOptions { limits, ..any() }
 }
 
 fn rate(max: u64, duration: i64) -> Rate {
     Rate { max, duration: Millis(duration) }
 }
 
-fn per(max: u64, duration: i64) -> GroupWants {
+fn per(max: u64, duration: i64) -> GroupOptions {
     let limits = GroupLimits { concurrency: None, rate: Some(rate(max, duration)) };
-    GroupWants { limits, ..any() }
+    GroupOptions { limits, ..any() }
 }
 
-fn only(affinity: Affinity) -> GroupWants {
-    GroupWants { affinity, ..any() }
+fn only(affinity: Affinity) -> GroupOptions {
+    GroupOptions { affinity, ..any() }
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn a_paused_group_keeps_its_jobs_and_blocks_no_other() {
     assert_eq!(harness.take_ids(9, any()), "b1 b2");
     assert_eq!(harness.group_action("a", GroupAction::JobsCount), GroupReply::Count(2));
     let waits = harness.park(concurrency(5));
-    let request = GroupCommand::Of { queue: "q".into(), group: "a".into(), about: GroupAction::Resume };
+    let request = GroupCommand::Single { queue: "q".into(), group: "a".into(), action: GroupAction::Resume };
     let replies = harness.step(Some(Command::Group(request)));
     let served = replies.iter().find(|(to, _)| *to == waits).expect("who waits is woken");
     assert_eq!(ids_of(&served.1), "a1");
@@ -178,7 +178,7 @@ fn workers_with_two_rates_do_not_end_each_others_windows() {
 fn a_held_group_resumes_on_time() {
     let mut harness = Harness::new();
     harness.add_named(&["a1"]);
-    assert_eq!(harness.group_action("a", GroupAction::Hold(Millis(700))), GroupReply::Done);
+    assert_eq!(harness.group_action("a", GroupAction::RateLimitFor(Millis(700))), GroupReply::Done);
     assert_eq!(
         (harness.take_ids(9, any()), harness.take_ids(9, only(Affinity::Group("a".into())))),
         (String::new(), String::new())
@@ -229,7 +229,7 @@ fn group_settings_survive_a_restart_but_not_obliterate() {
     harness.group_action("a", GroupAction::Pause);
     harness.group_action("b", GroupAction::SetConcurrency(1));
     harness.group_action("b", GroupAction::SetRate(rate(1, 1_000)));
-    harness.group_action("c", GroupAction::Hold(Millis(5_000)));
+    harness.group_action("c", GroupAction::RateLimitFor(Millis(5_000)));
     let rows = snapshot(&harness.engine);
     harness.now = harness.now.plus(Millis(1_000));
     harness.engine =
@@ -240,7 +240,7 @@ fn group_settings_survive_a_restart_but_not_obliterate() {
     assert_eq!(harness.group_action("b", GroupAction::Rate), GroupReply::Rate(Some(rate(1, 1_000))));
     assert_eq!(harness.group_action("c", GroupAction::RateTtl(None)), GroupReply::Ttl(Some(Millis(4_000))));
     assert!(matches!(
-        harness.request(Command::Group(GroupCommand::JobsOfAll { queue: "q".into() })),
+        harness.request(Command::Group(GroupCommand::TotalJobCount { queue: "q".into() })),
         Reply::Group(GroupReply::Count(2))
     ));
     harness.request(Command::Chunked(ChunkedCommand::Obliterate { queue: "q".into() }));

@@ -1,7 +1,7 @@
 //! Read-only listings and metrics for inspection.
 
 use crate::api::reply::{JobCounts, Totals, WorkerRecord};
-use crate::api::view::{JobsPage, JobsQuery, Look, QueueView};
+use crate::api::view::{JobsPage, JobsQuery, QueueView, ScanAction};
 use crate::model::ids::{EntryId, Generation, JobId, QueueId};
 use crate::model::job::Job;
 use crate::model::job_state::JobState;
@@ -23,7 +23,7 @@ impl Engine {
         self.jobs.by_id(id)
     }
 
-    pub fn job_by_key(&self, generation: Generation) -> Option<&Job> {
+    pub fn job_by_generation(&self, generation: Generation) -> Option<&Job> {
         self.jobs.get(generation)
     }
 
@@ -111,12 +111,12 @@ impl Engine {
     }
 
     /// Returns keys by expiration time, with those that have no TTL last. Starts after `after`, which need not exist anymore.
-    pub fn keys_by_end(&self, after: Option<(Option<Timestamp>, EntryId)>) -> impl Iterator<Item = &KeyEntry> {
+    pub fn keys_by_expiration(&self, after: Option<(Option<Timestamp>, EntryId)>) -> impl Iterator<Item = &KeyEntry> {
         self.keys.iter_by_expiration(after)
     }
 
     /// Counts the keys that expire before `end`.
-    pub fn keys_ending_before(&self, end: Timestamp) -> usize {
+    pub fn keys_expiring_before(&self, end: Timestamp) -> usize {
         self.keys.expiring_before(end)
     }
 
@@ -130,7 +130,7 @@ impl Engine {
     }
 
     /// Returns the retained records of recently freed keys, newest first.
-    pub fn freed_lately(&self) -> impl Iterator<Item = &FreedKey> {
+    pub fn recently_freed(&self) -> impl Iterator<Item = &FreedKey> {
         self.keys.recently_freed()
     }
 
@@ -212,7 +212,7 @@ impl Engine {
     }
 
     /// Returns a page of the jobs that `filter` accepts. Scans at most `PAGE_SCAN_MAX` jobs.
-    pub fn jobs_page(&self, query: &JobsQuery, now: Timestamp, filter: &mut dyn FnMut(&Job) -> Look) -> JobsPage {
+    pub fn jobs_page(&self, query: &JobsQuery, now: Timestamp, filter: &mut dyn FnMut(&Job) -> ScanAction) -> JobsPage {
         let mut page = JobsPage::default();
         let after = query.after.as_deref().and_then(Cursor::parse);
         let mut last: Option<Cursor> = after.clone();
@@ -228,14 +228,14 @@ impl Engine {
                 let from = after.as_ref().filter(|after| after.is_in(at, queue.id)).cloned();
                 for (position, generation) in queue.listed(*state, from.map(|from| from.position)) {
                     let job = self.job(generation);
-                    let action = if job.state_name(now) == *state { filter(job) } else { Look::Pass };
-                    if action == Look::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
+                    let action = if job.state_name(now) == *state { filter(job) } else { ScanAction::Skip };
+                    if action == ScanAction::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
                         page.next = Some(last.map_or_else(Cursor::start, |last| last.to_string()));
                         return page;
                     }
                     page.scanned += 1;
                     last = Some(Cursor { state: at, queue: queue.id, position });
-                    if action == Look::Take {
+                    if action == ScanAction::Include {
                         page.jobs.push(generation);
                     }
                 }

@@ -5,7 +5,7 @@ use crate::model::ids::{Generation, JobId};
 use crate::model::job::{Job, StoredState};
 use crate::model::job_state::JobState;
 use crate::model::limits::SCHEDULES_MAX;
-use crate::model::rows::Ending;
+use crate::model::rows::DependencyOutcome;
 use crate::model::schedule::{Schedule, overlap_key};
 use crate::model::settings::Rate;
 use crate::model::webhook::WEBHOOKS_MAX;
@@ -34,7 +34,7 @@ impl Engine {
 
     fn check_jobs(&self) {
         for job in self.jobs.iter() {
-            assert_eq!(self.jobs.generation_of(&job.id), Some(job.key), "every id in the index names its job");
+            assert_eq!(self.jobs.generation_of(&job.id), Some(job.generation), "every id in the index names its job");
             assert_eq!(
                 job.state == StoredState::Active,
                 job.delivery.is_some(),
@@ -50,17 +50,17 @@ impl Engine {
                 let is_listed = self
                     .delivered
                     .get(&conn)
-                    .is_some_and(|taken| taken.iter().any(|generation| *generation == job.key));
+                    .is_some_and(|taken| taken.iter().any(|generation| *generation == job.generation));
                 assert!(is_listed, "a delivery stands in its connection's list");
             }
             for id in job.depends_on() {
-                let is_listed = self.dependents.get(id).is_some_and(|blocked| blocked.contains(&job.key));
+                let is_listed = self.dependents.get(id).is_some_and(|blocked| blocked.contains(&job.generation));
                 let waits = job.rare().is_some_and(|rare| !rare.unresolved.is_empty());
                 assert_eq!(is_listed, job.state == StoredState::Blocked && waits, "consumers wait for a dependency");
             }
         }
         let named = self.jobs.iter().filter(|job| job.is_live() && job.has_custom_id);
-        let named: BTreeSet<(Timestamp, Generation)> = named.map(|job| (job.created_at, job.key)).collect();
+        let named: BTreeSet<(Timestamp, Generation)> = named.map(|job| (job.created_at, job.generation)).collect();
         assert!(self.jobs_with_custom_id.iter().eq(named.iter()), "the live jobs with a custom id are listed");
         let taken: usize = self.delivered.values().map(RankedSet::len).sum();
         let held = self.jobs.iter().filter_map(|job| job.delivery.as_ref()?.conn).count();
@@ -100,8 +100,8 @@ impl Engine {
                 job.id
             );
             let waiting_for: BTreeSet<&JobId> =
-                unresolved.iter().filter(|id| self.is_waiting_for(job.key, id)).collect();
-            let counted = self.dependencies.get(&job.key).map_or(0, |dependencies| dependencies.unresolved);
+                unresolved.iter().filter(|id| self.is_waiting_for(job.generation, id)).collect();
+            let counted = self.dependencies.get(&job.generation).map_or(0, |dependencies| dependencies.unresolved);
             assert_eq!(waiting_for.len(), counted, "the counter of open dependencies equals a recount: {}", job.id);
             assert!(!waiting_for.is_empty() || unresolved.is_empty(), "nobody waits when all have ended: {}", job.id);
             for id in &waiting_for {
@@ -141,7 +141,7 @@ impl Engine {
                 assert!(is_related, "a job knows of the ends of its children and dependencies only: {}, {id}", job.id);
             }
             for end in dependencies.outcomes.values() {
-                if let Ending::Value(child) = end.outcome {
+                if let DependencyOutcome::Value(child) = end.outcome {
                     holders.entry(child).or_default().insert(*generation);
                 }
             }
@@ -190,18 +190,18 @@ impl Engine {
             match job.state {
                 StoredState::Queued => {
                     if !job.ready {
-                        expected.insert((job.run_at, Timer::Promote(job.key)));
+                        expected.insert((job.run_at, Timer::Promote(job.generation)));
                     }
                     if let Some(ttl) = rare.and_then(|rare| rare.ttl) {
                         let end = job.created_at.plus(ttl).plus(crate::time::Millis(1));
-                        expected.insert((end, Timer::JobExpiry(job.key)));
+                        expected.insert((end, Timer::JobExpiry(job.generation)));
                     }
                 }
                 StoredState::Active => {
                     let timeout = rare.and_then(|rare| rare.timeout).filter(|timeout| timeout.0 > 0);
                     let skipped = job.delivery.as_ref().map_or(crate::time::Millis(0), |delivery| delivery.skipped);
                     if let Some((timeout, started)) = timeout.zip(job.started_at) {
-                        expected.insert((started.plus(timeout).plus(skipped), Timer::JobTimeout(job.key)));
+                        expected.insert((started.plus(timeout).plus(skipped), Timer::JobTimeout(job.generation)));
                     }
                 }
                 StoredState::Failed => expected.extend(self.queues.get(job.queue).settings.dlq.timers(job)),

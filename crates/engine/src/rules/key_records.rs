@@ -5,8 +5,8 @@ use crate::api::view::{BlockerCache, KeyFilter};
 use crate::model::ids::{EntryId, Generation, JobId};
 use crate::model::job::{Job, StoredState};
 use crate::model::job_state::JobState;
-use crate::model::key::{DedupPolicy, KeyEntry, OwnerSeen};
-use crate::model::limits::{ANSWER_RECORDS_MAX, PAGE_SCAN_MAX};
+use crate::model::key::{DedupPolicy, KeyEntry, ObservedOwner};
+use crate::model::limits::{PAGE_SCAN_MAX, RESPONSE_RECORDS_MAX};
 use crate::state::Engine;
 use crate::state::queue::finished_at;
 use crate::time::Timestamp;
@@ -42,7 +42,7 @@ impl Engine {
         let Some(list) = list else { return Reply::Keys { keys: Vec::new(), total: 0, now, next: None } };
         let skipped = filter.after.map_or(0, |after| list.rank(&EntryId(after.0.saturating_add(1))));
         let start = skipped.saturating_add(offset);
-        let end = start.saturating_add(limit.min(ANSWER_RECORDS_MAX));
+        let end = start.saturating_add(limit.min(RESPONSE_RECORDS_MAX));
         let mut last = None;
         let page = list.slice(start..end).map(|entry| {
             last = Some(*entry);
@@ -65,7 +65,7 @@ impl Engine {
             ttl: entry.ttl(),
             expires_at: entry.expires_at(),
             registered_at: entry.registered_at,
-            hits: stats.collapsed,
+            hits: stats.deduplicated,
             extended: stats.extended,
             // A TTL that was changed by hand after the last add is not a renewal.
             renewed_at: window_start.zip(stats.last).filter(|_| stats.extended > 0).map(|(at, last)| at.min(last.at)),
@@ -92,9 +92,9 @@ impl Engine {
 
     /// Records when the owner of a renewed key finished, because the owner itself may be removed.
     #[cold]
-    pub(crate) fn record_renewal_after_finish(&mut self, entry: EntryId, owner: &OwnerSeen, now: Timestamp) {
-        let removed = self.completed_ids.get(&owner.id).filter(|completed| completed.generation == owner.key);
-        let finished_at = owner.ended_at.or_else(|| removed?.at).unwrap_or(now);
+    pub(crate) fn record_renewal_after_finish(&mut self, entry: EntryId, owner: &ObservedOwner, now: Timestamp) {
+        let removed = self.completed_ids.get(&owner.id).filter(|completed| completed.generation == owner.generation);
+        let finished_at = owner.finished_at.or_else(|| removed?.at).unwrap_or(now);
         let earliest = self.keys.renewed_after_finish.entry(entry).or_insert(finished_at);
         *earliest = finished_at.min(*earliest);
     }
@@ -106,8 +106,8 @@ impl Engine {
         }
         // Flows can be deep enough to overflow the stack in a recursive search.
         let mut path = Vec::new();
-        if cache.begin(job.key) {
-            path.push((job.key, job.depends_on().iter()));
+        if cache.begin(job.generation) {
+            path.push((job.generation, job.depends_on().iter()));
         }
         while let Some((waiting, remaining)) = path.last_mut() {
             let waiting = *waiting;
@@ -117,10 +117,10 @@ impl Engine {
             };
             let found = match self.jobs.by_id(id) {
                 Some(child) if child.state == StoredState::Blocked => {
-                    if cache.begin(child.key) {
-                        path.push((child.key, child.depends_on().iter()));
+                    if cache.begin(child.generation) {
+                        path.push((child.generation, child.depends_on().iter()));
                     }
-                    cache.get(child.key).map(|found| BlockerRecord { depth: found.depth + 1, ..found })
+                    cache.get(child.generation).map(|found| BlockerRecord { depth: found.depth + 1, ..found })
                 }
                 child => self.direct_blocker(waiting, id, child),
             };
@@ -130,7 +130,7 @@ impl Engine {
                 found.depth += 1;
             }
         }
-        cache.get(job.key)
+        cache.get(job.generation)
     }
 
     fn direct_blocker(&self, waiting: Generation, id: &JobId, child: Option<&Job>) -> Option<BlockerRecord> {

@@ -29,7 +29,7 @@ impl Engine {
     /// Returns the key that this job owns, if any. Ownership is by generation, not by ID.
     pub(crate) fn owned_key(&self, job: &Job) -> Option<&KeyEntry> {
         let entry = self.keys.find(job.queue, job.dedup_key.as_ref()?)?;
-        (entry.owner == job.key).then_some(entry)
+        (entry.owner == job.generation).then_some(entry)
     }
 
     /// Gives `job` the key that it requested, with a new TTL starting at `now`. A TTL of 0 expires immediately, so nothing is registered. A
@@ -79,7 +79,7 @@ impl Engine {
             would_expire_at: entry.expires_at(),
             entry,
         };
-        if by == FreedBy::ReleasedByHand {
+        if by == FreedBy::ReleasedManually {
             self.keys.released.push(freed.clone());
         }
         self.keys.freed.push(freed);

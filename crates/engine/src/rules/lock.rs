@@ -38,7 +38,7 @@ impl Engine {
             return Ok(None);
         }
         self.check_token(job, claim.token.as_deref())?;
-        Ok(Some(job.key))
+        Ok(Some(job.generation))
     }
 
     /// Handles JobHeartbeat. Without a token, records the heartbeat but does not renew the lock.

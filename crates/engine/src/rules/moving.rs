@@ -13,7 +13,7 @@ use crate::time::Timestamp;
 impl Engine {
     /// Returns the deduplication key that the job holds.
     pub fn key_held_by(&self, job: &Job, now: Timestamp) -> Option<&KeyEntry> {
-        self.valid_key(job.queue, job.dedup_key.as_ref()?, now).filter(|key| key.owner == job.key)
+        self.valid_key(job.queue, job.dedup_key.as_ref()?, now).filter(|key| key.owner == job.generation)
     }
 
     /// Returns the version of a job that can move. The preview, the copy and the removal all depend on this one rule.

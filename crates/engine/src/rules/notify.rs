@@ -73,7 +73,7 @@ pub(crate) fn notify_command(at: Timestamp, command: &Command, reply: &Reply, ef
         Command::Job(change) => notify_job(at, change, effects),
         Command::Queue(change) => notify_queue(at, change, effects),
         Command::Chunked(change) => notify_bulk(at, change, count, effects),
-        Command::Dead(DeadLetterCommand::Configure { queue, patch }) => {
+        Command::DeadLetter(DeadLetterCommand::Configure { queue, patch }) => {
             let config = ("config", Field::Settings(patch.notice_fields()));
             effects.notify(at, "config:dlq-changed", [("queue", queue.into()), config]);
         }
@@ -93,7 +93,7 @@ pub(crate) fn notify_command(at: Timestamp, command: &Command, reply: &Reply, ef
         Command::UnregisterWorker { id } => {
             effects.notify(at, "worker:disconnected", [("workerId", id.as_str().into())]);
         }
-        Command::UnderRule { adds, .. } => notify_command(at, adds, reply, effects),
+        Command::PushWithRule { adds, .. } => notify_command(at, adds, reply, effects),
         // Reported by events or by the command's own handler.
         Command::Push { .. }
         | Command::Pull(_)
@@ -111,7 +111,7 @@ pub(crate) fn notify_command(at: Timestamp, command: &Command, reply: &Reply, ef
         | Command::ListWorkers
         | Command::WaitJob { .. }
         | Command::Group(_)
-        | Command::Dead(_)
+        | Command::DeadLetter(_)
         | Command::Key(_)
         | Command::Rule(_)
         | Command::Import(_)

@@ -50,7 +50,7 @@ impl Engine {
         if !job.is_live() {
             return Ok(Some(wait_response(job)));
         }
-        let generation = job.key;
+        let generation = job.generation;
         if timeout.0 == 0 {
             return Ok(Some(Reply::Waited { key: None, completed: false, result: Blob::Absent, failed: None }));
         }
@@ -189,5 +189,5 @@ impl Engine {
 fn wait_response(job: &crate::model::job::Job) -> Reply {
     let completed = job.state == StoredState::Completed;
     let failed = job.failure().map(|failure| failure.error.clone().unwrap_or_default());
-    Reply::Waited { key: Some(job.key), completed, result: job.result.clone(), failed }
+    Reply::Waited { key: Some(job.generation), completed, result: job.result.clone(), failed }
 }

@@ -1,14 +1,14 @@
 //! Decides what an add will do, without changing anything (docs/dedup.md, "How the broker handles an add"). The response, the add log, the
 //! explanation and the UI's dry run all come from the same `Plan`.
 
-use crate::api::effects::{AddRecord, Decision, Facts};
+use crate::api::effects::{AddFacts, AddRecord, Decision};
 use crate::api::rejection::{FlowRejection, Rejection};
-use crate::model::deduplication_rule::is_key_of_rule;
+use crate::model::deduplication_rule::is_rule_key;
 use crate::model::ids::{EntryId, Generation, JobId, Origin, QueueId};
 use crate::model::job::{Job, StoredState};
 use crate::model::job_spec::{Add, Payload, Repeat};
 use crate::model::job_state::JobState;
-use crate::model::key::{DecisionCode, DedupPolicy, KeyEntry, KeySeen, OwnerSeen};
+use crate::model::key::{DecisionCode, DedupPolicy, KeyEntry, ObservedKey, ObservedOwner};
 use crate::model::schedule::Timing;
 use crate::rules::custom_id::IdDecision;
 use crate::rules::dedup::{DedupDecision, OwnerState, decide};
@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 pub(crate) struct Plan {
     pub(crate) action: Action,
     pub(crate) decision: Decision,
-    pub(crate) key_before: Option<KeySeen>,
+    pub(crate) key_before: Option<ObservedKey>,
     /// The target queue, or `None` if it does not exist yet.
     pub(crate) queue: Option<QueueId>,
 }
@@ -70,7 +70,7 @@ impl Engine {
         let plan = self.check_add(now, add, None).and_then(|()| self.plan(now, add));
         let (decision, key_before) = match plan {
             Ok(plan) => (plan.decision, plan.key_before),
-            Err(reason) => (rejected(&reason), self.entry_of(add).map(KeySeen::from)),
+            Err(reason) => (rejected(&reason), self.entry_of(add).map(ObservedKey::from)),
         };
         let (add, at, origin) = (add.clone(), now, Origin::Internal);
         AddRecord { at, origin, add, bulk: None, replay_of: None, decision, key_before, key_after: None }
@@ -189,9 +189,9 @@ impl Engine {
     fn plan_duplicate_id(&self, now: Timestamp, add: &Add, job: Generation) -> Plan {
         let found = self.job(job);
         let home = &self.queues.get(found.queue).name;
-        let elsewhere = (*home != add.spec.queue).then(|| home.clone());
-        let code = if elsewhere.is_some() { DecisionCode::ExistingElsewhere } else { DecisionCode::ExistingJobId };
-        let facts = Facts {
+        let other_queue = (*home != add.spec.queue).then(|| home.clone());
+        let code = if other_queue.is_some() { DecisionCode::ExistingElsewhere } else { DecisionCode::ExistingJobId };
+        let facts = AddFacts {
             data_differs: found.fingerprint != self.fingerprint(add.data.as_ref()),
             ignored_fields_differ: false,
             options_dropped: add.spec.has_options_missing_from(&found.spec),
@@ -200,9 +200,9 @@ impl Engine {
         };
         let decision = Decision {
             job: Some(found.id.clone()),
-            job_key: Some(job),
+            generation: Some(job),
             owner: Some(self.observe_owner(now, job, &found.id)),
-            elsewhere,
+            other_queue,
             facts,
             ..blank(code)
         };
@@ -214,7 +214,7 @@ impl Engine {
         let Some(freed) = freed else { return blank(DecisionCode::Created) };
         let twin = self.jobs.get(freed.owner).filter(|job| job.is_live());
         Decision {
-            owner: twin.map(|job| self.observe_owner(now, job.key, &job.id)),
+            owner: twin.map(|job| self.observe_owner(now, job.generation, &job.id)),
             freed: Some(Box::new(freed.into())),
             ..blank(if twin.is_some() { DecisionCode::CreatedTwin } else { DecisionCode::CreatedFreed })
         }
@@ -240,23 +240,23 @@ impl Engine {
                 (Action::Extend { entry: held, ttl, until }, DecisionCode::Extended)
             }
             // Clients are unaware of rules, so a rule must never cause an error.
-            DedupDecision::RejectAndExtend { until } if is_key_of_rule(&entry.key) => {
+            DedupDecision::RejectAndExtend { until } if is_rule_key(&entry.key) => {
                 (Action::Extend { entry: held, ttl, until }, DecisionCode::Extended)
             }
-            DedupDecision::RejectDependents if is_key_of_rule(&entry.key) => (create(None), DecisionCode::CreatedTwin),
+            DedupDecision::RejectDependents if is_rule_key(&entry.key) => (create(None), DecisionCode::CreatedTwin),
             DedupDecision::RejectAndExtend { until } => {
                 (Action::RejectAndExtend { entry: held, ttl, until }, DecisionCode::RejectedExtend)
             }
             DedupDecision::ReplaceOwner => (create(Some(entry.owner)), DecisionCode::Replaced),
             DedupDecision::TransferFromActive => (create(None), DecisionCode::Moved),
             DedupDecision::Defer => {
-                let holds = self.job(entry.owner).rare().is_some_and(|rare| rare.stored_next.is_some());
+                let holds = self.job(entry.owner).rare().is_some_and(|rare| rare.deferred_add.is_some());
                 let code = if holds { DecisionCode::NextUpdated } else { DecisionCode::NextHeld };
                 (Action::Defer { owner: entry.owner, entry: held }, code)
             }
             DedupDecision::RejectDependents => (Action::RejectDependents(held), DecisionCode::RejectedDependents),
         };
-        let refusal = match action {
+        let rejection = match action {
             Action::RejectAndExtend { .. } => Some(Rejection::DuplicateExtended.to_string()),
             Action::RejectDependents(_) => Some(Rejection::CannotReplace(entry.owner_id.clone()).to_string()),
             _ => None,
@@ -267,8 +267,8 @@ impl Engine {
         let other_data = |job: &Job| !entry.from_hash && job.fingerprint != self.fingerprint(add.data.as_ref());
         let differs = returned.is_some_and(other_data);
         // A rule's key is made of the fields that it compares, so any difference is in the others.
-        let ignored_fields_differ = differs && is_key_of_rule(&entry.key);
-        let facts = Facts {
+        let ignored_fields_differ = differs && is_rule_key(&entry.key);
+        let facts = AddFacts {
             data_differs: differs && !ignored_fields_differ,
             ignored_fields_differ,
             options_dropped: returned.is_some_and(|job| add.spec.has_options_missing_from(&job.spec)),
@@ -276,8 +276,8 @@ impl Engine {
             job_id_not_used: returns && add.custom_id.is_some(),
         };
         let job = (returns || matches!(action, Action::Defer { .. })).then(|| entry.owner_id.clone());
-        let job_key = job.is_some().then_some(entry.owner);
-        let decision = Decision { job, job_key, owner: Some(owner), refusal, facts, ..blank(code) };
+        let generation = job.is_some().then_some(entry.owner);
+        let decision = Decision { job, generation, owner: Some(owner), rejection, facts, ..blank(code) };
         Plan { action, decision, key_before: Some(entry.into()), queue: Some(entry.queue) }
     }
 
@@ -295,20 +295,30 @@ impl Engine {
         self.keys.find(queue.id, add.dedup_key.as_ref()?)
     }
 
-    pub(crate) fn observe_owner(&self, now: Timestamp, key: Generation, id: &JobId) -> OwnerSeen {
-        let job = self.jobs.get(key);
+    pub(crate) fn observe_owner(&self, now: Timestamp, generation: Generation, id: &JobId) -> ObservedOwner {
+        let job = self.jobs.get(generation);
         let state: Option<JobState> = job.map(|job| self.reported_state(job, now));
         let ended_at = job.filter(|job| !job.is_live()).map(finished_at);
-        OwnerSeen { key, id: id.clone(), state, attempts: job.map_or(0, |job| job.attempts), ended_at }
+        ObservedOwner {
+            generation,
+            id: id.clone(),
+            state,
+            attempts: job.map_or(0, |job| job.attempts),
+            finished_at: ended_at,
+        }
     }
 
     /// Describes the finished job that last had this ID, if it is still known.
-    fn observe_finished(&self, now: Timestamp, id: &JobId) -> Option<OwnerSeen> {
+    fn observe_finished(&self, now: Timestamp, id: &JobId) -> Option<ObservedOwner> {
         if let Some(job) = self.jobs.by_id(id) {
-            return Some(self.observe_owner(now, job.key, id));
+            return Some(self.observe_owner(now, job.generation, id));
         }
         let Completed { generation, at } = self.completed_ids.get(id)?;
-        Some(OwnerSeen { ended_at: at, state: Some(JobState::Completed), ..self.observe_owner(now, generation, id) })
+        Some(ObservedOwner {
+            finished_at: at,
+            state: Some(JobState::Completed),
+            ..self.observe_owner(now, generation, id)
+        })
     }
 }
 
@@ -317,12 +327,12 @@ pub(crate) fn blank(code: DecisionCode) -> Decision {
     Decision {
         code,
         job: None,
-        job_key: None,
+        generation: None,
         owner: None,
-        elsewhere: None,
+        other_queue: None,
         freed: None,
-        refusal: None,
-        facts: Facts::default(),
+        rejection: None,
+        facts: AddFacts::default(),
     }
 }
 
@@ -331,5 +341,5 @@ pub(crate) fn rejected(reason: &Rejection) -> Decision {
         Rejection::GroupFull(..) => DecisionCode::RejectedLimit,
         _ => DecisionCode::RejectedInvalid,
     };
-    Decision { refusal: Some(reason.to_string()), ..blank(code) }
+    Decision { rejection: Some(reason.to_string()), ..blank(code) }
 }

@@ -25,7 +25,7 @@ impl Job {
 
     /// Returns whether an add with `keepLastIfActive` will become a job when this one finishes.
     pub fn has_deferred_add(&self) -> bool {
-        self.rare().is_some_and(|rare| rare.stored_next.is_some())
+        self.rare().is_some_and(|rare| rare.deferred_add.is_some())
     }
 }
 
@@ -34,9 +34,9 @@ impl Engine {
     pub fn waiting_for<'a>(&'a self, job: &'a Job) -> impl Iterator<Item = &'a Job> {
         let is_waiting = |parent: &&Job| match job.state {
             StoredState::Completed => parent.state == StoredState::Blocked,
-            _ => self.is_waiting_for(parent.key, &job.id),
+            _ => self.is_waiting_for(parent.generation, &job.id),
         };
-        self.dependants(&job.id).filter(is_waiting)
+        self.dependents_of(&job.id).filter(is_waiting)
     }
 
     /// Returns the failed dependencies that a retry of this job would not wait for, and whose failure it does not ignore.
@@ -93,7 +93,7 @@ impl Engine {
         if affects_flow && !planned.may_affect_flow {
             return None;
         }
-        let (id, generation) = (job.id.clone(), job.key);
+        let (id, generation) = (job.id.clone(), job.generation);
         let remove = |engine: &mut Engine, by| {
             engine.remove_job(generation, Some(by), now);
             Some(id.clone())

@@ -6,7 +6,7 @@ use crate::collections::ranked_set::{RankedSet, merged};
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::{Blob, Job, StoredState};
 use crate::model::job_state::{JobState, ListState};
-use crate::model::limits::{ANSWER_BYTES_MAX, ANSWER_RECORDS_MAX};
+use crate::model::limits::{RESPONSE_BYTES_MAX, RESPONSE_RECORDS_MAX};
 use crate::state::Engine;
 use crate::state::page_order::PAGE_ORDER;
 use crate::state::queue::Queue;
@@ -50,7 +50,7 @@ impl Engine {
     pub(crate) fn get_result(&self, id: JobId) -> Reply {
         let job = self.jobs.by_id(&id).filter(|job| job.state == StoredState::Completed);
         let result = job.map_or(Blob::Absent, |job| job.result.clone());
-        let generation = job.map(|job| job.key);
+        let generation = job.map(|job| job.generation);
         Reply::Result { id, key: generation, result }
     }
 
@@ -76,7 +76,7 @@ impl Engine {
         let total: usize = lists.iter().map(|list| list.len()).sum();
         let start = offset.min(total);
         let end = start.saturating_add(limit).min(total);
-        if end - start > ANSWER_RECORDS_MAX {
+        if end - start > RESPONSE_RECORDS_MAX {
             return Err(Rejection::ResponseTooLarge);
         }
         let mut found = if ascending { merged(&lists, start..end) } else { merged(&lists, total - end..total - start) };
@@ -88,7 +88,7 @@ impl Engine {
         for (_, generation) in found {
             let job = self.job(generation);
             bytes += job.payload_bytes();
-            if bytes > ANSWER_BYTES_MAX {
+            if bytes > RESPONSE_BYTES_MAX {
                 return Err(Rejection::ResponseTooLarge);
             }
             records.push(self.record(job, now));

@@ -1,6 +1,6 @@
 //! Queue control: pausing, settings, job selection for bulk commands, and manual key changes (docs/queues.md, "Control").
 
-use crate::api::command::{StallPatch, WindowChange};
+use crate::api::command::{StallPatch, TtlChange};
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
 use crate::api::rejection::Rejection;
@@ -74,7 +74,7 @@ impl Engine {
     }
 
     pub(crate) fn finished_in(&self, queue: QueueId, id: &JobId, state: StoredState) -> Option<Generation> {
-        self.jobs.by_id(id).filter(|job| job.queue == queue && job.state == state).map(|job| job.key)
+        self.jobs.by_id(id).filter(|job| job.queue == queue && job.state == state).map(|job| job.generation)
     }
 
     /// Handles SetStallConfig. A patch that changes nothing does not create the queue.
@@ -111,7 +111,7 @@ impl Engine {
     pub(crate) fn remove_key_of_job(&mut self, now: Timestamp, id: &JobId) -> Reply {
         let job = self.jobs.by_id(id);
         let valid = job.and_then(|job| {
-            self.valid_key(job.queue, job.dedup_key.as_ref()?, now).filter(|entry| entry.owner == job.key)
+            self.valid_key(job.queue, job.dedup_key.as_ref()?, now).filter(|entry| entry.owner == job.generation)
         });
         let entry = valid.map(|entry| entry.entry);
         if let Some(entry) = entry {
@@ -131,7 +131,7 @@ impl Engine {
     ) -> Result<Reply, Rejection> {
         let queue = self.queues.find(name).map(|queue| queue.id);
         let entry = self.expect_key_owner(now, queue, key, owner, generation)?;
-        self.free_key(entry, FreedBy::ReleasedByHand, now);
+        self.free_key(entry, FreedBy::ReleasedManually, now);
         Ok(Reply::Ok)
     }
 
@@ -156,7 +156,7 @@ impl Engine {
 
     /// Handles the UI's Extend action, if the key's owner matches what the user saw. Without `until`, the key is held until its owner
     /// finishes, so the owner must be unfinished.
-    pub(crate) fn set_ttl_manually(&mut self, now: Timestamp, change: WindowChange) -> Result<Reply, Rejection> {
+    pub(crate) fn set_ttl_manually(&mut self, now: Timestamp, change: TtlChange) -> Result<Reply, Rejection> {
         let queue = self.queues.find(&change.queue).map(|queue| queue.id);
         let entry = self.expect_key_owner(now, queue, &change.key, &change.owner, change.generation)?;
         let owner_lives = self.jobs.get(change.generation).is_some_and(Job::is_live);

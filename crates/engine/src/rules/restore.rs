@@ -6,7 +6,7 @@ use crate::model::clock_error::ClockSkew;
 use crate::model::ids::{EntryId, Generation, JobId, QueueId};
 use crate::model::job::{Blob, Job, StoredState};
 use crate::model::key::KeyEntry;
-use crate::model::rows::{DependencyRow, Ending, JobRow, KeyRow, RestoreError, Snapshot};
+use crate::model::rows::{DependencyOutcome, DependencyRow, JobRow, KeyRow, RestoreError, Snapshot};
 use crate::model::schedule::Schedule;
 use crate::model::settings::QueueSettings;
 use crate::state::{Engine, EngineConfig};
@@ -99,11 +99,11 @@ impl EngineLoader {
         for mut row in jobs {
             let by = row.job.correct_timestamps(ClockSkew::After(*now));
             if by > Millis(0) {
-                corrections.jobs.push(row.job.key);
+                corrections.jobs.push(row.job.generation);
                 corrections.by = corrections.by.max(by);
             }
             if row.job.state == StoredState::Active {
-                self.were_active.push(row.job.key);
+                self.were_active.push(row.job.generation);
             }
             engine.load_job(row, *now)?;
             engine.dirty.clear_loaded();
@@ -187,15 +187,21 @@ impl Engine {
     fn load_job(&mut self, row: JobRow, now: Timestamp) -> Result<(), RestoreError> {
         let JobRow { mut job, queue } = row;
         if let Some(other) = self.jobs.by_id(&job.id) {
-            return inconsistent(format!("jobs {} and {} have the same ID {}", other.key.0, job.key.0, job.id));
+            return inconsistent(format!(
+                "jobs {} and {} have the same ID {}",
+                other.generation.0, job.generation.0, job.id
+            ));
         }
-        if self.jobs.get(job.key).is_some() {
-            return inconsistent(format!("job {} appears twice", job.key.0));
+        if self.jobs.get(job.generation).is_some() {
+            return inconsistent(format!("job {} appears twice", job.generation.0));
         }
         if (job.state == StoredState::Failed) != job.failure().is_some() {
-            return inconsistent(format!("the columns of job {} disagree on whether it is a dead letter", job.key.0));
+            return inconsistent(format!(
+                "the columns of job {} disagree on whether it is a dead letter",
+                job.generation.0
+            ));
         }
-        self.mark_allocated(job.key.0);
+        self.mark_allocated(job.generation.0);
         job.queue = self.queues.ensure(&queue);
         self.queues.register(job.queue);
         job.spec = self.queues.get_mut(job.queue).intern_spec(&job.spec);
@@ -207,7 +213,7 @@ impl Engine {
         if job.state == StoredState::Active {
             job.state = StoredState::Queued;
         }
-        let generation = job.key;
+        let generation = job.generation;
         self.jobs.insert(job);
         self.enter(generation, now);
         Ok(())
@@ -217,7 +223,7 @@ impl Engine {
     fn load_dependency(&mut self, row: DependencyRow) {
         let DependencyRow { job, dependency, record } = row;
         self.mark_allocated(record.number);
-        if let Ending::Value(child) = record.outcome {
+        if let DependencyOutcome::Value(child) = record.outcome {
             self.retain_result(child, job);
         }
         self.dependencies.entry(job).or_default().outcomes.insert(JobId::parse(&dependency), record);
@@ -238,9 +244,9 @@ impl Engine {
             let waits = job.rare().is_some_and(|rare| !rare.unresolved.is_empty());
             job.state == StoredState::Blocked
                 && waits
-                && self.dependencies.get(&job.key).is_none_or(|dependencies| dependencies.unresolved == 0)
+                && self.dependencies.get(&job.generation).is_none_or(|dependencies| dependencies.unresolved == 0)
         };
-        let mut done: Vec<Generation> = self.jobs.iter().filter(is_done).map(|job| job.key).collect();
+        let mut done: Vec<Generation> = self.jobs.iter().filter(is_done).map(|job| job.generation).collect();
         done.sort_unstable();
         done.into_iter().for_each(|generation| self.unblock(generation, now));
     }
@@ -265,7 +271,7 @@ impl Engine {
         });
         let ended: Vec<_> = ended.map(|entry| entry.entry).collect();
         for entry in ended {
-            self.free_key(entry, crate::model::key::FreedBy::WindowEnded, now);
+            self.free_key(entry, crate::model::key::FreedBy::TtlExpired, now);
         }
     }
 

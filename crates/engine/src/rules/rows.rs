@@ -35,7 +35,7 @@ impl Engine {
         }
         self.for_each_changed_job(write)?;
         for job in dirty.redated_jobs.iter().filter_map(|generation| self.jobs.get(*generation)) {
-            write(Change::SetCreatedAt { generation: job.key, created_at: job.created_at })?;
+            write(Change::SetCreatedAt { generation: job.generation, created_at: job.created_at })?;
         }
         for (job, id) in &dirty.dependencies {
             let record = self.dependencies.get(job).and_then(|dependencies| dependencies.outcomes.get(id));

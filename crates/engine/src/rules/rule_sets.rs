@@ -152,7 +152,7 @@ impl Engine {
         let ready = self.queues.get(queue).ready.iter().map(|generation| self.job(generation));
         let mut arrivals: Vec<_> = ready
             .filter(|job| job.priority == 0 || self.awaits_promotion(job))
-            .map(|job| (self.awaits_promotion(job), job.run_at, job.key))
+            .map(|job| (self.awaits_promotion(job), job.run_at, job.generation))
             .collect();
         arrivals.sort_unstable();
         for (_, _, generation) in arrivals {

@@ -15,14 +15,20 @@ use crate::model::job_state::JobState;
 use crate::model::key::FreedBy;
 use crate::model::limits::SCHEDULES_MAX;
 use crate::model::rows::RestoreError;
-use crate::model::schedule::{LastRun, Rule, RunOutcome, Schedule, ScheduleId, Timing};
+use crate::model::schedule::{LastRun, RunOutcome, Schedule, ScheduleId, ScheduleSpec, Timing};
 use crate::state::Engine;
 use crate::state::timers::Timer;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
 /// Notifies dashboards of a schedule, with one more field.
-fn notify(now: Timestamp, event: &'static str, rule: &Rule, more: (&'static str, Field), effects: &mut Effects) {
+fn notify(
+    now: Timestamp,
+    event: &'static str,
+    rule: &ScheduleSpec,
+    more: (&'static str, Field),
+    effects: &mut Effects,
+) {
     let timing = match &rule.timing {
         Timing::Every(every) => ("every", (*every).into()),
         Timing::Calendar(pattern) => ("pattern", pattern.text().into()),
@@ -96,7 +102,7 @@ impl Engine {
         let next_run = next_run.ok_or(Rejection::Schedule(ScheduleRejection::NoOccurrences))?;
         if let Some(before) = &before {
             self.timers.cancel(before.next_run, Timer::Schedule(before.id));
-            if save.takes_back {
+            if save.removes_queued_job {
                 self.remove_outdated_job(now, &rule, effects);
             }
         }
@@ -113,12 +119,12 @@ impl Engine {
     }
 
     /// Removes the queued job that the schedule created from its previous definition.
-    fn remove_outdated_job(&mut self, now: Timestamp, rule: &Rule, effects: &mut Effects) {
+    fn remove_outdated_job(&mut self, now: Timestamp, rule: &ScheduleSpec, effects: &mut Effects) {
         let Some(queue) = self.queues.find(&rule.spec.queue).map(|queue| queue.id) else { return };
         let key = rule.dedup_key.as_ref().and_then(|key| self.valid_key(queue, key, now));
         let Some(job) = key.and_then(|entry| self.jobs.get(entry.owner)) else { return };
-        if job.state == StoredState::Queued && job.made_by() == Some(&rule.name) {
-            let (generation, id, prev) = (job.key, job.id.clone(), job.state_name(now));
+        if job.state == StoredState::Queued && job.schedule_name() == Some(&rule.name) {
+            let (generation, id, prev) = (job.generation, job.id.clone(), job.state_name(now));
             self.remove_job(generation, Some(FreedBy::Cancelled), now);
             self.emit(effects, queue, Some(&id), now, EventKind::Removed { prev });
         }
@@ -154,10 +160,10 @@ impl Engine {
         let added = self.admit_scheduled(now, add, effects);
         let (outcome, job) = match added {
             Ok(added) if added.duplicate.is_none() => (RunOutcome::Added, Some(added.id)),
-            Ok(added) => (RunOutcome::Collapsed, Some(added.id)),
+            Ok(added) => (RunOutcome::Deduplicated, Some(added.id)),
             Err(reason) => {
                 notify(now, "cron:missed", &rule, ("error", reason.to_string().as_str().into()), effects);
-                return self.record_run(id, LastRun { at: now, outcome: RunOutcome::Refused, job: None });
+                return self.record_run(id, LastRun { at: now, outcome: RunOutcome::Rejected, job: None });
             }
         };
         effects.notify(now, "cron:fired", [("name", (&rule.name).into()), ("queue", (&rule.spec.queue).into())]);
@@ -182,13 +188,13 @@ impl Engine {
     pub(crate) fn drop_lost(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) -> bool {
         let job = self.job(generation);
         let drops = job.spec.rare.as_ref().is_some_and(|rare| rare.drop_if_lost);
-        let schedule = job.made_by().filter(|_| drops).and_then(|name| self.schedules.find(name));
+        let schedule = job.schedule_name().filter(|_| drops).and_then(|name| self.schedules.find(name));
         if schedule.is_none_or(Schedule::is_exhausted) {
             return false;
         }
         let (id, queue) = (job.id.clone(), job.queue);
         // A deferred add was already acknowledged to its client, so it must still be applied.
-        let stored = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.stored_next.take());
+        let stored = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.deferred_add.take());
         self.remove_job(generation, Some(FreedBy::Stalled), now);
         self.emit(effects, queue, Some(&id), now, EventKind::Removed { prev: JobState::Active });
         if let Some(stored) = stored {
@@ -212,7 +218,7 @@ impl Engine {
     /// Skips the runs that came due while the broker was stopped, for schedules that request this.
     pub(crate) fn skip_missed_runs(&mut self, now: Timestamp) {
         let is_missed = |schedule: &&Schedule| {
-            let rule: &Arc<Rule> = &schedule.rule;
+            let rule: &Arc<ScheduleSpec> = &schedule.rule;
             schedule.next_run.is_due(now)
                 && !schedule.is_exhausted()
                 && (rule.skip_missed_on_restart || rule.skip_if_no_worker)

@@ -44,6 +44,6 @@ impl Engine {
     pub(crate) fn is_series_taken_over(&self, job: &Job, now: Timestamp) -> bool {
         let is_series_key = |key: &String| job.dedup_key.as_deref().is_none_or(|own| own == key);
         let entry = key_of_series(&job.spec).filter(is_series_key).and_then(|key| self.valid_key(job.queue, &key, now));
-        entry.is_some_and(|entry| entry.owner != job.key && self.jobs.get(entry.owner).is_some_and(Job::is_live))
+        entry.is_some_and(|entry| entry.owner != job.generation && self.jobs.get(entry.owner).is_some_and(Job::is_live))
     }
 }

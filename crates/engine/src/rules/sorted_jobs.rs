@@ -1,6 +1,6 @@
 //! Pages of jobs in a chosen order. Each queue has a sorted index for each state, and a page merges those indexes.
 
-use crate::api::view::{JobOrder, JobsPage, JobsQuery, Look};
+use crate::api::view::{JobOrder, JobsPage, JobsQuery, ScanAction};
 use crate::collections::ranked_set::RankedSet;
 use crate::model::ids::Generation;
 use crate::model::job::Job;
@@ -23,7 +23,7 @@ impl Engine {
         query: &JobsQuery,
         order: JobOrder,
         reverse: bool,
-        filter: &mut dyn FnMut(&Job) -> Look,
+        filter: &mut dyn FnMut(&Job) -> ScanAction,
     ) -> JobsPage {
         let after = query.after.as_deref().and_then(parse_cursor);
         let mut groups: Vec<_> = self.grouped_indexes(query, order).into_iter().collect();
@@ -38,13 +38,13 @@ impl Engine {
             let from = after.filter(|(start, _)| *start == group).map(|(_, entry)| entry);
             for entry in merge(&indexes, from, reverse) {
                 let action = filter(self.job(entry.1));
-                if action == Look::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
+                if action == ScanAction::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
                     page.next = Some(last.map_or_else(Cursor::start, format_cursor));
                     return page;
                 }
                 page.scanned += 1;
                 last = Some((group, entry));
-                if action == Look::Take {
+                if action == ScanAction::Include {
                     page.jobs.push(entry.1);
                 }
             }

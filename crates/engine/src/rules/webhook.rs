@@ -51,7 +51,7 @@ impl Engine {
                 effects.notify(now, name, [("webhookId", (&id).into())]);
                 Ok(Reply::Ok)
             }
-            WebhookCommand::Called { id, event, successes, failures, error } => {
+            WebhookCommand::RecordCalls { id, event, successes, failures, error } => {
                 let Some(webhook) = self.webhooks.by_id.get_mut(&id) else { return Ok(Reply::Ok) };
                 webhook.last_triggered = Some(now);
                 webhook.successes += successes;
@@ -69,8 +69,8 @@ impl Engine {
     }
 
     fn add_webhook(&mut self, now: Timestamp, new: NewWebhook, effects: &mut Effects) -> Result<Reply, Rejection> {
-        if !new.reach.is_allowed(self.config.strict_webhooks) {
-            return Err(Rejection::WebhookAddress(new.reach));
+        if !new.address_class.is_allowed(self.config.strict_webhooks) {
+            return Err(Rejection::WebhookAddress(new.address_class));
         }
         if self.webhooks.by_id.len() >= WEBHOOKS_MAX {
             return Err(Rejection::TooManyWebhooks(WEBHOOKS_MAX));

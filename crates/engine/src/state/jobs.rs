@@ -37,25 +37,25 @@ impl Jobs {
 
     /// Inserts a job. The caller must ensure that its generation is new and its ID is unused.
     pub(crate) fn insert(&mut self, job: Job) {
-        let (key_hash, id_hash) = (hash_of(job.key), self.keyed.hash_one(&job.id));
+        let (key_hash, id_hash) = (hash_of(job.generation), self.keyed.hash_one(&job.id));
         let Jobs { slab, by_generation, by_id, keyed, .. } = self;
         let has_it = |slot| at(slab, slot).id == job.id;
         assert!(by_id.find(id_hash, has_it).is_none(), "an id names at most one job: {}", job.id);
         let slot = slab.insert(job);
         self.last.set(slot);
-        by_generation.insert(key_hash, slot, |slot| hash_of(at(slab, slot).key));
+        by_generation.insert(key_hash, slot, |slot| hash_of(at(slab, slot).generation));
         by_id.insert(id_hash, slot, |slot| keyed.hash_one(&at(slab, slot).id));
     }
 
     pub(crate) fn reserve(&mut self, more: usize) {
         let Jobs { slab, by_generation, by_id, keyed, .. } = self;
-        by_generation.reserve(more, |slot| hash_of(at(slab, slot).key));
+        by_generation.reserve(more, |slot| hash_of(at(slab, slot).generation));
         by_id.reserve(more, |slot| keyed.hash_one(&at(slab, slot).id));
     }
 
     pub(crate) fn remove(&mut self, generation: Generation) -> Option<Job> {
         let Jobs { slab, by_generation, by_id, keyed, .. } = self;
-        let slot = by_generation.remove(hash_of(generation), |slot| at(slab, slot).key == generation)?;
+        let slot = by_generation.remove(hash_of(generation), |slot| at(slab, slot).generation == generation)?;
         let by_its_id = by_id.remove(keyed.hash_one(&at(slab, slot).id), |other| other == slot);
         by_its_id.expect("every job is found by its id");
         slab.remove(slot)
@@ -63,7 +63,7 @@ impl Jobs {
 
     #[inline]
     pub(crate) fn get(&self, generation: Generation) -> Option<&Job> {
-        self.slab.get(self.last.get()).filter(|job| job.key == generation).or_else(|| self.find(generation))
+        self.slab.get(self.last.get()).filter(|job| job.generation == generation).or_else(|| self.find(generation))
     }
 
     pub(crate) fn get_mut(&mut self, generation: Generation) -> Option<&mut Job> {
@@ -73,7 +73,7 @@ impl Jobs {
 
     #[inline(never)]
     fn find(&self, generation: Generation) -> Option<&Job> {
-        self.found(self.by_generation.find(hash_of(generation), |slot| at(&self.slab, slot).key == generation)?)
+        self.found(self.by_generation.find(hash_of(generation), |slot| at(&self.slab, slot).generation == generation)?)
     }
 
     fn found(&self, slot: u32) -> Option<&Job> {
@@ -87,7 +87,7 @@ impl Jobs {
     }
 
     pub(crate) fn generation_of(&self, id: &JobId) -> Option<Generation> {
-        self.by_id(id).map(|job| job.key)
+        self.by_id(id).map(|job| job.generation)
     }
 
     /// Iterates in arbitrary order, which must not affect any output.

@@ -1,7 +1,7 @@
 //! Tests large numbers of keys, the record of freed keys, and twins.
 
 use super::*;
-use crate::api::command::{ChunkedCommand, Command, JobCommand, KeyCommand, Query, WindowChange};
+use crate::api::command::{ChunkedCommand, Command, JobCommand, KeyCommand, Query, TtlChange};
 use crate::api::effects::{Effects, Output};
 use crate::api::reply::Reply;
 use crate::model::ids::Generation;
@@ -32,7 +32,7 @@ fn push(engine: &mut Engine, now: Timestamp, queue: &str, key: &str) -> Generati
     let mut effects = Effects::default();
     let add = Add { dedup_key: Some(Arc::from(key)), ..Add::new(new_job(queue)) };
     engine.handle(now, Origin::Internal, Command::Push { add, replay_of: None }, &mut effects);
-    effects.adds[0].decision.job_key.expect("a job stands for the add")
+    effects.adds[0].decision.generation.expect("a job stands for the add")
 }
 
 fn release(engine: &mut Engine, now: Timestamp, queue: &str, key: &str) {
@@ -124,7 +124,7 @@ fn twins_are_unfinished_jobs_that_lost_their_key() {
     release(&mut engine, NOW, "q", "k");
     push(&mut engine, NOW, "q", "k");
     assert_eq!(twins(&engine), [first, second]);
-    let id = engine.job_by_key(first).expect("it waits").id.clone();
+    let id = engine.job_by_generation(first).expect("it waits").id.clone();
     run(&mut engine, NOW, Command::Job(JobCommand::Cancel { id }));
     assert_eq!(twins(&engine), [second]);
 }
@@ -189,7 +189,7 @@ fn a_manual_ttl_change_requires_the_expected_owner() {
     push(&mut engine, NOW, "q", "k");
     let (owner, generation) = owner_of(&engine, "k");
     let change = |generation, until: Option<i64>| {
-        Command::Key(KeyCommand::SetKeyWindow(WindowChange {
+        Command::Key(KeyCommand::SetKeyTtl(TtlChange {
             queue: Arc::from("q"),
             key: Arc::from("k"),
             owner: owner.clone(),

@@ -2,7 +2,7 @@
 
 use crate::api::command::{Command, JobCommand};
 use crate::api::effects::Effects;
-use crate::api::view::{JobOrder, JobsQuery, Look};
+use crate::api::view::{JobOrder, JobsQuery, ScanAction};
 use crate::model::ids::{Generation, Origin};
 use crate::model::job_spec::{Group, JobSpec, RareOptions};
 use crate::model::job_state::JobState;
@@ -49,7 +49,7 @@ fn group_of(id: &str) -> Option<Group> {
 }
 
 fn page(engine: &Engine, query: &JobsQuery) -> (Vec<Generation>, Option<String>) {
-    let page = engine.jobs_page(query, NOW, &mut |_| Look::Take);
+    let page = engine.jobs_page(query, NOW, &mut |_| ScanAction::Include);
     (page.jobs, page.next)
 }
 
@@ -87,11 +87,11 @@ fn paging_continues_after_a_removed_job() {
         let (jobs, after) = page(&engine, &JobsQuery { limit, ..query.clone() });
         let last = *jobs.last().unwrap();
         let at = all.iter().position(|generation| *generation == last).unwrap();
-        let id = engine.job_by_key(last).unwrap().id.clone();
+        let id = engine.job_by_generation(last).unwrap().id.clone();
         run(&mut engine, Command::Job(JobCommand::Cancel { id }));
-        assert!(engine.job_by_key(last).is_none());
+        assert!(engine.job_by_generation(last).is_none());
         let (rest, _) = page(&engine, &JobsQuery { after, ..query.clone() });
-        let left = all[at + 1..].iter().filter(|generation| engine.job_by_key(**generation).is_some());
+        let left = all[at + 1..].iter().filter(|generation| engine.job_by_generation(**generation).is_some());
         assert!(rest.iter().eq(left), "behind place {at}");
     }
 }
@@ -120,20 +120,20 @@ fn sorted_pages_of_any_length_match_a_plain_sort() {
         jobs.sort_by_key(|job| {
             let state = PAGE_ORDER.iter().position(|state| *state == job.state_name(NOW));
             let queue = (order == JobOrder::Queue).then(|| job.spec.queue.clone());
-            (state.filter(|_| order == JobOrder::State), queue, std::cmp::Reverse((job.created_at, job.key)))
+            (state.filter(|_| order == JobOrder::State), queue, std::cmp::Reverse((job.created_at, job.generation)))
         });
         for reverse in [false, true] {
             for limit in [1, 7, usize::MAX] {
                 let (mut found, mut query) = (Vec::new(), JobsQuery { limit, ..JobsQuery::default() });
                 loop {
-                    let page = engine.sorted_jobs_page(&query, order, reverse, &mut |_| Look::Take);
+                    let page = engine.sorted_jobs_page(&query, order, reverse, &mut |_| ScanAction::Include);
                     found.extend(page.jobs);
                     query.after = page.next;
                     if query.after.is_none() {
                         break;
                     }
                 }
-                assert!(found.iter().eq(jobs.iter().map(|job| &job.key)), "{order:?}, {reverse}, {limit}");
+                assert!(found.iter().eq(jobs.iter().map(|job| &job.generation)), "{order:?}, {reverse}, {limit}");
             }
             jobs.reverse();
         }

@@ -4,7 +4,7 @@ use crate::api::rejection::Rejection;
 use crate::api::worker_command::Pull;
 use crate::model::ids::{ConnId, Generation, Origin, ParkId, QueueId};
 use crate::model::limits::PARKED_GROUP_OPTIONS_MAX;
-use crate::model::settings::GroupWants;
+use crate::model::settings::GroupOptions;
 use crate::time::Timestamp;
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +29,7 @@ pub(crate) struct ParkedRequest {
 /// The parked pulls of one queue. Pulls with the same group options share a FIFO list.
 #[derive(Debug, Default)]
 pub(crate) struct ParkedPulls {
-    by_options: BTreeMap<Option<Arc<GroupWants>>, BTreeSet<ParkId>>,
+    by_options: BTreeMap<Option<Arc<GroupOptions>>, BTreeSet<ParkId>>,
     pub(crate) len: usize,
 }
 
@@ -43,28 +43,28 @@ impl ParkedPulls {
     }
 
     /// Returns the distinct group options of the parked pulls.
-    pub(crate) fn group_options(&self) -> impl Iterator<Item = Option<&GroupWants>> {
+    pub(crate) fn group_options(&self) -> impl Iterator<Item = Option<&GroupOptions>> {
         self.by_options.keys().map(Option::as_deref)
     }
 
     /// Returns the longest-waiting pull that a ready job satisfies.
-    pub(crate) fn first_of(&self, is_served: impl Fn(Option<&GroupWants>) -> bool) -> Option<ParkId> {
+    pub(crate) fn first_of(&self, is_served: impl Fn(Option<&GroupOptions>) -> bool) -> Option<ParkId> {
         let served = self.by_options.iter().filter(|(options, _)| is_served(options.as_deref()));
         served.filter_map(|(_, line)| line.first()).min().copied()
     }
 
-    pub(crate) fn has_room(&self, options: &Option<Arc<GroupWants>>) -> Result<(), Rejection> {
+    pub(crate) fn has_room(&self, options: &Option<Arc<GroupOptions>>) -> Result<(), Rejection> {
         match self.by_options.len() < PARKED_GROUP_OPTIONS_MAX || self.by_options.contains_key(options) {
             true => Ok(()),
             false => Err(Rejection::TooManyGroupLimits(PARKED_GROUP_OPTIONS_MAX)),
         }
     }
 
-    pub(crate) fn insert(&mut self, options: Option<Arc<GroupWants>>, park: ParkId) {
+    pub(crate) fn insert(&mut self, options: Option<Arc<GroupOptions>>, park: ParkId) {
         self.len += usize::from(self.by_options.entry(options).or_default().insert(park));
     }
 
-    pub(crate) fn remove(&mut self, options: &Option<Arc<GroupWants>>, park: ParkId) {
+    pub(crate) fn remove(&mut self, options: &Option<Arc<GroupOptions>>, park: ParkId) {
         let Some(line) = self.by_options.get_mut(options) else { return };
         self.len -= usize::from(line.remove(&park));
         if line.is_empty() {

@@ -9,7 +9,7 @@ use crate::model::job::{Job, StoredState};
 use crate::model::job_spec::JobSpec;
 use crate::model::job_state::JobState;
 use crate::model::limits::SHARED_SPECS_MAX;
-use crate::model::settings::{Affinity, GroupLimits, GroupWants, QueueSettings, default_settings};
+use crate::model::settings::{Affinity, GroupLimits, GroupOptions, QueueSettings, default_settings};
 use crate::state::groups::{Group, Groups};
 use crate::state::limiter::{Availability, RateLimiter};
 use crate::state::parked::ParkedPulls;
@@ -102,14 +102,14 @@ impl Queue {
     pub(crate) fn insert(&mut self, job: &Job) {
         let is_new = match job.state {
             StoredState::Queued if job.ready => self.ready.insert(job, &self.groups),
-            StoredState::Queued => self.delayed.insert((job.run_at, job.key)),
-            StoredState::Blocked => self.blocked.insert(job.key),
-            StoredState::Active => self.active.insert(job.key),
-            StoredState::Completed => self.completed.insert((finished_at(job), job.key)),
-            StoredState::Failed => self.failed.insert((finished_at(job), job.key)),
+            StoredState::Queued => self.delayed.insert((job.run_at, job.generation)),
+            StoredState::Blocked => self.blocked.insert(job.generation),
+            StoredState::Active => self.active.insert(job.generation),
+            StoredState::Completed => self.completed.insert((finished_at(job), job.generation)),
+            StoredState::Failed => self.failed.insert((finished_at(job), job.generation)),
         };
         assert!(is_new, "a job is in exactly one set: {}", job.id);
-        self.by_age[listed_as(job) as usize].insert((job.created_at, job.key));
+        self.by_age[listed_as(job) as usize].insert((job.created_at, job.generation));
         if job.state == StoredState::Queued {
             *self.priorities.entry(job.priority).or_default() += 1;
         }
@@ -126,14 +126,14 @@ impl Queue {
     pub(crate) fn remove(&mut self, job: &Job) {
         let was_there = match job.state {
             StoredState::Queued if job.ready => self.ready.remove(job, &self.groups),
-            StoredState::Queued => self.delayed.remove(&(job.run_at, job.key)),
-            StoredState::Blocked => self.blocked.remove(&job.key),
-            StoredState::Active => self.active.remove(&job.key),
-            StoredState::Completed => self.completed.remove(&(finished_at(job), job.key)),
-            StoredState::Failed => self.failed.remove(&(finished_at(job), job.key)),
+            StoredState::Queued => self.delayed.remove(&(job.run_at, job.generation)),
+            StoredState::Blocked => self.blocked.remove(&job.generation),
+            StoredState::Active => self.active.remove(&job.generation),
+            StoredState::Completed => self.completed.remove(&(finished_at(job), job.generation)),
+            StoredState::Failed => self.failed.remove(&(finished_at(job), job.generation)),
         };
         assert!(was_there, "a job is in the set of its state: {}", job.id);
-        let was_listed = self.by_age[listed_as(job) as usize].remove(&(job.created_at, job.key));
+        let was_listed = self.by_age[listed_as(job) as usize].remove(&(job.created_at, job.generation));
         assert!(was_listed, "a job is listed by its age: {}", job.id);
         if job.state == StoredState::Queued {
             decrement(&mut self.priorities, &job.priority);
@@ -155,7 +155,7 @@ impl Queue {
     }
 
     /// Returns the job that a pull would receive now.
-    pub(crate) fn next_job(&self, options: Option<&GroupWants>, now: Timestamp) -> Option<Generation> {
+    pub(crate) fn next_job(&self, options: Option<&GroupOptions>, now: Timestamp) -> Option<Generation> {
         if self.ready.is_empty() || self.availability(now) != Availability::Open {
             return None;
         }
@@ -163,11 +163,17 @@ impl Queue {
     }
 
     /// Prepares the view of the groups that a pull with these options needs.
-    pub(crate) fn prepare_group_view(&mut self, options: Option<&GroupWants>, now: Timestamp) -> Result<(), Rejection> {
+    pub(crate) fn prepare_group_view(
+        &mut self,
+        options: Option<&GroupOptions>,
+        now: Timestamp,
+    ) -> Result<(), Rejection> {
         match options {
-            Some(GroupWants { affinity: Affinity::Any, limits }) => self.ready.prepare_view(limits, now, &self.groups),
+            Some(GroupOptions { affinity: Affinity::Any, limits }) => {
+                self.ready.prepare_view(limits, now, &self.groups)
+            }
             // No view is needed: a single group is checked directly, and ungrouped jobs have no group limits.
-            Some(GroupWants { affinity: Affinity::Ungrouped | Affinity::Group(_), .. }) | None => Ok(()),
+            Some(GroupOptions { affinity: Affinity::Ungrouped | Affinity::Group(_), .. }) | None => Ok(()),
         }
     }
 

@@ -7,7 +7,7 @@ use crate::api::rejection::Rejection;
 use crate::collections::ranked_set::RankedSet;
 use crate::model::ids::Generation;
 use crate::model::job::Job;
-use crate::model::settings::{Affinity, GroupLimits, GroupWants};
+use crate::model::settings::{Affinity, GroupLimits, GroupOptions};
 use crate::state::groups::Groups;
 use crate::state::round_robin::RoundRobin;
 use crate::time::Timestamp;
@@ -31,8 +31,8 @@ impl ReadyPosition {
         ReadyPosition { priority: Reverse(0), fifo: false, order: i64::MIN, generation: Generation(0) };
 
     pub(crate) fn of(job: &Job) -> ReadyPosition {
-        let order = if job.lifo { -(job.key.0.cast_signed()) } else { job.run_at.0 };
-        ReadyPosition { priority: Reverse(job.priority), fifo: !job.lifo, order, generation: job.key }
+        let order = if job.lifo { -(job.generation.0.cast_signed()) } else { job.run_at.0 };
+        ReadyPosition { priority: Reverse(job.priority), fifo: !job.lifo, order, generation: job.generation }
     }
 }
 
@@ -49,7 +49,7 @@ impl GroupPosition {
     const FIRST_PRIORITIZED: GroupPosition = GroupPosition { priority: 1, run_at: i64::MIN, generation: Generation(0) };
 
     pub(crate) fn of(job: &Job) -> GroupPosition {
-        GroupPosition { priority: job.priority, run_at: job.run_at.0, generation: job.key }
+        GroupPosition { priority: job.priority, run_at: job.run_at.0, generation: job.generation }
     }
 }
 
@@ -87,7 +87,7 @@ impl Ready {
     }
 
     /// Returns the job that a pull would receive next. If `options` is `None`, any job qualifies and no group limits apply.
-    pub(crate) fn first(&self, options: Option<&GroupWants>, groups: &Groups) -> Option<Generation> {
+    pub(crate) fn first(&self, options: Option<&GroupOptions>, groups: &Groups) -> Option<Generation> {
         let (affinity, limits) = options.map_or((&Affinity::Any, &GroupLimits::NONE), |it| (&it.affinity, &it.limits));
         let ungrouped = || self.ungrouped.first().map(|position| position.generation);
         let of_group = |name: &Arc<str>| self.by_group.get(name)?.positions.first().map(|position| position.generation);

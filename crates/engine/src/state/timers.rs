@@ -71,8 +71,11 @@ impl Timers {
 impl DlqConfig {
     /// Returns a dead letter's retry and expiration timers.
     pub(crate) fn timers(&self, job: &Job) -> impl Iterator<Item = (Timestamp, Timer)> {
-        let retry = self.retry_due_at(job).map(|at| (at, Timer::DeadLetterRetry(job.key)));
-        let end = job.failure().and_then(|failure| failure.expires_at).map(|at| (at, Timer::DeadLetterExpiry(job.key)));
+        let retry = self.retry_due_at(job).map(|at| (at, Timer::DeadLetterRetry(job.generation)));
+        let end = job
+            .failure()
+            .and_then(|failure| failure.expires_at)
+            .map(|at| (at, Timer::DeadLetterExpiry(job.generation)));
         retry.into_iter().chain(end)
     }
 }

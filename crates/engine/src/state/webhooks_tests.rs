@@ -5,7 +5,7 @@ use crate::api::command::{Command, NewWebhook, WebhookCommand};
 use crate::api::effects::{Effects, Output};
 use crate::api::reply::{Reply, WebhookReply};
 use crate::model::ids::{ConnId, Origin};
-use crate::model::webhook::{Reach, Secret, WEBHOOKS_MAX};
+use crate::model::webhook::{AddressClass, Secret, WEBHOOKS_MAX};
 use crate::state::{Engine, EngineConfig};
 use crate::testing::snapshot;
 use crate::time::Timestamp;
@@ -28,13 +28,19 @@ fn execute(engine: &mut Engine, request: WebhookCommand) -> Result<Reply, String
     }
 }
 
-fn new(reach: Reach) -> NewWebhook {
+fn new(address_class: AddressClass) -> NewWebhook {
     let events = vec![WebhookEvent::Completed, WebhookEvent::Failed];
-    NewWebhook { url: "http://h/".into(), reach, events, queue: Some("q".into()), secret: Some(Secret("s".into())) }
+    NewWebhook {
+        url: "http://h/".into(),
+        address_class,
+        events,
+        queue: Some("q".into()),
+        secret: Some(Secret("s".into())),
+    }
 }
 
 fn add(engine: &mut Engine) -> Webhook {
-    match execute(engine, WebhookCommand::Add(new(Reach::World))) {
+    match execute(engine, WebhookCommand::Add(new(AddressClass::Public))) {
         Ok(Reply::Webhook(WebhookReply::Added(webhook))) => *webhook,
         other => panic!("{other:?}"),
     }
@@ -50,14 +56,14 @@ fn list(engine: &mut Engine) -> Vec<Webhook> {
 #[test]
 fn allowed_address_classes() {
     let table = [
-        (Reach::World, true, true),
-        (Reach::Localhost, true, false),
-        (Reach::Loopback, true, false),
-        (Reach::Private, true, false),
-        (Reach::UniqueLocal, true, false),
-        (Reach::LinkLocal, false, false),
-        (Reach::Unspecified, false, false),
-        (Reach::Metadata, false, false),
+        (AddressClass::Public, true, true),
+        (AddressClass::Localhost, true, false),
+        (AddressClass::Loopback, true, false),
+        (AddressClass::Private, true, false),
+        (AddressClass::UniqueLocal, true, false),
+        (AddressClass::LinkLocal, false, false),
+        (AddressClass::Unspecified, false, false),
+        (AddressClass::Metadata, false, false),
     ];
     for (reach, by_default, strictly) in table {
         for (strict, allowed) in [(false, by_default), (true, strictly)] {
@@ -83,7 +89,7 @@ fn event_and_queue_subscriptions() {
 fn calls_are_counted_and_a_restart_keeps_everything() {
     let mut engine = engine(false);
     let (first, second) = (add(&mut engine), add(&mut engine));
-    let called = |id: &Arc<str>, failures| WebhookCommand::Called {
+    let called = |id: &Arc<str>, failures| WebhookCommand::RecordCalls {
         id: id.clone(),
         event: None,
         successes: 2,
@@ -114,7 +120,7 @@ fn removed_webhooks_are_not_found_and_the_count_is_limited() {
         assert_eq!(execute(&mut engine, request).err().as_deref(), Some("Webhook not found"));
     }
     (0..WEBHOOKS_MAX).for_each(|_| drop(add(&mut engine)));
-    let one_more = execute(&mut engine, WebhookCommand::Add(new(Reach::World)));
+    let one_more = execute(&mut engine, WebhookCommand::Add(new(AddressClass::Public)));
     assert_eq!(one_more.err().as_deref(), Some("Too many webhooks (max 100)"));
 }
 

@@ -4,7 +4,7 @@ use crate::api::effects::Effects;
 use crate::api::rejection::Rejection;
 use crate::api::reply::{Reply, WorkerRecord};
 use crate::model::ids::ConnId;
-use crate::model::limits::{WORKER_OVERLOADED_AFTER, WORKER_SILENT_MAX};
+use crate::model::limits::{WORKER_EXPIRES_AFTER, WORKER_OVERLOADED_AFTER};
 use crate::time::{Millis, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -78,7 +78,7 @@ impl Workers {
 
     /// Removes workers that have stopped sending heartbeats, and reports those that have had no free slot for too long.
     pub(crate) fn sweep(&mut self, now: Timestamp, effects: &mut Effects) {
-        for (id, _) in self.by_id.extract_if(.., |_, worker| now.since(worker.last_seen) > WORKER_SILENT_MAX) {
+        for (id, _) in self.by_id.extract_if(.., |_, worker| now.since(worker.last_seen) > WORKER_EXPIRES_AFTER) {
             effects.notify(now, "worker:removed-stale", [("workerId", id.as_str().into())]);
         }
         for (id, worker) in &mut self.by_id {

@@ -180,8 +180,8 @@ impl Harness {
     fn same_response(&mut self, reply: &Reply, expected: &Response) -> Result<(), String> {
         if let (Reply::Pulled { job: Some(job), .. }, Response::Pulled(Some((expected, locked)))) = (reply, expected) {
             let known = self.known[*expected].1;
-            if job.record.job.key != known || job.token.is_some() != locked.is_some() {
-                return differ("pull", (job.record.job.key, job.token.is_some()), (known, locked.is_some()));
+            if job.record.job.generation != known || job.token.is_some() != locked.is_some() {
+                return differ("pull", (job.record.job.generation, job.token.is_some()), (known, locked.is_some()));
             }
             self.tokens.push(job.token.clone().unwrap_or_default());
             return self.same_payload(&job.record.job, *expected);
@@ -221,7 +221,7 @@ impl Harness {
         let decided = &self.model.decided;
         for (record, decided) in adds.iter().zip(decided) {
             if let Some(created) = decided.created.filter(|created| *created == self.known.len()) {
-                let names = record.decision.job.clone().zip(record.decision.job_key);
+                let names = record.decision.job.clone().zip(record.decision.generation);
                 self.known
                     .push(names.ok_or_else(|| format!("no job for generation {created}: {:?}", record.decision))?);
             }
@@ -239,14 +239,14 @@ impl Harness {
     fn decided(&self, record: &AddRecord, expected: &Decided) -> Decided {
         let code = code_of(record.decision.code);
         let id = record.decision.job.as_ref().map(|id| self.id_of(id).unwrap_or(Id::Generated(usize::MAX)));
-        let created = expected.created.filter(|created| record.decision.job_key == Some(self.known[*created].1));
+        let created = expected.created.filter(|created| record.decision.generation == Some(self.known[*created].1));
         Decided { code, id, created }
     }
 
     /// Compares all observable state, and checks the engine's invariants.
     fn compare(&mut self) -> Result<(), String> {
         for (job, earliest, latest) in std::mem::take(&mut self.model.jittered) {
-            let Some(real) = self.engine.job_by_key(self.known[job].1) else { continue };
+            let Some(real) = self.engine.job_by_generation(self.known[job].1) else { continue };
             if self.model.jobs[job].state == State::Queued && (earliest..=latest).contains(&real.run_at.0) {
                 self.model.jobs[job].run_at = real.run_at.0;
             }
@@ -293,7 +293,7 @@ impl Harness {
             Parent::Pending => JobId::parse(PARENT_PENDING),
             Parent::Of(id) => self.job_id(id),
         });
-        let waits_for = self.engine.waits_for(real.key).into_iter().cloned().collect();
+        let waits_for = self.engine.waits_for(real.generation).into_iter().cloned().collect();
         let known = (
             real.parent_id().cloned(),
             real.children_ids().to_vec(),
@@ -310,7 +310,7 @@ impl Harness {
         let mut there = 0;
         for (job, (id, generation)) in self.model.jobs.iter().zip(&self.known) {
             let shown = job.shown(self.now);
-            let real = self.engine.job_by_key(*generation);
+            let real = self.engine.job_by_generation(*generation);
             let state = real.map(|job| job.state_name(now));
             if state != shown {
                 return differ(&format!("state of add {}'s job {id}", job.spec.step.label), state, shown);
@@ -319,7 +319,7 @@ impl Harness {
             there += 1;
             let queue = usize::from(job.spec.step.queue);
             count(&mut counts[queue], state, self.model.paused[queue]);
-            if self.engine.job_by_id(id).map(|job| job.key) != Some(*generation) {
+            if self.engine.job_by_id(id).map(|job| job.generation) != Some(*generation) {
                 return Err(format!("{id} does not lead to its job"));
             }
             let is_queued = job.state == State::Queued;
@@ -336,7 +336,7 @@ impl Harness {
                 return differ(&format!("retries by itself of {id}"), (dead, failure), (job.retried, stamped));
             }
             self.same_links(job, real)?;
-            let stored = real.rare().is_some_and(|rare| rare.stored_next.is_some());
+            let stored = real.rare().is_some_and(|rare| rare.deferred_add.is_some());
             if stored != job.deferred_add.is_some() {
                 return differ(&format!("what is stored with {id}"), stored, !stored);
             }

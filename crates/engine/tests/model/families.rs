@@ -89,7 +89,7 @@ impl Generator<'_> {
             11 => GroupAction::Pause,
             12 | 13 => GroupAction::Resume,
             14 => self.random.pick(&[GroupAction::IsPaused, GroupAction::Concurrency]),
-            _ => GroupAction::Hold(Millis(self.random.pick(&[10, 40, 6_000]))),
+            _ => GroupAction::RateLimitFor(Millis(self.random.pick(&[10, 40, 6_000]))),
         };
         Step::Group(GroupStep::Of { queue, group: self.random.below(3) as u8, action })
     }

@@ -6,7 +6,7 @@ use crate::drive::Harness;
 use crate::flows::{FlowRejection, Outcome, Parent};
 use crate::naive::{Id, Response, Spec};
 use crate::translate::{Exchange, QUEUE_TEXTS};
-use onceover_engine::api::command::{Command, FlowCommand, Planned};
+use onceover_engine::api::command::{Command, FlowCommand, FlowJob};
 use onceover_engine::api::reply::{ChildFailure, ChildValue};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Blob;
@@ -171,7 +171,7 @@ impl Harness {
                 }
                 let planned = |spec: &Rc<Spec>| {
                     let id = self.job_id(spec.id.expect("a job of a flow has an id"));
-                    Planned { id, add: onceover_engine::model::job_spec::Add { custom_id: None, ..self.add(spec) } }
+                    FlowJob { id, add: onceover_engine::model::job_spec::Add { custom_id: None, ..self.add(spec) } }
                 };
                 (FlowCommand::Push(specs.iter().map(planned).collect()), self.model.flow(&specs))
             }

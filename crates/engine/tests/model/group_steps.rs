@@ -7,7 +7,7 @@ use crate::groups::{Affinity, PullOptions, Rate, rate_of};
 use crate::translate::{Exchange, QUEUE_TEXTS};
 use onceover_engine::api::command::{Command, GroupAction, GroupCommand};
 use onceover_engine::model::job_spec::Group;
-use onceover_engine::model::settings::{Affinity as EngineAffinity, GroupLimits, GroupWants};
+use onceover_engine::model::settings::{Affinity as EngineAffinity, GroupLimits, GroupOptions};
 use onceover_engine::time::Millis;
 use std::fmt;
 use std::sync::Arc;
@@ -64,14 +64,14 @@ impl Words<'_> {
 }
 
 /// Converts a pull's group options to the engine's type.
-pub fn translate_options(options: Option<PullOptions>) -> Option<Arc<GroupWants>> {
+pub fn translate_options(options: Option<PullOptions>) -> Option<Arc<GroupOptions>> {
     let PullOptions { affinity, concurrency, rate } = options?;
     let affinity = match affinity {
         Affinity::Any => EngineAffinity::Any,
         Affinity::Ungrouped => EngineAffinity::Ungrouped,
         Affinity::Group(group) => EngineAffinity::Group(group_text(group)),
     };
-    Some(Arc::new(GroupWants { affinity, limits: GroupLimits { concurrency, rate: rate.map(rate_of) } }))
+    Some(Arc::new(GroupOptions { affinity, limits: GroupLimits { concurrency, rate: rate.map(rate_of) } }))
 }
 
 impl fmt::Display for GroupStep {
@@ -97,7 +97,7 @@ impl fmt::Display for GroupStep {
             GroupAction::Pause => out.write_str(" pause"),
             GroupAction::Resume => out.write_str(" resume"),
             GroupAction::IsPaused => out.write_str(" is-paused"),
-            GroupAction::Hold(time) => write!(out, " hold={}", time.0),
+            GroupAction::RateLimitFor(time) => write!(out, " hold={}", time.0),
         }
     }
 }
@@ -124,7 +124,7 @@ pub fn parse(kind: &str, words: &Words<'_>) -> Option<Step> {
         _ => match (words.rate(), words.option("most"), words.option("hold")) {
             (Some(rate), _, _) => GroupAction::SetRate(rate_of(rate)),
             (None, Some(max), _) => GroupAction::SetConcurrency(max),
-            (None, None, hold) => GroupAction::Hold(Millis(hold.expect("what about the group"))),
+            (None, None, hold) => GroupAction::RateLimitFor(Millis(hold.expect("what about the group"))),
         },
     };
     Some(Step::Group(GroupStep::Of { queue: words.queue(1), group: words.number(2), action }))
@@ -135,9 +135,9 @@ impl Harness {
     pub fn translate_group(&mut self, step: GroupStep) -> Exchange {
         let text = |queue: u8| QUEUE_TEXTS[usize::from(queue)].clone();
         let (request, response) = match step {
-            GroupStep::All(queue) => (GroupCommand::JobsOfAll { queue: text(queue) }, self.model.in_groups(queue)),
+            GroupStep::All(queue) => (GroupCommand::TotalJobCount { queue: text(queue) }, self.model.in_groups(queue)),
             GroupStep::Of { queue, group, action } => {
-                let request = GroupCommand::Of { queue: text(queue), group: group_text(group), about: action };
+                let request = GroupCommand::Single { queue: text(queue), group: group_text(group), action };
                 (request, self.model.apply_group_action((queue, group), action))
             }
         };

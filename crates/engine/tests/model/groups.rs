@@ -210,7 +210,7 @@ impl Model {
             GroupAction::Pause => GroupReply::Changed(!std::mem::replace(&mut group.paused, true)),
             GroupAction::Resume => GroupReply::Changed(std::mem::replace(&mut group.paused, false)),
             GroupAction::IsPaused => GroupReply::Paused(group.paused),
-            GroupAction::Hold(time) => {
+            GroupAction::RateLimitFor(time) => {
                 group.held_until = Some(now + time.0);
                 GroupReply::Done
             }

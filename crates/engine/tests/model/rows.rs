@@ -40,20 +40,20 @@ impl Rows {
                     if job.data == Blob::OnDisk {
                         return Err(format!("{}: a payload that is not in memory cannot be written", job.id));
                     }
-                    self.data.insert(job.key, job.data.clone());
+                    self.data.insert(job.generation, job.data.clone());
                 }
                 match &job.result {
-                    Blob::InMemory(bytes) if result => drop(self.results.insert(job.key, bytes.to_vec())),
-                    Blob::Absent if result => drop(self.results.remove(&job.key)),
+                    Blob::InMemory(bytes) if result => drop(self.results.insert(job.generation, bytes.to_vec())),
+                    Blob::Absent if result => drop(self.results.remove(&job.generation)),
                     Blob::OnDisk if result => return Err(format!("{}: a result that is not in memory", job.id)),
                     _ => {}
                 }
-                if self.jobs.insert(job.key, row).is_some() == is_new {
+                if self.jobs.insert(job.generation, row).is_some() == is_new {
                     return Err(format!("{}: fresh is {is_new}, the rows say otherwise", job.id));
                 }
-                let twin = self.jobs.values().find(|row| row.job.id == job.id && row.job.key != job.key);
+                let twin = self.jobs.values().find(|row| row.job.id == job.id && row.job.generation != job.generation);
                 if let Some(twin) = twin {
-                    return Err(format!("{} has two rows, {:?} and {:?}", job.id, twin.job.key, job.key));
+                    return Err(format!("{} has two rows, {:?} and {:?}", job.id, twin.job.generation, job.generation));
                 }
             }
             Change::DeleteJob { generation, keep_result } => {
@@ -106,9 +106,9 @@ impl Rows {
     pub fn snapshot(&self) -> Snapshot {
         let jobs = self.jobs.values().map(|row| {
             let mut row = row.clone();
-            let data = self.data.get(&row.job.key).cloned().unwrap_or_default();
+            let data = self.data.get(&row.job.generation).cloned().unwrap_or_default();
             let has_ended = matches!(row.job.state, StoredState::Completed | StoredState::Failed);
-            row.job.result = if self.results.contains_key(&row.job.key) { Blob::OnDisk } else { Blob::Absent };
+            row.job.result = if self.results.contains_key(&row.job.generation) { Blob::OnDisk } else { Blob::Absent };
             row.job.data = if has_ended && data != Blob::Absent { Blob::OnDisk } else { data };
             row
         });

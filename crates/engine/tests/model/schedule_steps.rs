@@ -122,7 +122,7 @@ impl Harness {
         let SaveStep { timing, limit, needs_worker, immediately, removes_queued_job, .. } = *save;
         let (name, skips_missed) = (save.name, !save.catches_up);
         let add = self.add(&spec);
-        let rule = schedule::Rule {
+        let rule = schedule::ScheduleSpec {
             name: name_text(name),
             timing: match timing {
                 Timing::Every(every) => schedule::Timing::Every(Millis(every)),
@@ -139,8 +139,7 @@ impl Harness {
             spec: add.spec,
             dedup_key: add.dedup_key,
         };
-        let requested =
-            SaveSchedule { rule: Arc::new(rule), data: add.data, immediately, takes_back: removes_queued_job };
+        let requested = SaveSchedule { rule: Arc::new(rule), data: add.data, immediately, removes_queued_job };
         (ScheduleCommand::Save(Box::new(requested)), Rule { name, timing, limit, skips_missed, needs_worker, spec })
     }
 }

@@ -74,7 +74,7 @@ pub fn same_decision(dry: &AddRecord, real: &AddRecord) -> Result<(), String> {
     let mut real = real.clone();
     if is_new {
         real.job = dry.job.clone();
-        real.job_key = dry.job_key;
+        real.generation = dry.generation;
     }
     if *dry == real { Ok(()) } else { Err(format!("a dry run says {dry:?}, the add does {real:?}")) }
 }
@@ -362,13 +362,14 @@ impl Harness {
                 (Command::Chunked(ChunkedCommand::PurgeDlq { queue: queue_text(*at) }), self.model.purge_dlq(*at))
             }
             Step::DlqConfig { queue: at, patch } => {
-                let command = Command::Dead(DeadLetterCommand::Configure { queue: queue_text(*at), patch: *patch });
+                let command =
+                    Command::DeadLetter(DeadLetterCommand::Configure { queue: queue_text(*at), patch: *patch });
                 (command, self.model.set_dlq(*at, *patch))
             }
             Step::RemoveDlq { queue: at, job } => {
                 let id = self.model.by_label(*job)?;
                 let request = DeadLetterCommand::Remove { queue: queue_text(*at), id: self.job_id(id) };
-                (Command::Dead(request), self.model.remove_dlq(*at, id))
+                (Command::DeadLetter(request), self.model.remove_dlq(*at, id))
             }
             Step::StopRule(at) => {
                 (Command::Rule(RuleCommand::Remove { queue: queue_text(*at) }), self.model.stop_rule(*at))

@@ -1,7 +1,7 @@
 //! Converts an engine add back to the composer's options, so that sending the unchanged draft produces the same add.
 
 use crate::api::new_add::{BackoffKind, BackoffOptions, NewAdd, RepeatOptions};
-use onceover_engine::model::deduplication_rule::is_key_of_rule;
+use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, RareOptions, Repeat, series_key};
 use onceover_engine::model::schedule::Timing;
@@ -30,7 +30,7 @@ pub fn options(add: &Add) -> NewAdd {
     // A key that came from a rule or a series is omitted, because it is derived again.
     let series = spec.rare.as_ref().and_then(|rare| rare.repeat.as_ref()?.job_id.as_deref()).map(series_key);
     let is_derived =
-        |key: &str| is_key_of_rule(key) || (series.as_deref() == Some(key) && spec.dedup == DedupRequest::default());
+        |key: &str| is_rule_key(key) || (series.as_deref() == Some(key) && spec.dedup == DedupRequest::default());
     if let Some(key) = add.dedup_key.as_deref().filter(|key| !is_derived(key)) {
         copy_dedup(&mut draft, key, &spec.dedup);
     }

@@ -16,7 +16,7 @@ pub fn proposal(rule: &DeduplicationRule) -> String {
 
 /// Starts the sentence about the effect with `subject`, unless the rule is a dry run.
 fn describe(rule: &DeduplicationRule, subject: &str) -> String {
-    let equal = match rule.same.as_deref() {
+    let equal = match rule.fields.as_deref() {
         None => "the same job name and payload".to_owned(),
         Some(fields) => {
             let values = if fields.len() == 1 { "value" } else { "values" };
@@ -32,12 +32,12 @@ fn describe(rule: &DeduplicationRule, subject: &str) -> String {
     );
     let action = match (rule.replace, rule.extend) {
         (true, _) => "replace the waiting job",
-        (false, true) if rule.mark => "be discarded, and the TTL will be reset",
+        (false, true) if rule.dry_run => "be discarded, and the TTL will be reset",
         (false, true) => "are discarded, and the TTL is reset",
-        (false, false) if rule.mark => "be discarded",
+        (false, false) if rule.dry_run => "be discarded",
         (false, false) => "are discarded",
     };
-    let effect = if rule.mark {
+    let effect = if rule.dry_run {
         format!(
             "This is a dry run, so every add still creates a job. If you enforce the rule, duplicates will {action}"
         )
@@ -57,18 +57,24 @@ mod rule_tests {
     fn every_option_of_a_rule_is_described() {
         let all = DeduplicationRule {
             queue: Arc::from("invoices"),
-            same: None,
+            fields: None,
             ttl: None,
             extend: false,
             replace: true,
-            mark: false,
+            dry_run: false,
         };
         let text = "In the `invoices` queue, an add is a duplicate if an unfinished job has the same job name and payload. Duplicates replace the waiting job.";
         assert_eq!(sentence(&all), text);
         assert!(proposal(&all).ends_with("When the rule is enforced, duplicates replace the waiting job."));
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
-        let fields =
-            DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
+        let fields = DeduplicationRule {
+            fields: same,
+            ttl: Some(Millis(600_000)),
+            extend: true,
+            replace: false,
+            dry_run: true,
+            ..all
+        };
         let text = "In the `invoices` queue, an add is a duplicate if another add in the last 10 minutes had the same job name and the same values for `a`, `b.c` and `d`. This is a dry run, so every add still creates a job. If you enforce the rule, duplicates will be discarded, and the TTL will be reset.";
         assert_eq!(sentence(&fields), text);
     }

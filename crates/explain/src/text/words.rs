@@ -246,7 +246,7 @@ pub fn state_name(state: JobState) -> Option<EngineJobState> {
 pub fn freed(by: FreedBy) -> &'static str {
     match by {
         FreedBy::Completed => "completed",
-        FreedBy::FailedForGood => "failed permanently",
+        FreedBy::Failed => "failed permanently",
         FreedBy::TimedOut => "timed out",
         FreedBy::Stalled => "stalled",
         FreedBy::Cancelled => "was canceled",
@@ -255,7 +255,7 @@ pub fn freed(by: FreedBy) -> &'static str {
         FreedBy::Cleaned => "was removed by a queue cleanup",
         FreedBy::Obliterated => "was obliterated with its queue",
         FreedBy::JobExpired => "expired in the queue",
-        FreedBy::WindowEnded | FreedBy::ReleasedByClient | FreedBy::ReleasedByHand | FreedBy::RuleStopped => {
+        FreedBy::TtlExpired | FreedBy::ReleasedByClient | FreedBy::ReleasedManually | FreedBy::RuleRemoved => {
             "lost the key"
         }
         FreedBy::AttemptFailed => "failed an attempt",

@@ -48,21 +48,21 @@ fn is_engine_query(command: &Command) -> bool {
         Command::Query(_)
         | Command::ListWorkers
         | Command::WaitJob { .. }
-        | Command::Group(GroupCommand::JobsOfAll { .. })
+        | Command::Group(GroupCommand::TotalJobCount { .. })
         | Command::Limit(LimitCommand::Get { .. })
         | Command::Webhook(WebhookCommand::List)
         | Command::Flow(
             FlowCommand::ChildrenValues(_) | FlowCommand::FailedChildren(_) | FlowCommand::IgnoredChildren(_),
         )
-        | Command::Dead(
+        | Command::DeadLetter(
             DeadLetterCommand::List { .. } | DeadLetterCommand::Stats { .. } | DeadLetterCommand::Config { .. },
         )
         | Command::Schedule(ScheduleCommand::Get { .. } | ScheduleCommand::List)
         | Command::Rule(RuleCommand::Get { .. } | RuleCommand::List) => true,
-        Command::Group(GroupCommand::Of { about, .. }) => is_group_query(about),
+        Command::Group(GroupCommand::Single { action, .. }) => is_group_query(action),
         Command::Push { .. }
         | Command::PushBulk { .. }
-        | Command::UnderRule { .. }
+        | Command::PushWithRule { .. }
         | Command::Pull(_)
         | Command::Ack(_)
         | Command::AckBulk { .. }
@@ -89,7 +89,7 @@ fn is_engine_query(command: &Command) -> bool {
             WebhookCommand::Add(_)
             | WebhookCommand::Remove { .. }
             | WebhookCommand::SetEnabled { .. }
-            | WebhookCommand::Called { .. },
+            | WebhookCommand::RecordCalls { .. },
         )
         | Command::Flow(
             FlowCommand::Push(_)
@@ -97,7 +97,7 @@ fn is_engine_query(command: &Command) -> bool {
             | FlowCommand::RemoveChildDependency(_)
             | FlowCommand::RemoveUnprocessedChildren(_),
         )
-        | Command::Dead(DeadLetterCommand::Remove { .. } | DeadLetterCommand::Configure { .. })
+        | Command::DeadLetter(DeadLetterCommand::Remove { .. } | DeadLetterCommand::Configure { .. })
         | Command::Schedule(
             ScheduleCommand::Save(_)
             | ScheduleCommand::Delete { .. }
@@ -122,6 +122,6 @@ fn is_group_query(action: &GroupAction) -> bool {
         | GroupAction::RemoveConcurrency
         | GroupAction::Pause
         | GroupAction::Resume
-        | GroupAction::Hold(_) => false,
+        | GroupAction::RateLimitFor(_) => false,
     }
 }

@@ -7,7 +7,7 @@ use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{DecisionCode, Outcome, OwnerSeen};
+use onceover_engine::model::key::{DecisionCode, ObservedOwner, Outcome};
 use onceover_explain::payload::line;
 use onceover_explain::query::limits::{COMPARED_BYTES_MAX, PREVIEW_CHARS_MAX};
 use onceover_explain::text::words::{count, visible};
@@ -32,7 +32,7 @@ const CREATION_SEARCH_MAX: usize = 10_000;
 pub fn comparable_owner(entry: &AddEntry) -> Option<Generation> {
     let record = entry.decided().filter(|_| entry.data_bytes <= COMPARED_BYTES_MAX && entry.owner_data.is_none())?;
     let differs = record.decision.facts.data_differs;
-    record.decision.owner.as_ref().filter(|_| differs).map(|owner| owner.key)
+    record.decision.owner.as_ref().filter(|_| differs).map(|owner| owner.generation)
 }
 
 /// Returns the payload of the job that an add was a duplicate of, if it differs and is still available. Runs on the core thread.
@@ -40,12 +40,12 @@ pub fn owner_data(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
     let decision = &entry.decided()?.decision;
     let differs = decision.facts.data_differs || decision.facts.ignored_fields_differ;
     let owner = decision.owner.as_ref().filter(|_| differs)?;
-    entry.owner_data.clone().or_else(|| owner_payload(core, owner.key))
+    entry.owner_data.clone().or_else(|| owner_payload(core, owner.generation))
 }
 
 /// Returns a job's payload, or for a job that no longer exists the payload of its logged add. Runs on the core thread.
 pub fn owner_payload(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
-    let data = match core.engine.job_by_key(job).map(|job| &job.data) {
+    let data = match core.engine.job_by_generation(job).map(|job| &job.data) {
         Some(Blob::InMemory(_) | Blob::OnDisk) => return job_data(core, job),
         Some(Blob::Absent) => None,
         None => creating_add(core.activity, job).filter(|entry| !entry.data_is_cut())?.decided()?.add.data.clone(),
@@ -57,7 +57,7 @@ pub fn owner_payload(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
 fn creating_add(log: &Activity, job: Generation) -> Option<&AddEntry> {
     let created = |entry: &AddEntry| {
         let decision = &entry.decided()?.decision;
-        decision.job_key.filter(|_| decision.code.outcome() == Outcome::Created)
+        decision.generation.filter(|_| decision.code.outcome() == Outcome::Created)
     };
     let (mut low, mut high, mut visited) = (log.oldest_seq()?, log.newest_seq() + 1, 0);
     while low < high && visited < CREATION_SEARCH_MAX {
@@ -93,7 +93,7 @@ pub fn describe(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
 }
 
 /// Returns the words that introduce a kept value, in the tense that matches its job's state at the time of the add.
-fn run_verb(owner: Option<&OwnerSeen>) -> &'static str {
+fn run_verb(owner: Option<&ObservedOwner>) -> &'static str {
     match owner.and_then(|owner| owner.state) {
         Some(JobState::Active) => "job uses",
         Some(JobState::Completed | JobState::Failed) | None => "job used",

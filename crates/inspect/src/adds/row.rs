@@ -148,7 +148,7 @@ fn format_response(entry: &AddEntry) -> String {
         Some(Fault::Redeliver) | None => {}
     }
     let decision = &record.decision;
-    if let Some(refusal) = &decision.refusal {
+    if let Some(refusal) = &decision.rejection {
         return format!("{{\"ok\": false, \"error\": {}}}", quote(refusal));
     }
     let id = decision.job.as_ref().map_or_else(|| "null".to_owned(), |id| quote(&id.to_string()));

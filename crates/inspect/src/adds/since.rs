@@ -14,11 +14,11 @@ pub fn changes(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {
 
 fn job_change(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {
     let decision = &record.decision;
-    let then = match decision.owner.as_ref().filter(|owner| Some(owner.key) == decision.job_key) {
+    let then = match decision.owner.as_ref().filter(|owner| Some(owner.generation) == decision.generation) {
         Some(owner) => owner.state,
         None => Some(initial_state(&record.add.spec)),
     };
-    let now = core.engine.job_by_key(decision.job_key?).map(|job| job.state_name(core.now));
+    let now = core.engine.job_by_generation(decision.generation?).map(|job| job.state_name(core.now));
     (now != then).then(|| match now {
         None => "The job no longer exists.".to_owned(),
         Some(state @ (JobState::Completed | JobState::Failed)) => format!("The job has since {}.", state.as_str()),
@@ -35,7 +35,7 @@ fn key_change(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {
     }
     let freed = core.engine.freed(queue, key).filter(|freed| freed.owner == then.owner);
     let text = match freed.map(|freed| freed.by) {
-        Some(FreedBy::WindowEnded) => "The key has since expired.",
+        Some(FreedBy::TtlExpired) => "The key has since expired.",
         Some(_) => "The key has since been released.",
         None => "The key is no longer held.",
     };

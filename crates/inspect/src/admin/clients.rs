@@ -5,7 +5,7 @@
 use onceover_broker::CoreView;
 use onceover_broker::observe::connections::{ConnInfo, ProblemEntry};
 use onceover_engine::api::reply::WorkerRecord;
-use onceover_engine::api::view::{JobsQuery, Look};
+use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::job_state::JobState;
 use onceover_explain::api::view::{ClientProcess, ClientRole, ClientsView, Lease, ProtocolProblem, WorkerRow};
@@ -75,7 +75,7 @@ fn leases(core: &CoreView<'_>) -> HashMap<ConnId, Vec<Lease>> {
                 ends_at: delivery.lock.as_ref().map(|lock| lock.expires_at.0),
             });
         }
-        Look::Pass
+        ScanAction::Skip
     });
     leases
 }

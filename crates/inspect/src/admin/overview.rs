@@ -9,7 +9,7 @@ use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::observe::health::{Event, HealthNotice};
 use onceover_broker::{BrokerHandle, BrokerStatus, CoreView, ListenError};
 use onceover_engine::model::key;
-use onceover_engine::model::limits::{SWEEP_EVERY, WORKER_SILENT_MAX};
+use onceover_engine::model::limits::{SWEEP_INTERVAL, WORKER_EXPIRES_AFTER};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::result::placeholder;
 use onceover_explain::api::view::{BrokerState, DedupWindow, NavCounts, Notice, Overview};
@@ -77,7 +77,7 @@ fn stale_at(core: &CoreView<'_>, health: Option<&Health>) -> Option<Timestamp> {
     let deadlines = [
         core.has_moving_rate().then_some(next_second),
         health.and_then(Health::stale_at),
-        oldest_heartbeat.map(|at| at.plus(WORKER_SILENT_MAX).plus(SWEEP_EVERY)),
+        oldest_heartbeat.map(|at| at.plus(WORKER_EXPIRES_AFTER).plus(SWEEP_INTERVAL)),
     ];
     deadlines.into_iter().flatten().min()
 }

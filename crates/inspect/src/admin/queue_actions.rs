@@ -78,7 +78,7 @@ pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcom
         max_entries: Some(config.dead_max),
     };
     let dead_letter_result =
-        act(broker, Command::Dead(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
+        act(broker, Command::DeadLetter(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
     let result = match (stall_result, dead_letter_result) {
         (CommandResult::Applied, CommandResult::Applied) => done(format!("Saved the settings for {}.", code(&name))),
         (CommandResult::Rejected(text), _) | (_, CommandResult::Rejected(text)) => {

@@ -127,12 +127,12 @@ pub async fn pause_group(broker: &BrokerHandle, request: GroupPause) -> Outcome 
     if let Some(refusal) = refuse_if_missing(broker, &name).await? {
         return Ok(refusal);
     }
-    let about = if paused { GroupAction::Pause } else { GroupAction::Resume };
+    let action = if paused { GroupAction::Pause } else { GroupAction::Resume };
     let message = match paused {
         true => format!("Paused group {}. Adds are still accepted, but no jobs will start.", code(&group)),
         false => format!("Resumed group {}.", code(&group)),
     };
-    let command = Command::Group(GroupCommand::Of { queue: name, group: Arc::from(group), about });
+    let command = Command::Group(GroupCommand::Single { queue: name, group: Arc::from(group), action });
     let result = match act(broker, command).await? {
         CommandResult::Applied => done(message),
         CommandResult::Rejected(text) => refused(RefusalCode::NotPossible, text),

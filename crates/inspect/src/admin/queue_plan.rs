@@ -7,7 +7,7 @@ use onceover_activity::Ending;
 use onceover_backend::{Consequence, JobAction, Refusal};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::PlannedChange;
-use onceover_engine::api::view::{JobsQuery, Look};
+use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
 use onceover_explain::api::result::{Outcome, done, refused};
@@ -58,10 +58,10 @@ impl Scan {
         Ok(scan)
     }
 
-    fn check(&mut self, core: &CoreView<'_>, job: &Job) -> Look {
+    fn check(&mut self, core: &CoreView<'_>, job: &Job) -> ScanAction {
         let finished_at = job.completed_at.or(job.failure().map(|failure| failure.entered_at));
         if finished_at.filter(|_| !job.is_live()).unwrap_or(job.created_at).0 > self.until {
-            return Look::Pass;
+            return ScanAction::Skip;
         }
         let is_obliteration = matches!(self.plan.change, PlannedChange::Obliterate { .. });
         let mut consequences = JobAction::Clean.consequences(&plan::links(core, job));
@@ -75,13 +75,13 @@ impl Scan {
         if refusal.is_some() || (is_needed && job.state == StoredState::Completed && !is_obliteration) {
             self.plan.kept += 1;
             refusal.inspect(|found| self.refusals.add(&Refusal::NotNamed((*found).clone()), || job.id.to_string()));
-            return Look::Pass;
+            return ScanAction::Skip;
         }
         consequences.iter().for_each(|found| self.consequences.add(found, || job.id.to_string()));
         plan::count(&mut self.counts, job.state_name(core.now));
         self.keys += u64::from(core.engine.holds_key(job));
         self.plan.jobs.push(plan::planned(core, job, is_obliteration));
-        Look::Pass
+        ScanAction::Skip
     }
 }
 

@@ -17,14 +17,14 @@ pub fn parse(queue: &str, spec: RuleOptions, dry_run: bool) -> Result<Deduplicat
     let RuleOptions { same, ttl_ms, extend, replace } = spec;
     let same = same.map(|fields| fields.into_iter().map(Into::into).collect());
     let ttl = ttl_ms.map(|ttl| Millis(i64::try_from(ttl).unwrap_or(i64::MAX)));
-    let rule = DeduplicationRule { queue: queue.into(), same, ttl, extend, replace, mark: dry_run };
-    rule.checked().map_err(|error| ApiError { code: ApiErrorCode::BadRequest, message: format!("rule.{error}") })
+    let rule = DeduplicationRule { queue: queue.into(), fields: same, ttl, extend, replace, dry_run };
+    rule.validate().map_err(|error| ApiError { code: ApiErrorCode::BadRequest, message: format!("rule.{error}") })
 }
 
 /// Converts a rule to the form used in requests.
 pub fn to_spec(rule: &DeduplicationRule) -> RuleOptions {
     RuleOptions {
-        same: rule.same.as_ref().map(|same| same.iter().map(ToString::to_string).collect()),
+        same: rule.fields.as_ref().map(|same| same.iter().map(ToString::to_string).collect()),
         ttl_ms: rule.ttl.map(|ttl| ttl.0.unsigned_abs()),
         extend: rule.extend,
         replace: rule.replace,
@@ -33,7 +33,7 @@ pub fn to_spec(rule: &DeduplicationRule) -> RuleOptions {
 
 /// Converts a rule for display in the queue list.
 pub fn to_view(rule: &DeduplicationRule) -> ActiveRule {
-    ActiveRule { rule: to_spec(rule), mark: rule.mark, text: sentence(rule) }
+    ActiveRule { rule: to_spec(rule), mark: rule.dry_run, text: sentence(rule) }
 }
 
 /// Sets or removes a queue's rule. The result includes a request that undoes the change.
@@ -56,7 +56,7 @@ pub async fn change(broker: &BrokerHandle, request: SetRule) -> Outcome {
     if let CommandResult::Rejected(text) = act(broker, Command::Rule(command)).await? {
         return Ok(refused(RefusalCode::NotPossible, text));
     }
-    let dry_run = previous.as_ref().is_some_and(|previous| previous.mark);
+    let dry_run = previous.as_ref().is_some_and(|previous| previous.dry_run);
     let undo = SetRule { queue, rule: previous.as_deref().map(to_spec), mark: dry_run };
     Ok(ActionResult { undo: Some(Box::new(Request::BrokerAction(BrokerAction::UseRule(undo)))), ..done(message) })
 }

@@ -56,7 +56,7 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
         entries.truncate(limit);
         let next = entries.last().filter(|_| more).map(|(key, _)| key.clone());
         let rows: Vec<Schedule> = entries.into_iter().map(|(_, schedule)| schedule.clone()).collect();
-        let local_zone = core.engine.config().zones.own.name().clone();
+        let local_zone = core.engine.config().zones.default_zone.name().clone();
         (
             SchedulesView {
                 revision: core.revision,
@@ -114,8 +114,8 @@ fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
 fn outcome_label(outcome: RunOutcome) -> &'static str {
     match outcome {
         RunOutcome::Added => "added",
-        RunOutcome::Collapsed => "deduplicated",
-        RunOutcome::Refused => "rejected",
+        RunOutcome::Deduplicated => "deduplicated",
+        RunOutcome::Rejected => "rejected",
         RunOutcome::NoWorker => "no worker",
         RunOutcome::Missed => "missed while stopped",
     }
@@ -132,10 +132,10 @@ pub async fn act(broker: &BrokerHandle, request: ScheduleAct) -> Outcome {
     let result = match act_with_reply(broker, Command::Schedule(command)).await? {
         Ok(Reply::Schedule(ScheduleReply::One(schedule))) => {
             done(match schedule.last.as_ref().map(|last| last.outcome) {
-                Some(RunOutcome::Collapsed) => {
+                Some(RunOutcome::Deduplicated) => {
                     format!("Ran {label}, but the add was deduplicated because the schedule already has a job.")
                 }
-                Some(RunOutcome::Refused) => {
+                Some(RunOutcome::Rejected) => {
                     format!("Ran {label}, but the add was rejected. See the add log for the reason.")
                 }
                 _ => format!("Ran {label} and added a job to {}.", code(&schedule.rule.spec.queue)),

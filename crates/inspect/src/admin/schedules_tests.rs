@@ -4,7 +4,7 @@ use super::*;
 use crate::testing::TestBroker;
 use onceover_engine::api::command::SaveSchedule;
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
-use onceover_engine::model::schedule::Rule;
+use onceover_engine::model::schedule::ScheduleSpec;
 use onceover_engine::time::Millis;
 use onceover_engine::time::calendar::Pattern;
 use onceover_explain::text::words::exact_duration;
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 fn save(bench: &TestBroker, name: &str, timing: Timing, timezone: Option<&str>, key: Option<&str>) {
     let rare = RareOptions { schedule: Some(name.into()), ..RareOptions::default() };
-    let rule = Rule {
+    let rule = ScheduleSpec {
         name: name.into(),
         timing,
         also_every: None,
@@ -23,7 +23,7 @@ fn save(bench: &TestBroker, name: &str, timing: Timing, timezone: Option<&str>, 
         spec: Arc::new(JobSpec { rare: Some(Box::new(rare)), ..JobSpec::new("reports", "j") }),
         dedup_key: key.map(Arc::from),
     };
-    let save = SaveSchedule { rule: Arc::new(rule), data: None, immediately: false, takes_back: false };
+    let save = SaveSchedule { rule: Arc::new(rule), data: None, immediately: false, removes_queued_job: false };
     let request = Command::Schedule(ScheduleCommand::Save(Box::new(save)));
     bench.block_on(bench.broker.as_ref().unwrap().handle().act(request)).unwrap();
 }

@@ -1,7 +1,7 @@
 //! Reads the few jobs of the local broker that an alert check needs, without scanning a queue.
 
 use onceover_broker::CoreView;
-use onceover_engine::api::view::{JobsQuery, Look, QueueView};
+use onceover_engine::api::view::{JobsQuery, QueueView, ScanAction};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_monitoring::alerts::monitor::RECENT_PERIOD;
@@ -18,8 +18,9 @@ pub fn waiting_demo_jobs(core: &CoreView<'_>, queue: &QueueView) -> u64 {
         return 0;
     }
     let is_demo = |job: &Job| job.spec.rare.as_ref().is_some_and(|rare| rare.tags.iter().any(|tag| tag == DEMO_TAG));
-    let page =
-        core.engine.jobs_page(&query(queue, JobState::Waiting), core.now, &mut |job| Look::take_if(is_demo(job)));
+    let page = core
+        .engine
+        .jobs_page(&query(queue, JobState::Waiting), core.now, &mut |job| ScanAction::include_if(is_demo(job)));
     page.jobs.len() as u64
 }
 
@@ -29,10 +30,10 @@ pub fn recently_failed(core: &CoreView<'_>, queue: &QueueView) -> Vec<(u64, i64)
     if queue.counts.failed > 0 {
         core.engine.jobs_page(&query(queue, JobState::Failed), core.now, &mut |job| match job.failure() {
             Some(failure) if core.now.since(failure.entered_at).0 < RECENT_PERIOD => {
-                failed.push((job.key.0, failure.entered_at.0));
-                Look::Take
+                failed.push((job.generation.0, failure.entered_at.0));
+                ScanAction::Include
             }
-            _ => Look::Stop,
+            _ => ScanAction::Stop,
         });
     }
     failed

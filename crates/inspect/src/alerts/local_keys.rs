@@ -29,7 +29,7 @@ pub type KeysByQueue = BTreeMap<QueueId, BTreeMap<AlertKind, AffectedKeys>>;
 pub fn stuck_keys(core: &CoreView<'_>) -> BTreeMap<QueueId, u64> {
     let (inspector, mut stuck) = (KeyInspector::new(core), BTreeMap::new());
     for key in recent_and_at_risk(core).into_values() {
-        let is_stuck = inspector.codes(key, core.engine.job_by_key(key.owner)).is_stuck();
+        let is_stuck = inspector.codes(key, core.engine.job_by_generation(key.owner)).is_stuck();
         *stuck.entry(key.queue).or_default() += u64::from(is_stuck);
     }
     stuck
@@ -44,7 +44,7 @@ pub fn find(core: &CoreView<'_>, health: Option<&Health>, watched: &mut WatchedK
     keys.extend(scanned.filter_map(|entry| core.engine.key_by_entry(entry)).chain(known).map(|key| (key.entry, key)));
     let (inspector, mut blockers, mut found) = (KeyInspector::new(core), BlockerCache::default(), KeysByQueue::new());
     for key in keys.into_values() {
-        let owner = core.engine.job_by_key(key.owner);
+        let owner = core.engine.job_by_generation(key.owner);
         for code in inspector.codes(key, owner).iter() {
             let Some(kind) = AlertKind::of_key(code) else { continue };
             if code == KeyAlertCode::Starving && !is_being_replaced(key, now.0) {

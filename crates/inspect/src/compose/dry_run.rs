@@ -3,7 +3,7 @@
 
 use onceover_broker::CoreView;
 use onceover_engine::api::effects::AddRecord;
-use onceover_engine::model::deduplication_rule::is_key_of_rule;
+use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::model::key::{DecisionCode, Outcome};
@@ -42,7 +42,7 @@ fn blocking_key(core: &CoreView<'_>, add: &Add, record: &AddRecord) -> Option<Bl
     let mut spec = JobSpec::clone(&add.spec);
     spec.dedup.replace = true;
     // The strategy for a rule's key comes from the rule.
-    let replacing = (!is_key_of_rule(key)).then(|| Add { spec: Arc::new(spec), ..add.clone() });
+    let replacing = (!is_rule_key(key)).then(|| Add { spec: Arc::new(spec), ..add.clone() });
     let replaceable = replacing.and_then(|add| replaced_job(core, &add));
     Some(BlockingKey { queue: add.spec.queue.to_string(), key: key.to_owned(), replaceable })
 }
@@ -79,7 +79,7 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
         warn: decision::warns(record),
         why: decision::prediction(record),
         facts,
-        field: record.decision.refusal.as_deref().and_then(rejected_field),
+        field: record.decision.rejection.as_deref().and_then(rejected_field),
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),
         notes: replaces.iter().cloned().chain(notes(new)).collect(),
         uncertain: None,

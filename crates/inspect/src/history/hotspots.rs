@@ -4,7 +4,7 @@ use crate::query::core_access::read_core;
 use onceover_backend::KeyKind;
 use onceover_broker::observe::add_log::Mark;
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::api::view::{JobsQuery, Look};
+use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::DecisionCode;
@@ -50,7 +50,7 @@ fn finished_job(job: &Job) -> FinishedJob<'_> {
 fn scan_jobs(mut hotspots: Hotspots, core: &CoreView<'_>, query: JobsQuery) -> (Hotspots, Option<JobsQuery>) {
     let page = core.engine.jobs_page(&query, core.now, &mut |job| {
         hotspots.record_job(&finished_job(job));
-        Look::Pass
+        ScanAction::Skip
     });
     (hotspots, page.next.map(|next| JobsQuery { after: Some(next), ..query }))
 }

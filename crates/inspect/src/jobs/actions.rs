@@ -60,7 +60,7 @@ fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId) -> ActionRes
     }
     let message = format!("Cannot retry job {}. {reason}", short_id(id));
     let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now));
-    match holder.filter(|entry| entry.owner != job.key && !job.is_live()) {
+    match holder.filter(|entry| entry.owner != job.generation && !job.is_live()) {
         Some(entry) => {
             ActionResult { job_id: Some(entry.owner_id.to_string()), ..refused(RefusalCode::KeyTaken, message) }
         }
@@ -78,7 +78,8 @@ pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, version
     };
     let job_id = job.clone();
     let base =
-        read_core(broker, move |core| core.engine.job_by_id(&job_id).and_then(|job| job_data(core, job.key))).await?;
+        read_core(broker, move |core| core.engine.job_by_id(&job_id).and_then(|job| job_data(core, job.generation)))
+            .await?;
     let data = match compose::parse_job_data(text, base.as_deref()) {
         Ok(data) => data,
         Err(message) => return Ok(refused(RefusalCode::Rejected, message)),
@@ -86,7 +87,7 @@ pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, version
     let command = Command::Job(JobCommand::EditData {
         id: job.clone(),
         generation: Generation(generation),
-        seen: fingerprint,
+        expected_fingerprint: fingerprint,
         data,
     });
     let result = match act(broker, command).await? {
@@ -102,7 +103,7 @@ pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, version
 }
 
 fn edit_refused(core: &CoreView<'_>, id: &JobId, generation: u64, text: &str) -> ActionResult {
-    let job = core.engine.job_by_id(id).filter(|job| job.key == Generation(generation));
+    let job = core.engine.job_by_id(id).filter(|job| job.generation == Generation(generation));
     let Some(job) = job else { return job_gone(id) };
     match refusal(core, Action::Edit, job) {
         Some(reason) => refused(RefusalCode::NotPossible, format!("Nothing was saved. {reason}")),

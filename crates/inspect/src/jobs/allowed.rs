@@ -51,7 +51,7 @@ pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String>
 
 fn key_taken(core: &CoreView<'_>, job: &Job) -> Option<String> {
     let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now))?;
-    let is_live = core.engine.job_by_key(holder.owner).is_some_and(Job::is_live);
-    (is_live && holder.owner != job.key)
+    let is_live = core.engine.job_by_generation(holder.owner).is_some_and(Job::is_live);
+    (is_live && holder.owner != job.generation)
         .then(|| format!("The job's key {} is now held by job {}.", code(&holder.key), short_id(&holder.owner_id)))
 }

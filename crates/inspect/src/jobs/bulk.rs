@@ -53,7 +53,7 @@ async fn resolve(broker: &BrokerHandle, selection: Selection) -> Result<(Vec<Job
     }
     let MatchAll { jobs, more, .. } = search;
     let ids = read_core(broker, move |core| {
-        let found = jobs.iter().filter_map(|key| core.engine.job_by_key(*key));
+        let found = jobs.iter().filter_map(|key| core.engine.job_by_generation(*key));
         found.map(|job| job.id.clone()).collect()
     });
     Ok((ids.await?, more))

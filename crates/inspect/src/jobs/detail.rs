@@ -42,7 +42,7 @@ pub fn job_not_found(id: &str) -> ApiError {
 
 fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
     let job = core.engine.job_by_id(&JobId::parse(id))?;
-    let data = job_data(core, job.key);
+    let data = job_data(core, job.generation);
     let result = result(core, job);
     Some(JobDetail {
         note: None,
@@ -56,7 +56,7 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
         life: life_spans(core, job),
         in_flow: core.engine.is_in_flow(job),
         family: family(core, job),
-        generation: job.key.0,
+        generation: job.generation.0,
         data_mark: data_version(job),
         add_seq: creating_add(core, job).map(|entry| entry.seq),
         progress: progress(job),
@@ -75,7 +75,7 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
 pub fn full_text(core: &CoreView<'_>, id: &str, part: JobPart, plain: bool) -> Option<Text> {
     let format_payload = if plain { payload::json } else { payload::edit };
     let job = core.engine.job_by_id(&JobId::parse(id))?;
-    let (data, result) = (job_data(core, job.key), result(core, job));
+    let (data, result) = (job_data(core, job.generation), result(core, job));
     let render = |bytes: Option<&[u8]>| {
         let text = bytes.map_or(Some(String::new()), format_payload);
         (text.is_some(), text.unwrap_or_default(), bytes.map_or(0, <[u8]>::len))
@@ -112,7 +112,7 @@ fn result(core: &CoreView<'_>, job: &Job) -> Option<Payload> {
     match &job.result {
         Blob::Absent => None,
         Blob::InMemory(result) => Some(result.clone()),
-        Blob::OnDisk => core.result(job.key).ok().flatten(),
+        Blob::OnDisk => core.result(job.generation).ok().flatten(),
     }
 }
 
@@ -143,8 +143,8 @@ fn progress(job: &Job) -> Option<String> {
 fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
     let related = core.activity.iter().take(LOG_SCAN_MAX).filter_map(|entry| {
         let record = entry.decided()?;
-        let is_owner = record.decision.owner.as_ref().is_some_and(|owner| owner.key == job.key);
-        (record.decision.job_key == Some(job.key) || is_owner).then_some((entry.seq, record))
+        let is_owner = record.decision.owner.as_ref().is_some_and(|owner| owner.generation == job.generation);
+        (record.decision.generation == Some(job.generation) || is_owner).then_some((entry.seq, record))
     });
     let adds = related.take(JOB_ADDS_MAX).map(|(seq, record)| {
         let label = words::chip_label(words::chip(record.decision.code));
@@ -196,6 +196,8 @@ pub fn creating_add<'a>(core: &'a CoreView<'_>, job: &Job) -> Option<&'a AddEntr
     let mut recent = core.activity.iter().take(LOG_SCAN_MAX).take_while(is_recent);
     recent.find(|entry| {
         let decided = entry.decided().map(|record| &record.decision);
-        decided.is_some_and(|decision| decision.job_key == Some(job.key) && !words::is_deduplicated(decision.code))
+        decided.is_some_and(|decision| {
+            decision.generation == Some(job.generation) && !words::is_deduplicated(decision.code)
+        })
     })
 }

@@ -14,7 +14,7 @@ use std::collections::HashSet;
 
 pub fn family(core: &CoreView<'_>, job: &Job) -> Family {
     let children = job.children_ids();
-    let pending = core.engine.waits_for(job.key);
+    let pending = core.engine.waits_for(job.generation);
     let child_ids: HashSet<&JobId> = children.iter().collect();
     let dependencies = pending.iter().filter(|id| !child_ids.contains(*id));
     let parent_id = job.parent_id().filter(|_| !job.is_parent_pending());

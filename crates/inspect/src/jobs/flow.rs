@@ -24,7 +24,7 @@ fn root<'a>(core: &CoreView<'a>, job: &'a Job) -> &'a Job {
     let dependent = |job: &&'a Job| {
         // In a chain, a step's parent ID names the previous step, which is a dependency and so belongs below it.
         let parent = job.parent_id().filter(|parent| !job.depends_on().contains(parent));
-        parent.and_then(|parent| core.engine.job_by_id(parent)).or_else(|| core.engine.dependants(&job.id).next())
+        parent.and_then(|parent| core.engine.job_by_id(parent)).or_else(|| core.engine.dependents_of(&job.id).next())
     };
     std::iter::successors(Some(job), dependent).take(FLOW_JOBS_MAX).last().unwrap_or(job)
 }
@@ -36,7 +36,7 @@ fn build_tree(core: &CoreView<'_>, root: &Job) -> Tree<JobId> {
         let optional = !awaited.contains(&id);
         match core.engine.job_by_id(&id) {
             Some(job) => {
-                awaited.extend(core.engine.waits_for(job.key));
+                awaited.extend(core.engine.waits_for(job.generation));
                 let state = state_view(Some(job.state_name(core.now)));
                 let children = job.children_ids().iter().chain(job.depends_on()).cloned();
                 tree.push(

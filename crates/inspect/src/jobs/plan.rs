@@ -73,7 +73,7 @@ impl LocalPlan {
 
 /// Records a job as it is now.
 pub fn planned(core: &CoreView<'_>, job: &Job, may_affect_flow: bool) -> PlannedJob {
-    PlannedJob { generation: job.key, version: job.version(core.now), may_affect_flow }
+    PlannedJob { generation: job.generation, version: job.version(core.now), may_affect_flow }
 }
 
 /// Returns what a removal or a retry of the job would do to other work.

@@ -6,7 +6,7 @@ use crate::query::local_key;
 use crate::query::worker::worker;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::reply;
-use onceover_engine::api::view::{JobOrder, JobsPage as EnginePage, JobsQuery as EngineQuery, Look};
+use onceover_engine::api::view::{JobOrder, JobsPage as EnginePage, JobsQuery as EngineQuery, ScanAction};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job, StoredState};
 use onceover_engine::time::Timestamp;
@@ -68,8 +68,8 @@ impl ParsedQuery {
     fn scan(&self, core: &CoreView<'_>, page: &EngineQuery) -> EnginePage {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         let mut look = |job: &Job| match budget.get() {
-            0 => Look::Stop,
-            _ => Look::take_if(self.filter.accepts(&facts(job, core.now, Some(&budget)))),
+            0 => ScanAction::Stop,
+            _ => ScanAction::include_if(self.filter.accepts(&facts(job, core.now, Some(&budget)))),
         };
         match self.order {
             Some(order) => core.engine.sorted_jobs_page(page, order, self.reverse, &mut look),
@@ -102,7 +102,7 @@ impl Search {
         remaining.limit -= found.jobs.len();
         page.next = found.next.as_ref().map(|next| format!("{scanned}:{next}"));
         remaining.after = found.next;
-        let jobs = found.jobs.iter().filter_map(|key| core.engine.job_by_key(*key));
+        let jobs = found.jobs.iter().filter_map(|key| core.engine.job_by_generation(*key));
         let jobs: Vec<&Job> = jobs.collect();
         let matches = jobs.iter().map(|job| facts(job, core.now, None).excerpt(filter));
         let rows = rows(core, jobs.iter().copied()).into_iter().zip(matches);
@@ -268,16 +268,16 @@ fn holder(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> Optio
 fn job_key(core: &CoreView<'_>, job: &Job) -> Option<JobKey> {
     let (key, dedup) = (job.dedup_key.as_deref()?, &job.spec.dedup);
     let entry = core.engine.key(&job.spec.queue, key, core.now);
-    let held = entry.filter(|entry| entry.owner == job.key);
+    let held = entry.filter(|entry| entry.owner == job.generation);
     let ttl = held.map_or(dedup.ttl, |entry| entry.ttl());
     Some(JobKey {
         key: key.to_owned(),
         held: held.is_some(),
-        holder_id: entry.filter(|entry| entry.owner != job.key).map(|entry| entry.owner_id.to_string()),
+        holder_id: entry.filter(|entry| entry.owner != job.generation).map(|entry| entry.owner_id.to_string()),
         ttl_ms: ttl.map(|ttl| ttl.0),
         expires_at: held.and_then(|entry| entry.expires_at()).map(|end| end.0),
         strategy: Some(words::strategy(dedup)),
-        absorbed: held.map_or(0, |entry| entry.stats().collapsed),
+        absorbed: held.map_or(0, |entry| entry.stats().deduplicated),
     })
 }
 

@@ -3,7 +3,7 @@
 
 use crate::query::core_access::{CommandResult, act, read_core};
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::api::command::{Command, KeyCommand, WindowChange};
+use onceover_engine::api::command::{Command, KeyCommand, TtlChange};
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request};
@@ -18,7 +18,7 @@ pub const OWNER_STATE_CHANGED: &str =
 
 /// Returns the current state of the owner that the reference names.
 pub(crate) fn current_state(key: &KeyRef, core: &CoreView<'_>) -> JobState {
-    state_view(core.engine.job_by_key(Generation(key.generation)).map(|job| job.state_name(core.now)))
+    state_view(core.engine.job_by_generation(Generation(key.generation)).map(|job| job.state_name(core.now)))
 }
 
 /// Returns whether the owner still holds the key, but has left the state in which the preview showed it.
@@ -149,7 +149,7 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
     if until.is_some_and(|until| until.since(now).0 > KEY_TTL_MS_MAX) {
         return Err(out_of_range("expiresAt"));
     }
-    let change = WindowChange {
+    let change = TtlChange {
         queue: Arc::from(&*key.queue),
         key: Arc::from(&*key.key),
         owner: JobId::parse(&key.owner_id),
@@ -157,7 +157,7 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
         ttl,
         until,
     };
-    let result = match act(broker, Command::Key(KeyCommand::SetKeyWindow(change))).await? {
+    let result = match act(broker, Command::Key(KeyCommand::SetKeyTtl(change))).await? {
         CommandResult::Applied => {
             let undo = previous.map(|(ttl, until)| {
                 Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(ttl_request(&key, ttl, until))))

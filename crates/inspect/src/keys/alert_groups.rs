@@ -38,7 +38,7 @@ impl AlertGroups {
     pub fn record(&mut self, entry: &KeyEntry, codes: AlertCodes) {
         let (QueueId(queue), stats) = (entry.queue, entry.stats());
         for code in codes.iter() {
-            let adds = if code == KeyAlertCode::DataLost { stats.data_differs } else { stats.collapsed };
+            let adds = if code == KeyAlertCode::DataLost { stats.data_differs } else { stats.deduplicated };
             let oldest = (entry.registered_at, entry.entry);
             let group =
                 self.0.entry((severity_index(code), queue)).or_insert(AlertGroup { code, keys: 0, adds: 0, oldest });

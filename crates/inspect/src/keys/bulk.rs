@@ -78,7 +78,7 @@ fn build_preview(core: &CoreView<'_>, entries: &[&KeyEntry], mut keys: Vec<KeyRe
     let inspector = KeyInspector::new(core);
     let mut by_state: BTreeMap<u8, (Option<JobState>, u64)> = BTreeMap::new();
     for entry in entries {
-        let state = core.engine.job_by_key(entry.owner).map(|job| job.state_name(core.now));
+        let state = core.engine.job_by_generation(entry.owner).map(|job| job.state_name(core.now));
         by_state.entry(risk(state)).or_insert((state, 0)).1 += 1;
     }
     let row = |entry: &&KeyEntry| row::row(core, &inspector, entry, Default::default());
@@ -209,5 +209,5 @@ pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
 }
 
 fn is_active(core: &CoreView<'_>, entry: &KeyEntry) -> bool {
-    core.engine.job_by_key(entry.owner).is_some_and(|job| job.state_name(core.now) == JobState::Active)
+    core.engine.job_by_generation(entry.owner).is_some_and(|job| job.state_name(core.now) == JobState::Active)
 }

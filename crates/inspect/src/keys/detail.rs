@@ -36,7 +36,7 @@ fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
     let Some(entry) = core.engine.key(queue, key, core.now) else {
         return job_by_custom_id(core, queue, key).map(|job| job_id_detail(core, job));
     };
-    let owner = core.engine.job_by_key(entry.owner);
+    let owner = core.engine.job_by_generation(entry.owner);
     let inspector = KeyInspector::new(core);
     let adds: Vec<&AddEntry> = core.activity.of_key(queue, key, LOG_SCAN_MAX).take(KEY_ADDS_MAX).collect();
     Some(KeyDetail {

@@ -105,14 +105,15 @@ impl Scan {
         for entry in core.engine.keys_by_entry(self.after).take(KEY_STEP_MAX) {
             scanned += 1;
             self.after = Some(entry.entry);
-            let owner = core.engine.job_by_key(entry.owner);
+            let owner = core.engine.job_by_generation(entry.owner);
             let codes = inspector.codes(entry, owner);
             let changes_at = inspector.changes_at(entry, owner);
             self.health.stale_at = self.health.stale_at.into_iter().chain(changes_at).min();
             if !codes.is_empty() {
                 self.health.codes.insert(entry.entry, codes);
                 self.health.alert_groups.record(entry, codes);
-                let (severity, expiry) = urgency(codes, entry.expires_at().map(|end| end.0), entry.stats().collapsed);
+                let (severity, expiry) =
+                    urgency(codes, entry.expires_at().map(|end| end.0), entry.stats().deduplicated);
                 self.health.worst_first.push((severity, expiry, entry.entry));
             }
             self.health.stuck += u64::from(codes.is_stuck());

@@ -77,7 +77,7 @@ fn facts<'a>(
     }
     let state = local_key::state(Some(job.state_name(core.now)));
     KeyFacts {
-        id: job.key.0,
+        id: job.generation.0,
         kind: KeyKind::JobId,
         queue: Queue::named(&job.spec.queue),
         key: id,
@@ -97,5 +97,5 @@ fn facts<'a>(
 
 pub fn row(core: &CoreView<'_>, job: &Job, blockers: &mut BlockerCache) -> KeyRow {
     let alert = stuck_alert(&local_key::job_id(core, job, blockers));
-    facts(core, job, &job.id.to_string(), blockers).row(job.key.0, alert.into_iter().collect())
+    facts(core, job, &job.id.to_string(), blockers).row(job.generation.0, alert.into_iter().collect())
 }

@@ -28,7 +28,7 @@ fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<ReleasePreview> {
 }
 
 pub fn preview(core: &CoreView<'_>, inspector: &KeyInspector<'_>, entry: &KeyEntry) -> ReleasePreview {
-    let owner = core.engine.job_by_key(entry.owner);
+    let owner = core.engine.job_by_generation(entry.owner);
     let state = owner.map(|job| job.state_name(core.now));
     let worker = owner.and_then(|job| worker(core, inspector, job)).map(|worker| worker.name);
     let deferred = if owner.is_some_and(Job::has_deferred_add) { DEFERRED_ADD_REMAINS } else { "" };
@@ -62,7 +62,7 @@ pub fn job_id_preview(core: &CoreView<'_>, job: &Job) -> ReleasePreview {
         key: id.clone(),
         owner_id: id,
         owner_state: state_view(Some(job.state_name(core.now))),
-        generation: job.key.0,
+        generation: job.generation.0,
         risky: false,
         allowed: false,
         reason: Some(reason.to_owned()),

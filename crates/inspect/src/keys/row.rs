@@ -25,16 +25,16 @@ const RELEASED_VISIBLE_FOR: Millis = Millis(3_000);
 /// Returns the keys released in the last few seconds, newest first, so that the UI can briefly show why a row
 /// disappears.
 pub fn recently_released(core: &CoreView<'_>) -> Vec<ReleasedKey> {
-    let recent = core.engine.freed_lately().take_while(|freed| core.now.since(freed.at) <= RELEASED_VISIBLE_FOR);
+    let recent = core.engine.recently_freed().take_while(|freed| core.now.since(freed.at) <= RELEASED_VISIBLE_FOR);
     let to_view = |freed: &FreedKey| ReleasedKey {
         queue: core.engine.queue_name(freed.entry.queue).to_string(),
         key: freed.entry.key.to_string(),
         generation: freed.owner.0,
         reason: match freed.by {
-            FreedBy::WindowEnded => "TTL expired".to_owned(),
+            FreedBy::TtlExpired => "TTL expired".to_owned(),
             FreedBy::ReleasedByClient => "released by a client".to_owned(),
-            FreedBy::ReleasedByHand => "released manually".to_owned(),
-            FreedBy::RuleStopped => "rule removed".to_owned(),
+            FreedBy::ReleasedManually => "released manually".to_owned(),
+            FreedBy::RuleRemoved => "rule removed".to_owned(),
             by => words::freed(by).to_owned(),
         },
     };
@@ -46,7 +46,7 @@ pub fn recently_released(core: &CoreView<'_>) -> Vec<ReleasedKey> {
 pub fn is_hot(entry: &KeyEntry, now: Timestamp) -> bool {
     let age = now.since(entry.registered_at).0.max(MINUTE_MS);
     let is_idle = entry.stats().last.is_none_or(|last| now.since(last.at).0 > MINUTE_MS);
-    let deduplicated = i64::try_from(entry.stats().collapsed).unwrap_or(i64::MAX);
+    let deduplicated = i64::try_from(entry.stats().deduplicated).unwrap_or(i64::MAX);
     !is_idle && deduplicated.saturating_mul(MINUTE_MS) > age.saturating_mul(HOT_PER_MINUTE)
 }
 
@@ -65,14 +65,14 @@ pub fn facts<'a>(
         key: &entry.key,
         owner_id: Some(Id::Local(&entry.owner_id)),
         owner: || {
-            let job = core.engine.job_by_key(entry.owner);
+            let job = core.engine.job_by_generation(entry.owner);
             (local_key::state(job.map(|job| job.state_name(core.now))), job.map(|job| words::strategy(&job.spec.dedup)))
         },
         held_since: Some(entry.registered_at.0),
         ttl_ms: entry.ttl().map(|ttl| ttl.0),
         expires_at: entry.expires_at().map(|end| end.0),
         last_add_at: stats.last.map(|last| last.at.0),
-        deduplicated: stats.collapsed,
+        deduplicated: stats.deduplicated,
         extended: stats.extended,
         replaced: stats.replaced,
         alerts,
@@ -81,7 +81,7 @@ pub fn facts<'a>(
 }
 
 pub fn row(core: &CoreView<'_>, inspector: &KeyInspector<'_>, entry: &KeyEntry, codes: AlertCodes) -> KeyRow {
-    let alerts = inspector.alerts(entry, core.engine.job_by_key(entry.owner), codes);
+    let alerts = inspector.alerts(entry, core.engine.job_by_generation(entry.owner), codes);
     KeyRow {
         data_differs: entry.stats().data_differs,
         last_decision: entry.stats().last.map(|last| last_decision(core, last)),

@@ -102,7 +102,7 @@ impl Search {
             (true, _) => None,
         });
         let from = from.map(|(end, entry)| (Some(end).filter(|end| end.0 != i64::MAX), entry));
-        let rest = core.engine.keys_by_end(from);
+        let rest = core.engine.keys_by_expiration(from);
         let rest = rest.filter(|entry| !by_alert || self.health.codes(entry).is_empty());
         for entry in rest.take(fetch_limit.saturating_sub(self.rows.len())) {
             let rank = facts(core, entry, "", Default::default()).rank(&self.query);
@@ -161,8 +161,8 @@ impl Search {
             all: engine.keys_len() as u64,
             attention: self.health.alert_count(),
             stuck: self.health.stuck_count(),
-            expiring: engine.keys_ending_before(core.now.plus(EXPIRING)) as u64,
-            no_ttl: (engine.keys_len() - engine.keys_ending_before(Timestamp(i64::MAX))) as u64,
+            expiring: engine.keys_expiring_before(core.now.plus(EXPIRING)) as u64,
+            no_ttl: (engine.keys_len() - engine.keys_expiring_before(Timestamp(i64::MAX))) as u64,
             hot: self.health.hot_count(),
             job_ids: engine.custom_ids_len() as u64,
         }

@@ -15,13 +15,13 @@ pub fn full_payload(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
     if !entry.data_is_cut() {
         return record.add.data.clone();
     }
-    let created = record.decision.job_key.filter(|_| !words::is_deduplicated(record.decision.code))?;
+    let created = record.decision.generation.filter(|_| !words::is_deduplicated(record.decision.code))?;
     job_data(core, created).filter(|data| data.len() == entry.data_bytes)
 }
 
 /// Returns a job's payload from memory or disk. An unreadable payload is treated as absent.
 pub fn job_data(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
-    match &core.engine.job_by_key(job)?.data {
+    match &core.engine.job_by_generation(job)?.data {
         Blob::Absent => None,
         Blob::InMemory(data) => Some(data.clone()),
         Blob::OnDisk => core.payload(job).ok().flatten(),

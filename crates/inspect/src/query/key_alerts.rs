@@ -7,11 +7,11 @@ use crate::query::local_key;
 use onceover_backend::Key;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::{BlockerCache, QueueView};
-use onceover_engine::model::deduplication_rule::is_key_of_rule;
+use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_engine::model::ids::QueueId;
 use onceover_engine::model::job::{Delivery, Job, StoredState};
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
-use onceover_engine::model::limits::{SWEEP_EVERY, WORKER_STALE_AFTER};
+use onceover_engine::model::limits::{SWEEP_INTERVAL, WORKER_STALE_AFTER};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::view::{KeyAlert, KeyAlertCode};
 use onceover_explain::query::job_errors::finish_time;
@@ -89,7 +89,7 @@ impl<'a> KeyInspector<'a> {
         let may_outlive = entry.expires_at().is_some() && self.dedup_window == DedupWindow::Ttl;
         let queue = self.queue(entry.queue);
         codes.insert_if(KeyAlertCode::OwnerMissing, owner.is_none() && !may_outlive);
-        codes.insert_if(KeyAlertCode::DataLost, entry.stats().data_differs > 0 && !is_key_of_rule(&entry.key));
+        codes.insert_if(KeyAlertCode::DataLost, entry.stats().data_differs > 0 && !is_rule_key(&entry.key));
         codes.insert_if(KeyAlertCode::Twin, self.has_twins(entry, queue));
         if let Some(key) = self.stuck_key(entry, owner) {
             codes.insert_stuck(&key);
@@ -101,7 +101,7 @@ impl<'a> KeyInspector<'a> {
         }
         let stats = entry.stats();
         let ready = job.delivery.is_none() && job.run_at.is_due(self.now);
-        let waited_too_long = ready && stats.collapsed > 0 && self.now.since(job.run_at) >= READY_WAIT_MAX;
+        let waited_too_long = ready && stats.deduplicated > 0 && self.now.since(job.run_at) >= READY_WAIT_MAX;
         codes.insert_if(KeyAlertCode::WorkerGone, self.worker_left_at(job).is_some());
         codes.insert_if(KeyAlertCode::LeaseLost, job.stall_count >= LEASES_LOST_MIN);
         codes.insert_if(KeyAlertCode::NoWorker, waited_too_long && !queue.paused && !queue.has_worker);
@@ -131,7 +131,7 @@ impl<'a> KeyInspector<'a> {
                 [can_time_out.then(|| job.last_heartbeat.plus(HEARTBEAT_TIMEOUT).plus(Millis(1))), None]
             }
             None => [
-                (entry.stats().collapsed > 0).then(|| job.run_at.plus(READY_WAIT_MAX)),
+                (entry.stats().deduplicated > 0).then(|| job.run_at.plus(READY_WAIT_MAX)),
                 entry.expires_at().is_none().then(|| job.run_at.plus(Millis(-LONG_HOLD.0))),
             ],
         };
@@ -163,7 +163,7 @@ impl<'a> KeyInspector<'a> {
     fn describe(&self, alert_code: KeyAlertCode, entry: &KeyEntry, owner: Option<&Job>) -> Option<KeyAlert> {
         let owner_id = short_id(&entry.owner_id);
         let duplicates =
-            format!("A waiting job holds this key, and {} deduplicated.", adds_were(entry.stats().collapsed));
+            format!("A waiting job holds this key, and {} deduplicated.", adds_were(entry.stats().deduplicated));
         let run_at = owner.map_or(entry.registered_at, |job| job.run_at);
         let last_add = entry.stats().last.map_or(entry.registered_at, |last| last.at);
         let (title, text, since) = match alert_code {
@@ -192,7 +192,7 @@ impl<'a> KeyInspector<'a> {
             }
             KeyAlertCode::Twin => {
                 let others = self.core.engine.twins(entry);
-                let ids = others.iter().filter_map(|key| self.core.engine.job_by_key(*key)).map(|job| short_id(&job.id));
+                let ids = others.iter().filter_map(|key| self.core.engine.job_by_generation(*key)).map(|job| short_id(&job.id));
                 let ids: Vec<String> = ids.take(3).collect();
                 let text = format!("Only job {owner_id} holds the key, so {} can run at the same time.", ids.join(", "));
                 (format!("{} unfinished jobs share this key", others.len() + 1), text, entry.registered_at)
@@ -256,11 +256,11 @@ fn describe_starving(entry: &KeyEntry, owner: Option<&Job>) -> (String, &'static
 /// The next sweep finds an expired lock. A job without a lock depends on stall detection, which takes two sweeps.
 fn recovery_time(job: &Job, delivery: &Delivery, core: &CoreView<'_>, queue: &str) -> Option<Timestamp> {
     if let Some(lock) = &delivery.lock {
-        return Some(lock.expires_at.plus(SWEEP_EVERY));
+        return Some(lock.expires_at.plus(SWEEP_INTERVAL));
     }
     let stall = core.engine.queues().into_iter().find(|view| *view.name == *queue)?.stall;
     let interval = job.spec.rare.as_ref().and_then(|rare| rare.stall_timeout).unwrap_or(stall.stall_interval);
-    stall.enabled.then(|| job.last_heartbeat.plus(interval).plus(SWEEP_EVERY).plus(SWEEP_EVERY))
+    stall.enabled.then(|| job.last_heartbeat.plus(interval).plus(SWEEP_INTERVAL).plus(SWEEP_INTERVAL))
 }
 
 fn last_heartbeat(owner: Option<&Job>, entry: &KeyEntry) -> Timestamp {

@@ -3,7 +3,7 @@
 use crate::whatif::fields::{Field, Fields};
 use crate::whatif::read::{LoggedAdd, Sample};
 use crate::whatif::simulate::{JobTimes, Prediction, SimulatedAdd, simulate};
-use onceover_engine::model::deduplication_rule::{DeduplicationRule, RULE_PARTS_MAX};
+use onceover_engine::model::deduplication_rule::{DeduplicationRule, RULE_FIELDS_MAX};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_wire::rule_key;
 use std::cmp::Reverse;
@@ -47,7 +47,7 @@ impl Analysis {
     /// Simulates `rule`, or a proposed rule if it is `None`.
     pub fn new(mut sample: Sample, rule: Option<DeduplicationRule>) -> Analysis {
         sample.adds.reverse();
-        let mut fields = Fields::with_paths(rule.as_ref().and_then(|rule| rule.same.clone()).unwrap_or_default());
+        let mut fields = Fields::with_paths(rule.as_ref().and_then(|rule| rule.fields.clone()).unwrap_or_default());
         sample.adds.iter().for_each(|add| fields.record(add.data.as_deref().unwrap_or_default(), add.at));
         let rule = rule.unwrap_or_else(|| propose_rule(sample.queue(), &fields));
         let (inputs, estimate) = simulation_input(&sample.adds, &rule);
@@ -77,11 +77,11 @@ fn propose_rule(queue: &str, fields: &Fields) -> DeduplicationRule {
     let same: Vec<Arc<str>> = proposed_fields(fields).into_iter().map(Into::into).collect();
     DeduplicationRule {
         queue: queue.into(),
-        same: Some(same).filter(|same| has_timestamp && !same.is_empty()),
+        fields: Some(same).filter(|same| has_timestamp && !same.is_empty()),
         ttl: Some(Millis(600_000)),
         extend: false,
         replace: false,
-        mark: false,
+        dry_run: false,
     }
 }
 
@@ -91,7 +91,7 @@ pub fn proposed_fields(fields: &Fields) -> Vec<&str> {
     let is_proposed = |field: &Field| !field.is_timestamp() && field.adds >= fields.adds();
     let mut same: Vec<_> = fields.named().filter(|(_, field)| is_proposed(field)).collect();
     same.sort_by_key(|(_, field)| Reverse(field.distinct_values()));
-    same.into_iter().take(RULE_PARTS_MAX).map(|(name, _)| name).collect()
+    same.into_iter().take(RULE_FIELDS_MAX).map(|(name, _)| name).collect()
 }
 
 fn simulation_input(adds: &[LoggedAdd], rule: &DeduplicationRule) -> (Vec<SimulatedAdd>, Estimate) {

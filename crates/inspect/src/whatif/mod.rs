@@ -66,7 +66,7 @@ fn build_view(analysis: &Analysis, queues: Vec<WhatIfQueue>, query: &WhatIfQuery
     });
     let fields: Vec<WhatIfField> = fields.collect();
     let is_chosen =
-        |name: &str| analysis.rule.same.as_ref().is_none_or(|same| same.iter().any(|field| **field == *name));
+        |name: &str| analysis.rule.fields.as_ref().is_none_or(|same| same.iter().any(|field| **field == *name));
     let blocking =
         fields.iter().filter(|field| analysis.deduplicated() == 0 && field.always_another && is_chosen(&field.name));
     let spoiled_by: Vec<String> = blocking.map(|field| field.name.clone()).collect();

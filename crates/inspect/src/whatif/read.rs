@@ -5,7 +5,7 @@ use crate::whatif::simulate::JobTimes;
 use onceover_broker::observe::add_log::{AddEntry, AddSource};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
-use onceover_engine::model::deduplication_rule::{is_for, is_key_of_rule};
+use onceover_engine::model::deduplication_rule::{applies_to, is_rule_key};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::{Add, JobSpec, Payload};
 use onceover_engine::model::key::{DecisionCode, DedupWindow, Outcome};
@@ -91,7 +91,7 @@ impl Sample {
             self.truncated += 1;
             return;
         }
-        let created = record.decision.job_key.filter(|_| record.decision.code.outcome() == Outcome::Created);
+        let created = record.decision.generation.filter(|_| record.decision.code.outcome() == Outcome::Created);
         self.jobs += u64::from(created.is_some());
         self.bytes += entry.data_bytes;
         self.adds.push(LoggedAdd {
@@ -104,7 +104,7 @@ impl Sample {
             }),
             source: entry.source.clone(),
             has_explicit_key: is_explicit,
-            times: created.and_then(|created| core.engine.job_by_key(created)).map(job_times),
+            times: created.and_then(|created| core.engine.job_by_generation(created)).map(job_times),
         });
     }
 }
@@ -186,19 +186,19 @@ pub async fn queues(broker: &BrokerHandle) -> Result<Vec<WhatIfQueue>, ApiError>
 /// Returns the record of an accepted add that a client sent, excluding flow, repeating and scheduled jobs.
 fn eligible_record(entry: &AddEntry) -> Option<&AddRecord> {
     let record = entry.decided()?;
-    let is_from_client = !matches!(entry.source, AddSource::Broker) && is_for(&Add::new(record.add.spec.clone()));
+    let is_from_client = !matches!(entry.source, AddSource::Broker) && applies_to(&Add::new(record.add.spec.clone()));
     (is_from_client && record.decision.code.outcome() != Outcome::Rejected).then_some(record)
 }
 
 /// Returns whether the client supplied a key or job ID. Rules do not apply to such adds.
 fn has_explicit_key(record: &AddRecord) -> bool {
     let add = &record.add;
-    add.custom_id.is_some() || add.dedup_key.as_ref().is_some_and(|key| !is_key_of_rule(key))
+    add.custom_id.is_some() || add.dedup_key.as_ref().is_some_and(|key| !is_rule_key(key))
 }
 
 /// Returns whether a rule deduplicated the add, or flagged it in a dry run.
 fn is_rule_duplicate(record: &AddRecord) -> bool {
-    let has_key = record.add.dedup_key.as_deref().is_some_and(is_key_of_rule);
+    let has_key = record.add.dedup_key.as_deref().is_some_and(is_rule_key);
     let code = record.decision.code;
     code == DecisionCode::CreatedMarked || (has_key && code.outcome() == Outcome::Deduplicated)
 }

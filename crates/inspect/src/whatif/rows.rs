@@ -56,7 +56,7 @@ impl Analysis {
 
     /// Returns the rule's fields in payload order, omitting constant fields unless all are constant.
     pub fn title_fields(&self) -> Vec<&str> {
-        let Some(same) = &self.rule.same else { return Vec::new() };
+        let Some(same) = &self.rule.fields else { return Vec::new() };
         let named = self.fields.named().filter(|(name, _)| same.iter().any(|field| **field == **name));
         let (varying, constant): (Vec<_>, Vec<_>) = named.partition(|(_, field)| field.distinct_values() > 1);
         (if varying.is_empty() { constant } else { varying }).into_iter().map(|(name, _)| name).collect()
@@ -97,7 +97,7 @@ impl Analysis {
     /// Selects the fields to show for a group, preferring those whose values differ.
     fn displayed_fields(&self, group: &Group) -> Vec<&str> {
         let is_shared =
-            |name: &str| self.rule.same.as_ref().is_some_and(|same| same.iter().any(|field| **field == *name));
+            |name: &str| self.rule.fields.as_ref().is_some_and(|same| same.iter().any(|field| **field == *name));
         let named = self.fields.named().filter(|(name, field)| !field.is_timestamp() && !is_shared(name));
         let value_hash = |add: usize, name: &str| Some(fingerprint(field_at(self.parsed_payload(add)?, name)?.bytes()));
         let shown = &group.adds[..group.adds.len().min(ADDS_SHOWN_MAX)];

@@ -73,7 +73,7 @@ fn random_rule(dice: &mut Rng) -> DeduplicationRule {
     let ttl = dice.flip().then(|| Millis(1 + dice.below(10 * GAP_MS).cast_signed()));
     let (extend, replace) = [(false, false), (ttl.is_some(), false), (false, true)][dice.below(3) as usize];
     let same = same.map(|fields| fields.into_iter().map(Arc::from).collect());
-    DeduplicationRule { queue: "q".into(), same, ttl, extend, replace, mark: false }.checked().unwrap()
+    DeduplicationRule { queue: "q".into(), fields: same, ttl, extend, replace, dry_run: false }.validate().unwrap()
 }
 
 /// An engine with the rule applied to its queue.
@@ -103,15 +103,15 @@ impl Reference {
     fn add(&mut self, now: Timestamp, add: &Add) -> Prediction {
         let add = Add { dedup_key: key(&self.rule, add).map(Arc::from), ..add.clone() };
         let adds = Box::new(Command::Push { add, replay_of: None });
-        let record = self.handle(now, Command::UnderRule { rule: self.rule.clone(), adds }).adds.remove(0);
+        let record = self.handle(now, Command::PushWithRule { rule: self.rule.clone(), adds }).adds.remove(0);
         let created = record.decision.code.outcome() == Outcome::Created;
-        let job = record.decision.job_key.zip(record.decision.job.clone());
+        let job = record.decision.generation.zip(record.decision.job.clone());
         self.jobs.push(job.filter(|_| created).map(|(key, id)| (key, id, None)));
         self.to_prediction(&record)
     }
 
     fn to_prediction(&self, record: &AddRecord) -> Prediction {
-        let owner = record.decision.owner.as_ref().map(|owner| owner.key);
+        let owner = record.decision.owner.as_ref().map(|owner| owner.generation);
         let is_owner = |job: &Option<(Generation, JobId, Option<String>)>| job.as_ref().map(|job| job.0) == owner;
         let owner = || self.jobs.iter().position(is_owner).expect("the owner is a job of this run");
         match record.decision.code {
@@ -127,7 +127,7 @@ impl Reference {
     /// Pulls the job of the given add, if it exists.
     fn pull(&mut self, now: Timestamp, index: usize) {
         let Some((key, ..)) = self.jobs[index].clone() else { return };
-        if self.engine.job_by_key(key).is_none() {
+        if self.engine.job_by_generation(key).is_none() {
             return;
         }
         let (timeout, lock_ttl) = (Millis(0), Millis(600_000));
@@ -139,7 +139,7 @@ impl Reference {
             _ => None,
         });
         let delivered = delivered.expect("the job is waiting");
-        assert_eq!(delivered.record.job.key, key, "jobs are pulled in FIFO order");
+        assert_eq!(delivered.record.job.generation, key, "jobs are pulled in FIFO order");
         self.jobs[index].as_mut().expect("checked above").2 = delivered.token;
     }
 

@@ -98,7 +98,7 @@ pub fn notes(analysis: &Analysis) -> Vec<String> {
     let mut notes = Vec::new();
     notes.extend(skipped_notes(analysis));
     let is_ignored =
-        |name: &str| analysis.rule.same.as_ref().is_some_and(|same| same.iter().all(|field| **field != *name));
+        |name: &str| analysis.rule.fields.as_ref().is_some_and(|same| same.iter().all(|field| **field != *name));
     let timestamps = analysis.fields.named().filter(|(name, field)| field.is_timestamp() && is_ignored(name));
     let timestamps: Vec<String> = timestamps.map(|(name, _)| code(name)).collect();
     if !timestamps.is_empty() {
@@ -134,7 +134,7 @@ fn skipped_notes(analysis: &Analysis) -> impl Iterator<Item = String> {
             missing,
             format!(
                 "no {}",
-                join_list(missing_fields(analysis, analysis.rule.same.as_deref().unwrap_or_default()), "or")
+                join_list(missing_fields(analysis, analysis.rule.fields.as_deref().unwrap_or_default()), "or")
             ),
         ),
         (imprecise, "a float of 2^53 or more, which may have lost digits".to_owned()),

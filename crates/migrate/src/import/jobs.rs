@@ -11,7 +11,7 @@ use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job::{AutoRetries, FailedAttempt, Failure, FailureReason};
 use onceover_engine::model::job_spec::{Add, DedupRequest};
 use onceover_engine::model::limits::FAILED_ATTEMPTS_MAX;
-use onceover_engine::model::rows::Ending;
+use onceover_engine::model::rows::DependencyOutcome;
 use onceover_engine::model::schedule::overlap_key;
 use onceover_engine::time::{Millis, Timestamp};
 use std::collections::BTreeSet;
@@ -223,9 +223,9 @@ fn apply_child_failures(source: &Source<'_>, job: &mut ImportedJob) -> Result<()
             }
             "continue" => {
                 runs_now = true;
-                job.failed_children.push((id.clone(), queue, Ending::Continued(error)));
+                job.failed_children.push((id.clone(), queue, DependencyOutcome::Continued(error)));
             }
-            "ignore" => job.failed_children.push((id.clone(), queue, Ending::Ignored(error))),
+            "ignore" => job.failed_children.push((id.clone(), queue, DependencyOutcome::Ignored(error))),
             _ => {}
         }
         resolved.insert(id);

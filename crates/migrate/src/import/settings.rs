@@ -92,7 +92,7 @@ impl QueueSettings {
             Ok(Command::Queue(command)) => ImportedSetting::Queue(command),
             Ok(Command::Limit(command)) => ImportedSetting::Limit(command),
             Ok(Command::Group(command)) => ImportedSetting::Group(command),
-            Ok(Command::Dead(command)) => ImportedSetting::DeadLetters(command),
+            Ok(Command::DeadLetter(command)) => ImportedSetting::DeadLetters(command),
             Ok(_) => unreachable!("{cmd} changes a setting"),
             Err(error) => return self.notes.push(Reason::SettingDropped.with(format!("{cmd}: {error}"))),
         });

@@ -113,7 +113,7 @@ impl OutgoingJob {
 pub(super) fn job_ref(core: &CoreView<'_>, job: &Job) -> Option<JobRef> {
     Some(JobRef {
         version: core.engine.move_version(job, core.now).ok()?,
-        generation: job.key,
+        generation: job.generation,
         id: job.id.to_string(),
         queue: Arc::clone(&job.spec.queue),
         key: core.engine.key_held_by(job, core.now).map(|key| String::from(&*key.key)),
@@ -142,7 +142,7 @@ pub(super) fn next_batch(core: &CoreView<'_>, jobs: &mut Remaining) -> Result<Ba
 
 /// Returns `None` if the job is no longer as it was `seen`.
 pub(super) fn encode(core: &CoreView<'_>, job: Generation, seen: MoveVersion) -> Result<Option<OutgoingJob>, Error> {
-    let Some(job) = core.engine.job_by_key(job) else { return Ok(None) };
+    let Some(job) = core.engine.job_by_generation(job) else { return Ok(None) };
     let Some(local) = job_ref(core, job).filter(|now| seen.covers(now.version)) else { return Ok(None) };
     let entry = batch_entry(job, core.payload_of(job)?.as_deref(), core.engine.key_held_by(job, core.now), core.now);
     let removal = Command::Job(JobCommand::RemoveMoved { id: job.id.clone(), copied: local.version });

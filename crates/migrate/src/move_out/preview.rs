@@ -85,7 +85,7 @@ impl Mover {
 
     async fn preview_jobs(&mut self, jobs: Vec<Generation>) -> Result<(), Error> {
         let found = self.broker.view(move |core| {
-            let find = |job| core.engine.job_by_key(job).and_then(|job| outgoing::job_ref(core, job)).ok_or(job);
+            let find = |job| core.engine.job_by_generation(job).and_then(|job| outgoing::job_ref(core, job)).ok_or(job);
             jobs.into_iter().map(find).collect::<Vec<_>>()
         });
         let mut jobs = Vec::new();

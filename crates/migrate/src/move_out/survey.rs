@@ -5,7 +5,7 @@ use super::report::{Problem, Report};
 use crate::Error;
 use crate::plural::counted;
 use onceover_broker::CoreView;
-use onceover_engine::api::view::{JobsQuery, Look};
+use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::ids::{EntryId, Generation};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::limits::PAGE_SCAN_MAX;
@@ -119,14 +119,16 @@ impl Survey {
     }
 
     fn scan_jobs(&mut self, core: &CoreView<'_>, query: JobsQuery) {
-        let page = core.engine.jobs_page(&query, core.now, &mut |job| Look::take_if(!self.seen.contains(&job.key)));
-        for job in page.jobs.iter().filter_map(|job| core.engine.job_by_key(*job)) {
-            self.seen.insert(job.key);
+        let page = core
+            .engine
+            .jobs_page(&query, core.now, &mut |job| ScanAction::include_if(!self.seen.contains(&job.generation)));
+        for job in page.jobs.iter().filter_map(|job| core.engine.job_by_generation(*job)) {
+            self.seen.insert(job.generation);
             match core.engine.move_version(job, core.now) {
                 _ if self.is_after_move => {
                     self.report.skip_id(Problem::NotPreviewed, &job.id.to_string(), &job.spec.queue, "");
                 }
-                Ok(_) => drop(self.jobs.insert(job.key)),
+                Ok(_) => drop(self.jobs.insert(job.generation)),
                 Err(obstacle) => {
                     self.stays.in_flows += u64::from(obstacle == Obstacle::Flow);
                     self.report.keep_job(obstacle, &job.id.to_string(), &job.spec.queue);
@@ -148,7 +150,7 @@ impl Survey {
                 self.keys_with_ttl += u64::from(key.expires_at().is_some());
             } else if self.queues.contains(core.engine.queue_name(key.queue)) {
                 self.stays.keys_of_finished_jobs +=
-                    u64::from(core.engine.job_by_key(key.owner).is_none_or(|job| !job.is_live()));
+                    u64::from(core.engine.job_by_generation(key.owner).is_none_or(|job| !job.is_live()));
             }
         }
         if last.is_some() {

@@ -4,7 +4,7 @@ use crate::alerts::monitor::{AffectedKeys, Check, MINUTE, QueueMetrics};
 use crate::alerts::tracker::Tracker;
 use crate::history::charts::build_view;
 use onceover_broker::alert_store::AlertFile;
-use onceover_engine::model::history::{Curve, Period};
+use onceover_engine::model::history::{Period, Series};
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{HistoryPeriod, HistoryQuery};
 use onceover_explain::api::view::{AlertCause, AlertEnd, AlertKind, HistoryView};
@@ -79,7 +79,7 @@ fn history(tracker: &mut Tracker, minute: i64) -> HistoryView {
     let (now, query) =
         (Timestamp(minute * MINUTE), HistoryQuery { queue: Some("q".to_owned()), period: HistoryPeriod::Hour });
     let (mut view, samples) =
-        (build_view(&Curve::new(Period::HOUR, now), now, Vec::new(), Vec::new()), tracker.samples(&query));
+        (build_view(&Series::new(Period::HOUR, now), now, Vec::new(), Vec::new()), tracker.samples(&query));
     tracker.complete_history(&mut view, &query, &samples, None);
     view
 }

@@ -1,7 +1,7 @@
 //! Chart data for a period and for the preceding period.
 
 use onceover_broker::alert_store::Samples;
-use onceover_engine::model::history::{ALL_QUEUES, Curve, Period, Tally};
+use onceover_engine::model::history::{ALL_QUEUES, Period, Series, Tally};
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{HistoryPeriod, HistoryQuery};
 use onceover_explain::api::view::{HistoryPoint, HistoryView};
@@ -16,13 +16,13 @@ pub fn period(requested: HistoryPeriod) -> Period {
 }
 
 /// Builds the chart data for any backend. `curve` holds the preceding period followed by the requested one.
-pub fn build_view(curve: &Curve, now: Timestamp, queues: Vec<String>, notes: Vec<String>) -> HistoryView {
+pub fn build_view(curve: &Series, now: Timestamp, queues: Vec<String>, notes: Vec<String>) -> HistoryView {
     let steps = curve.period.steps as usize;
     let [(before, total_before), (points, total)] = [0, steps].map(|first| {
         let mut sum = Tally::default();
         curve.tallies[first..first + steps].iter().for_each(|tally| sum.add(tally));
-        let points = (first..first + steps).map(|step| point(curve.moment(step), &curve.tallies[step]));
-        (points.collect(), point(curve.moment(first), &sum))
+        let points = (first..first + steps).map(|step| point(curve.step_start(step), &curve.tallies[step]));
+        (points.collect(), point(curve.step_start(first), &sum))
     });
     let (now, step_ms, depth_now, alerts) = (now.0, curve.period.step.0, None, Vec::new());
     HistoryView { now, queues, step_ms, points, total, before, total_before, depth_now, alerts, notes }
@@ -54,15 +54,15 @@ fn point(at: Timestamp, tally: &Tally) -> HistoryPoint {
     HistoryPoint {
         at: at.0,
         created: tally.created,
-        absorbed: tally.absorbed,
+        absorbed: tally.deduplicated,
         replaced: tally.replaced,
         rejected: tally.rejected,
         completed: tally.completed,
         failed: tally.failed,
-        waited_median: tally.waited.percentile(50).map(|ms| ms.0),
-        waited_p95: tally.waited.percentile(95).map(|ms| ms.0),
-        ran_median: tally.ran.percentile(50).map(|ms| ms.0),
-        ran_p95: tally.ran.percentile(95).map(|ms| ms.0),
+        waited_median: tally.wait_time.percentile(50).map(|ms| ms.0),
+        waited_p95: tally.wait_time.percentile(95).map(|ms| ms.0),
+        ran_median: tally.run_time.percentile(50).map(|ms| ms.0),
+        ran_p95: tally.run_time.percentile(95).map(|ms| ms.0),
         oldest_wait: Some(tally.oldest_wait.0).filter(|ms| *ms > 0),
         depth: None,
         gap: false,

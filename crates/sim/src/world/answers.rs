@@ -90,15 +90,15 @@ impl World {
         }
         let mut times: BTreeMap<Generation, u32> = BTreeMap::new();
         for (_, _, job) in &delivered {
-            *times.entry(job.record.job.key).or_default() += 1;
+            *times.entry(job.record.job.generation).or_default() += 1;
         }
         for (at, pull, job) in delivered {
             self.trees.delivered(&job.record.job, self.core.as_ref().expect("a core runs").engine());
             let client = &mut self.clients[at];
             client.held.push(self.ledger.delivered(client.conn, &pull, &job, self.now));
-            if times[&job.record.job.key] > 1 {
+            if times[&job.record.job.generation] > 1 {
                 // It went back to the queue in between, and the answers do not say which delivery was the last.
-                self.ledger.lease_is_unknown(job.record.job.key);
+                self.ledger.lease_is_unknown(job.record.job.generation);
             }
             if client.held.len() > 12 {
                 client.held.drain(..6);

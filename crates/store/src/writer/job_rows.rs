@@ -122,7 +122,7 @@ struct State<'a> {
 impl State<'_> {
     fn of(job: &Job) -> State<'_> {
         let Job {
-            key: _,
+            generation: _,
             id: _,
             queue: _,
             spec,
@@ -204,13 +204,13 @@ impl Writer<'_> {
         let new_job = new_job.is_some();
         // Only a new job can omit its state row. A job rarely returns to its initial state, so its row is then updated instead of deleted.
         if state && !(new_job && job.is_unchanged_since_add()) {
-            self.put_state(job.key, &State::of(job))?;
+            self.put_state(job.generation, &State::of(job))?;
         }
         if data && !new_job {
             self.update_payload(job)?;
         }
         if result {
-            self.put_result(job.key, &job.result, new_job)?;
+            self.put_result(job.generation, &job.result, new_job)?;
         }
         Ok(())
     }
@@ -218,8 +218,8 @@ impl Writer<'_> {
     fn insert_job(&mut self, job: &Job, NewJob { took_key }: NewJob) -> Result<(), StoreError> {
         let id = IdText::of(&job.id);
         let spec = self.scratch.spec.of(&job.spec);
-        let (key, created_at, fingerprint) = (row_id(job.key.0), job.created_at.0, signed(job.fingerprint));
-        let payload = self.chunks.bind(job.key, &job.data);
+        let (key, created_at, fingerprint) = (row_id(job.generation.0), job.created_at.0, signed(job.fingerprint));
+        let payload = self.chunks.bind(job.generation, &job.data);
         if !job.has_custom_id && job.dedup_key.is_none() {
             let values = params![key, id, created_at, fingerprint, spec, payload];
             return self.statements.run(INSERT_PLAIN_JOB, values).map(drop);
@@ -273,13 +273,13 @@ impl Writer<'_> {
     }
 
     fn update_payload(&mut self, job: &Job) -> Result<(), StoreError> {
-        let values = params![row_id(job.key.0), payload(&job.data), signed(job.fingerprint)];
+        let values = params![row_id(job.generation.0), payload(&job.data), signed(job.fingerprint)];
         if self.statements.run(UPDATE_PAYLOAD, values)? == 1 {
-            self.chunks.release(job.key);
+            self.chunks.release(job.generation);
             return Ok(());
         }
         // Only another program can have deleted the row. Continuing would silently lose the job at the next start.
-        let what = format!("table jobs, row {}: the row is missing from the database", job.key.0);
+        let what = format!("table jobs, row {}: the row is missing from the database", job.generation.0);
         Err(StoreError::Corrupt { operation: WRITE, file: self.statements.file.to_owned(), what })
     }
 

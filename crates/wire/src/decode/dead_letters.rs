@@ -73,5 +73,5 @@ fn filter(fields: &Fields<'_>) -> Result<Option<DlqFilter>> {
 }
 
 fn request(request: DeadLetterCommand) -> Result<Request> {
-    engine(Command::Dead(request))
+    engine(Command::DeadLetter(request))
 }

@@ -10,9 +10,9 @@ use crate::limits::{FLOW_JOBS_MAX, FLOW_RECORD_BYTES_MAX, ID_CHARS_MAX, NAME_CHA
 use crate::markers::CHILDREN_IDS;
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, Request};
-use onceover_engine::api::command::{Command, FlowCommand, Planned};
+use onceover_engine::api::command::{Command, FlowCommand, FlowJob};
 use onceover_engine::model::ids::JobId;
-use onceover_engine::model::limits::ANSWER_BYTES_MAX;
+use onceover_engine::model::limits::RESPONSE_BYTES_MAX;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ fn flow(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
     }
     // The response includes the jobs and must fit in one frame, so reject a flow whose response could not be sent.
     let request_bytes = fields.raw("jobs").map_or(0, |raw| raw.bytes().len());
-    if request_bytes + jobs.len() * FLOW_RECORD_BYTES_MAX > ANSWER_BYTES_MAX {
+    if request_bytes + jobs.len() * FLOW_RECORD_BYTES_MAX > RESPONSE_BYTES_MAX {
         return invalid("flow data is too large (max 64MB per atomic batch)");
     }
     let mut planned = Vec::with_capacity(jobs.len());
@@ -50,7 +50,7 @@ fn flow(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
     engine(Command::Flow(FlowCommand::Push(planned)))
 }
 
-fn job(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Planned> {
+fn job(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<FlowJob> {
     let id = planned_id(fields)?;
     let queue = match fields.raw("queue").map(Raw::value) {
         Some(Value::Str(text)) => utf8(text)?,
@@ -65,7 +65,7 @@ fn job(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Planned> {
     let input = Fields::new(input, "")?;
     let planned = check_input(&input, id).and_then(|()| add(&input, queue, "customId", &unknown::BATCH_JOB, ctx));
     match planned {
-        Ok(add) => Ok(Planned { id: JobId::parse(id), add }),
+        Ok(add) => Ok(FlowJob { id: JobId::parse(id), add }),
         Err(error) => Err(with_add(error, fields, &input, "customId")),
     }
 }
@@ -139,9 +139,9 @@ fn is_id(value: Value<'_>) -> bool {
 }
 
 /// Checks that each payload's markers match the job's links, because clients read the links from the payload.
-fn check_markers(jobs: &[Planned]) -> Result<()> {
+fn check_markers(jobs: &[FlowJob]) -> Result<()> {
     let queues: HashMap<&JobId, &Arc<str>> = jobs.iter().map(|job| (&job.id, &job.add.spec.queue)).collect();
-    for Planned { id, add } in jobs {
+    for FlowJob { id, add } in jobs {
         let Some(rare) = add.spec.rare.as_deref() else { continue };
         // The engine rejects a parent that is not in the flow.
         if let Some((parent, queue)) = rare.parent_id.as_ref().and_then(|parent| queues.get_key_value(parent))

@@ -7,12 +7,12 @@ use crate::msgpack::Value;
 use crate::request::{DecodeError, Request};
 use crate::schema::Number;
 use onceover_engine::api::command::{Command, GroupAction, GroupCommand};
-use onceover_engine::model::settings::{Affinity, GroupLimits, GroupWants, Rate};
+use onceover_engine::model::settings::{Affinity, GroupLimits, GroupOptions, Rate};
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
 pub fn total_job_count(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
-    engine(Command::Group(GroupCommand::JobsOfAll { queue: names::queue(fields)? }))
+    engine(Command::Group(GroupCommand::TotalJobCount { queue: names::queue(fields)? }))
 }
 
 pub fn jobs_count(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
@@ -67,14 +67,14 @@ pub fn is_paused(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> 
 }
 
 pub fn rate_limit_for(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
-    group_command(fields, |fields| Ok(GroupAction::Hold(duration(fields)?)))
+    group_command(fields, |fields| Ok(GroupAction::RateLimitFor(duration(fields)?)))
 }
 
 fn group_command(fields: &Fields<'_>, action: impl FnOnce(&Fields<'_>) -> Result<GroupAction>) -> Result<Request> {
     let queue = names::queue(fields)?;
     let Some(id) = fields.non_nil("groupId") else { return Err(fields.required("groupId")) };
     let group = group_id(fields, id)?;
-    engine(Command::Group(GroupCommand::Of { queue, group, about: action(fields)? }))
+    engine(Command::Group(GroupCommand::Single { queue, group, action: action(fields)? }))
 }
 
 /// Validates the value of a `groupId` field.
@@ -92,7 +92,7 @@ pub fn group_id(fields: &Fields<'_>, value: Value<'_>) -> Result<Arc<str>> {
 }
 
 /// Reads the `group` field of a pull.
-pub fn group_options(fields: &Fields<'_>) -> Result<Option<Arc<GroupWants>>> {
+pub fn group_options(fields: &Fields<'_>) -> Result<Option<Arc<GroupOptions>>> {
     let Some(raw) = fields.raw("group") else { return Ok(None) };
     let Value::Map(map) = raw.value() else { return Err(fields.must_be("group", "an object")) };
     let group = Fields::new(map, "group.")?;
@@ -110,8 +110,8 @@ pub fn group_options(fields: &Fields<'_>) -> Result<Option<Arc<GroupWants>>> {
         None => None,
         Some(limit) => Some(rate(&limit)?),
     };
-    let options = GroupWants { affinity, limits: GroupLimits { concurrency, rate } };
-    Ok(Some(options).filter(|options| *options != GroupWants::default()).map(Arc::new))
+    let options = GroupOptions { affinity, limits: GroupLimits { concurrency, rate } };
+    Ok(Some(options).filter(|options| *options != GroupOptions::default()).map(Arc::new))
 }
 
 fn rate(fields: &Fields<'_>) -> Result<Rate> {

@@ -25,7 +25,7 @@ fn is_field(name: &str) -> bool {
 /// Returns the option that an unknown field was probably meant to be.
 fn intended_option(name: &str) -> Option<&'static str> {
     const NAME_BYTES_MAX: usize = 32;
-    // `name` is one letter away from `same`, but is a label.
+    // `name` is one letter away from `fields`, but is a label.
     if name == "name" || name.len() > NAME_BYTES_MAX {
         return None;
     }
@@ -64,13 +64,13 @@ pub fn set(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let parts = fields.texts("same")?.into_iter().map(Arc::from).collect();
     let rule = DeduplicationRule {
         queue,
-        same: fields.non_nil("same").map(|_| parts),
+        fields: fields.non_nil("same").map(|_| parts),
         ttl: fields.millis(&n::RULE_TTL)?,
         extend: fields.is_set("extend")?,
         replace: fields.is_set("replace")?,
-        mark: fields.is_set("mark")?,
+        dry_run: fields.is_set("mark")?,
     };
-    let rule = rule.checked().map_err(|bad| DecodeError::invalid(bad.to_string()))?;
+    let rule = rule.validate().map_err(|bad| DecodeError::invalid(bad.to_string()))?;
     engine(Command::Rule(RuleCommand::Set(Arc::new(rule))))
 }
 

@@ -11,7 +11,7 @@ use crate::request::{DecodeError, Request};
 use crate::schema::numbers as n;
 use onceover_engine::api::command::{Command, SaveSchedule, ScheduleCommand};
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
-use onceover_engine::model::schedule::{Rule, Timing, overlap_key};
+use onceover_engine::model::schedule::{ScheduleSpec, Timing, overlap_key};
 use onceover_engine::time::Millis;
 use onceover_engine::time::calendar::Pattern;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub fn save(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
     };
     let rare =
         RareOptions { schedule: Some(name.clone()), drop_if_lost, ..spec.rare.as_deref().cloned().unwrap_or_default() };
-    let rule = Rule {
+    let rule = ScheduleSpec {
         name,
         timing,
         also_every,
@@ -52,8 +52,13 @@ pub fn save(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
     };
     let immediately = fields.is_set("immediately")?;
     unknown::of_schedule(fields, ctx);
-    let takes_back = prevent_overlap == Some(true);
-    request(ScheduleCommand::Save(Box::new(SaveSchedule { rule: Arc::new(rule), data, immediately, takes_back })))
+    let removes_queued_job = prevent_overlap == Some(true);
+    request(ScheduleCommand::Save(Box::new(SaveSchedule {
+        rule: Arc::new(rule),
+        data,
+        immediately,
+        removes_queued_job,
+    })))
 }
 
 pub fn get(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {

@@ -5,7 +5,7 @@ use super::{DecodeContext, Result, engine, names};
 use crate::reach;
 use crate::request::{DecodeError, Request};
 use onceover_engine::api::command::{Command, NewWebhook, WebhookCommand};
-use onceover_engine::model::webhook::{Reach, Secret, WebhookEvent};
+use onceover_engine::model::webhook::{AddressClass, Secret, WebhookEvent};
 use std::sync::Arc;
 use url::Url;
 
@@ -14,7 +14,7 @@ const SECRET_BYTES_MAX: usize = 1_024;
 
 pub fn add(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     let url = fields.text("url")?.unwrap_or_default();
-    let reach = classify_url(url)?;
+    let address_class = classify_url(url)?;
     let queue = match fields.non_empty_text("queue")? {
         Some(_) => Some(names::queue(fields)?),
         None => None,
@@ -25,7 +25,7 @@ pub fn add(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     }
     let new = NewWebhook {
         url: Arc::from(url),
-        reach,
+        address_class,
         events: events(fields)?,
         queue,
         secret: secret.map(|secret| Secret(Arc::from(secret))),
@@ -34,7 +34,7 @@ pub fn add(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
 }
 
 /// Validates a URL in bunqueue's order and with its messages, and classifies its host.
-fn classify_url(url: &str) -> Result<Reach> {
+fn classify_url(url: &str) -> Result<AddressClass> {
     if url.is_empty() {
         return Err(DecodeError::invalid("Webhook URL is required"));
     }

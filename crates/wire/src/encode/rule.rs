@@ -14,15 +14,15 @@ pub fn response(data: &mut MapWriter<'_>, response: &RuleReply) {
 }
 
 fn rule(out: &mut BytesMut, rule: &DeduplicationRule) {
-    let DeduplicationRule { queue, same, ttl, extend, replace, mark } = rule;
+    let DeduplicationRule { queue, fields, ttl, extend, replace, dry_run } = rule;
     let mut map = MapWriter::begin(out);
     map.str("queue", queue);
-    match same {
+    match fields {
         None => map.nil("same"),
         Some(parts) => map.strs("same", parts),
     }
     map.or_nil("ttl", *ttl, millis);
     map.bool("extend", *extend);
     map.bool("replace", *replace);
-    map.bool("mark", *mark);
+    map.bool("mark", *dry_run);
 }

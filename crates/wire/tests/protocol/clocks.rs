@@ -227,7 +227,7 @@ fn a_clock_that_had_drifted_runs_nothing_twice() {
 
 /// Sets the machine's time zone from a POSIX rule, in which offsets west of UTC are positive.
 fn in_zone(name: &str, rule: &str) -> Zones {
-    Zones { own: Zone::new(name, TimeZone::posix(rule).expect("a rule")), ..Zones::default() }
+    Zones { default_zone: Zone::new(name, TimeZone::posix(rule).expect("a rule")), ..Zones::default() }
 }
 
 #[test]

@@ -243,10 +243,12 @@ fn write(rows: &mut Snapshot, engine: &Engine) {
     let none: Result<(), ()> = engine.for_each_change(&mut |change| {
         match change {
             Change::PutJob { job, queue, .. } => {
-                rows.jobs.retain(|row| row.job.key != job.key);
+                rows.jobs.retain(|row| row.job.generation != job.generation);
                 rows.jobs.push(JobRow { job: job.as_stored(), queue: Arc::from(queue) });
             }
-            Change::DeleteJob { generation, keep_result: _ } => rows.jobs.retain(|row| row.job.key != generation),
+            Change::DeleteJob { generation, keep_result: _ } => {
+                rows.jobs.retain(|row| row.job.generation != generation)
+            }
             Change::PutKey { entry, queue, .. } => {
                 rows.keys.retain(|row| row.entry.entry != entry.entry);
                 rows.keys.push(KeyRow { entry: entry.clone(), queue: Arc::from(queue) });
@@ -289,7 +291,7 @@ fn write(rows: &mut Snapshot, engine: &Engine) {
         Ok(())
     });
     none.expect("collecting cannot fail");
-    rows.jobs.sort_by_key(|row| row.job.key);
+    rows.jobs.sort_by_key(|row| row.job.generation);
 }
 
 /// Returns a JSON string, or an empty string for a null or missing value.

@@ -7,9 +7,9 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq)]
 pub enum GroupCommand {
     /// `GetGroupsJobsCount`
-    JobsOfAll { queue: Arc<str> },
+    TotalJobCount { queue: Arc<str> },
     /// A command for a single group.
-    Of { queue: Arc<str>, group: Arc<str>, about: GroupAction },
+    Single { queue: Arc<str>, group: Arc<str>, action: GroupAction },
 }
 
 /// A query or change for one group, with the name of its wire command.
@@ -40,5 +40,5 @@ pub enum GroupAction {
     /// `IsGroupPaused`
     IsPaused,
     /// `RateLimitGroup`: delivers none of the group's jobs for this duration, which is at least 1ms.
-    Hold(Millis),
+    RateLimitFor(Millis),
 }

@@ -6,7 +6,7 @@ use crate::model::import_log::{ImportLogChange, ImportLogEntry};
 use crate::model::job::{AutoRetries, FailedAttempt, Failure};
 use crate::model::job_spec::{Add, Payload};
 use crate::model::job_state::JobState;
-use crate::model::rows::Ending;
+use crate::model::rows::DependencyOutcome;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
@@ -57,7 +57,7 @@ pub struct ImportedJob {
     pub stacktrace: Vec<String>,
     pub auto_retries: Option<AutoRetries>,
     /// Failed children that the job no longer waits for, as (ID, queue, failure).
-    pub failed_children: Vec<(JobId, Arc<str>, Ending)>,
+    pub failed_children: Vec<(JobId, Arc<str>, DependencyOutcome)>,
     /// The new name of its parent's queue, if that queue was renamed.
     pub renamed_parent_queue: Option<Arc<str>>,
 }

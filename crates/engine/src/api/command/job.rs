@@ -75,7 +75,7 @@ pub enum JobCommand {
         /// The expected generation.
         generation: Generation,
         /// The expected fingerprint of the current payload.
-        seen: u64,
+        expected_fingerprint: u64,
         data: Option<Payload>,
     },
     /// Cancels a job that has moved to another server, unless it now has anything that the copy lacks.

@@ -24,7 +24,7 @@ pub enum KeyCommand {
         generation: Generation,
     },
     /// The UI's Extend action. Sets a new TTL, only if the key still has the owner that the user saw.
-    SetKeyWindow(WindowChange),
+    SetKeyTtl(TtlChange),
     /// The UI's Undo action for a release. Applies only if the key is free and the owner is still entitled to it.
     RestoreKey {
         queue: Arc<str>,
@@ -36,7 +36,7 @@ pub enum KeyCommand {
 
 /// A new TTL for a key, conditional on the key's owner.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WindowChange {
+pub struct TtlChange {
     pub queue: Arc<str>,
     pub key: Arc<str>,
     /// The expected owner.

@@ -18,14 +18,14 @@ mod webhook;
 
 pub use chunked::ChunkedCommand;
 pub use dead_letter::{DeadLetterCommand, DlqFilter, DlqPatch};
-pub use flow::{FlowCommand, Planned};
+pub use flow::{FlowCommand, FlowJob};
 pub use group::{GroupAction, GroupCommand};
 pub use import::{
     ImportItem, ImportOutcome, ImportedDependency, ImportedJob, ImportedSchedule, ImportedSetting, ImportedState,
     SourceJob,
 };
 pub use job::{JobCommand, PlannedChange, PlannedJob};
-pub use key::{KeyCommand, WindowChange};
+pub use key::{KeyCommand, TtlChange};
 pub use limit::LimitCommand;
 pub use query::Query;
 pub use queue::{QueueCommand, StallPatch};
@@ -37,7 +37,7 @@ use crate::api::worker_command::{Ack, Fail, Pull, Renewal, WorkerInfo};
 use crate::model::deduplication_rule::DeduplicationRule;
 use crate::model::ids::JobId;
 use crate::model::job_spec::Add;
-use crate::model::limits::ACKS_AT_ONCE_MAX;
+use crate::model::limits::UNCHUNKED_ACKS_MAX;
 use crate::time::Millis;
 use std::sync::Arc;
 
@@ -56,7 +56,7 @@ pub enum Command {
         adds: Vec<Add>,
     },
     /// `PUSH` or `PUSHB` to a queue with a rule. The adds that the rule applies to already have their keys.
-    UnderRule {
+    PushWithRule {
         /// The rule as it was when the keys were computed.
         rule: Arc<DeduplicationRule>,
         adds: Box<Command>,
@@ -105,7 +105,7 @@ pub enum Command {
         timeout: Millis,
     },
     Flow(FlowCommand),
-    Dead(DeadLetterCommand),
+    DeadLetter(DeadLetterCommand),
     /// `Cron`, `CronGet`, `CronList`, `CronDelete`, and the UI's Run now action.
     Schedule(ScheduleCommand),
     Job(JobCommand),
@@ -123,7 +123,7 @@ pub enum Command {
 pub enum Batch<'a> {
     Adds(&'a [Add]),
     /// The jobs of a flow.
-    Flow(&'a [Planned]),
+    Flow(&'a [FlowJob]),
     Acks(&'a [Ack]),
     Renewals(&'a [Renewal]),
     /// The number of jobs requested.
@@ -138,7 +138,7 @@ impl Command {
             Command::Push { add, .. } => Batch::Adds(std::slice::from_ref(add)),
             Command::PushBulk { adds } => Batch::Adds(adds),
             // Avoids recursion, which would prevent this function from being inlined for all other commands.
-            Command::UnderRule { adds, .. } => match &**adds {
+            Command::PushWithRule { adds, .. } => match &**adds {
                 Command::Push { add, .. } => Batch::Adds(std::slice::from_ref(add)),
                 Command::PushBulk { adds } => Batch::Adds(adds),
                 _ => Batch::None,
@@ -160,7 +160,7 @@ impl Command {
             | Command::Webhook(_)
             | Command::WaitJob { .. }
             | Command::Flow(_)
-            | Command::Dead(_)
+            | Command::DeadLetter(_)
             | Command::Schedule(_)
             | Command::Job(_)
             | Command::Key(_)
@@ -174,7 +174,7 @@ impl Command {
 
     /// Returns the command's adds, in order.
     pub fn adds(&self) -> impl Iterator<Item = &Add> {
-        let (adds, planned): (&[Add], &[Planned]) = match self.batch() {
+        let (adds, planned): (&[Add], &[FlowJob]) = match self.batch() {
             Batch::Adds(adds) => (adds, &[]),
             Batch::Flow(jobs) => (&[], jobs),
             Batch::Acks(_) | Batch::Renewals(_) | Batch::Pull(_) | Batch::None => (&[], &[]),
@@ -187,7 +187,7 @@ impl Command {
         match self {
             Command::Push { add, .. } => std::slice::from_mut(add),
             Command::PushBulk { adds } => adds,
-            Command::UnderRule { adds, .. } => adds.adds_mut(),
+            Command::PushWithRule { adds, .. } => adds.adds_mut(),
             _ => &mut [],
         }
     }
@@ -200,6 +200,6 @@ impl Command {
     /// Returns whether the command may run in chunks, interleaved with other commands. If so, it responds after the last chunk.
     pub fn is_chunked(&self) -> bool {
         matches!(self, Command::Chunked(_) | Command::Rule(RuleCommand::Set(_) | RuleCommand::Remove { .. }))
-            || matches!(self.batch(), Batch::Acks(acks) if acks.len() > ACKS_AT_ONCE_MAX)
+            || matches!(self.batch(), Batch::Acks(acks) if acks.len() > UNCHUNKED_ACKS_MAX)
     }
 }

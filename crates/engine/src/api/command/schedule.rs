@@ -1,7 +1,7 @@
 //! Schedule commands.
 
 use crate::model::job_spec::Payload;
-use crate::model::schedule::Rule;
+use crate::model::schedule::ScheduleSpec;
 use std::sync::Arc;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -21,7 +21,7 @@ pub enum ScheduleCommand {
         name: Arc<str>,
     },
     /// Deletes a schedule that has moved to another server, unless it has been edited since it was copied.
-    RemoveMoved { rule: Arc<Rule>, data: Option<Payload> },
+    RemoveMoved { rule: Arc<ScheduleSpec>, data: Option<Payload> },
     /// The UI's Run now action. The extra run is not counted and does not move the next run.
     RunNow {
         /// The schedule's name.
@@ -32,11 +32,11 @@ pub enum ScheduleCommand {
 /// `Cron`: creates a schedule, or updates the schedule with the same name.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SaveSchedule {
-    pub rule: Arc<Rule>,
+    pub rule: Arc<ScheduleSpec>,
     /// The payload of each job.
     pub data: Option<Payload>,
     /// Whether the first run is due immediately. Applies only to a new schedule.
     pub immediately: bool,
     /// Whether the request explicitly set `preventOverlap: true`. If so, an update removes the schedule's job if it is still queued.
-    pub takes_back: bool,
+    pub removes_queued_job: bool,
 }

@@ -1,6 +1,6 @@
 //! Webhook commands.
 
-use crate::model::webhook::{Reach, Secret, WebhookEvent};
+use crate::model::webhook::{AddressClass, Secret, WebhookEvent};
 use std::sync::Arc;
 
 /// The arguments of `AddWebhook`.
@@ -9,7 +9,7 @@ pub struct NewWebhook {
     /// An `http` or `https` URL of at most 2,048 characters.
     pub url: Arc<str>,
     /// The kind of address that `url` points to.
-    pub reach: Reach,
+    pub address_class: AddressClass,
     /// If empty, the webhook is never called.
     pub events: Vec<WebhookEvent>,
     /// `None` selects all queues.
@@ -34,7 +34,7 @@ pub enum WebhookCommand {
         enabled: bool,
     },
     /// Internal to the broker: records the results of webhook calls. Ignored if the webhook no longer exists.
-    Called {
+    RecordCalls {
         id: Arc<str>,
         /// `None` if the calls were for several events.
         event: Option<WebhookEvent>,

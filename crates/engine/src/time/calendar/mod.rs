@@ -107,7 +107,7 @@ impl Pattern {
     pub fn next(&self, after: Timestamp, zones: &Zones) -> Option<Timestamp> {
         // A zone that existed when the pattern was saved may be missing on another machine.
         let named = self.zone.as_ref().and_then(|name| zones.find(name));
-        let next = self.next_second(after.0.div_euclid(1_000), named.as_ref().unwrap_or(&zones.own.rules));
+        let next = self.next_second(after.0.div_euclid(1_000), named.as_ref().unwrap_or(&zones.default_zone.rules));
         next.map(|second| Timestamp(second.saturating_mul(1_000)))
     }
 

@@ -35,7 +35,7 @@ impl fmt::Debug for Zone {
 #[derive(Clone, Debug)]
 pub struct Zones {
     /// The zone for patterns that do not specify one.
-    pub own: Zone,
+    pub default_zone: Zone,
     /// A human-readable description of where the rules for named zones come from.
     pub rules: Arc<str>,
     /// The databases for looking up zone names. The first one that contains a name is used.
@@ -43,8 +43,8 @@ pub struct Zones {
 }
 
 impl Zones {
-    pub fn new(own: Zone, rules: &str, named: Vec<TimeZoneDatabase>) -> Zones {
-        Zones { own, rules: Arc::from(rules), named }
+    pub fn new(default_zone: Zone, rules: &str, named: Vec<TimeZoneDatabase>) -> Zones {
+        Zones { default_zone, rules: Arc::from(rules), named }
     }
 
     /// Looks up a zone by name, ignoring case.

@@ -6,7 +6,7 @@ use crate::text::notes;
 use crate::text::words::{self, Tense, code, short_id, visible};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{DecisionCode, KeySeen};
+use onceover_engine::model::key::{DecisionCode, ObservedKey};
 use onceover_engine::time::Millis;
 
 /// An add that takes at least this many microseconds is reported as slow.
@@ -127,7 +127,7 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
 
 fn outcome(record: &AddRecord) -> String {
     let decision = &record.decision;
-    match (&decision.job, &decision.refusal) {
+    match (&decision.job, &decision.rejection) {
         (_, Some(refusal)) => format!("The client received this error: {}", code(refusal)),
         (Some(job), None) if words::is_deduplicated(decision.code) => {
             format!("No job was created. The response contained the ID of job {}.", short_id(job))
@@ -191,7 +191,7 @@ fn facts_in(tense: Tense, record: &AddRecord, took_us: u64) -> Vec<Fact> {
     if let Some(text) = run_twice_warning(record) {
         fact("may run twice".to_owned(), text.to_owned(), true);
     }
-    if let Some(other_queue) = &record.decision.elsewhere {
+    if let Some(other_queue) = &record.decision.other_queue {
         let text =
             format!("The existing job is in queue {}, not in {}.", code(other_queue), code(&record.add.spec.queue));
         fact("other queue".to_owned(), text, true);
@@ -224,7 +224,7 @@ fn run_twice_warning(record: &AddRecord) -> Option<&'static str> {
 
 /// Returns whether a job with the same ID completed so recently that this add may be a repeated request.
 fn completed_recently(record: &AddRecord) -> bool {
-    let finished_at = record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
+    let finished_at = record.decision.owner.as_ref().and_then(|owner| owner.finished_at);
     record.decision.may_run_twice() && finished_at.is_some_and(|at| record.at.since(at) < REPEAT_WITHIN)
 }
 
@@ -256,10 +256,10 @@ pub fn warns(record: &AddRecord) -> bool {
 
 /// Returns the key before and after the add, each with its owner's state at that time if the decision recorded it.
 pub fn key_states(record: &AddRecord) -> (Option<KeySnapshot>, Option<KeySnapshot>) {
-    let owner_of = |key: &KeySeen| record.decision.owner.as_ref().filter(|owner| owner.key == key.owner);
+    let owner_of = |key: &ObservedKey| record.decision.owner.as_ref().filter(|owner| owner.generation == key.owner);
     let before = record.key_before.as_ref().map(|entry| face(entry, owner_of(entry).and_then(|owner| owner.state)));
     let after = record.key_after.as_ref().map(|entry| {
-        let new = record.decision.job_key == Some(entry.owner) && !words::is_deduplicated(record.decision.code);
+        let new = record.decision.generation == Some(entry.owner) && !words::is_deduplicated(record.decision.code);
         let state =
             if new { Some(initial_state(&record.add.spec)) } else { owner_of(entry).and_then(|owner| owner.state) };
         face(entry, state)
@@ -267,7 +267,7 @@ pub fn key_states(record: &AddRecord) -> (Option<KeySnapshot>, Option<KeySnapsho
     (before, after)
 }
 
-fn face(key: &KeySeen, state: Option<JobState>) -> KeySnapshot {
+fn face(key: &ObservedKey, state: Option<JobState>) -> KeySnapshot {
     KeySnapshot {
         owner_id: key.owner_id.to_string(),
         owner_state: words::state_view(state),

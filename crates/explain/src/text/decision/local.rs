@@ -9,11 +9,11 @@ use crate::text::words::{
     visible,
 };
 use onceover_engine::api::effects::AddRecord;
-use onceover_engine::model::deduplication_rule::is_key_of_rule;
+use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::JobSpec;
 use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{DecisionCode, FreedBy, FreedSeen, KeySeen};
+use onceover_engine::model::key::{DecisionCode, FreedBy, ObservedKey, ObservedRelease};
 use onceover_engine::time::Millis;
 
 /// Characters that fit in two lines of a row, beside an open drawer at a width of 1280 px.
@@ -135,7 +135,7 @@ impl<'a> Describer<'a> {
                 format!("Rejected: job {id} {cannot} be replaced because unfinished jobs {depend} on it.{end}")
             }
             (DecisionCode::RejectedInvalid | DecisionCode::RejectedLimit | DecisionCode::RejectedStorage, is_short) => {
-                match self.record.decision.refusal.as_deref() {
+                match self.record.decision.rejection.as_deref() {
                     message if is_short => short_rejection(message.unwrap_or("the client received an error.")),
                     message => message.map_or_else(|| "Rejected.".to_owned(), visible),
                 }
@@ -185,8 +185,8 @@ impl<'a> Describer<'a> {
         }
     }
 
-    fn created_freed(&self, freed: &FreedSeen) -> String {
-        if self.is_short && matches!(freed.by, FreedBy::WindowEnded | FreedBy::Completed) {
+    fn created_freed(&self, freed: &ObservedRelease) -> String {
+        if self.is_short && matches!(freed.by, FreedBy::TtlExpired | FreedBy::Completed) {
             return self.created_job();
         }
         let previous = self.previous_owner(freed);
@@ -194,7 +194,7 @@ impl<'a> Describer<'a> {
             true => format!("{}. {previous}", self.created_job()),
             false => format!("Created: {} {} not in use. {previous}", self.key(), self.tense.pick("was", "is")),
         };
-        match freed.would_end_at.filter(|end| *end > freed.at && freed.by != FreedBy::WindowEnded) {
+        match freed.would_expire_at.filter(|end| *end > freed.at && freed.by != FreedBy::TtlExpired) {
             Some(end) => self.fit(
                 format!("{text}, {} before the TTL would have expired.", remaining_time(end.since(freed.at))),
                 format!("{text}."),
@@ -239,7 +239,7 @@ impl<'a> Describer<'a> {
 
     /// Describes the reuse of a finished job's ID, which surprises users who treat the ID as a deduplication key.
     fn created_again(&self) -> String {
-        let finished_at = self.record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
+        let finished_at = self.record.decision.owner.as_ref().and_then(|owner| owner.finished_at);
         let when = finished_at.map_or_else(|| "earlier".to_owned(), |at| precise_ago(self.record.at.since(at)));
         let rule = match self.is_short {
             true => "An ID is free once its job finishes.",
@@ -251,7 +251,7 @@ impl<'a> Describer<'a> {
     }
 
     fn in_other_queue(&self) -> String {
-        let (other, queue) = (self.record.decision.elsewhere.as_deref(), self.queue(&self.record.add.spec.queue));
+        let (other, queue) = (self.record.decision.other_queue.as_deref(), self.queue(&self.record.add.spec.queue));
         let text = if self.is_short {
             let other = self.queue(other.unwrap_or("another queue"));
             format!("Deduplicated: this job ID was in use in {other}. IDs are shared by all queues")
@@ -405,7 +405,7 @@ impl<'a> Describer<'a> {
     }
 
     /// Says how and when the previous owner lost the key, without final punctuation.
-    pub fn previous_owner(&self, freed: &FreedSeen) -> String {
+    pub fn previous_owner(&self, freed: &ObservedRelease) -> String {
         let id = self.id(&freed.owner_id);
         let when = ago(self.record.at.since(freed.at));
         match (phrases::key_loss(freed.by), self.is_short) {
@@ -426,7 +426,7 @@ impl<'a> Describer<'a> {
 
     /// Returns whether the queue's rule assigned the key because the add had none.
     pub fn has_rule_key(&self) -> bool {
-        self.record.add.dedup_key.as_deref().is_some_and(is_key_of_rule)
+        self.record.add.dedup_key.as_deref().is_some_and(is_rule_key)
     }
 
     pub fn rule(&self) -> String {
@@ -439,7 +439,7 @@ impl<'a> Describer<'a> {
     }
 
     /// Returns "with 41s remaining" or "without a TTL".
-    pub fn ttl_status(&self, key: &KeySeen) -> String {
+    pub fn ttl_status(&self, key: &ObservedKey) -> String {
         let remaining = key.window.end().map(|end| remaining_time(end.since(self.record.at)));
         remaining.map_or_else(|| "without a TTL".to_owned(), |time| format!("with {time} remaining"))
     }

@@ -3,10 +3,10 @@
 use super::*;
 use crate::api::view::JobState;
 use crate::testing::*;
-use onceover_engine::api::effects::Facts;
+use onceover_engine::api::effects::AddFacts;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_state::JobState as EngineJobState;
-use onceover_engine::model::key::{DecisionCode, FreedBy, KeySeen, OwnerSeen};
+use onceover_engine::model::key::{DecisionCode, FreedBy, ObservedKey, ObservedOwner};
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
@@ -43,8 +43,8 @@ fn created_again_with_the_id_of_a_finished_job() {
     let again = |state, ago: Option<i64>| {
         let mut record = with_job_id(record(decision(DecisionCode::CreatedAgain)), "order-1");
         record.add.dedup_key = None;
-        let ended_at = ago.map(|ago| Timestamp(NOW.0 - ago));
-        record.decision.owner = Some(OwnerSeen { ended_at, ..owner(Some(state)) });
+        let finished_at = ago.map(|ago| Timestamp(NOW.0 - ago));
+        record.decision.owner = Some(ObservedOwner { finished_at, ..owner(Some(state)) });
         record
     };
     let table = [
@@ -69,7 +69,7 @@ fn created_again_with_the_id_of_a_finished_job() {
 fn created_with_a_key_that_became_free() {
     let table = [
         (FreedBy::Completed, 2_400, Some(48_000), "completed 2s ago, 48s before the TTL would have expired"),
-        (FreedBy::FailedForGood, 0, None, "failed permanently just now"),
+        (FreedBy::Failed, 0, None, "failed permanently just now"),
         (FreedBy::TimedOut, 90_000, None, "timed out 1m 30s ago"),
         (FreedBy::Stalled, 1_000, None, "stalled 1s ago"),
         (FreedBy::Cancelled, 1_000, None, "was canceled 1s ago"),
@@ -86,13 +86,13 @@ fn created_with_a_key_that_became_free() {
         );
     }
     let table = [
-        (FreedBy::WindowEnded, Some(0), "expired 1s ago"),
+        (FreedBy::TtlExpired, Some(0), "expired 1s ago"),
         (
             FreedBy::ReleasedByClient,
             Some(500),
             "was released by a client 1s ago, 500ms before the TTL would have expired",
         ),
-        (FreedBy::ReleasedByHand, None, "was released manually 1s ago"),
+        (FreedBy::ReleasedManually, None, "was released manually 1s ago"),
     ];
     for (by, unused, text) in table {
         assert_eq!(
@@ -100,7 +100,7 @@ fn created_with_a_key_that_became_free() {
             format!("Created: the key `k` was not in use. The previous owner was job …a1b2c3. The key {text}.")
         );
     }
-    let mut twin = freed_key_record(FreedBy::ReleasedByHand, 1_000, None);
+    let mut twin = freed_key_record(FreedBy::ReleasedManually, 1_000, None);
     twin.decision.code = DecisionCode::CreatedTwin;
     twin.decision.owner = Some(owner(Some(EngineJobState::Waiting)));
     let text = "Created: the key `k` was released manually, but job …a1b2c3 has not finished. Both jobs can run.";
@@ -113,7 +113,7 @@ fn deduplicated() {
     let waiting = Some(EngineJobState::Waiting);
     let mut elsewhere = with_job_id(held_key_record(Code::ExistingElsewhere, waiting, None), "order-1");
     elsewhere.decision.owner.as_mut().unwrap().id = JobId::parse("order-1");
-    elsewhere.decision.elsewhere = Some(Arc::from("notifications"));
+    elsewhere.decision.other_queue = Some(Arc::from("notifications"));
     let mut by_id = elsewhere.clone();
     by_id.decision.code = Code::ExistingJobId;
     let mut hash = with_spec(held_key_record(Code::ExistingHash, waiting, None), |spec| spec.dedup.from_hash = true);
@@ -194,7 +194,7 @@ fn rejected() {
     use DecisionCode as Code;
     let refused = |code| {
         let mut record = record(decision(code));
-        record.decision.refusal = Some("exactly this".to_owned());
+        record.decision.rejection = Some("exactly this".to_owned());
         record
     };
     let table = [
@@ -299,12 +299,12 @@ fn steps_explain_the_decision() {
 fn facts_name_what_was_dropped() {
     let mut record =
         with_job_id(held_key_record(DecisionCode::ExistingKey, Some(EngineJobState::Waiting), None), "order-1");
-    record.decision.facts = Facts {
+    record.decision.facts = AddFacts {
         data_differs: true,
         options_dropped: true,
         key_not_taken: true,
         job_id_not_used: true,
-        ..Facts::default()
+        ..AddFacts::default()
     };
     record.bulk = Some((3, 50));
     record.replay_of = Some(812);
@@ -320,7 +320,7 @@ fn facts_name_what_was_dropped() {
     ];
     assert_eq!(labels, expected.map(|(label, warn)| (label.to_owned(), warn)));
     assert!(warns(&record));
-    record.decision.facts = Facts::default();
+    record.decision.facts = AddFacts::default();
     assert!(!warns(&record));
     assert_eq!(facts(&self::record(decision(DecisionCode::Created)), 100), []);
 }
@@ -329,7 +329,7 @@ fn facts_name_what_was_dropped() {
 fn the_key_before_and_after() {
     let mut record = held_key_record(DecisionCode::Replaced, Some(EngineJobState::Waiting), Some(5_000));
     record.key_after =
-        Some(KeySeen { owner: record.decision.job_key.unwrap(), owner_id: new_id(), ..key_snapshot(None) });
+        Some(ObservedKey { owner: record.decision.generation.unwrap(), owner_id: new_id(), ..key_snapshot(None) });
     let (before, after) = key_states(&record);
     let (before, after) = (before.unwrap(), after.unwrap());
     assert_eq!((before.generation, before.owner_state, before.ttl_ms), (1, JobState::Waiting, Some(60_000)));

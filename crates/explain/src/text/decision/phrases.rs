@@ -66,10 +66,10 @@ pub fn deferred_again(owner: &str, verb: &str) -> String {
 /// Returns a predicate that says what happened to a key. Returns `None` if the cause is something that happened to its job.
 pub fn key_loss(by: FreedBy) -> Option<&'static str> {
     match by {
-        FreedBy::WindowEnded => Some("expired"),
+        FreedBy::TtlExpired => Some("expired"),
         FreedBy::ReleasedByClient => Some("was released by a client"),
-        FreedBy::ReleasedByHand => Some("was released manually"),
-        FreedBy::RuleStopped => Some("was released when the queue's rule was removed"),
+        FreedBy::ReleasedManually => Some("was released manually"),
+        FreedBy::RuleRemoved => Some("was released when the queue's rule was removed"),
         _ => None,
     }
 }

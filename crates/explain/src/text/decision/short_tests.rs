@@ -7,7 +7,7 @@ use onceover_engine::api::effects::{AddRecord, Decision};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::JobSpec;
 use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{DecisionCode, FreedBy, OwnerSeen};
+use onceover_engine::model::key::{DecisionCode, FreedBy, ObservedOwner};
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
@@ -39,8 +39,8 @@ fn created() {
     next_run.decision.owner = None;
     let mut again = by_id(DecisionCode::CreatedAgain, JobState::Completed, "order-1");
     again.key_before = None;
-    let ended_at = Some(Timestamp(NOW.0 - 22));
-    again.decision.owner = Some(OwnerSeen { ended_at, ..owner(Some(JobState::Completed)) });
+    let finished_at = Some(Timestamp(NOW.0 - 22));
+    again.decision.owner = Some(ObservedOwner { finished_at, ..owner(Some(JobState::Completed)) });
     let mut with_id = with_job_id(plain.clone(), "order-1");
     with_id.decision.job = Some(JobId::parse("order-1"));
     check([
@@ -69,9 +69,9 @@ fn created_with_a_key_that_became_free() {
             freed_key_record(FreedBy::ReleasedByClient, 754_000, Some(3_600_000)),
             "Created job …d4e5f6. The key was released by a client 12m 34s ago, 1h before the TTL would have expired.",
         ),
-        (freed_key_record(FreedBy::WindowEnded, 1_000, Some(0)), "Created job …d4e5f6"),
-        (twin(FreedBy::WindowEnded), "Created a second job because the key expired. Job …a1b2c3 was still waiting."),
-        (twin(FreedBy::RuleStopped), "Created a second job while job …a1b2c3 was still waiting. Both jobs could run."),
+        (freed_key_record(FreedBy::TtlExpired, 1_000, Some(0)), "Created job …d4e5f6"),
+        (twin(FreedBy::TtlExpired), "Created a second job because the key expired. Job …a1b2c3 was still waiting."),
+        (twin(FreedBy::RuleRemoved), "Created a second job while job …a1b2c3 was still waiting. Both jobs could run."),
     ]);
 }
 
@@ -81,7 +81,7 @@ fn deduplicated() {
     let waiting = Some(JobState::Waiting);
     let elsewhere = |home: &str, asked: &str| {
         let mut record = by_id(Code::ExistingElsewhere, JobState::Waiting, "order-1");
-        record.decision.elsewhere = Some(Arc::from(home));
+        record.decision.other_queue = Some(Arc::from(home));
         with_spec(record, |spec| spec.queue = Arc::from(asked))
     };
     check([
@@ -120,7 +120,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
     let mut tried = held_key_record(Code::Replaced, Some(JobState::Delayed), None);
     tried.decision.owner.as_mut().unwrap().attempts = 2;
     let mut refused = record(decision(Code::RejectedInvalid));
-    refused.decision.refusal = Some("exactly `this`".to_owned());
+    refused.decision.rejection = Some("exactly `this`".to_owned());
     check([
         (
             held_key_record(Code::Extended, waiting, Some(12_000)),
@@ -169,7 +169,7 @@ fn long_ids_and_names_leave_room_for_the_sentence() {
     assert!(short_sentence(&returned).starts_with("Deduplicated: job `charge-ord_8884` (active)"));
 
     let mut elsewhere =
-        record(Decision { elsewhere: Some("注文".repeat(40).into()), ..decision(Code::ExistingElsewhere) });
+        record(Decision { other_queue: Some("注文".repeat(40).into()), ..decision(Code::ExistingElsewhere) });
     elsewhere.add.spec = Arc::new(JobSpec::new("通知", "job"));
     assert!(short_sentence(&elsewhere).ends_with("…`. IDs are shared by all queues."));
     assert!(sentence(&elsewhere).chars().count() > short_sentence(&elsewhere).chars().count());

@@ -2,7 +2,7 @@
 
 use crate::api::view::Prevention;
 use onceover_backend::{Assumption, Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
-use onceover_engine::model::deduplication_rule::is_key_of_rule;
+use onceover_engine::model::deduplication_rule::is_rule_key;
 
 /// Returns alternatives, best first. A key or job ID that waiting will free has none.
 pub fn list(key: &Key, system: System) -> Vec<Prevention> {
@@ -67,7 +67,7 @@ fn stray(key: &Key, owner: &Owner, system: System) -> Vec<Prevention> {
 }
 
 fn renewed(key: &Key, system: System) -> Vec<Prevention> {
-    let without_extend = match is_key_of_rule(&key.key) && system == System::Onceover {
+    let without_extend = match is_rule_key(&key.key) && system == System::Onceover {
         true => {
             change("Turn off `extend` in the queue's rule, so that duplicates do not reset the TTL.", "extend: false")
         }
