@@ -21,7 +21,7 @@ use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::time::Timestamp;
-use onceover_wire::request::RefusedAdd;
+use onceover_wire::request::RejectedAdd;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -228,7 +228,7 @@ impl BrokerHandle {
 
     /// Records an invalid HTTP add in the add log and the history, and waits until it is visible there. `text` is the error that
     /// the client receives. Does nothing if the broker has stopped.
-    pub async fn log_invalid_add(&self, add: RefusedAdd, text: String) {
+    pub async fn log_invalid_add(&self, add: RejectedAdd, text: String) {
         let (respond_to, responded) = oneshot::channel();
         self.sent(Message::InvalidAdd(Box::new(InvalidAdd { text, add, respond_to })), responded).await;
     }

@@ -36,4 +36,4 @@ pub use handle::{BrokerHandle, BrokerStatus};
 pub use onceover_store::{DATA_FORMAT, StoreError, alerts as alert_store, check_backup_source, check_backup_target};
 pub use onceover_wire::canonical::{canonical_hash, canonical_json};
 pub use onceover_wire::frame::FRAME_PAYLOAD_BYTES_MAX;
-pub use onceover_wire::request::RefusedAdd;
+pub use onceover_wire::request::RejectedAdd;

@@ -18,7 +18,7 @@ use hyper_util::rt::TokioIo;
 use onceover_backend::budget::{BROKER_TIMEOUT, Backoff};
 use onceover_backend::{Error, ErrorKind, format_bytes};
 use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, write_frame};
-use onceover_wire::json::{read_answer, to_json, to_tree, write_json};
+use onceover_wire::json::{parse_response, to_json, to_json_value, write_json};
 use serde_json::{Value, json};
 use std::io;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -338,7 +338,7 @@ async fn exchange_tcp(
     }
     let keeps_body = matches!(request, Command::Packed { .. });
     let receive = |body: &[u8]| Received {
-        tree: to_tree(body),
+        tree: to_json_value(body),
         body: Bytes::copy_from_slice(if keeps_body { body } else { &[] }),
     };
     let response = read_frame(&mut stream, &mut frames, receive).await?;
@@ -346,7 +346,7 @@ async fn exchange_tcp(
 }
 
 pub(crate) async fn read_response(stream: &mut Stream, frames: &mut FrameDecoder) -> io::Result<Value> {
-    read_frame(stream, frames, to_tree).await
+    read_frame(stream, frames, to_json_value).await
 }
 
 async fn read_frame<T>(stream: &mut Stream, frames: &mut FrameDecoder, parse: impl Fn(&[u8]) -> T) -> io::Result<T> {
@@ -391,7 +391,7 @@ async fn exchange_http(
     let body = body
         .map_err(|error| if error.is::<LengthLimitError>() { too_large(max_bytes) } else { io::Error::other(error) })?;
     let body = body.to_bytes();
-    let response = if is_packed { Ok(to_tree(&body)) } else { read_answer(&body) };
+    let response = if is_packed { Ok(to_json_value(&body)) } else { parse_response(&body) };
     let response = response.ok().filter(|response| response["ok"].is_boolean());
     // The server is an older Onceover version, or not Onceover at all.
     let response = response.ok_or_else(|| io::Error::other(format!("the API was not found (HTTP status {status})")))?;

@@ -7,7 +7,7 @@ use crate::packed::PackedRecord;
 use crate::{Client, ServerKind, parse};
 use bytes::BytesMut;
 use onceover_backend::{Error, Job, Outcome};
-use onceover_wire::json::{to_json, to_tree};
+use onceover_wire::json::{to_json, to_json_value};
 use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Raw, Value};
 use std::collections::HashMap;
@@ -88,7 +88,7 @@ impl<'a> Merge<'a> {
                 }
             }
             _ => {
-                let same = stored.filter(|stored| to_tree(stored.bytes()) == to_tree(edited.bytes()));
+                let same = stored.filter(|stored| to_json_value(stored.bytes()) == to_json_value(edited.bytes()));
                 let original = same.or_else(|| self.non_json.get(&to_json(edited.bytes())).copied());
                 write::raw(&mut self.out, original.map_or(edited.bytes(), Raw::bytes));
             }

@@ -30,7 +30,7 @@ impl Connection {
             response => response?["job"].take(),
         };
         let body = if as_json { from_json(&body).map(Bytes::from).unwrap_or_default() } else { body };
-        let data = match Raw::parse_answer(&body).ok().and_then(|response| field(response, "job")) {
+        let data = match Raw::parse_response(&body).ok().and_then(|response| field(response, "job")) {
             None => Err(Error::new(ErrorKind::Other, format!("Cannot read the payload of job {id}."))),
             Some(job) => match field(job, "data") {
                 Some(data) if as_json && has_value(data, may_be_converted) => Err(self.json_only()),

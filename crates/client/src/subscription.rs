@@ -6,7 +6,7 @@
 use crate::transport::Stream;
 use bytes::BytesMut;
 use onceover_backend::Decision;
-use onceover_wire::json::to_tree;
+use onceover_wire::json::to_json_value;
 use serde_json::Value;
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, BufReader};
@@ -66,7 +66,7 @@ async fn read_events(mut stream: impl AsyncRead + Unpin, adds: Sender<AddEvent>)
         }
         frame.resize(length as usize, 0);
         stream.read_exact(&mut frame).await?;
-        if add_event(&to_tree(&frame)["event"]).is_some_and(|add| adds.try_send(add).is_err()) {
+        if add_event(&to_json_value(&frame)["event"]).is_some_and(|add| adds.try_send(add).is_err()) {
             return Ok(());
         }
     }

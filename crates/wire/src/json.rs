@@ -9,8 +9,8 @@
 
 use crate::canonical::base64;
 use crate::long_integer::{self, NumberLiterals};
-use crate::moment::{MOMENT, to_iso};
 use crate::msgpack::{DEPTH_MAX, Malformed, RESPONSE_LEVELS_MAX, Raw, Value, write};
+use crate::timestamp::{EXT_TIMESTAMP, to_iso};
 use bytes::{BufMut, BytesMut};
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{SerializeMap, SerializeSeq};
@@ -41,7 +41,7 @@ impl Serialize for AsJson<'_> {
             Value::Float(value) => to.serialize_f64(value),
             Value::Str(text) => to.serialize_str(&String::from_utf8_lossy(text)),
             Value::Bin(bytes) => to.serialize_str(&base64("data:", bytes)),
-            Value::Ext(MOMENT, bytes) => to_iso(bytes).serialize(to),
+            Value::Ext(EXT_TIMESTAMP, bytes) => to_iso(bytes).serialize(to),
             Value::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
                 Some(digits) => digits.parse::<serde_json::Number>().ok().serialize(to),
                 None => to.serialize_str(&base64(&format!("ext:{kind}:"), bytes)),
@@ -65,14 +65,14 @@ impl Serialize for AsJson<'_> {
 /// Converts one MessagePack value to JSON text. Malformed input becomes null.
 #[must_use]
 pub fn to_json(value: &[u8]) -> String {
-    let raw = Raw::parse_answer(value).ok();
+    let raw = Raw::parse_response(value).ok();
     raw.and_then(|raw| serde_json::to_string(&AsJson(raw)).ok()).unwrap_or_else(|| "null".to_owned())
 }
 
 /// Converts one MessagePack value to a JSON value. Malformed input becomes null.
 #[must_use]
-pub fn to_tree(value: &[u8]) -> serde_json::Value {
-    let raw = Raw::parse_answer(value).ok();
+pub fn to_json_value(value: &[u8]) -> serde_json::Value {
+    let raw = Raw::parse_response(value).ok();
     raw.and_then(|raw| serde_json::to_value(AsJson(raw)).ok()).unwrap_or_default()
 }
 
@@ -91,7 +91,7 @@ pub fn from_json(text: &[u8]) -> Result<BytesMut, serde_json::Error> {
 ///
 /// # Errors
 /// The text is not exactly one JSON value, or is nested deeper than any valid response.
-pub fn read_answer(text: &[u8]) -> Result<serde_json::Value, serde_json::Error> {
+pub fn parse_response(text: &[u8]) -> Result<serde_json::Value, serde_json::Error> {
     // Building the value is recursive, so check the depth first.
     pack(text, DEPTH_MAX + RESPONSE_LEVELS_MAX)?;
     let mut json = serde_json::Deserializer::from_slice(text);

@@ -1,6 +1,6 @@
 //! MessagePack to JSON and back.
 
-use crate::json::{from_json, read_answer, to_json, write_json};
+use crate::json::{from_json, parse_response, to_json, write_json};
 use crate::msgpack::DEPTH_MAX;
 use bytes::BytesMut;
 
@@ -59,8 +59,8 @@ fn json_may_be_as_deep_as_messagepack() {
     }
     // A response that wraps the deepest allowed payload can still be read.
     let response = nested(DEPTH_MAX + 4);
-    assert_eq!(read_answer(response.as_bytes()).unwrap().to_string(), response);
-    assert!(read_answer(nested(1_000_000).as_bytes()).is_err());
+    assert_eq!(parse_response(response.as_bytes()).unwrap().to_string(), response);
+    assert!(parse_response(nested(1_000_000).as_bytes()).is_err());
 }
 
 #[test]

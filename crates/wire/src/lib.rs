@@ -6,6 +6,7 @@
 //! Payloads (job data and results) are not deserialized. They are byte spans that are copied into responses. Arbitrary input cannot cause a
 //! panic, nesting is limited, and memory use is proportional to the bytes received.
 
+pub mod address_class;
 pub mod canonical;
 pub mod decode;
 pub mod encode;
@@ -18,14 +19,13 @@ mod json_size;
 mod limits;
 pub mod long_integer;
 pub mod markers;
-pub mod moment;
 pub mod msgpack;
 mod normalize;
-pub mod reach;
 pub mod request;
 mod rule_key;
 pub mod schema;
 mod summary;
+pub mod timestamp;
 
 pub use decode::decode;
 pub use field_path::field_at;

@@ -6,9 +6,9 @@
 //! invalid `Date` becomes null, and `undefined` is handled as in JSON. Long integers become doubles.
 
 use crate::long_integer;
-use crate::moment::{self, MOMENT};
 use crate::msgpack::read::{Token, key_text};
 use crate::msgpack::{EXT_UNDEFINED, Raw, Reader, write};
+use crate::timestamp::{self, EXT_TIMESTAMP};
 use bytes::{BufMut, BytesMut};
 use onceover_engine::model::add_notes::LongInteger;
 use std::borrow::Cow;
@@ -52,7 +52,7 @@ fn is_text(text: &[u8]) -> bool {
 fn is_known(kind: i8, bytes: &[u8]) -> bool {
     match kind {
         EXT_UNDEFINED => false,
-        MOMENT => moment::is_valid(bytes),
+        EXT_TIMESTAMP => timestamp::is_valid(bytes),
         _ => long_integer::digits(kind, bytes).is_none(),
     }
 }

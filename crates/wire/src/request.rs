@@ -134,7 +134,7 @@ pub struct DecodeError {
     pub text: String,
     pub kind: DecodeErrorKind,
     /// The readable fields of a rejected add, for display.
-    pub add: Option<Box<RefusedAdd>>,
+    pub add: Option<Box<RejectedAdd>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,7 +151,7 @@ pub enum DecodeErrorKind {
 
 /// The readable fields of the add in a rejected `PUSH` or `PUSHB`. They are used only for display.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RefusedAdd {
+pub struct RejectedAdd {
     pub queue: Option<String>,
     /// The job's name.
     pub name: Option<String>,

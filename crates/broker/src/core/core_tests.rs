@@ -257,7 +257,7 @@ fn queries_change_nothing() {
 #[test]
 fn invalid_adds_and_problems_are_logged_for_the_ui() {
     let mut harness = Harness::new(EngineConfig::default());
-    let add = onceover_wire::request::RefusedAdd { queue: Some("q".to_owned()), ..Default::default() };
+    let add = onceover_wire::request::RejectedAdd { queue: Some("q".to_owned()), ..Default::default() };
     let problem = crate::common::client::Problem { label: "bad field", text: "no".to_owned(), bytes: vec![1] };
     let rejection = RejectedFrame { text: "no".to_owned(), add: Some(Box::new(add)), problem: Some(problem) };
     let message = harness.frames(vec![CoreRequest::Engine(push("a")), CoreRequest::Reject(Box::new(rejection))]);

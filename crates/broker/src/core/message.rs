@@ -14,7 +14,7 @@ use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::time::Timestamp;
 use onceover_store::StoreError;
-use onceover_wire::request::{Monitor, RefusedAdd};
+use onceover_wire::request::{Monitor, RejectedAdd};
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Instant;
@@ -76,7 +76,7 @@ pub struct InvalidAdd {
     /// The error that the client receives.
     pub text: String,
     /// The fields that could be read.
-    pub add: RefusedAdd,
+    pub add: RejectedAdd,
     /// Notified once the add is in the log.
     pub respond_to: oneshot::Sender<Answered>,
 }
@@ -171,7 +171,7 @@ pub struct RejectedFrame {
     /// The error message for the response.
     pub text: String,
     /// The fields of the frame's add that could be read.
-    pub add: Option<Box<RefusedAdd>>,
+    pub add: Option<Box<RejectedAdd>>,
     /// The protocol problem to show in the UI.
     pub problem: Option<Problem>,
 }

@@ -6,7 +6,7 @@ use crate::common::client::RunMark;
 use crate::net::listener::{Listener, admit_run};
 use bytes::BytesMut;
 use onceover_wire::frame::write_frame;
-use onceover_wire::json::to_tree;
+use onceover_wire::json::to_json_value;
 use serde_json::Value;
 use std::io;
 use std::ops::RangeInclusive;
@@ -267,7 +267,7 @@ async fn send_adds(listener: &Listener, run: &Run, command: &[u8]) -> io::Result
         stream.write_all(&frame).await?;
         let mut response = vec![0; stream.read_u32().await? as usize];
         stream.read_exact(&mut response).await?;
-        run.record(classify(&to_tree(&response)));
+        run.record(classify(&to_json_value(&response)));
     }
     Ok(())
 }

@@ -4,11 +4,11 @@ use crate::common::limits::ACTIVITY_ENTRIES_MAX;
 use crate::observe::add_log::{Activity, AddSource, InvalidEntry, LoggedAdd};
 use onceover_engine::model::ids::Origin;
 use onceover_engine::time::Timestamp;
-use onceover_wire::request::RefusedAdd;
+use onceover_wire::request::RejectedAdd;
 
 fn add(log: &mut Activity, at: i64, key: &str) -> u64 {
     let named = |text: &str| Some(text.to_owned());
-    let rejected = RefusedAdd { queue: named("q"), name: named("n"), key: named(key), custom_id: None };
+    let rejected = RejectedAdd { queue: named("q"), name: named("n"), key: named(key), custom_id: None };
     let entry = InvalidEntry { at: Timestamp(at), origin: Origin::Internal, text: String::new(), add: rejected };
     log.record(Timestamp(at), LoggedAdd::Refused(Box::new(entry)), AddSource::App, 0)
 }

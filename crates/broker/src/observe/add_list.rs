@@ -79,7 +79,7 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
             }
             // The log keeps only the start of a large payload, which cannot be decoded.
             if let Some(data) = record.add.data.as_ref().filter(|_| !entry.data_is_cut()) {
-                row["data"] = onceover_wire::json::to_tree(data);
+                row["data"] = onceover_wire::json::to_json_value(data);
             }
         }
     }

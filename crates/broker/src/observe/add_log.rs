@@ -16,7 +16,7 @@ use onceover_engine::model::ids::Origin;
 use onceover_engine::model::job_spec::{Add, Payload, payload_as_hex};
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Timestamp;
-use onceover_wire::request::RefusedAdd;
+use onceover_wire::request::RejectedAdd;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -55,7 +55,7 @@ pub struct InvalidEntry {
     /// The error that the client received.
     pub text: String,
     /// The fields that could be read.
-    pub add: RefusedAdd,
+    pub add: RejectedAdd,
 }
 
 /// The sender of an add. Serialized as its label.
@@ -191,7 +191,7 @@ impl AddEntry {
         let variable = match &self.add {
             LoggedAdd::Decided(record) => add_bytes(&record.add),
             LoggedAdd::Refused(rejected) => {
-                let RefusedAdd { queue, name, key, custom_id } = &rejected.add;
+                let RejectedAdd { queue, name, key, custom_id } = &rejected.add;
                 let texts = [queue, name, key, custom_id].map(|text| text.as_ref().map_or(0, String::len));
                 texts.iter().sum::<usize>() + rejected.text.len()
             }

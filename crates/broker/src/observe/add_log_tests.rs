@@ -32,7 +32,7 @@ fn decided(queue: &str, key: Option<&str>, data_bytes: usize) -> LoggedAdd {
 }
 
 fn invalid(queue: &str) -> LoggedAdd {
-    let add = RefusedAdd { queue: Some(queue.to_owned()), ..RefusedAdd::default() };
+    let add = RejectedAdd { queue: Some(queue.to_owned()), ..RejectedAdd::default() };
     let text = "priority must be a number".to_owned();
     LoggedAdd::Refused(Box::new(InvalidEntry { at: Timestamp(2), origin: Origin::Internal, text, add }))
 }

@@ -391,7 +391,7 @@ fn short_job(_: &CoreView<'_>, job: &Job) -> Value {
 fn dead_letter(core: &CoreView<'_>, job: &Job) -> Value {
     // This is only a preview, so omit a large or unreadable payload rather than delay other clients.
     let data = core.payload_of(job).ok().flatten().filter(|bytes| bytes.len() <= PREVIEW_BYTES_MAX);
-    let data = data.map(|bytes| onceover_wire::json::to_tree(&bytes));
+    let data = data.map(|bytes| onceover_wire::json::to_json_value(&bytes));
     json!({ "id": job.id.to_string(), "data": data, "attempts": job.attempts, "createdAt": job.created_at.0 })
 }
 

@@ -8,7 +8,7 @@ use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, FreedBy, ObservedKey, ObservedOwner, ObservedRelease, TtlWindow};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_wire::request::RefusedAdd;
+use onceover_wire::request::RejectedAdd;
 
 const AT: Timestamp = Timestamp(1_700_000_000_000);
 
@@ -56,7 +56,7 @@ fn full(data_bytes: usize) -> LoggedAdd {
 }
 
 fn invalid() -> LoggedAdd {
-    let add = RefusedAdd { key: Some("k".to_owned()), ..RefusedAdd::default() };
+    let add = RejectedAdd { key: Some("k".to_owned()), ..RejectedAdd::default() };
     LoggedAdd::Refused(Box::new(InvalidEntry { at: AT, origin: Origin::Internal, text: "no".to_owned(), add }))
 }
 

@@ -10,7 +10,7 @@ use http_body_util::Full;
 use hyper::Request;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
-use onceover_wire::reach;
+use onceover_wire::address_class;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -105,7 +105,7 @@ impl WebhookClient {
                 found.map_err(|error| format!("cannot resolve the endpoint's host name: {error}"))?.collect()
             }
         };
-        let forbidden = addresses.iter().map(|address| reach::classify_ip(address.ip()));
+        let forbidden = addresses.iter().map(|address| address_class::classify_ip(address.ip()));
         if let Some(reach) = forbidden.into_iter().find(|reach| !reach.is_allowed(self.strict)) {
             return Err(format!("Webhook URL cannot point to {reach}"));
         }

@@ -5,8 +5,8 @@ use super::FLOAT32;
 use crate::text::words::count;
 use onceover_hidden_chars::flag_hidden;
 use onceover_wire::long_integer;
-use onceover_wire::moment::{MOMENT, parts};
 use onceover_wire::msgpack::{Malformed, Reader, Token};
+use onceover_wire::timestamp::{EXT_TIMESTAMP, parse};
 use std::fmt::Write as _;
 
 /// Deeper values are replaced by a placeholder.
@@ -197,7 +197,7 @@ impl Printer {
         match (kind, bytes) {
             // msgpackr's encoding of JavaScript's `undefined`.
             (0, [0]) => self.out.push_str("<undefined>"),
-            (MOMENT, bytes) => match parts(bytes).and_then(|(seconds, nanos)| utc(seconds, nanos)) {
+            (EXT_TIMESTAMP, bytes) => match parse(bytes).and_then(|(seconds, nanos)| utc(seconds, nanos)) {
                 Some(text) => self.put(format_args!("<time {text}>")),
                 None => self.put(format_args!("<time, {} bytes>", bytes.len())),
             },

@@ -106,10 +106,11 @@ fn parse_period(name: &str, text: &str) -> Result<RangeInclusive<i64>, ApiError>
         MINUTE => (":00", 60_000),
         _ => ("", 1),
     };
-    let start = onceover_wire::moment::from_text(format!("{local}{padding}{offset}").as_bytes()).ok_or_else(|| {
-        bad_filter(&format!(
-            "{name}: {text:?} is not a date or time. Example: {name}:>=2026-12-24 or {name}:>=2026-12-24T03:00"
-        ))
-    })?;
+    let start =
+        onceover_wire::timestamp::from_text(format!("{local}{padding}{offset}").as_bytes()).ok_or_else(|| {
+            bad_filter(&format!(
+                "{name}: {text:?} is not a date or time. Example: {name}:>=2026-12-24 or {name}:>=2026-12-24T03:00"
+            ))
+        })?;
     Ok(start..=start + length - 1)
 }

@@ -6,7 +6,7 @@ use crate::rest::call::JsonResponse;
 use crate::rest::respond;
 use axum::http::StatusCode;
 use axum::response::Response;
-use onceover_broker::{BrokerHandle, RefusedAdd};
+use onceover_broker::{BrokerHandle, RejectedAdd};
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::rows::add::explain_invalid_add;
 use serde_json::json;
@@ -39,12 +39,12 @@ impl Attempt<'_> {
 }
 
 /// Describes an add of which at most the queue is known.
-fn in_queue(queue: Option<&str>) -> RefusedAdd {
-    RefusedAdd { queue: queue.map(str::to_owned), ..RefusedAdd::default() }
+fn in_queue(queue: Option<&str>) -> RejectedAdd {
+    RejectedAdd { queue: queue.map(str::to_owned), ..RejectedAdd::default() }
 }
 
 /// Builds the error response for a malformed command. If the command is an add, logs it and includes the decision.
-pub async fn reject(broker: &BrokerHandle, cmd: &str, add: RefusedAdd, text: &str) -> JsonResponse {
+pub async fn reject(broker: &BrokerHandle, cmd: &str, add: RejectedAdd, text: &str) -> JsonResponse {
     let response = JsonResponse::error(text);
     if !matches!(cmd, "PUSH" | "PUSHB" | "PUSHF") {
         return response;

@@ -2,7 +2,7 @@
 
 use crate::guard::Access;
 use crate::rest::call::JsonResponse;
-use onceover_wire::reach::origin;
+use onceover_wire::address_class::origin;
 use serde_json::Value;
 
 /// Returns whether the response to `cmd` has secrets that this client may not see. It is then always sent as JSON.

@@ -5,8 +5,8 @@
 
 use onceover_engine::model::deduplication_rule::check_path;
 use onceover_engine::time::Timestamp;
-use onceover_wire::moment;
 use onceover_wire::msgpack::{Map, Raw, Value};
+use onceover_wire::timestamp;
 use onceover_wire::{field_at, fingerprint};
 use rustc_hash::FxHashSet;
 use std::sync::Arc;
@@ -204,10 +204,10 @@ fn is_time_near(value: Value<'_>, at: Timestamp) -> bool {
     let is_close = |ms: i64| ms.abs_diff(at.0) < TIMESTAMP_TOLERANCE_MS as u64;
     match value {
         Value::Str(text) => {
-            text.first().is_some_and(u8::is_ascii_digit) && moment::from_text(text).is_some_and(is_close)
+            text.first().is_some_and(u8::is_ascii_digit) && timestamp::from_text(text).is_some_and(is_close)
         }
-        Value::Ext(moment::MOMENT, bytes) => {
-            moment::parts(bytes).is_some_and(|(seconds, _)| is_close(seconds.saturating_mul(1_000)))
+        Value::Ext(timestamp::EXT_TIMESTAMP, bytes) => {
+            timestamp::parse(bytes).is_some_and(|(seconds, _)| is_close(seconds.saturating_mul(1_000)))
         }
         Value::Int(_) | Value::Float(_) => value.number().is_some_and(|number| {
             [1_000.0, 1.0, 0.001, 0.000_001].into_iter().any(|unit| is_close((number * unit) as i64))

@@ -10,7 +10,7 @@ use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::moving::MoveVersion;
 use onceover_wire::encode::command::batch_entry;
-use onceover_wire::json::to_tree;
+use onceover_wire::json::to_json_value;
 use serde_json::Value;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -82,12 +82,12 @@ impl OutgoingJob {
 
     /// Returns the creation time that the job has on the server.
     pub(super) fn created_at(&self) -> i64 {
-        to_tree(&self.entry)["timestamp"].as_i64().unwrap_or_default()
+        to_json_value(&self.entry)["timestamp"].as_i64().unwrap_or_default()
     }
 
     /// Compares values, not bytes: the server decodes a payload and encodes it again.
     pub(super) fn compare(&self, stored: &Value) -> Comparison {
-        let sent = to_tree(&self.entry);
+        let sent = to_json_value(&self.entry);
         let has_same_origin = stored["id"] == *self.local.id
             && stored["queue"] == *self.local.queue
             && stored["name"] == sent["name"]

@@ -10,7 +10,7 @@ use onceover_engine::api::rejection::Rejection;
 use onceover_engine::model::moving::Obstacle;
 use onceover_engine::model::schedule::Schedule;
 use onceover_wire::encode::command::cron;
-use onceover_wire::json::to_tree;
+use onceover_wire::json::to_json_value;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -158,7 +158,7 @@ fn unknown_option(schedule: &Schedule) -> Option<&'static str> {
 
 /// Compares the fields that the server returns, except for the run limit, which counts down.
 fn matches(schedule: &Schedule, record: &Value) -> bool {
-    let sent = to_tree(&cron(schedule));
+    let sent = to_json_value(&cron(schedule));
     ["queue", "jobName", "schedule", "repeatEvery", "timezone", "priority"]
         .iter()
         .all(|field| record[field] == sent[field])

@@ -11,7 +11,7 @@ use crate::envelope;
 use crate::long_integer;
 use crate::markers::{PARENT_ID, PARENT_QUEUE};
 use crate::msgpack::{Raw, Value};
-use crate::request::{DecodeError, RefusedAdd, Request};
+use crate::request::{DecodeError, RejectedAdd, Request};
 use crate::schema::numbers as n;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::add_notes::LongInteger;
@@ -94,7 +94,7 @@ pub fn with_add(error: DecodeError, request: &Fields<'_>, job: &Fields<'_>, id_f
         let options = dedup_options(job).ok()??;
         readable(&options, "key").or_else(|| readable(&options, "id"))
     };
-    let add = RefusedAdd {
+    let add = RejectedAdd {
         queue: readable(request, "queue"),
         name: readable(job, "name"),
         key: readable(job, "uniqueKey").or_else(nested_key),

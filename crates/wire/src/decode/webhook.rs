@@ -2,7 +2,7 @@
 
 use super::fields::Fields;
 use super::{DecodeContext, Result, engine, names};
-use crate::reach;
+use crate::address_class;
 use crate::request::{DecodeError, Request};
 use onceover_engine::api::command::{Command, NewWebhook, WebhookCommand};
 use onceover_engine::model::webhook::{AddressClass, Secret, WebhookEvent};
@@ -49,7 +49,7 @@ fn classify_url(url: &str) -> Result<AddressClass> {
     if !url.username().is_empty() || url.password().is_some() {
         return Err(DecodeError::invalid("Webhook URL must not contain a user name or password"));
     }
-    url.host().map(|host| reach::classify_host(&host)).ok_or_else(|| DecodeError::invalid("Invalid URL format"))
+    url.host().map(|host| address_class::classify_host(&host)).ok_or_else(|| DecodeError::invalid("Invalid URL format"))
 }
 
 /// Reads `events`, removing duplicates and keeping the order.

@@ -5,7 +5,7 @@
 use super::{DEPTH_MAX, EXT_UNDEFINED, Malformed, RESPONSE_LEVELS_MAX};
 use crate::canonical::base64;
 use crate::long_integer;
-use crate::moment::{MOMENT, to_iso};
+use crate::timestamp::{EXT_TIMESTAMP, to_iso};
 use std::borrow::Cow;
 
 /// A scalar, or the header of a container whose elements follow.
@@ -231,7 +231,9 @@ pub fn key_text<'a>(token: Token<'a>) -> Option<Cow<'a, [u8]>> {
         Token::Nil => Cow::Borrowed(b"null"),
         Token::Bin(bytes) => Cow::Owned(base64("data:", bytes).into_bytes()),
         Token::Ext(EXT_UNDEFINED, _) => Cow::Borrowed(b"undefined"),
-        Token::Ext(MOMENT, bytes) => to_iso(bytes).map_or(Cow::Borrowed(b"null"), |text| Cow::Owned(text.into_bytes())),
+        Token::Ext(EXT_TIMESTAMP, bytes) => {
+            to_iso(bytes).map_or(Cow::Borrowed(b"null"), |text| Cow::Owned(text.into_bytes()))
+        }
         Token::Ext(kind, bytes) => Cow::Owned(base64(&format!("ext:{kind}:"), bytes).into_bytes()),
         Token::Array(_) | Token::Map(_) => return None,
     })
@@ -273,7 +275,7 @@ impl<'a> Raw<'a> {
     ///
     /// # Errors
     /// Same as [`Raw::parse`].
-    pub fn parse_answer(bytes: &'a [u8]) -> Result<Self, Malformed> {
+    pub fn parse_response(bytes: &'a [u8]) -> Result<Self, Malformed> {
         Raw::parse_within(bytes, DEPTH_MAX + RESPONSE_LEVELS_MAX)
     }
 

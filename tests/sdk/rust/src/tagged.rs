@@ -5,7 +5,7 @@ use bunqueue_client::{Value, json_to_value};
 use serde_json::{Value as Json, json};
 
 /// The type of MessagePack's extension for moments.
-const MOMENT: i8 = -1;
+const EXT_TIMESTAMP: i8 = -1;
 const EXACT: i64 = 1 << 53;
 
 /// The value that is meant.
@@ -26,7 +26,7 @@ fn make(name: &str, given: &Json) -> Value {
         "$date" => {
             let millis = given.as_i64().expect("a moment is in milliseconds");
             let nanos = millis.rem_euclid(1_000) as u32 * 1_000_000;
-            Value::Ext(MOMENT, [&nanos.to_be_bytes()[..], &millis.div_euclid(1_000).to_be_bytes()].concat())
+            Value::Ext(EXT_TIMESTAMP, [&nanos.to_be_bytes()[..], &millis.div_euclid(1_000).to_be_bytes()].concat())
         }
         "$bytes" => {
             let byte = |at| u8::from_str_radix(&text[at..at + 2], 16).expect("bytes are hexadecimal");
@@ -58,7 +58,7 @@ pub fn tag(value: &Value) -> Json {
         Value::F64(number) => float(*number),
         Value::String(text) => json!(String::from_utf8_lossy(text.as_bytes())),
         Value::Binary(bytes) => json!({"$bytes": hex(bytes)}),
-        Value::Ext(MOMENT, bytes) => json!({"$date": millis(bytes)}),
+        Value::Ext(EXT_TIMESTAMP, bytes) => json!({"$date": millis(bytes)}),
         Value::Ext(kind, bytes) => json!({"$extension": [kind, hex(bytes)]}),
         Value::Array(items) => items.iter().map(tag).collect(),
         Value::Map(_) if nesting(value) > 100 => json!({"$nested": nesting(value)}),

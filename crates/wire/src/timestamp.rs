@@ -3,11 +3,11 @@
 use chrono::{DateTime, Datelike, SecondsFormat};
 
 /// The extension type.
-pub const MOMENT: i8 = -1;
+pub const EXT_TIMESTAMP: i8 = -1;
 
 /// Parses any of the extension's three formats into Unix seconds and nanoseconds.
 #[must_use]
-pub fn parts(bytes: &[u8]) -> Option<(i64, u32)> {
+pub fn parse(bytes: &[u8]) -> Option<(i64, u32)> {
     match bytes.len() {
         4 => Some((i64::from(u32::from_be_bytes(bytes.try_into().ok()?)), 0)),
         8 => {
@@ -25,13 +25,13 @@ pub fn parts(bytes: &[u8]) -> Option<(i64, u32)> {
 /// Returns whether the timestamp is valid. An invalid `Date` produces an invalid one, which makes clients reject the whole frame.
 #[must_use]
 pub fn is_valid(bytes: &[u8]) -> bool {
-    parts(bytes).is_some_and(|(_, nanos)| nanos < 1_000_000_000)
+    parse(bytes).is_some_and(|(_, nanos)| nanos < 1_000_000_000)
 }
 
 /// Formats the timestamp as JavaScript does in JSON, such as `2026-12-24T09:00:00.000Z`. Returns `None` if it is invalid.
 #[must_use]
 pub fn to_iso(bytes: &[u8]) -> Option<String> {
-    let (seconds, nanos) = parts(bytes)?;
+    let (seconds, nanos) = parse(bytes)?;
     let time = DateTime::from_timestamp(seconds, nanos)?;
     match time.year() {
         0..=9_999 => Some(time.to_rfc3339_opts(SecondsFormat::Millis, true)),
