@@ -5,7 +5,7 @@ use crate::log_tail::LogTail;
 use crate::{notification, settings_file};
 use onceover_activity::{ActivityLog, Source};
 use onceover_args::desktop::Launch;
-use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataPlace, StartError};
+use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataLocation, StartError};
 use onceover_http::{Cors, HttpConfig, HttpServer, ListenConfig, ReadyLine, Sockets};
 use onceover_inspect::{Inspector, Settings, StartupFailure};
 use onceover_inspect_remote::Connections;
@@ -120,7 +120,7 @@ impl AppState {
 
     /// Returns whether the app must not write files of its own, including the web view's storage.
     pub fn is_ephemeral(&self) -> bool {
-        self.launch.config.data == DataPlace::Memory
+        self.launch.config.data == DataLocation::Memory
     }
 
     pub fn data_folder(&self) -> PathBuf {
@@ -161,7 +161,7 @@ impl AppState {
 
 /// Saved connections are stored next to the settings, so they stay when the user switches to another database.
 fn open_connections(launch: &Launch) -> Connections {
-    let is_ephemeral = launch.config.data == DataPlace::Memory;
+    let is_ephemeral = launch.config.data == DataLocation::Memory;
     let connections =
         Connections::new(launch.address.clone()).with_keychain(Box::new(SystemKeychain::new(is_ephemeral)));
     match settings_file::path(&launch.config).parent() {

@@ -1,7 +1,7 @@
 //! Keeps one app instance per database. A second instance forwards its arguments to the first and exits. If it cannot find the
 //! first, the database lock stops it.
 
-use onceover_broker::DataPlace;
+use onceover_broker::DataLocation;
 use tauri::{App, AppHandle, Builder, Context, Wry};
 
 /// Handles the arguments of a second instance, which include the program name.
@@ -17,10 +17,10 @@ pub struct Instance {
 #[cfg(target_os = "linux")]
 impl Instance {
     /// Returns `None` if another instance is running, after forwarding the arguments to it.
-    pub fn claim(data: &DataPlace) -> Option<Instance> {
+    pub fn claim(data: &DataLocation) -> Option<Instance> {
         let action = gtk::gio::SimpleAction::new("start", Some(gtk::glib::VariantTy::STRING_ARRAY));
         // Any number of ephemeral instances can run side by side.
-        let is_first = *data == DataPlace::Memory
+        let is_first = *data == DataLocation::Memory
             || acquire_or_forward(&bus_name(data), &action).unwrap_or_else(|error| {
                 tracing::warn!("cannot check on the session bus whether Onceover is already running: {error}");
                 true
@@ -39,7 +39,7 @@ impl Instance {
 }
 
 #[cfg(target_os = "linux")]
-fn bus_name(data: &DataPlace) -> String {
+fn bus_name(data: &DataLocation) -> String {
     use std::hash::{DefaultHasher, Hash, Hasher};
 
     let file = data.file();
@@ -77,9 +77,9 @@ pub struct Instance {
 #[cfg(not(target_os = "linux"))]
 impl Instance {
     /// Always returns `Some`, because other instances are detected later, in `build`.
-    pub fn claim(data: &DataPlace) -> Option<Instance> {
+    pub fn claim(data: &DataLocation) -> Option<Instance> {
         let default = onceover_broker::common::config::default_data_folder(|name| std::env::var(name).ok());
-        Some(Instance { uses_default_folder: default.map(DataPlace::Folder).as_ref() == Some(data) })
+        Some(Instance { uses_default_folder: default.map(DataLocation::Folder).as_ref() == Some(data) })
     }
 
     /// Builds the app, which calls `on_second` for each later instance. Exits the process if an earlier instance is running.

@@ -26,7 +26,7 @@ use crate::log_tail::LogTail;
 use onceover_args::USAGE;
 use onceover_args::desktop::{self, Action, Launch};
 use onceover_broker::signals::Signals;
-use onceover_broker::{DataPlace, STACK_BYTES};
+use onceover_broker::{DataLocation, STACK_BYTES};
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use onceover_terminal as terminal;
 use std::process::ExitCode;
@@ -83,7 +83,7 @@ fn open(launch: Launch, log: LogTail) -> Result<(), ExitCode> {
     // Listens before the database is opened, so that an early signal is not missed.
     let signals = tauri::async_runtime::block_on(async { Signals::listen() })
         .map_err(|error| fail(&format!("cannot install signal handlers: {error}"), FAILURE))?;
-    let is_ephemeral = launch.config.data == DataPlace::Memory;
+    let is_ephemeral = launch.config.data == DataLocation::Memory;
     let (app, state) = if cfg!(target_os = "linux") {
         // Anything that can exit comes first. Building the app starts a thread that connects to X11, and that thread crashes
         // if an exit unloads Xlib in the meantime.

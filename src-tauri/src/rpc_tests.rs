@@ -3,7 +3,7 @@
 use super::*;
 use crate::log_tail::LogTail;
 use onceover_args::desktop::Launch;
-use onceover_broker::{BrokerConfig, DataPlace};
+use onceover_broker::{BrokerConfig, DataLocation};
 use serde_json::json;
 use std::path::PathBuf;
 use tauri::ipc::{CallbackFn, InvokeBody};
@@ -40,7 +40,7 @@ fn launch(config: BrokerConfig) -> Launch {
     }
 }
 
-fn app(data: DataPlace) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {
+fn app(data: DataLocation) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {
     let app = with_commands(mock_builder()).build(mock_context(noop_assets())).unwrap();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(data) };
     app.manage(AppState::open(launch(config), LogTail::default()).unwrap());
@@ -66,7 +66,7 @@ fn invoke(window: &WebviewWindow<MockRuntime>, command: &str, body: Value) -> Re
 #[test]
 fn requests_return_responses_or_errors() {
     let folder = Folder::new();
-    let (app, window) = app(DataPlace::Folder(folder.0.clone()));
+    let (app, window) = app(DataLocation::Folder(folder.0.clone()));
     let overview = invoke(&window, "rpc", json!({ "request": { "type": "overview" } })).unwrap();
     assert_eq!(overview["broker"]["state"], "listening");
     let add = json!({ "type": "sendAdd", "queue": "q", "dataText": "{\"n\": 1}" });
@@ -83,7 +83,7 @@ fn an_unusable_database_is_reported_in_the_ui() {
     let folder = Folder::new();
     let file = folder.0.join("notes.txt");
     std::fs::write(&file, "these are notes, not a data file").unwrap();
-    let (_app, window) = app(DataPlace::File(file));
+    let (_app, window) = app(DataLocation::File(file));
     let overview = invoke(&window, "rpc", json!({ "request": { "type": "overview" } })).unwrap();
     assert_eq!(overview["broker"]["state"], "failed");
     assert!(overview["broker"]["message"].as_str().unwrap().contains("notes.txt"));
@@ -94,7 +94,7 @@ fn an_unusable_database_is_reported_in_the_ui() {
 #[test]
 fn a_database_in_use_is_not_opened() {
     let folder = Folder::new();
-    let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.0.clone())) };
+    let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataLocation::Folder(folder.0.clone())) };
     let first = AppState::open(launch(config.clone()), LogTail::default()).unwrap();
     assert!(AppState::open(launch(config.clone()), LogTail::default()).is_err());
     first.stop();
@@ -104,7 +104,7 @@ fn a_database_in_use_is_not_opened() {
 #[test]
 fn a_stopped_broker_restarts_with_the_same_database() {
     let folder = Folder::new();
-    let (app, window) = app(DataPlace::Folder(folder.0.clone()));
+    let (app, window) = app(DataLocation::Folder(folder.0.clone()));
     let add = json!({ "type": "sendAdd", "queue": "q", "jobId": "kept", "dataText": "1" });
     assert_eq!(invoke(&window, "rpc", json!({ "request": add })).unwrap()["ok"], true);
     let restart = json!({ "request": { "type": "restart" } });
@@ -127,7 +127,7 @@ fn a_stopped_broker_restarts_with_the_same_database() {
 #[test]
 fn closing_is_confirmed_once_and_only_while_the_broker_runs() {
     let folder = Folder::new();
-    let (app, window) = app(DataPlace::Folder(folder.0.clone()));
+    let (app, window) = app(DataLocation::Folder(folder.0.clone()));
     let state = app.state::<AppState>();
     assert!(state.should_confirm_close());
     assert!(!state.should_confirm_close(), "an unresponsive UI must not keep the window open");
@@ -142,7 +142,7 @@ fn the_redis_port_is_remembered() {
     let folder = Folder::new();
     let file = folder.0.join("settings.json");
     std::fs::write(&file, r#"{"redisPort": 0}"#).unwrap();
-    let (app, window) = app(DataPlace::Folder(folder.0.clone()));
+    let (app, window) = app(DataLocation::Folder(folder.0.clone()));
     let rpc = |request| invoke(&window, "rpc", json!({ "request": request })).unwrap();
     let address = || rpc(json!({ "type": "overview" }))["redis"]["connections"][0]["address"].clone();
     let switch = |on: bool| {
@@ -160,7 +160,7 @@ fn the_redis_port_is_remembered() {
 fn invalid_settings_are_reported_in_the_ui() {
     let folder = Folder::new();
     std::fs::write(folder.0.join("settings.json"), "{\"port\": \"many\"}").unwrap();
-    let (app, window) = app(DataPlace::Folder(folder.0.clone()));
+    let (app, window) = app(DataLocation::Folder(folder.0.clone()));
     let overview = invoke(&window, "rpc", json!({ "request": { "type": "overview" } })).unwrap();
     let message = overview["broker"]["message"].as_str().unwrap();
     assert!(message.contains("settings.json") && message.contains("many"), "{message}");

@@ -3,7 +3,7 @@
 
 use onceover_args::desktop::Launch;
 use onceover_broker::common::config::DedupWindow;
-use onceover_broker::{BrokerConfig, DataPlace};
+use onceover_broker::{BrokerConfig, DataLocation};
 use onceover_explain::api::view::DedupWindow as SavedWindow;
 use onceover_inspect::{SaveSettings, SavedSettings};
 use std::io::{self, Write};
@@ -19,7 +19,7 @@ pub fn path(config: &BrokerConfig) -> PathBuf {
 
 /// Reads the settings that apply to a broker. An ephemeral broker has none.
 pub fn load_for(config: &BrokerConfig) -> Result<SavedSettings, String> {
-    if config.data == DataPlace::Memory { Ok(SavedSettings::default()) } else { load(&path(config)) }
+    if config.data == DataLocation::Memory { Ok(SavedSettings::default()) } else { load(&path(config)) }
 }
 
 /// Reads the saved settings. A missing file counts as empty. The error is a message for the user.
@@ -66,7 +66,7 @@ pub fn merge(launch: &Launch, saved: &SavedSettings) -> BrokerConfig {
         config.auth_tokens = tokens;
     }
     if let Some(file) = saved.data_file.clone().filter(|_| is_unpinned("dataFile")) {
-        config.data = DataPlace::File(file);
+        config.data = DataLocation::File(file);
     }
     if let Some(window) = saved.dedup_window.filter(|_| is_unpinned("dedupWindow")) {
         config.dedup_window = match window {

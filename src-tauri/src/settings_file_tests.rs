@@ -4,7 +4,7 @@ use super::*;
 
 fn launch(pinned: Vec<&'static str>) -> Launch {
     Launch {
-        config: BrokerConfig::new(DataPlace::Folder(PathBuf::from("/d"))),
+        config: BrokerConfig::new(DataLocation::Folder(PathBuf::from("/d"))),
         http_port: 0,
         http_enabled: None,
         pinned,
@@ -33,7 +33,7 @@ fn saved_settings_override_defaults_but_not_flags() {
     );
     assert_eq!(
         (merged.data, merged.dedup_window),
-        (DataPlace::File(PathBuf::from("/other.db")), DedupWindow::UntilDone)
+        (DataLocation::File(PathBuf::from("/other.db")), DedupWindow::UntilDone)
     );
     let all_pinned = launch(vec!["host", "port", "authTokens", "dataFile", "dedupWindow"]);
     assert_eq!(merge(&all_pinned, &saved), all_pinned.config);

@@ -13,7 +13,7 @@ START_MS = 1_800_000_000_000
 STEP_MS = 25
 LONG_POLLS = ("PULL", "PULLB", "WaitJob")
 # The broker pauses for 1ms each time it has accepted this many connections.
-ACCEPTS_AT_ONCE_MAX = 16
+ACCEPT_BATCH_MAX = 16
 
 
 def build_library(folder):
@@ -88,7 +88,7 @@ class FrozenBroker(Broker):
         """Waits until the broker has accepted the connection. Only races open enough connections for time to pass here."""
         self.accepted += 1
         request = conn.write({"cmd": "Ping"})
-        if self.accepted > ACCEPTS_AT_ONCE_MAX:
+        if self.accepted > ACCEPT_BATCH_MAX:
             until("the connection is accepted", lambda: request in conn.answers or self.sleep(0.001))
         conn.wait(request)
 

@@ -2,7 +2,7 @@
 
 use crate::lines::{self, Update};
 use crate::{Change, Entry, Location, Recording, Server, Source, VARIABLE, file};
-use onceover_broker::DataPlace;
+use onceover_broker::DataLocation;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -60,9 +60,9 @@ type Version = (PathBuf, u64, Option<SystemTime>);
 
 impl ActivityLog {
     /// Opens the log of a program that runs a broker. An ephemeral broker writes no files, so its log stays in memory.
-    pub fn for_broker(location: &Location, data: &DataPlace, source: Source) -> ActivityLog {
+    pub fn for_broker(location: &Location, data: &DataLocation, source: Source) -> ActivityLog {
         match data {
-            DataPlace::Memory if *location != Location::Off => ActivityLog::default().with_source(source),
+            DataLocation::Memory if *location != Location::Off => ActivityLog::default().with_source(source),
             data => ActivityLog::open(location, Some(&data.file()), source),
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::lines::{BYTES_MAX, LINES_MAX};
 use crate::{ActivityLog, Change, Ending, Location, Outcome, Server, Source, VARIABLE, Verb};
-use onceover_broker::DataPlace;
+use onceover_broker::DataLocation;
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -151,7 +151,7 @@ fn the_data_folder_is_used_without_a_writable_home() {
     fs::write(folder.0.join("home"), "").unwrap();
     for (index, home) in [None, Some(folder.0.join("home/onceover"))].into_iter().enumerate() {
         let log =
-            ActivityLog::for_broker(&Location::UserFolder(home), &DataPlace::Folder(folder.0.clone()), Source::Web)
+            ActivityLog::for_broker(&Location::UserFolder(home), &DataLocation::Folder(folder.0.clone()), Source::Web)
                 .with_write_wait(Duration::MAX);
         pause(&log, "a");
         assert_eq!((log.notice(), summaries(&folder.open()).len()), (None, index + 1));
@@ -161,7 +161,7 @@ fn the_data_folder_is_used_without_a_writable_home() {
 #[test]
 fn an_ephemeral_or_disabled_log_writes_no_file() {
     let folder = Folder::new();
-    let ephemeral = ActivityLog::for_broker(&Location::File(folder.file()), &DataPlace::Memory, Source::Web);
+    let ephemeral = ActivityLog::for_broker(&Location::File(folder.file()), &DataLocation::Memory, Source::Web);
     let off = Location::from_env(&|name| (name == VARIABLE).then(|| " OFF ".to_owned()));
     let off = ActivityLog::open(&off, Some(&folder.file()), Source::Cli);
     [&ephemeral, &off].into_iter().for_each(|log| pause(log, "a"));

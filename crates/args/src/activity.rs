@@ -3,7 +3,7 @@
 use crate::{Env, Result};
 use clap::{Args, ValueHint};
 use onceover_activity::Location;
-use onceover_broker::common::config::{DataPlace, data_file, parse_path};
+use onceover_broker::common::config::{DataLocation, data_file, parse_path};
 use onceover_connect::ServerUrl;
 use std::path::PathBuf;
 
@@ -61,7 +61,7 @@ impl ActivityArgs {
         let limit = self.limit.as_deref().map_or(Ok(LIMIT_DEFAULT), str::parse).ok().filter(|limit| *limit > 0);
         Ok(ActivityOptions {
             location: Location::from_env(env),
-            database: folder.map_or_else(|| data_file(&env), |folder| Ok(Some(DataPlace::Folder(folder).file())))?,
+            database: folder.map_or_else(|| data_file(&env), |folder| Ok(Some(DataLocation::Folder(folder).file())))?,
             server: self.address.as_deref().map(ServerUrl::parse).transpose()?,
             queue: self.queue,
             limit: limit.ok_or("--limit must be a number above 0.")?,

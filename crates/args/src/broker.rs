@@ -5,8 +5,8 @@ use crate::{Env, Result, environment};
 use clap::{Arg, Args, ValueHint};
 use onceover_broker::Explainer;
 use onceover_broker::common::config::{
-    BrokerConfig, DataPlace, DedupWindow, data_file, default_data_folder, parse_completed_max, parse_connections_max,
-    parse_host, parse_path, parse_port, tls_files,
+    BrokerConfig, DataLocation, DedupWindow, data_file, default_data_folder, parse_completed_max,
+    parse_connections_max, parse_host, parse_path, parse_port, tls_files,
 };
 use onceover_explain::text::decision::logged_sentence;
 use onceover_maintenance::TargetFlags;
@@ -64,15 +64,15 @@ pub struct Location {
 }
 
 impl Location {
-    pub fn data_place(&self, env: Env) -> Result<DataPlace> {
+    pub fn data_place(&self, env: Env) -> Result<DataLocation> {
         const NO_HOME: &str =
             "cannot choose a data folder because the current user has no home folder. Specify one with --data FOLDER.";
         if let Some(folder) = &self.data {
-            return Ok(DataPlace::from_path(parse_path("--data", folder, &env)?, DataPlace::Folder));
+            return Ok(DataLocation::from_path(parse_path("--data", folder, &env)?, DataLocation::Folder));
         }
         Ok(match data_file(&env)? {
-            Some(file) => DataPlace::from_path(file, DataPlace::File),
-            None => DataPlace::Folder(default_data_folder(env).ok_or(NO_HOME)?),
+            Some(file) => DataLocation::from_path(file, DataLocation::File),
+            None => DataLocation::Folder(default_data_folder(env).ok_or(NO_HOME)?),
         })
     }
 
@@ -126,10 +126,10 @@ pub struct BrokerFlags {
 
 impl BrokerFlags {
     /// Returns where the data is kept. `--ephemeral` takes precedence over the environment.
-    pub fn data_place(&self, env: Env) -> Result<DataPlace> {
+    pub fn data_place(&self, env: Env) -> Result<DataLocation> {
         let is_implied = self.ephemeral && self.location.data.is_none();
-        match if is_implied { DataPlace::Memory } else { self.location.data_place(env)? } {
-            DataPlace::Memory => Ok(DataPlace::Memory),
+        match if is_implied { DataLocation::Memory } else { self.location.data_place(env)? } {
+            DataLocation::Memory => Ok(DataLocation::Memory),
             _ if self.ephemeral => {
                 Err("--ephemeral cannot be used with --data, because an ephemeral broker has no data folder.".into())
             }
@@ -149,7 +149,7 @@ impl BrokerFlags {
     }
 
     /// Combines the flags, the environment and the defaults, in that order of precedence.
-    pub fn config(&self, data: DataPlace, env: Env) -> Result<BrokerConfig> {
+    pub fn config(&self, data: DataLocation, env: Env) -> Result<BrokerConfig> {
         let cert = environment::file(("--tls-cert", self.tls_cert.as_deref()), env, "TLS_CERT_FILE")?;
         let key = environment::file(("--tls-key", self.tls_key.as_deref()), env, "TLS_KEY_FILE")?;
         let connections_max =
@@ -157,7 +157,7 @@ impl BrokerFlags {
         let completed_max =
             environment::flag_or(self.max_completed_jobs, env, "MAX_COMPLETED_JOBS", parse_completed_max)?;
         let defaults = BrokerConfig::new(data);
-        let default_port = if defaults.data == DataPlace::Memory { 0 } else { defaults.port };
+        let default_port = if defaults.data == DataLocation::Memory { 0 } else { defaults.port };
         Ok(BrokerConfig {
             host: environment::host(self.location.host, env)?.unwrap_or(defaults.host),
             port: environment::client_port(self.location.port, env)?.unwrap_or(default_port),
@@ -175,8 +175,8 @@ impl BrokerFlags {
 }
 
 /// Returns the HTTP port to try if none is specified. An ephemeral broker leaves the usual one to the user's own broker.
-pub fn default_http_port(data: &DataPlace) -> u16 {
-    if *data == DataPlace::Memory { 0 } else { onceover_http::PORT_DEFAULT }
+pub fn default_http_port(data: &DataLocation) -> u16 {
+    if *data == DataLocation::Memory { 0 } else { onceover_http::PORT_DEFAULT }
 }
 
 fn parse_dedup_window(text: &str) -> Result<DedupWindow, String> {

@@ -9,7 +9,7 @@ use crate::server::with_default_password;
 use crate::tls::{self, TlsArgs};
 use crate::{Env, Exit, Result, environment, parser};
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use onceover_broker::common::config::{BrokerConfig, DataPlace, parse_flag, parse_host};
+use onceover_broker::common::config::{BrokerConfig, DataLocation, parse_flag, parse_host};
 use onceover_connect::ServerUrl;
 use onceover_http::{Cors, ListenConfig, ListenOptions};
 use onceover_maintenance::{Maintenance, Move, TargetFlags};
@@ -225,9 +225,9 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
 }
 
 /// Returns the database that the command line configures. `--port` alone selects a running broker, so it needs no default folder.
-fn configured(data: Result<DataPlace>, target: TargetFlags) -> Result<DataPlace> {
+fn configured(data: Result<DataLocation>, target: TargetFlags) -> Result<DataLocation> {
     data.or_else(
-        |error| if target.port.is_some() && !target.has_data { Ok(DataPlace::temporary()) } else { Err(error) },
+        |error| if target.port.is_some() && !target.has_data { Ok(DataLocation::temporary()) } else { Err(error) },
     )
 }
 
@@ -248,7 +248,7 @@ impl ServeFlags {
         let data = if self.broker.has_data() || self.broker.json {
             self.broker.data_place(env)?
         } else {
-            DataPlace::temporary()
+            DataLocation::temporary()
         };
         let own_env = |name: &str| match name {
             "HOST" => None,
@@ -262,7 +262,7 @@ impl ServeFlags {
         Ok(settings)
     }
 
-    fn settings(&self, data: DataPlace, env: Env) -> Result<Settings> {
+    fn settings(&self, data: DataLocation, env: Env) -> Result<Settings> {
         let broker = self.broker.config(data, env)?;
         let (read_only, json, exit_on_stdin_close) = (self.read_only, self.broker.json, self.exit_on_stdin_close);
         let redis_port = self.redis_port;

@@ -92,7 +92,7 @@ pub fn webhook_settings(env: Env) -> Result<WebhookSettings> {
     let default = WebhookSettings::default();
     Ok(WebhookSettings {
         strict: flag_or(None, env, "WEBHOOK_STRICT", parse_flag)?.unwrap_or(default.strict),
-        tries: number(env, "WEBHOOK_MAX_RETRIES", (1, 20))?.unwrap_or(default.tries),
+        max_attempts: number(env, "WEBHOOK_MAX_RETRIES", (1, 20))?.unwrap_or(default.max_attempts),
         retry_delay: millis(env, "WEBHOOK_RETRY_DELAY_MS", (0, 3_600_000))?.unwrap_or(default.retry_delay),
     })
 }

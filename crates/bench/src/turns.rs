@@ -8,7 +8,7 @@ use bytes::BytesMut;
 use onceover_broker::common::client::Client;
 use onceover_broker::core::Core;
 use onceover_broker::core::message::{CoreRequest, Frame, Frames, Message};
-use onceover_broker::outbox::{Out, Outbox, ReplyReceiver, ReplySender};
+use onceover_broker::outbox::{Outbox, Outgoing, ReplyReceiver, ReplySender};
 use onceover_engine::EngineConfig;
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::time::{Millis, Timestamp};
@@ -46,11 +46,11 @@ impl Turns {
         let config = EngineConfig { fingerprint: onceover_wire::fingerprint, ..EngineConfig::default() };
         let now = Timestamp(1_700_000_000_000);
         let mut core = Core::open(storage, config, 1, now)?;
-        let (line, end) = ReplySender::new();
+        let (sender, end) = ReplySender::new();
         let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 50_000));
         let mut outbox = Outbox::default();
         let client = Arc::new(Client::new(CONN, peer));
-        core.turn(now, &mut vec![Message::Connected { client, line }], &mut outbox)?;
+        core.turn(now, &mut vec![Message::Connected { client, sender }], &mut outbox)?;
         Ok(Turns { core, decoder: Decoder::default(), outbox, end, now, ids: Vec::new(), answered: 0 })
     }
 
@@ -79,13 +79,13 @@ impl Turns {
             let Request::Engine(command) = decoded.result.map_err(|error| anyhow::anyhow!(error.text))? else {
                 anyhow::bail!("a request that is not the engine's");
             };
-            let request = self.answered + self.ids.len() as u64;
+            let number = self.answered + self.ids.len() as u64;
             self.ids.push(decoded.req_id);
-            frames.push(Frame { request, cmd: decoded.cmd, ask: CoreRequest::Engine(command) });
+            frames.push(Frame { number, cmd: decoded.cmd, request: CoreRequest::Engine(command) });
         }
         // As those do who read from sockets.
-        if self.core.rule_book().has_rules() {
-            self.core.rule_book().give_keys(&mut frames);
+        if self.core.rule_cache().has_rules() {
+            self.core.rule_cache().assign_keys(&mut frames);
         }
         let bytes = requests.len();
         Ok(Message::Frames(Frames { conn: CONN, frames, bytes, read_at: Instant::now(), last: false, permit: None }))
@@ -105,7 +105,7 @@ impl Turns {
     pub fn encode(&mut self, answers: &mut BytesMut) {
         while let Some(batch) = self.end.batches.try_recv() {
             for out in &batch {
-                let Out::Reply { request, reply } = out else { continue };
+                let Outgoing::Reply { request, reply } = out else { continue };
                 let id = self.ids[(request - self.answered) as usize].as_ref();
                 encode_reply(answers, id, reply, EncodeCtx { protocol2: false });
             }

@@ -5,7 +5,7 @@
 
 use crate::common::access::Access;
 use crate::common::clock::TimeSource;
-use crate::common::config::{BrokerConfig, DataPlace};
+use crate::common::config::{BrokerConfig, DataLocation};
 use crate::common::error::StartError;
 use crate::common::limits::STOP_TIMEOUT;
 use crate::common::open_files;
@@ -59,8 +59,8 @@ impl Broker {
     pub fn open(config: BrokerConfig) -> Result<Broker, StartError> {
         // Check the TLS files before touching the database.
         config.tls.as_ref().map(tls::check).transpose()?;
-        if config.data == DataPlace::Memory {
-            return Broker::with_storage(config, MemoryStore::new()?, DataPlace::Memory.file());
+        if config.data == DataLocation::Memory {
+            return Broker::with_storage(config, MemoryStore::new()?, DataLocation::Memory.file());
         }
         let store = SqliteStore::open(&config.data.file())?;
         let file = store.file().to_owned();

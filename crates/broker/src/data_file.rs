@@ -84,7 +84,7 @@ impl BrokerHandle {
         self.expect_file()?;
         let _exclusive = self.lock_data(seen).await?;
         let (file, engine, time) = (self.data_file(), self.0.engine.clone(), self.0.time);
-        let prepared = self.aside(move || prepare(backup.as_deref(), &file, engine, time)).await??;
+        let prepared = self.run_blocking(move || prepare(backup.as_deref(), &file, engine, time)).await??;
         if progress.is_canceled() {
             return Err(DataError::Canceled);
         }

@@ -1,20 +1,20 @@
 //! A handle that the UI and the HTTP API use to query and control a broker. It is cheap to clone, and may outlive the broker.
 
-use crate::common::client::RunMark;
+use crate::common::client::RunTag;
 use crate::common::clock::{ClockOffset, TimeSource};
-use crate::common::config::{BrokerConfig, DataPlace};
+use crate::common::config::{BrokerConfig, DataLocation};
 use crate::common::error::{BrokerDown, ListenError};
 use crate::common::limits::{TURN_BYTES_MAX, TURN_COMMANDS_MAX};
 use crate::common::open_files;
 use crate::core::batch::Chunk;
-use crate::core::message::{AlertMessage, Answered, InvalidAdd, Message};
+use crate::core::message::{AlertMessage, CallResponse, InvalidAdd, Message};
 use crate::core::size::Size;
 use crate::load::run::{self, RunPlan, RunStats, Runs, StartRunError};
 use crate::net::listener::{Listener, admit_tunneled};
 use crate::observe::core_view::CoreView;
 use crate::observe::event_feed::EventFeed;
 use crate::scheduler::inbox::Inbox;
-use crate::webhook::body::RaisedAlarm;
+use crate::webhook::body::RaisedAlert;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
@@ -45,7 +45,7 @@ pub enum BrokerStatus {
     /// The broker is running, but clients cannot connect.
     NotListening {
         /// The requested address.
-        wanted: SocketAddr,
+        requested: SocketAddr,
         /// `None` if listening has not been attempted yet.
         error: Option<ListenError>,
     },
@@ -97,7 +97,7 @@ pub(crate) struct State {
 #[derive(Clone)]
 pub(crate) struct Data {
     /// The location as it was requested.
-    pub(crate) location: DataPlace,
+    pub(crate) location: DataLocation,
     /// The file path, for display.
     pub(crate) file: PathBuf,
 }
@@ -126,7 +126,7 @@ impl BrokerHandle {
         match (&state.ended, &state.open) {
             (Some(ended), _) => ended.clone(),
             (None, Some(open)) => BrokerStatus::Listening { addr: open.addr },
-            (None, None) => BrokerStatus::NotListening { wanted: state.requested_addr, error: state.error.clone() },
+            (None, None) => BrokerStatus::NotListening { requested: state.requested_addr, error: state.error.clone() },
         }
     }
 
@@ -155,7 +155,10 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// The broker has stopped, or the work panicked.
-    pub async fn aside<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, BrokerDown> {
+    pub async fn run_blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, BrokerDown> {
         self.0
             .runtime
             .spawn_blocking(work)
@@ -178,20 +181,20 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// The broker has stopped, or the database cannot be written. In the latter case, the command had no effect.
-    pub async fn act(&self, command: Command) -> Result<Reply, BrokerDown> {
-        self.begin(command).await.reply
+    pub async fn execute(&self, command: Command) -> Result<Reply, BrokerDown> {
+        self.submit(command).await.reply
     }
 
-    /// Works like [`BrokerHandle::act`], but also returns the command's metadata. The command is queued before this returns, so that
+    /// Works like [`BrokerHandle::execute`], but also returns the command's metadata. The command is queued before this returns, so that
     /// commands started together share a commit.
-    pub fn begin(&self, command: Command) -> impl Future<Output = Answered> + Send + use<> {
+    pub fn submit(&self, command: Command) -> impl Future<Output = CallResponse> + Send + use<> {
         let (respond_to, responded) = oneshot::channel();
         self.sent(Message::Execute { command: self.with_keys(command), respond_to }, responded)
     }
 
-    /// Works like [`BrokerHandle::act`] for an HTTP client, and also returns the result of `map_record` for each add. Splits a batch into chunks,
+    /// Works like [`BrokerHandle::execute`] for an HTTP client, and also returns the result of `map_record` for each add. Splits a batch into chunks,
     /// as for TCP, so that other clients are served in between.
-    pub async fn act_for_client<T>(
+    pub async fn execute_http<T>(
         &self,
         command: Command,
         map_record: impl Fn(&AddRecord) -> T,
@@ -203,7 +206,7 @@ impl BrokerHandle {
         let mut batch = match batch {
             Ok(batch) => batch,
             Err(command) => {
-                let Answered { reply, decided, .. } = self.for_client(command, None).await;
+                let CallResponse { reply, decided, .. } = self.for_client(command, None).await;
                 return (reply, decided.iter().map(map_record).collect());
             }
         };
@@ -213,7 +216,7 @@ impl BrokerHandle {
             let chunk = batch.split_off(HTTP_CHUNK).map(|chunk| chunk.adds);
             let is_last = chunk.is_none();
             let adds = chunk.unwrap_or_else(|| std::mem::take(&mut batch.adds)).into();
-            let Answered { reply, decided, .. } = self.for_client(Command::PushBulk { adds }, position).await;
+            let CallResponse { reply, decided, .. } = self.for_client(Command::PushBulk { adds }, position).await;
             mapped.extend(decided.iter().map(&map_record));
             match reply {
                 Ok(Reply::AddedBulk(chunk)) => added.extend(chunk),
@@ -243,14 +246,14 @@ impl BrokerHandle {
         &self,
         command: Command,
         batch_position: Option<(u32, u32)>,
-    ) -> impl Future<Output = Answered> + Send + use<> {
+    ) -> impl Future<Output = CallResponse> + Send + use<> {
         let (respond_to, responded) = oneshot::channel();
         self.sent(Message::Http { command: self.with_keys(command), batch_position, respond_to }, responded)
     }
 
     /// Applies the queue's deduplication rule to an add, for a dry run in the engine.
     #[must_use]
-    pub fn under_rule(&self, add: Add) -> Add {
+    pub fn apply_rule(&self, add: Add) -> Add {
         self.0.listener.config.rule_cache.applied_to(add)
     }
 
@@ -263,7 +266,7 @@ impl BrokerHandle {
     /// the client's address and the local address, and `token` is the token that the client presented. Returns `None` at the connection
     /// limit.
     #[must_use]
-    pub fn connect_inside(&self, addrs: (SocketAddr, SocketAddr), token: &str) -> Option<DuplexStream> {
+    pub fn connect_tunneled(&self, addrs: (SocketAddr, SocketAddr), token: &str) -> Option<DuplexStream> {
         let _inside = self.0.runtime.enter();
         admit_tunneled(&self.0.listener, addrs, token)
     }
@@ -271,13 +274,13 @@ impl BrokerHandle {
     fn sent(
         &self,
         message: Message,
-        responded: oneshot::Receiver<Answered>,
-    ) -> impl Future<Output = Answered> + Send + use<> {
+        responded: oneshot::Receiver<CallResponse>,
+    ) -> impl Future<Output = CallResponse> + Send + use<> {
         // A stopped core drops the message, and with it the sender of `responded`.
         let _ = self.0.inbox.send(message);
         let broker = self.clone();
         async move {
-            let down = |_| Answered { reply: Err(broker.down()), revision: 0, add_seq: None, decided: Vec::new() };
+            let down = |_| CallResponse { reply: Err(broker.down()), revision: 0, add_seq: None, decided: Vec::new() };
             let responded = responded.await.unwrap_or_else(down);
             broker.0.revision.fetch_max(responded.revision, Ordering::Relaxed);
             responded
@@ -288,7 +291,7 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// Another run is still sending, or the broker is not accepting clients.
-    pub fn start_run(&self, plan: RunPlan) -> Result<RunMark, StartRunError> {
+    pub fn start_run(&self, plan: RunPlan) -> Result<RunTag, StartRunError> {
         let BrokerStatus::Listening { .. } = self.status() else { return Err(StartRunError::NotListening) };
         let _inside = self.0.runtime.enter();
         run::start(&self.0.runs, &self.0.listener, plan)
@@ -315,7 +318,7 @@ impl BrokerHandle {
     }
 
     /// Calls the webhooks that subscribe to alerts.
-    pub fn raise_alarm(&self, alert: RaisedAlarm) {
+    pub fn raise_alert(&self, alert: RaisedAlert) {
         // If the core has stopped, no webhooks are called.
         let _ = self.0.inbox.send(Message::Alert(Box::new(AlertMessage::Raised(alert))));
     }
@@ -324,7 +327,7 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// The broker has stopped, or the database cannot be written.
-    pub async fn mute_alarm(&self, cause: &'static str, muted: bool) -> Result<(), BrokerDown> {
+    pub async fn mute_alert(&self, cause: &'static str, muted: bool) -> Result<(), BrokerDown> {
         let (respond_to, responded) = oneshot::channel();
         self.0
             .inbox
@@ -349,7 +352,7 @@ impl BrokerHandle {
     }
 
     /// Notifies all UIs of a change that was made outside the core.
-    pub fn changed_outside(&self) {
+    pub fn notify_external_change(&self) {
         // If the core has stopped, there is nothing to refresh.
         let _ = self.0.inbox.send(Message::ExternalChange);
     }

@@ -2,7 +2,7 @@
 //! connection, because the core would treat a second connection as another program.
 
 use crate::common::error::BrokerDown;
-use crate::common::limits::FILE_WAIT;
+use crate::common::limits::LOCK_TIMEOUT;
 use crate::core::message::{Control, Message};
 use crate::handle::BrokerHandle;
 use onceover_keyspace::Change;
@@ -52,7 +52,7 @@ impl BrokerHandle {
     /// # Errors
     /// The database cannot be written or no longer has this version, or the broker has stopped.
     pub async fn commit_keyspace(&self, version: u64, changes: Vec<Change>) -> Result<(), KeyspaceError> {
-        let (changes, deadline) = (Arc::new(changes), Instant::now() + FILE_WAIT);
+        let (changes, deadline) = (Arc::new(changes), Instant::now() + LOCK_TIMEOUT);
         loop {
             let (changes, current, (sender, result)) = (Arc::clone(&changes), self.data_version(), oneshot::channel());
             let control: Control = Box::new(move |core, now, _| {

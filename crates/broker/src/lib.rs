@@ -22,14 +22,14 @@ pub mod testing;
 mod webhook;
 
 pub use crate::common::clock::TimeSource;
-pub use crate::common::config::{BrokerConfig, DataPlace, temporary_folder};
+pub use crate::common::config::{BrokerConfig, DataLocation, temporary_folder};
 pub use crate::common::error::{BrokerDown, DataError, ListenError, StartError, TestingError, TokensError};
 pub use crate::common::explainer::Explainer;
 pub use crate::common::progress::Progress;
 pub use crate::common::rate::Rate;
-pub use crate::core::message::Answered;
+pub use crate::core::message::CallResponse;
 pub use crate::observe::core_view::CoreView;
-pub use crate::webhook::body::RaisedAlarm;
+pub use crate::webhook::body::RaisedAlert;
 pub use broker::{Broker, STACK_BYTES};
 pub use data_file::restore_offline;
 pub use handle::{BrokerHandle, BrokerStatus};

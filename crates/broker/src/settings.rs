@@ -4,9 +4,9 @@
 
 use crate::broker::open_core;
 use crate::common::access::check_tokens;
-use crate::common::config::DataPlace;
+use crate::common::config::DataLocation;
 use crate::common::error::{DataError, ListenError, StartError, TlsError, TokensError};
-use crate::common::loopback::bind_beside;
+use crate::common::loopback::bind_ipv6_loopback;
 use crate::core::message::{Message, Switch};
 use crate::handle::{ActiveListener, BrokerHandle, Data, Shared, State};
 use crate::net::certificate::Certificate;
@@ -57,7 +57,7 @@ impl BrokerHandle {
 
     /// Returns whether `token` grants client access. Always true if no tokens are set.
     #[must_use]
-    pub fn lets_in(&self, token: Option<&str>) -> bool {
+    pub fn accepts_token(&self, token: Option<&str>) -> bool {
         self.0.listener.config.access.accepts_token(token)
     }
 
@@ -96,7 +96,7 @@ impl BrokerHandle {
 
     /// Performs the TLS handshake for a connection on another port, such as the HTTP port. Returns `None` if there is no certificate or the
     /// handshake fails.
-    pub async fn speak_tls(&self, socket: TcpStream) -> Option<impl AsyncRead + AsyncWrite + Unpin + Send + use<>> {
+    pub async fn accept_tls(&self, socket: TcpStream) -> Option<impl AsyncRead + AsyncWrite + Unpin + Send + use<>> {
         let acceptor = self.0.listener.config.tls.as_ref()?.acceptor().await;
         match handshake(&acceptor, socket).await {
             Ok(stream) => Some(stream),
@@ -117,7 +117,7 @@ impl BrokerHandle {
 
     /// Returns the database location as it was requested.
     #[must_use]
-    pub fn data_place(&self) -> DataPlace {
+    pub fn data_location(&self) -> DataLocation {
         self.0.state().data.location.clone()
     }
 
@@ -126,7 +126,7 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// The new database cannot be used. The broker keeps the current one.
-    pub async fn open_data(&self, location: DataPlace) -> Result<(), DataError> {
+    pub async fn open_data(&self, location: DataLocation) -> Result<(), DataError> {
         self.expect_file()?;
         let _alone = self.0.switching.lock().await;
         let before = self.0.state().data.clone();
@@ -185,7 +185,7 @@ impl Shared {
         let socket = bind(addr)?;
         let bound = socket.local_addr().map_err(|error| ListenError::System { addr, cause: error.to_string() })?;
         let (open, closed) = mpsc::channel();
-        let sockets = [Some(socket), bind_beside(bound, try_bind)];
+        let sockets = [Some(socket), bind_ipv6_loopback(bound, try_bind)];
         let accepting = sockets.into_iter().flatten().map(|socket| {
             let (close, closing) = oneshot::channel();
             let (listener, open) = (Arc::clone(&self.listener), open.clone());

@@ -7,11 +7,11 @@ use std::io;
 
 /// What a signal requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asked {
+pub enum SignalAction {
     /// Shut down gracefully.
     Shutdown,
     /// Reload files. By convention, this is the meaning of SIGHUP for a service without a terminal.
-    ReadAgain,
+    Reload,
 }
 
 /// Receives the signals that arrive after its creation.
@@ -50,7 +50,7 @@ impl Signals {
     }
 
     /// Waits for the next signal.
-    pub async fn next(&mut self) -> Asked {
+    pub async fn next(&mut self) -> SignalAction {
         let Signals { interrupt, terminate, hang_up, has_terminal, _file_too_large } = self;
         let hung_up = async {
             match hang_up {
@@ -59,9 +59,9 @@ impl Signals {
             }
         };
         tokio::select! {
-            _ = interrupt.recv() => Asked::Shutdown,
-            _ = terminate.recv() => Asked::Shutdown,
-            _ = hung_up => if *has_terminal { Asked::Shutdown } else { Asked::ReadAgain },
+            _ = interrupt.recv() => SignalAction::Shutdown,
+            _ = terminate.recv() => SignalAction::Shutdown,
+            _ = hung_up => if *has_terminal { SignalAction::Shutdown } else { SignalAction::Reload },
         }
     }
 }
@@ -99,7 +99,7 @@ impl Signals {
     }
 
     /// Waits for the next event.
-    pub async fn next(&mut self) -> Asked {
+    pub async fn next(&mut self) -> SignalAction {
         tokio::select! {
             _ = self.interrupt.recv() => {}
             _ = self.stop.recv() => {}
@@ -107,6 +107,6 @@ impl Signals {
             _ = self.log_off.recv() => {}
             _ = self.shut_down.recv() => {}
         }
-        Asked::Shutdown
+        SignalAction::Shutdown
     }
 }

@@ -2,7 +2,7 @@
 //! each advances the clock by 1ms. This makes the instruction count of a query measurable and reproducible.
 
 use crate::broker::{UnstartedBroker, engine_config};
-use crate::common::config::{BrokerConfig, DataPlace};
+use crate::common::config::{BrokerConfig, DataLocation};
 use crate::common::error::{CoreError, StartError};
 use crate::core::message::Message;
 use crate::core::{AnyCore, Core};
@@ -43,7 +43,7 @@ impl Stepped {
     /// # Errors
     /// The runtime cannot be created.
     pub fn new() -> Result<Stepped, StartError> {
-        let config = BrokerConfig::new(DataPlace::File(PathBuf::new()));
+        let config = BrokerConfig::new(DataLocation::File(PathBuf::new()));
         let engine = EngineConfig { hash_seed: u128::from(SEED), ..engine_config(&config) };
         let mut core: AnyCore = Core::open(Box::new(NullStorage) as Box<dyn Storage>, engine, SEED, START)?;
         // Latency depends on the machine's load, and a slow add gets an extra note, which takes instructions to write.

@@ -1,7 +1,7 @@
 //! The requests that only an ephemeral broker accepts (docs/http.md, "Testing").
 
 use crate::broker::random_seed;
-use crate::common::config::DataPlace;
+use crate::common::config::DataLocation;
 use crate::common::error::{CoreError, TestingError};
 use crate::core::AnyCore;
 use crate::core::message::{Control, Message};
@@ -68,7 +68,7 @@ pub struct Workload {
 }
 
 impl Workload {
-    pub fn note_due(&mut self, wait: Millis) {
+    pub fn record_due(&mut self, wait: Millis) {
         let wait = wait.max(Millis(1));
         self.next_due = Some(self.next_due.map_or(wait, |earlier| earlier.min(wait)));
     }
@@ -78,7 +78,7 @@ impl BrokerHandle {
     /// Returns whether the broker keeps its data in memory only. This never changes while it runs.
     #[must_use]
     pub fn is_ephemeral(&self) -> bool {
-        self.0.state().data.location == DataPlace::Memory
+        self.0.state().data.location == DataLocation::Memory
     }
 
     /// Returns how far the clock is ahead of real time, or `None` unless the broker is ephemeral.
@@ -160,11 +160,11 @@ impl BrokerHandle {
 
 fn workload(core: &CoreView<'_>, only: Option<&str>) -> Workload {
     let mut found = Workload::default();
-    core.engine.next_job_due().into_iter().for_each(|at| found.note_due(at.since(core.now)));
+    core.engine.next_job_due().into_iter().for_each(|at| found.record_due(at.since(core.now)));
     for queue in core.engine.queues() {
         let (ready, active) = (queue.counts.waiting + queue.counts.prioritized, queue.counts.active);
         let limit = core.engine.rate_limit_wait(core.now, &queue.name).filter(|_| ready > 0);
-        limit.into_iter().for_each(|wait| found.note_due(wait));
+        limit.into_iter().for_each(|wait| found.record_due(wait));
         if ready + active > 0 && only.is_none_or(|only| *queue.name == *only) {
             found.busy.push(BusyQueue {
                 ready,

@@ -13,9 +13,9 @@ use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_args::health::HealthCheck;
 use onceover_broker::common::config::default_data_folder;
-use onceover_broker::signals::{Asked, Signals};
+use onceover_broker::signals::{SignalAction, Signals};
 use onceover_broker::{
-    Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataPlace, ListenError, STACK_BYTES, StartError,
+    Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataLocation, ListenError, STACK_BYTES, StartError,
 };
 use onceover_connect::ServerUrl;
 use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, RemoteAccess, Sockets};
@@ -159,7 +159,7 @@ fn run(settings: Settings) -> Result<(), Error> {
 
 async fn serve(settings: Settings) -> Result<(), Error> {
     let (connections, title) = connect(settings.server, &settings.broker.data).await?;
-    let is_temporary = matches!(settings.broker.data, DataPlace::Temporary(_));
+    let is_temporary = matches!(settings.broker.data, DataLocation::Temporary(_));
     let alert_folder = connections_folder(&settings.broker.data);
     // Listens before the broker starts, so that an early signal is not missed.
     let signals = Signals::listen()?;
@@ -218,7 +218,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
 }
 
 /// Connects to the server that the web UI opens on, if any, so that a wrong address fails at once. Also returns the server's title.
-async fn connect(server: Option<ServerUrl>, data: &DataPlace) -> Result<(Connections, Option<String>), Error> {
+async fn connect(server: Option<ServerUrl>, data: &DataLocation) -> Result<(Connections, Option<String>), Error> {
     let mut connections = server.map_or_else(|| Connections::new(None), Connections::with_home);
     if let Some(folder) = connections_folder(data) {
         connections = connections.with_data_folder(&folder);
@@ -228,11 +228,11 @@ async fn connect(server: Option<ServerUrl>, data: &DataPlace) -> Result<(Connect
 }
 
 /// Returns the folder for saved connections and their alerts. They outlive a temporary database, so they go to the default data folder then.
-fn connections_folder(data: &DataPlace) -> Option<PathBuf> {
+fn connections_folder(data: &DataLocation) -> Option<PathBuf> {
     match data {
-        DataPlace::Folder(_) | DataPlace::File(_) => data.file().parent().map(PathBuf::from),
-        DataPlace::Temporary(_) => default_data_folder(|name| std::env::var(name).ok()),
-        DataPlace::Memory => None,
+        DataLocation::Folder(_) | DataLocation::File(_) => data.file().parent().map(PathBuf::from),
+        DataLocation::Temporary(_) => default_data_folder(|name| std::env::var(name).ok()),
+        DataLocation::Memory => None,
     }
 }
 
@@ -279,7 +279,7 @@ fn addresses(broker: &BrokerHandle, http: Option<&HttpServer>, remote_access: Re
         remote: http.and_then(|http| http.share_link(Access::ReadWrite)).filter(|_| remote_access == RemoteAccess::Tls),
         read_only: http.and_then(|http| http.share_link(Access::ReadOnly)),
         is_ephemeral: broker.is_ephemeral(),
-        is_open: broker.lets_in(None),
+        is_open: broker.accepts_token(None),
         ..Addresses::default()
     }
 }
@@ -299,7 +299,7 @@ async fn wait_for_error(broker: BrokerHandle) -> Error {
 
 /// Waits for a shutdown signal. Without a terminal, SIGHUP instead makes a broker with TLS reload its certificate.
 async fn wait_for_shutdown(mut signals: Signals, broker: BrokerHandle) {
-    while signals.next().await == Asked::ReadAgain && broker.uses_tls() {
+    while signals.next().await == SignalAction::Reload && broker.uses_tls() {
         // Success and failure are both logged by the broker.
         let _ = broker.renew_certificate();
     }

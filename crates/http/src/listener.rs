@@ -15,7 +15,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use onceover_broker::BrokerHandle;
-use onceover_broker::common::loopback::{bind_beside, expect_free};
+use onceover_broker::common::loopback::{bind_ipv6_loopback, expect_free};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener as Socket};
 use std::pin::pin;
@@ -53,7 +53,7 @@ impl Sockets {
         let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let mut listeners = vec![first];
         if !host.is_unspecified() {
-            let ipv6 = bind_beside(addr, bind);
+            let ipv6 = bind_ipv6_loopback(addr, bind);
             let is_bound = host == addr.ip() || (host == Ipv6Addr::LOCALHOST && ipv6.is_some());
             listeners.extend(ipv6);
             if !is_bound {
@@ -197,7 +197,7 @@ async fn negotiate(stream: TcpStream, connection: Connection, service: Service) 
         }
     }
     if first[0] == TLS_HANDSHAKE {
-        if let Some(stream) = broker.speak_tls(stream).await {
+        if let Some(stream) = broker.accept_tls(stream).await {
             serve(stream, connection, router).await;
         }
     } else if remote_access == RemoteAccess::Tls && !connection.is_local() {

@@ -1,7 +1,7 @@
 //! Tests for the listen address and the requirements for remote access.
 
 use super::*;
-use onceover_broker::DataPlace;
+use onceover_broker::DataLocation;
 use onceover_broker::common::config::{NamedFile, TlsFiles};
 
 #[test]
@@ -9,7 +9,7 @@ fn remote_access_requires_tokens_and_tls() {
     let file = |setting| NamedFile { setting, path: "x.pem".into() };
     let tls = Some(TlsFiles { cert: file("--tls-cert"), key: file("--tls-key") });
     let resolve = |clients: &str, ui_host: Option<&str>, behind_proxy, has_token, has_tls| {
-        let mut broker = BrokerConfig::new(DataPlace::Folder("/d".into()));
+        let mut broker = BrokerConfig::new(DataLocation::Folder("/d".into()));
         broker.host = clients.parse().unwrap();
         broker.auth_tokens = vec!["t".to_owned(); usize::from(has_token)];
         broker.tls = tls.clone().filter(|_| has_tls);

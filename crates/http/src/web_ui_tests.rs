@@ -7,7 +7,7 @@ use crate::rest::cors::Cors;
 use crate::server::HttpConfig;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, SET_COOKIE};
 use axum::http::request;
-use onceover_broker::{Broker, BrokerConfig, DataPlace};
+use onceover_broker::{Broker, BrokerConfig, DataLocation};
 use onceover_inspect::Settings;
 use std::path::PathBuf;
 use tower::ServiceExt;
@@ -23,7 +23,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Fixture {
         let folder = onceover_broker::temporary_folder();
-        let broker = Broker::open(BrokerConfig::new(DataPlace::Folder(folder.clone()))).unwrap();
+        let broker = Broker::open(BrokerConfig::new(DataLocation::Folder(folder.clone()))).unwrap();
         let tokens = Tokens { read_write: "a token".to_owned(), read_only: "read-only token".to_owned() };
         let guard = Arc::new(Guard::new(tokens, RemoteAccess::Disabled).unwrap());
         let token = guard.tokens().read_write.clone();

@@ -151,14 +151,14 @@ impl Fixture {
         let handle = self.broker.handle();
         match decode(&frame).result.map_err(|error| error.text)? {
             Request::Engine(command) => {
-                let reply = self.broker.wait(handle.act_for_client(command, |_| ()))?.0?;
+                let reply = self.broker.wait(handle.execute_http(command, |_| ()))?.0?;
                 assert!(!matches!(reply, Reply::Rejected(_)), "{cmd}: {reply:?}");
                 frame.clear();
                 encode_reply(&mut frame, None, &reply, EncodeCtx::default());
                 Ok(to_json(&frame[FRAME_HEADER_BYTES..]))
             }
             Request::Monitor(request) => {
-                Ok(self.broker.wait(handle.view(move |core| monitor::answer(core, &request)))??.to_string())
+                Ok(self.broker.wait(handle.view(move |core| monitor::response(core, &request)))??.to_string())
             }
             _ => Err(format!("{cmd} does not read jobs").into()),
         }
@@ -213,7 +213,7 @@ impl Fixture {
 
     fn act(&mut self, command: Command) -> Result<()> {
         let handle = self.broker.handle();
-        let reply = self.broker.wait(handle.act(command))??;
+        let reply = self.broker.wait(handle.execute(command))??;
         assert!(!matches!(reply, Reply::Rejected(_)), "{reply:?}");
         Ok(())
     }

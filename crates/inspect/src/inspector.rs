@@ -16,7 +16,7 @@ use crate::query::core_access::read_core;
 use crate::{adds, jobs, whatif};
 use onceover_activity::{ActivityLog, Recording, Server};
 use onceover_backend::{Error, Instant, QueueName};
-use onceover_broker::{BrokerHandle, DataPlace};
+use onceover_broker::{BrokerHandle, DataLocation};
 use onceover_connect::ServerUrl;
 use onceover_explain::api::request::{
     ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, JobSelection, QueueAction,
@@ -70,7 +70,7 @@ impl Inspector {
         let alerts = Alerts::default();
         alerts
             .remote
-            .set_folder(database.parent().filter(|_| database != DataPlace::Memory.file()).map(Path::to_owned));
+            .set_folder(database.parent().filter(|_| database != DataLocation::Memory.file()).map(Path::to_owned));
         Inspector {
             source,
             health: HealthCache::default(),

@@ -1,7 +1,7 @@
 //! Shared test fixtures: hand-built adds and keys, and an in-process broker. All durations are in milliseconds.
 
 use crate::Inspector;
-use onceover_broker::{Broker, BrokerConfig, DataPlace, TimeSource};
+use onceover_broker::{Broker, BrokerConfig, DataLocation, TimeSource};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::worker_command::Pull;
 use onceover_engine::model::ids::{EntryId, Generation, JobId, KeyText, QueueId};
@@ -84,7 +84,7 @@ pub struct TestBroker {
 impl TestBroker {
     pub fn new() -> TestBroker {
         let folder = onceover_broker::temporary_folder();
-        let defaults = BrokerConfig::new(DataPlace::Folder(folder.clone()));
+        let defaults = BrokerConfig::new(DataLocation::Folder(folder.clone()));
         let broker = Broker::open(BrokerConfig { port: 0, time: TimeSource::Fixed(NOW), ..defaults }).unwrap();
         let inspector = Inspector::new(broker.handle());
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
@@ -121,7 +121,7 @@ impl TestBroker {
             detach: false,
             group: None,
         };
-        self.block_on(self.broker.as_ref().unwrap().handle().act(Command::Pull(pull))).unwrap();
+        self.block_on(self.broker.as_ref().unwrap().handle().execute(Command::Pull(pull))).unwrap();
     }
 
     /// Builds a request for an action on key `k`, with its current owner and generation.

@@ -110,7 +110,7 @@ fn check_queue(core: &CoreView<'_>, facts: &Facts) -> Result<(), ApiError> {
 
 fn recent_adds(core: &CoreView<'_>, queue: &str, text: &str) -> RecentAdds {
     let mut recent = RecentAdds::start();
-    for entry in core.activity.iter().filter(|entry| entry.queue() == Some(queue)) {
+    for entry in core.add_log.iter().filter(|entry| entry.queue() == Some(queue)) {
         let decision = entry.decided().map(|record| &record.decision);
         let code = decision.map_or(DecisionCode::RejectedInvalid, |decision| decision.code).as_str();
         let job = decision.and_then(|decision| decision.job.as_ref()).map(ToString::to_string);
@@ -128,7 +128,7 @@ fn recent_adds(core: &CoreView<'_>, queue: &str, text: &str) -> RecentAdds {
 fn logged_add(entry: &AddEntry, queue: &str, code: &str) -> Add {
     let explanation = match &entry.add {
         LoggedAdd::Decided(record) => logged_sentence(record),
-        LoggedAdd::Refused(refused) => visible(&refused.text),
+        LoggedAdd::Invalid(refused) => visible(&refused.text),
     };
     Add {
         key: entry.key().map(str::to_owned),

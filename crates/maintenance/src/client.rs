@@ -8,7 +8,7 @@ use crate::protocol::{
 };
 use crate::socket;
 use onceover_broker::common::secret::same_secret;
-use onceover_broker::{DataPlace, Progress};
+use onceover_broker::{DataLocation, Progress};
 use onceover_terminal as terminal;
 use std::io;
 use std::net::SocketAddr;
@@ -120,7 +120,7 @@ pub(crate) async fn announced_database(address: SocketAddr) -> Result<Option<Pat
     let Ok(Ok(Location { database })) = timeout(HANDSHAKE_TIMEOUT, Connection::new(stream).receive()).await else {
         return Err(Error::Unresponsive(format!("on {address}")));
     };
-    if database == DataPlace::Memory.file() { Err(Error::Ephemeral) } else { Ok(Some(database)) }
+    if database == DataLocation::Memory.file() { Err(Error::Ephemeral) } else { Ok(Some(database)) }
 }
 
 /// Returns the database of the broker that listens on exactly `address`, or `None` if this machine has no such broker.

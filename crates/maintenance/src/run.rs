@@ -3,7 +3,7 @@
 use crate::client::Client;
 use crate::command::{Maintenance, Report, Step, backup_report, reset_report, restore_report};
 use crate::error::Error;
-use onceover_broker::{Broker, BrokerConfig, DataPlace, Progress, StartError, StoreError, restore_offline};
+use onceover_broker::{Broker, BrokerConfig, DataLocation, Progress, StartError, StoreError, restore_offline};
 use onceover_migrate::MovePlan;
 use onceover_store::{check_backup_source, check_backup_target, with_suffix};
 use std::path::{Path, PathBuf};
@@ -122,7 +122,7 @@ impl Run {
 
     /// Opens a broker that accepts neither clients nor other maintenance commands.
     fn open(&self) -> Result<Broker, StartError> {
-        Broker::open(BrokerConfig { data: DataPlace::File(self.database.clone()), ..self.config.clone() })
+        Broker::open(BrokerConfig { data: DataLocation::File(self.database.clone()), ..self.config.clone() })
     }
 }
 

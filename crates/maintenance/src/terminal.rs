@@ -6,7 +6,7 @@ use crate::run::Run;
 use crate::target::TargetFlags;
 use onceover_activity::{ActivityLog, Ending, Location, Outcome, Recording, Server, Source};
 use onceover_broker::signals::Signals;
-use onceover_broker::{BrokerConfig, DataPlace, Progress, STACK_BYTES};
+use onceover_broker::{BrokerConfig, DataLocation, Progress, STACK_BYTES};
 use onceover_terminal as terminal;
 use std::io;
 use std::path::Path;
@@ -33,7 +33,7 @@ pub fn run(
     config: BrokerConfig,
     confirm: impl FnOnce(&str) -> bool,
 ) -> Result<String, Error> {
-    if config.data == DataPlace::Memory && (flags.has_data || flags.port.is_none()) {
+    if config.data == DataLocation::Memory && (flags.has_data || flags.port.is_none()) {
         return Err(Error::Ephemeral);
     }
     let file = config.data.file();

@@ -111,7 +111,7 @@ pub(crate) async fn forget_imported_schedules(
     names: impl Iterator<Item = Arc<str>>,
 ) -> Result<(), BrokerDown> {
     let items = names.map(|name| ImportItem::Log(ImportLogChange::RemoveSchedule(name))).collect();
-    broker.act(Command::Import(items)).await.map(drop)
+    broker.execute(Command::Import(items)).await.map(drop)
 }
 
 /// Opens the database and chooses the queue names. Changes nothing.
@@ -128,7 +128,7 @@ async fn prepare(
         let source = BunqueueFile::open(&file)?;
         Ok::<_, BunqueueError>((source.queue_names()?, source.job_count()?, source))
     };
-    let (in_file, job_count, source) = broker.aside(open).await??;
+    let (in_file, job_count, source) = broker.run_blocking(open).await??;
     progress.set_total(job_count);
     let logged = broker.view(|core| core.storage.import_log(ImportKind::Rename, None)).await??;
     let local =
@@ -146,7 +146,7 @@ async fn run(
 ) -> Result<(), ImportError> {
     let (sender, mut batches) = mpsc::channel(1);
     let now = broker.now();
-    let read = broker.aside(move || reader::read(&source, &names, now, sender));
+    let read = broker.run_blocking(move || reader::read(&source, &names, now, sender));
     // Returning drops the receiver, which stops the reader.
     let write = async move {
         while let Some(batch) = batches.recv().await {
@@ -186,7 +186,7 @@ async fn import_batch(
         }
     }
     if !items.is_empty() {
-        let Reply::Imported { outcomes, keys } = broker.act(Command::Import(items)).await? else {
+        let Reply::Imported { outcomes, keys } = broker.execute(Command::Import(items)).await? else {
             unreachable!("the engine never rejects an import command");
         };
         report.add_keys(keys);

@@ -73,7 +73,7 @@ impl Mover {
 
     /// Runs commands on the local broker so that they share a commit, and returns the rejection of each, if any.
     async fn apply(&self, commands: Vec<Command>) -> Result<Vec<Option<Rejection>>, Error> {
-        let pending: Vec<_> = commands.into_iter().map(|command| self.broker.begin(command)).collect();
+        let pending: Vec<_> = commands.into_iter().map(|command| self.broker.submit(command)).collect();
         let mut rejections = Vec::new();
         for response in pending {
             rejections.push(match response.await.reply? {

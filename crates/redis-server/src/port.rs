@@ -124,12 +124,12 @@ impl Host for BrokerHost {
     }
 
     fn lets_in(&self, password: Option<&str>) -> bool {
-        self.broker.lets_in(password)
+        self.broker.accepts_token(password)
     }
 
     fn report(&self, usage: &Usage) {
         locked(&self.usage).clone_from(usage);
-        self.broker.changed_outside();
+        self.broker.notify_external_change();
     }
 
     fn data_version(&self) -> watch::Receiver<DataVersion> {

@@ -2,7 +2,7 @@
 
 use onceover_broker::common::client;
 use onceover_broker::core::message::{CoreRequest, Frame, Frames, Message};
-use onceover_broker::outbox::{Out, ReplyReceiver, ReplySender};
+use onceover_broker::outbox::{Outgoing, ReplyReceiver, ReplySender};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::worker_command::Pull;
 use onceover_engine::model::ids::{ConnId, Generation, JobId};
@@ -44,11 +44,11 @@ impl Client {
     /// Never: connection numbers are small.
     #[must_use]
     pub fn connect(conn: ConnId) -> (Client, Message) {
-        let (line, end) = ReplySender::new();
+        let (sender, end) = ReplySender::new();
         let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 50_000));
         let client = Arc::new(client::Client::new(conn, peer));
         let this = Client { conn, end, open: BTreeMap::new(), held: Vec::new(), next_request: 0, closed: false };
-        (this, Message::Connected { client, line })
+        (this, Message::Connected { client, sender })
     }
 
     /// Sends these commands together.
@@ -57,7 +57,7 @@ impl Client {
         for command in commands {
             self.next_request += 1;
             self.open.insert(self.next_request, command.clone());
-            frames.push(Frame { request: self.next_request, cmd: None, ask: CoreRequest::Engine(command) });
+            frames.push(Frame { number: self.next_request, cmd: None, request: CoreRequest::Engine(command) });
         }
         let bytes = frames.len() * 100;
         // The moment only feeds a figure that the window shows.
@@ -66,7 +66,7 @@ impl Client {
     }
 
     /// What has arrived, in order.
-    pub fn read(&mut self) -> Vec<Out> {
+    pub fn read(&mut self) -> Vec<Outgoing> {
         std::iter::from_fn(|| self.end.batches.try_recv()).flatten().collect()
     }
 }

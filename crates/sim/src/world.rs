@@ -361,7 +361,7 @@ impl World {
         match message {
             Message::Frames(frames) => {
                 for frame in &frames.frames {
-                    let CoreRequest::Engine(command) = &frame.ask else { continue };
+                    let CoreRequest::Engine(command) = &frame.request else { continue };
                     self.throttles.asked(command);
                     self.ticks.asked(command);
                 }

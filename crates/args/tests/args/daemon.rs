@@ -3,7 +3,7 @@
 use crate::{Vars, env, split, usage_error};
 use onceover_args::Exit;
 use onceover_args::daemon::{Action, Settings, UiPort, parse};
-use onceover_broker::common::config::{DataPlace, DedupWindow, NamedFile};
+use onceover_broker::common::config::{DataLocation, DedupWindow, NamedFile};
 use onceover_http::{Cors, CorsError, RemoteAccess};
 use onceover_maintenance::Maintenance;
 
@@ -23,7 +23,7 @@ fn defaults_are_local() {
     let settings = settings("", &[]);
     assert_eq!(settings.broker.addr().to_string(), "127.0.0.1:6789");
     assert_eq!(settings.ui, UiPort::Prefer(6790));
-    assert!(matches!(settings.broker.data, DataPlace::Folder(folder) if folder.ends_with("onceover")));
+    assert!(matches!(settings.broker.data, DataLocation::Folder(folder) if folder.ends_with("onceover")));
 }
 
 #[test]
@@ -49,11 +49,11 @@ fn flags_override_the_environment() {
     let vars = [("TCP_PORT", "1"), ("HTTP_PORT", "2"), ("HOST", "::1"), ("DATA_PATH", "/a.db"), ("AUTH_TOKENS", "t")];
     let environment = settings("", &vars);
     assert_eq!((environment.broker.addr().to_string().as_str(), environment.ui), ("[::1]:1", UiPort::Exactly(2)));
-    assert_eq!(environment.broker.data, DataPlace::File("/a.db".into()));
+    assert_eq!(environment.broker.data, DataLocation::File("/a.db".into()));
     assert_eq!(environment.broker.auth_tokens, ["t"]);
     let flags = settings("--port 7 --ui-port=8 --host 0.0.0.0 --data /d --dedup-window until-done", &vars);
     assert_eq!((flags.broker.addr().to_string().as_str(), flags.ui), ("0.0.0.0:7", UiPort::Exactly(8)));
-    assert_eq!(flags.broker.data, DataPlace::Folder("/d".into()));
+    assert_eq!(flags.broker.data, DataLocation::Folder("/d".into()));
     assert_eq!(flags.broker.dedup_window, DedupWindow::UntilDone);
     assert_eq!(settings("--no-ui --ui-port 8", &vars).ui, UiPort::Off);
 }
@@ -123,7 +123,7 @@ fn an_address_leaves_the_local_broker_alone_unless_flags_select_it() {
     let vars = [("TCP_PORT", "1"), ("DATA_PATH", "/a.db"), ("HOST", "0.0.0.0"), ("REDISCLI_AUTH", "secret")];
     for args in ["redis://db", "--read-only db:6379", "serve db", "localhost --port 0"] {
         let Settings { broker, ui, server, .. } = settings(args, &vars);
-        assert!(matches!(broker.data, DataPlace::Temporary(_)), "{args}");
+        assert!(matches!(broker.data, DataLocation::Temporary(_)), "{args}");
         assert_eq!((broker.addr().to_string().as_str(), ui), ("127.0.0.1:0", UiPort::Exactly(0)), "{args}");
         assert_eq!(server.expect("an address was given").password(), Some("secret"), "{args}");
     }
@@ -132,15 +132,15 @@ fn an_address_leaves_the_local_broker_alone_unless_flags_select_it() {
     assert!(usage_error(run("serve --tls", &[])).contains("<ADDRESS>"));
     assert_eq!(settings("redis://db", &[("HTTP_PORT", "2")]).ui, UiPort::Prefer(2));
     assert_eq!(settings("redis://db --ui-port 3", &[("HTTP_PORT", "2")]).ui, UiPort::Exactly(3));
-    assert_eq!(settings("redis://db --data /d", &vars).broker.data, DataPlace::Folder("/d".into()));
-    assert_eq!(settings("redis://db --port 7", &vars).broker.data, DataPlace::File("/a.db".into()));
+    assert_eq!(settings("redis://db --data /d", &vars).broker.data, DataLocation::Folder("/d".into()));
+    assert_eq!(settings("redis://db --port 7", &vars).broker.data, DataLocation::File("/a.db".into()));
 }
 
 #[test]
 fn a_setting_takes_any_value_and_the_last_one_wins() {
     for (args, folder) in [("--data a --data b --data a", "a"), ("--data --no-ui", "--no-ui"), ("--data keys", "keys")]
     {
-        assert_eq!(settings(args, &[]).broker.data, DataPlace::Folder(folder.into()), "{args}");
+        assert_eq!(settings(args, &[]).broker.data, DataLocation::Folder(folder.into()), "{args}");
     }
 }
 
@@ -152,11 +152,11 @@ fn a_data_folder_is_required_without_a_home_folder() {
 
 #[test]
 fn a_leading_tilde_is_expanded() {
-    assert_eq!(settings("--data=~/jobs", &[]).broker.data, DataPlace::Folder("/h/jobs".into()));
+    assert_eq!(settings("--data=~/jobs", &[]).broker.data, DataLocation::Folder("/h/jobs".into()));
     for name in ["BUNQUEUE_DATA_PATH", "DATA_PATH"] {
-        assert_eq!(settings("", &[(name, "~/x.db")]).broker.data, DataPlace::File("/h/x.db".into()));
+        assert_eq!(settings("", &[(name, "~/x.db")]).broker.data, DataLocation::File("/h/x.db".into()));
     }
-    assert_eq!(settings("--data ./~", &[]).broker.data, DataPlace::Folder("./~".into()));
+    assert_eq!(settings("--data ./~", &[]).broker.data, DataLocation::Folder("./~".into()));
     let tls = settings("--tls-cert=~/c --tls-key=~/k", &[]).broker.tls.expect("both files are set");
     assert_eq!((tls.cert.path, tls.key.path), ("/h/c".into(), "/h/k".into()));
     let error = usage_error(run("--data=~ada/jobs", &[]));
@@ -169,7 +169,7 @@ fn maintenance_commands_select_the_same_database_as_the_broker() {
         Ok(Action::Maintain { command, config, .. }) => (command, config.data),
         other => panic!("{args}: {other:?}"),
     };
-    let (folder, cwd) = (DataPlace::Folder("/d".into()), std::env::current_dir().unwrap());
+    let (folder, cwd) = (DataLocation::Folder("/d".into()), std::env::current_dir().unwrap());
     assert_eq!(command("backup x --data /d", &[]), (Maintenance::Backup(cwd.join("x")), folder.clone()));
     assert_eq!(
         command("backup --data /d ~/x", &[("HOME", "/h")]),
@@ -178,7 +178,7 @@ fn maintenance_commands_select_the_same_database_as_the_broker() {
     assert_eq!(command("--data=/d restore /x", &[]), (Maintenance::Restore("/x".into()), folder));
     // Variables that only a running broker needs are not read.
     let vars = [("DATA_PATH", "/a.db"), ("TCP_PORT", "no port")];
-    assert_eq!(command("reset", &vars), (Maintenance::Reset, DataPlace::File("/a.db".into())));
+    assert_eq!(command("reset", &vars), (Maintenance::Reset, DataLocation::File("/a.db".into())));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use crate::{Vars, env, split, usage_error};
 use onceover_args::Exit;
 use onceover_args::desktop::{Action, Launch, parse};
-use onceover_broker::DataPlace;
+use onceover_broker::DataLocation;
 use onceover_maintenance::{Maintenance, TargetFlags};
 
 fn launch(line: &str, vars: Vars) -> Launch {
@@ -18,9 +18,9 @@ fn defaults_are_loopback_and_the_data_folder() {
     let config = launch("", &[("XDG_DATA_HOME", "/x")]).config;
     assert_eq!(config.addr().to_string(), "127.0.0.1:6789");
     if cfg!(target_os = "linux") {
-        assert_eq!(config.data, DataPlace::Folder("/x/onceover".into()));
+        assert_eq!(config.data, DataLocation::Folder("/x/onceover".into()));
     }
-    assert_eq!(launch("--data=~/jobs", &[]).config.data, DataPlace::Folder("/h/jobs".into()));
+    assert_eq!(launch("--data=~/jobs", &[]).config.data, DataLocation::Folder("/h/jobs".into()));
     assert!(usage_error(parse(Vec::new(), &|_| None)).contains("no home folder"));
     assert_eq!(parse(split("-V"), &env(&[])).err(), Some(Exit::Version));
 }
@@ -31,7 +31,7 @@ fn maintenance_commands_select_a_broker() {
     else {
         panic!("not a maintenance command")
     };
-    assert_eq!((command, launch.config.data), (Maintenance::Backup("/x.db".into()), DataPlace::Folder("/d".into())));
+    assert_eq!((command, launch.config.data), (Maintenance::Backup("/x.db".into()), DataLocation::Folder("/d".into())));
     assert_eq!(target, TargetFlags { has_data: true, port: Some(7), ..TargetFlags::default() });
 }
 
@@ -39,12 +39,12 @@ fn maintenance_commands_select_a_broker() {
 fn flags_override_the_environment() {
     let vars = [("TCP_PORT", "1"), ("HOST", "::1"), ("BUNQUEUE_DATA_PATH", "/f.db"), ("AUTH_TOKENS", "a,b")];
     let config = launch("--port=2 --data /d --host 127.0.0.2", &vars).config;
-    assert_eq!((config.addr().to_string().as_str(), config.data), ("127.0.0.2:2", DataPlace::Folder("/d".into())));
+    assert_eq!((config.addr().to_string().as_str(), config.data), ("127.0.0.2:2", DataLocation::Folder("/d".into())));
     let config = launch("", &vars).config;
-    assert_eq!((config.addr().to_string().as_str(), config.data), ("[::1]:1", DataPlace::File("/f.db".into())));
+    assert_eq!((config.addr().to_string().as_str(), config.data), ("[::1]:1", DataLocation::File("/f.db".into())));
     assert_eq!(config.auth_tokens, ["a", "b"]);
     let webhooks = launch("", &[("WEBHOOK_STRICT", "true"), ("WEBHOOK_MAX_RETRIES", "5")]).config.webhooks;
-    assert_eq!((webhooks.strict, webhooks.tries), (true, 5));
+    assert_eq!((webhooks.strict, webhooks.max_attempts), (true, 5));
 }
 
 #[test]

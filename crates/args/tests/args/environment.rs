@@ -4,7 +4,7 @@ use crate::{Vars, env, split, usage_error};
 use onceover_args::daemon::{self, Action, Settings};
 use onceover_args::desktop;
 use onceover_args::health::{Plan, Probe};
-use onceover_broker::common::config::{ConnSettings, DataPlace, RateLimit, WebhookSettings};
+use onceover_broker::common::config::{ConnSettings, DataLocation, RateLimit, WebhookSettings};
 use std::time::Duration;
 
 fn settings(line: &str, vars: Vars) -> Settings {
@@ -37,7 +37,7 @@ const VALID: [(&str, &str); 17] = [
 #[test]
 fn every_variable_is_read_and_trimmed() {
     let plain = settings("", &VALID);
-    assert_eq!(plain.broker.data, DataPlace::File("/a/jobs.db".into()));
+    assert_eq!(plain.broker.data, DataLocation::File("/a/jobs.db".into()));
     assert_eq!(plain.broker.auth_tokens, ["one", "two"]);
     let rate_limit = Some(RateLimit { frames_max: 9, window: Duration::from_secs(2) });
     assert_eq!(
@@ -46,7 +46,7 @@ fn every_variable_is_read_and_trimmed() {
     );
     assert_eq!(
         plain.broker.webhooks,
-        WebhookSettings { strict: true, tries: 5, retry_delay: Duration::from_millis(10) }
+        WebhookSettings { strict: true, max_attempts: 5, retry_delay: Duration::from_millis(10) }
     );
     let padded = VALID.map(|(_, value)| format!(" {value} \r"));
     let padded: Vec<_> = VALID.iter().zip(&padded).map(|((name, _), value)| (*name, value.as_str())).collect();

@@ -21,7 +21,7 @@ pub struct Problem {
 
 /// Identifies the load run that a connection belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RunMark {
+pub struct RunTag {
     /// The run's number, from 1.
     pub run: u64,
     /// The sequence number of the logged add that the run replays.
@@ -63,7 +63,7 @@ pub struct Client {
     pub connected_at: Timestamp,
     pub(crate) admission: Admission,
     process: OnceLock<Process>,
-    run: OnceLock<RunMark>,
+    run: OnceLock<RunTag>,
     disconnected: AtomicBool,
 }
 
@@ -113,11 +113,11 @@ impl Client {
     }
 
     #[must_use]
-    pub fn run(&self) -> Option<RunMark> {
+    pub fn run(&self) -> Option<RunTag> {
         self.run.get().copied()
     }
 
-    pub fn set_run(&self, tag: RunMark) {
+    pub fn set_run(&self, tag: RunTag) {
         // Called once, before the connection is served.
         let _ = self.run.set(tag);
     }

@@ -23,7 +23,7 @@ pub struct BrokerConfig {
     pub host: IpAddr,
     /// The port for clients. 0 selects any free port.
     pub port: u16,
-    pub data: DataPlace,
+    pub data: DataLocation,
     /// Clients must present one of these. If empty, no authentication is required.
     pub auth_tokens: Vec<String>,
     /// If set, clients must use TLS.
@@ -70,7 +70,7 @@ pub struct RateLimit {
 
 /// The location of the database.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DataPlace {
+pub enum DataLocation {
     /// `onceover.db` in this folder, which is created if it does not exist.
     Folder(PathBuf),
     File(PathBuf),
@@ -80,22 +80,22 @@ pub enum DataPlace {
     Memory,
 }
 
-impl DataPlace {
+impl DataLocation {
     /// Returns `Memory` if the path is `:memory:`, and `location(path)` otherwise.
     #[must_use]
-    pub fn from_path(path: PathBuf, location: fn(PathBuf) -> DataPlace) -> DataPlace {
-        if path.as_os_str() == MEMORY_PATH { DataPlace::Memory } else { location(path) }
+    pub fn from_path(path: PathBuf, location: fn(PathBuf) -> DataLocation) -> DataLocation {
+        if path.as_os_str() == MEMORY_PATH { DataLocation::Memory } else { location(path) }
     }
 
     /// Returns a location for disposable data: a new folder inside the system's temporary folder.
     #[must_use]
-    pub fn temporary() -> DataPlace {
-        DataPlace::Temporary(temporary_folder())
+    pub fn temporary() -> DataLocation {
+        DataLocation::Temporary(temporary_folder())
     }
 
     /// Deletes the folder if it is temporary. Call this after the broker has closed the database.
     pub(crate) fn remove_if_temporary(&self) {
-        let DataPlace::Temporary(folder) = self else { return };
+        let DataLocation::Temporary(folder) = self else { return };
         if let Err(error) = std::fs::remove_dir_all(folder)
             && error.kind() != std::io::ErrorKind::NotFound
         {
@@ -107,9 +107,9 @@ impl DataPlace {
     #[must_use]
     pub fn file(&self) -> PathBuf {
         match self {
-            DataPlace::Folder(folder) | DataPlace::Temporary(folder) => folder.join(DATA_FILE_NAME),
-            DataPlace::File(file) => file.clone(),
-            DataPlace::Memory => PathBuf::from(MEMORY_PATH),
+            DataLocation::Folder(folder) | DataLocation::Temporary(folder) => folder.join(DATA_FILE_NAME),
+            DataLocation::File(file) => file.clone(),
+            DataLocation::Memory => PathBuf::from(MEMORY_PATH),
         }
     }
 }
@@ -124,7 +124,7 @@ pub fn temporary_folder() -> PathBuf {
 impl BrokerConfig {
     /// Returns the default settings with the database at `data`.
     #[must_use]
-    pub fn new(data: DataPlace) -> BrokerConfig {
+    pub fn new(data: DataLocation) -> BrokerConfig {
         let engine = onceover_engine::EngineConfig::default();
         BrokerConfig {
             host: IpAddr::V4(Ipv4Addr::LOCALHOST),
@@ -362,14 +362,14 @@ pub struct WebhookSettings {
     /// Allows only public addresses.
     pub strict: bool,
     /// The maximum number of attempts per call. At least 1.
-    pub tries: u32,
+    pub max_attempts: u32,
     /// The delay before the second attempt. It doubles for each further attempt.
     pub retry_delay: Duration,
 }
 
 impl Default for WebhookSettings {
     fn default() -> WebhookSettings {
-        WebhookSettings { strict: false, tries: 3, retry_delay: Duration::from_secs(1) }
+        WebhookSettings { strict: false, max_attempts: 3, retry_delay: Duration::from_secs(1) }
     }
 }
 

@@ -38,7 +38,7 @@ fn the_data_folder_follows_the_system() {
 
 #[test]
 fn a_folder_holds_the_file() {
-    assert_eq!(DataPlace::Folder("/d".into()).file(), Path::new("/d/onceover.db"));
-    assert_eq!(DataPlace::File("/d/x".into()).file(), Path::new("/d/x"));
-    assert_ne!(DataPlace::temporary(), DataPlace::temporary());
+    assert_eq!(DataLocation::Folder("/d".into()).file(), Path::new("/d/onceover.db"));
+    assert_eq!(DataLocation::File("/d/x".into()).file(), Path::new("/d/x"));
+    assert_ne!(DataLocation::temporary(), DataLocation::temporary());
 }

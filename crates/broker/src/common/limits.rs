@@ -31,9 +31,9 @@ pub const SHORT_CHUNK_JOBS_MAX: usize = 100;
 pub const TURN_JOBS_MAX: usize = 2_000;
 /// A turn ends once its responses reach this size, and leaves its remaining commands to the next turn. Short queries can have large
 /// responses, so the input limits are not enough. A job without data counts as 1 KiB.
-pub const TURN_ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
+pub const TURN_RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// How long a command waits while another program writes to the database. Less than 10s, the shortest client timeout.
-pub const FILE_WAIT: Duration = Duration::from_secs(5);
+pub const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Frame bytes waiting for the core. Above this, the broker stops reading from connections (TCP backpressure).
 pub const INBOX_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Bytes of large frames (see [`LARGE_FRAME_BYTES`]) waiting for the core. A separate budget, so that small frames never wait for space
@@ -44,12 +44,12 @@ pub const LARGE_FRAME_BYTES: usize = 64 * 1024;
 /// A batch with more jobs is also decoded off the network threads, whatever its size, because a job can be a single byte.
 pub const SHORT_BATCH_JOBS_MAX: usize = 1_000;
 /// Bytes of partially received large frames, across all connections.
-pub const UNFINISHED_BYTES_MAX: usize = 256 * 1024 * 1024;
+pub const PARTIAL_FRAME_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// The increment in which a partially received frame reserves space.
 pub const PARTIAL_FRAME_STEP_BYTES: usize = 1024 * 1024;
 /// How long a large frame may take to arrive while others need its space. The largest frame takes 500ms on a fast network, and a tenth of
 /// that on the same machine.
-pub const UNFINISHED_PATIENCE: Duration = Duration::from_secs(2);
+pub const PARTIAL_FRAME_GRACE: Duration = Duration::from_secs(2);
 /// Bytes of a large frame that a connection reads before it yields to others.
 pub const YIELD_AFTER_BYTES: usize = 512 * 1024;
 /// A message to the core ends once its frames exceed this size, so that a turn can stop near its limit.
@@ -82,7 +82,7 @@ pub const REJECTING_MAX: usize = 32;
 /// The listen backlog: connections that the operating system queues until they are accepted.
 pub const BACKLOG_MAX: u32 = 1_024;
 /// Connections accepted between two pauses. Allows at most 16,000 per second, so the last in a full backlog waits about 100ms.
-pub const ACCEPTS_AT_ONCE_MAX: usize = 16;
+pub const ACCEPT_BATCH_MAX: usize = 16;
 /// The shortest sleep that the runtime's timer supports.
 pub const ACCEPT_PAUSE: Duration = Duration::from_millis(1);
 /// A connection is closed after this much silence in the middle of a frame. Idle connections never time out.
@@ -99,23 +99,23 @@ pub const READ_BYTES: usize = 64 * 1024;
 /// The write loop writes once this many bytes are encoded, before it takes more responses.
 pub const WRITE_BYTES: usize = 256 * 1024;
 /// Entries in the add log.
-pub const ACTIVITY_ENTRIES_MAX: usize = 50_000;
+pub const ADD_LOG_ENTRIES_MAX: usize = 50_000;
 /// Bytes of payloads and strings in the add log.
-pub const ACTIVITY_BYTES_MAX: usize = 64 * 1024 * 1024;
+pub const ADD_LOG_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Add log entries that survive a restart.
-pub const KEPT_ADDS_MAX: usize = 5_000;
+pub const SAVED_ADDS_MAX: usize = 5_000;
 /// The serialized size of the add log entries that are saved in the database.
-pub const KEPT_ADDS_BYTES_MAX: usize = 8 * 1024 * 1024;
+pub const SAVED_ADDS_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The add log truncates payloads to this size.
-pub const ACTIVITY_PAYLOAD_BYTES_MAX: usize = 256 * 1024;
-/// The largest payload of an existing job that is logged with a duplicate. It counts toward `ACTIVITY_BYTES_MAX`.
+pub const ADD_LOG_PAYLOAD_BYTES_MAX: usize = 256 * 1024;
+/// The largest payload of an existing job that is logged with a duplicate. It counts toward `ADD_LOG_BYTES_MAX`.
 pub const LOGGED_OWNER_DATA_BYTES_MAX: usize = 16 * 1024;
 /// Per-minute counts kept for each queue: two weeks, as in bunqueue 2.9.5.
 pub const MINUTES_MAX: usize = 20_160;
 /// Queues with per-minute counts. Others have only totals.
 pub const MINUTES_QUEUES_MAX: usize = 10_000;
 /// Per-minute counts across all queues, 16 bytes each. The oldest are dropped.
-pub const MINUTES_TOGETHER_MAX: usize = 500_000;
+pub const MINUTES_TOTAL_MAX: usize = 500_000;
 /// Queues with a chart of the last minute, 500 bytes each.
 pub const LAST_MINUTE_QUEUES_MAX: usize = 500;
 /// Items buffered for a subscriber to the event feed. A subscriber that falls further behind misses some.
@@ -133,7 +133,7 @@ pub const WEBHOOK_WAIT_MAX: Duration = Duration::from_secs(60);
 /// Protocol problems kept for the UI.
 pub const PROBLEMS_MAX: usize = 200;
 /// Protocol problems kept per process, or per address if the process is unknown, so that a noisy client cannot evict all others.
-pub const PROBLEMS_OF_ONE_MAX: usize = 50;
+pub const PROBLEMS_PER_PROCESS_MAX: usize = 50;
 /// Bytes kept of a frame that caused a problem.
 pub const PROBLEM_FRAME_BYTES_MAX: usize = 256;
 /// Bytes kept of client-supplied text that is only displayed, such as a command name or an error.

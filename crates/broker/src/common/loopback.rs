@@ -8,7 +8,7 @@ use std::time::Duration;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// If `addr` is on 127.0.0.1, binds the same port on `::1`. Returns `None` if that fails, for example without IPv6.
-pub fn bind_beside<T>(addr: SocketAddr, bind: impl FnOnce(SocketAddr) -> io::Result<T>) -> Option<T> {
+pub fn bind_ipv6_loopback<T>(addr: SocketAddr, bind: impl FnOnce(SocketAddr) -> io::Result<T>) -> Option<T> {
     if addr.ip() != Ipv4Addr::LOCALHOST {
         return None;
     }

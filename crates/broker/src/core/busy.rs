@@ -6,12 +6,12 @@
 
 use super::Core;
 use crate::common::error::{BrokerDown, CoreError};
-use crate::common::limits::{FILE_WAIT, TURN_BYTES_MAX, TURN_COMMANDS_MAX};
+use crate::common::limits::{LOCK_TIMEOUT, TURN_BYTES_MAX, TURN_COMMANDS_MAX};
 use crate::core::message::{CoreRequest, Message, sender};
 use crate::core::new_entry::{NewEntry, mark_not_stored};
 use crate::core::size::Size;
 use crate::core::turn::Turn;
-use crate::outbox::{Out, Outbox};
+use crate::outbox::{Outbox, Outgoing};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::ids::{ConnId, Origin};
 use onceover_engine::model::job_spec::Add;
@@ -23,8 +23,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-/// [`FILE_WAIT`] in the engine's time.
-const LOCK_TIMEOUT_MS: Millis = Millis(FILE_WAIT.as_millis() as i64);
+/// [`LOCK_TIMEOUT`] in the engine's time.
+const LOCK_TIMEOUT_MS: Millis = Millis(LOCK_TIMEOUT.as_millis() as i64);
 /// The longest pause between attempts to take the lock. Below this, the pause equals the time waited so far.
 const PAUSE_MAX: Millis = Millis(50);
 
@@ -259,7 +259,7 @@ impl<S: Storage> Core<S> {
         self.log_rejected(now, Origin::Client { conn, request }, adds, Some(read_at), turn);
         if !has_response {
             self.conns.error(conn);
-            outbox.push(conn, Out::Refused { request, text: self.rejection() });
+            outbox.push(conn, Outgoing::Error { request, text: self.rejection() });
         }
     }
 

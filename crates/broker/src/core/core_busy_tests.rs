@@ -56,13 +56,13 @@ fn a_timed_out_write_is_rejected_and_its_connection_stays_open() {
         "{responses:?}"
     );
     assert_eq!(responses.len(), 1, "the other one came later");
-    assert!(harness.view(|core| core.trouble.is_some()));
+    assert!(harness.view(|core| core.write_error.is_some()));
     let (_, code, text, client) = harness.log().remove(0);
     assert_eq!((code, text.is_some(), &*client), (DecisionCode::RejectedStorage, true, "127.0.0.1:5000 #1"));
     harness.disk.set_busy(false);
     assert_eq!(later_responses(&mut harness, 1), ["2 added b"]);
     assert_eq!(harness.request(vec![count()]), ["3 count 1"]);
-    assert!(harness.view(|core| core.trouble.is_none()));
+    assert!(harness.view(|core| core.write_error.is_none()));
     assert_eq!((harness.disk.commits().all, harness.core.connections().len()), (commits.all + 1, 1));
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::common::client::Client;
-use crate::common::limits::{TURN_ANSWER_BYTES_MAX, TURN_JOBS_MAX};
+use crate::common::limits::{TURN_JOBS_MAX, TURN_RESPONSE_BYTES_MAX};
 use crate::core::message::{CoreRequest, Frame, Frames, RejectedFrame};
 use crate::outbox::{OutputSize, ReplyReceiver, ReplySender};
 use onceover_engine::api::command::{ChunkedCommand, Command, Query};
@@ -30,10 +30,10 @@ impl Harness {
     pub(super) fn new(config: EngineConfig) -> Harness {
         let disk = SimDisk::default();
         let core = Core::open(disk.open().unwrap(), config, 7, Timestamp(1_000)).unwrap();
-        let (line, receiver) = ReplySender::new();
+        let (sender, receiver) = ReplySender::new();
         let mut harness = Harness { disk, core, outbox: Outbox::default(), receiver, now: 1_000, requests: 0 };
         let client = Arc::new(Client::new(CONN, "127.0.0.1:5000".parse().unwrap()));
-        harness.turn(vec![Message::Connected { client, line }]).unwrap();
+        harness.turn(vec![Message::Connected { client, sender }]).unwrap();
         harness
     }
 
@@ -43,9 +43,9 @@ impl Harness {
     }
 
     pub(super) fn frames(&mut self, requests: Vec<CoreRequest>) -> Message {
-        let frame = |ask| {
+        let frame = |request| {
             self.requests += 1;
-            Frame { request: self.requests, cmd: None, ask }
+            Frame { number: self.requests, cmd: None, request }
         };
         let frames: Vec<Frame> = requests.into_iter().map(frame).collect();
         Message::Frames(Frames { conn: CONN, frames, bytes: 0, read_at: Instant::now(), last: false, permit: None })
@@ -63,7 +63,7 @@ impl Harness {
 
     pub(super) fn received(&mut self) -> Vec<String> {
         let batches = std::iter::from_fn(|| self.receiver.batches.try_recv());
-        let outs: Vec<Out> = batches.flatten().collect();
+        let outs: Vec<Outgoing> = batches.flatten().collect();
         let mut written = OutputSize::default();
         outs.iter().for_each(|out| written.add(out));
         self.receiver.backlog.written(written);
@@ -90,9 +90,9 @@ impl Harness {
 }
 
 /// Formats an output as its request number and result.
-fn text(out: &Out) -> String {
+fn text(out: &Outgoing) -> String {
     match out {
-        Out::Reply { request, reply } => match reply {
+        Outgoing::Reply { request, reply } => match reply {
             Reply::Added(added) => format!("{request} added {}", added.id),
             Reply::Pulled { job: Some(job), .. } => format!("{request} pulled {}", job.record.job.id),
             Reply::Job(record) => format!("{request} job {:?} {:?}", record.job.data, record.job.result),
@@ -101,12 +101,12 @@ fn text(out: &Out) -> String {
             Reply::Ok => format!("{request} ok"),
             other => format!("{request} {other:?}"),
         },
-        Out::Refused { request, text } => format!("{request} refused {text}"),
-        Out::Event(event) => format!("event {:?}", event.kind),
-        Out::Unsubscribed { .. } => "unsubscribed".to_owned(),
-        Out::Close => "close".to_owned(),
-        Out::Figures { request, body } => format!("{request} figures {body}"),
-        Out::Hello { request } | Out::Pong { request, .. } => format!("{request} talk"),
+        Outgoing::Error { request, text } => format!("{request} refused {text}"),
+        Outgoing::Event(event) => format!("event {:?}", event.kind),
+        Outgoing::Unsubscribed { .. } => "unsubscribed".to_owned(),
+        Outgoing::Close => "close".to_owned(),
+        Outgoing::Metrics { request, body } => format!("{request} figures {body}"),
+        Outgoing::Hello { request } | Outgoing::Pong { request, .. } => format!("{request} talk"),
     }
 }
 
@@ -169,7 +169,7 @@ fn a_failed_commit_undoes_its_turn_and_notifies_all_clients() {
     assert!(received[0].starts_with(&format!("2 {rejected}")), "{received:?}");
     assert!(received[1].starts_with(&format!("3 {rejected}")), "{received:?}");
     assert_eq!(received[2..], ["close"]);
-    assert!(matches!(responded.try_recv(), Ok(Answered { reply: Err(BrokerDown::Storage { .. }), .. })));
+    assert!(matches!(responded.try_recv(), Ok(CallResponse { reply: Err(BrokerDown::Storage { .. }), .. })));
     assert!(harness.core.connections().is_empty());
     let known = ["kept", "lost", "acted"].map(|id| harness.core.engine().job_by_id(&JobId::parse(id)).is_some());
     assert_eq!(known, [true, false, false]);
@@ -179,7 +179,7 @@ fn a_failed_commit_undoes_its_turn_and_notifies_all_clients() {
     assert_eq!(codes, [(DecisionCode::Created, false), stored, stored]);
     assert_eq!(log[1].3, "127.0.0.1:5000 #1", "the client is named although its connection is closed");
 
-    let write_error = |harness: &mut Harness| harness.view(|core| core.trouble.map(str::to_owned));
+    let write_error = |harness: &mut Harness| harness.view(|core| core.write_error.map(str::to_owned));
     assert!(write_error(&mut harness).is_some_and(|reason| reason.starts_with("cannot write to")));
     let (respond_to, _) = oneshot::channel();
     harness.turn(vec![Message::Execute { command: Box::new(push("later")), respond_to }]).unwrap();
@@ -236,7 +236,7 @@ fn ui_commands_are_visible_to_the_next_view() {
     let mut harness = Harness::new(EngineConfig::default());
     let (respond_to, mut responded) = oneshot::channel();
     harness.turn(vec![Message::Execute { command: Box::new(push("a")), respond_to }]).unwrap();
-    let Answered { reply, revision, add_seq, .. } = responded.try_recv().unwrap();
+    let CallResponse { reply, revision, add_seq, .. } = responded.try_recv().unwrap();
     assert!(matches!(reply, Ok(Reply::Added(_))));
     assert_eq!((revision, add_seq), (harness.core.revision(), Some(harness.core.add_log().newest_seq())));
     let log = harness.log();
@@ -264,7 +264,7 @@ fn invalid_adds_and_problems_are_logged_for_the_ui() {
     harness.turn(vec![message]).unwrap();
     assert_eq!(harness.received(), ["1 added a", "2 refused no"]);
     let rejected = harness.core.add_log().get(2).expect("the refused add is logged after the one before it");
-    assert!(matches!(&rejected.add, LoggedAdd::Refused(rejected) if rejected.text == "no"));
+    assert!(matches!(&rejected.add, LoggedAdd::Invalid(rejected) if rejected.text == "no"));
     let labels: Vec<_> = harness.core.connections().problems().map(|entry| entry.problem.label).collect();
     assert_eq!(labels, ["bad field"]);
     assert_eq!(
@@ -288,7 +288,7 @@ fn a_turn_with_large_responses_defers_the_remaining_commands() {
     let reject = |bytes: usize| {
         CoreRequest::Reject(Box::new(RejectedFrame { text: "x".repeat(bytes), add: None, problem: None }))
     };
-    let long = harness.frames(vec![reject(TURN_ANSWER_BYTES_MAX), CoreRequest::Ping]);
+    let long = harness.frames(vec![reject(TURN_RESPONSE_BYTES_MAX), CoreRequest::Ping]);
     let behind = harness.frames(vec![CoreRequest::Ping]);
     let mut messages = vec![long, behind];
     harness.core.turn(Timestamp(harness.now), &mut messages, &mut harness.outbox).unwrap();
@@ -378,7 +378,7 @@ fn a_large_payload_takes_several_turns_and_keeps_command_order() {
     assert_eq!(received, ["1 added a", "", "2 added b, 3 count 2", "", "", ""]);
     assert!(messages.is_empty());
     assert!(
-        matches!(responded.try_recv(), Ok(Answered { reply: Ok(Reply::Added(_)), .. })),
+        matches!(responded.try_recv(), Ok(CallResponse { reply: Ok(Reply::Added(_)), .. })),
         "after the last piece of its own"
     );
 }

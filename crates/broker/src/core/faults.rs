@@ -3,7 +3,7 @@
 use super::Core;
 use crate::common::error::BrokerDown;
 use crate::core::turn::Turn;
-use crate::outbox::{Out, Outbox};
+use crate::outbox::{Outbox, Outgoing};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::{AddRecord, Effects, Output};
 use onceover_engine::api::reply::Reply;
@@ -44,7 +44,7 @@ impl<S: Storage> Core<S> {
         applied.iter().for_each(|at| effects.adds[*at].add.set_fault(Some(Fault::DropResponse)));
         remove_last_reply(effects, origin);
         match origin {
-            Origin::Client { conn, .. } => outbox.push(conn, Out::Close),
+            Origin::Client { conn, .. } => outbox.push(conn, Outgoing::Close),
             Origin::Inspector { call } => turn.responses.push((call, Err(BrokerDown::ResponseDropped))),
             Origin::Internal => {}
         }

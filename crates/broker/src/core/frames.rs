@@ -9,7 +9,7 @@ use crate::core::turn::Turn;
 use crate::observe::add_log::{InvalidEntry, LoggedAdd};
 use crate::observe::connections::FrameTally;
 use crate::observe::monitor;
-use crate::outbox::{Out, Outbox};
+use crate::outbox::{Outbox, Outgoing};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::{ConnId, Origin};
@@ -36,30 +36,32 @@ impl<S: Storage> Core<S> {
         // Writes must not overtake earlier ones from the same connection that are waiting for the write lock.
         let is_behind = self.busy.has(conn);
         while !turn.is_over(outbox)
-            && let Some(Frame { request, cmd, ask }) = frames.next()
+            && let Some(Frame { number, cmd, request }) = frames.next()
         {
-            if (is_behind || turn.may_write != Some(true)) && ask.writes() && (is_behind || !self.may_write(now, turn))
+            if (is_behind || turn.may_write != Some(true))
+                && request.writes()
+                && (is_behind || !self.may_write(now, turn))
             {
                 match self.has_timed_out(now, turn) {
-                    true => self.reject(now, (conn, request), &ask, read_at, turn, outbox),
-                    false => waiting.push(Frame { request, cmd, ask }),
+                    true => self.reject(now, (conn, number), &request, read_at, turn, outbox),
+                    false => waiting.push(Frame { number, cmd, request }),
                 }
                 continue;
             }
             // A large payload is written one chunk per turn. Its frame waits for the last chunk.
-            if turn.stages(stage(&mut self.storage, &ask)) {
-                staging = Some(Frame { request, cmd, ask });
+            if turn.stages(stage(&mut self.storage, &request)) {
+                staging = Some(Frame { number, cmd, request });
                 break;
             }
-            turn.requests.push((conn, request));
-            tally.frames += u64::from(!matches!(&ask, CoreRequest::Chunk(chunk) if !chunk.last));
+            turn.requests.push((conn, number));
+            tally.frames += u64::from(!matches!(&request, CoreRequest::Chunk(chunk) if !chunk.last));
             tally.last_cmd = cmd;
-            self.execute_frame(now, (&client, request, read_at), ask, &mut tally, turn, outbox);
+            self.execute_frame(now, (&client, number, read_at), request, &mut tally, turn, outbox);
         }
         let waits = !waiting.is_empty();
         let frames: Vec<Frame> = waiting.into_iter().chain(staging).chain(frames).collect();
         if last && frames.is_empty() {
-            outbox.push(conn, Out::Close);
+            outbox.push(conn, Outgoing::Close);
         }
         if tally.frames > 0 {
             turn.latency_samples.push(tally.latency_sample(read_at));
@@ -87,13 +89,15 @@ impl<S: Storage> Core<S> {
     ) {
         let conn = client.conn;
         match core_request {
-            CoreRequest::Hello => outbox.push(conn, Out::Hello { request }),
-            CoreRequest::Ping => outbox.push(conn, Out::Pong { request, now }),
-            CoreRequest::AuthOk => outbox.push(conn, Out::Reply { request, reply: Reply::Ok }),
+            CoreRequest::Hello => outbox.push(conn, Outgoing::Hello { request }),
+            CoreRequest::Ping => outbox.push(conn, Outgoing::Pong { request, now }),
+            CoreRequest::AuthOk => outbox.push(conn, Outgoing::Reply { request, reply: Reply::Ok }),
             CoreRequest::Subscribe(queue) => {
-                outbox.push(conn, Out::Reply { request, reply: self.subscribe(conn, Some(queue)) });
+                outbox.push(conn, Outgoing::Reply { request, reply: self.subscribe(conn, Some(queue)) });
             }
-            CoreRequest::Unsubscribe => outbox.push(conn, Out::Reply { request, reply: self.subscribe(conn, None) }),
+            CoreRequest::Unsubscribe => {
+                outbox.push(conn, Outgoing::Reply { request, reply: self.subscribe(conn, None) })
+            }
             CoreRequest::Chunk(chunk) => {
                 tally.adds += u64::from(chunk.last);
                 self.batches.take(now, (conn, request), *chunk, &mut self.engine, &mut turn.effects);
@@ -106,14 +110,14 @@ impl<S: Storage> Core<S> {
                 self.route_effects(turn, outbox, Some(read_at));
             }
             CoreRequest::Monitor(query) => {
-                let body = monitor::answer(&self.view(now), &query);
-                outbox.push(conn, Out::Figures { request, body: Arc::new(body) });
+                let body = monitor::response(&self.view(now), &query);
+                outbox.push(conn, Outgoing::Metrics { request, body: Arc::new(body) });
                 self.publisher.monitored(now, &query, turn.effects.notices_enabled);
             }
             CoreRequest::Reject(rejection) => {
                 tally.errors += 1;
                 let text = self.rejected(now, client, request, *rejection, read_at, turn);
-                outbox.push(conn, Out::Refused { request, text });
+                outbox.push(conn, Outgoing::Error { request, text });
             }
         }
     }
@@ -136,7 +140,7 @@ impl<S: Storage> Core<S> {
         if let Some(add) = add {
             let origin = Origin::Client { conn: client.conn, request };
             let entry = InvalidEntry { at: now, origin, text: text.clone(), add: *add };
-            turn.adds.push(NewEntry { add: LoggedAdd::Refused(Box::new(entry)), read_at: Some(read_at) });
+            turn.adds.push(NewEntry { add: LoggedAdd::Invalid(Box::new(entry)), read_at: Some(read_at) });
         }
         text.into()
     }

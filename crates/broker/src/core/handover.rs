@@ -2,14 +2,14 @@
 
 use super::Core;
 use crate::core::publish::Publisher;
-use crate::observe::add_log::Activity;
+use crate::observe::add_log::AddLog;
 use crate::observe::connections::ConnTable;
 use onceover_store::Storage;
 
 /// The state that a core passes on to its successor.
 pub(crate) struct CarriedState {
     revision: u64,
-    add_log: Activity,
+    add_log: AddLog,
     conns: ConnTable,
     publisher: Publisher,
 }

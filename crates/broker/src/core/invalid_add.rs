@@ -20,7 +20,7 @@ impl<S: Storage> Core<S> {
         self.calls.insert(call, respond_to);
         turn.http.insert(call, Vec::new());
         let entry = InvalidEntry { at: now, origin: Origin::Inspector { call }, text, add };
-        turn.adds.push(NewEntry { add: LoggedAdd::Refused(Box::new(entry)), read_at: Some(Instant::now()) });
+        turn.adds.push(NewEntry { add: LoggedAdd::Invalid(Box::new(entry)), read_at: Some(Instant::now()) });
         turn.responses.push((call, Ok(Reply::Ok)));
     }
 }

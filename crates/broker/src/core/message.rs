@@ -7,7 +7,7 @@ use crate::core::AnyCore;
 use crate::core::batch::Chunk;
 use crate::observe::core_view::CoreView;
 use crate::outbox::{Outbox, ReplySender};
-use crate::webhook::body::RaisedAlarm;
+use crate::webhook::body::RaisedAlert;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::reply::Reply;
@@ -28,7 +28,7 @@ pub enum Message {
     Connected {
         client: Arc<Client>,
         /// The channel for the client's responses.
-        line: ReplySender,
+        sender: ReplySender,
     },
     /// Frames of one connection, in order.
     Frames(Frames),
@@ -44,7 +44,7 @@ pub enum Message {
     Execute {
         command: Box<Command>,
         /// Receives the response after the commit.
-        respond_to: oneshot::Sender<Answered>,
+        respond_to: oneshot::Sender<CallResponse>,
     },
     /// A command from the HTTP API.
     Http {
@@ -52,7 +52,7 @@ pub enum Message {
         /// For a chunk of a batch, the number of preceding adds and the total number of adds.
         batch_position: Option<(u32, u32)>,
         /// Receives the response after the commit.
-        respond_to: oneshot::Sender<Answered>,
+        respond_to: oneshot::Sender<CallResponse>,
     },
     /// An add that the HTTP API has rejected, for the add log.
     InvalidAdd(Box<InvalidAdd>),
@@ -78,12 +78,12 @@ pub struct InvalidAdd {
     /// The fields that could be read.
     pub add: RejectedAdd,
     /// Notified once the add is in the log.
-    pub respond_to: oneshot::Sender<Answered>,
+    pub respond_to: oneshot::Sender<CallResponse>,
 }
 
 /// The response to a command from the UI or the HTTP API.
 #[derive(Debug)]
-pub struct Answered {
+pub struct CallResponse {
     /// The reply with its payloads loaded, or the error.
     pub reply: Result<Reply, BrokerDown>,
     /// The revision after the command.
@@ -124,10 +124,10 @@ pub struct Frames {
 /// One decoded frame.
 pub struct Frame {
     /// The frame's index within its connection, from 0.
-    pub request: u64,
+    pub number: u64,
     /// The command name, if there is one, for the UI.
     pub cmd: Option<Cow<'static, str>>,
-    pub ask: CoreRequest,
+    pub request: CoreRequest,
 }
 
 /// What a frame requests. The connection has already checked authentication.
@@ -201,7 +201,7 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
 #[derive(Debug)]
 pub enum AlertMessage {
     /// Call the webhooks for an alert.
-    Raised(RaisedAlarm),
+    Raised(RaisedAlert),
     /// Mute or unmute the alerts with this cause.
     Mute { cause: &'static str, muted: bool, respond_to: oneshot::Sender<Result<(), StoreError>> },
 }

@@ -17,7 +17,7 @@ mod new_entry;
 mod payloads;
 mod publish;
 mod restore;
-pub mod rule_book;
+pub mod rule_cache;
 pub(crate) mod size;
 mod staging;
 mod subscribers;
@@ -31,24 +31,24 @@ use crate::common::clock::ClockOffset;
 use crate::common::error::{BrokerDown, CoreError};
 use crate::common::explainer::Explainer;
 use crate::core::batch::Batches;
-use crate::core::message::{Answered, Message, View};
+use crate::core::message::{CallResponse, Message, View};
 use crate::core::new_entry::{NewEntry, as_seen_by_sender, owner_data};
 use crate::core::payloads::{load_or_reject, load_reply_payloads};
 use crate::core::publish::Publisher;
 use crate::core::restore::restored;
-use crate::core::rule_book::RuleCache;
+use crate::core::rule_cache::RuleCache;
 use crate::core::staging::stage_command;
 use crate::core::subscribers::Subscribers;
 use crate::core::turn::Turn;
 pub use crate::core::turn::TurnEnd;
-use crate::observe::add_log::{Activity, AddSource, LoggedAdd};
+use crate::observe::add_log::{AddLog, AddSource, LoggedAdd};
 use crate::observe::connections::ConnTable;
 use crate::observe::core_view::CoreView;
 use crate::observe::health::HealthNotices;
 use crate::observe::history::History;
 use crate::observe::last_minute::LastMinute;
 use crate::observe::saved_add_log;
-use crate::outbox::{CloseReason, Out, Outbox};
+use crate::outbox::{CloseReason, Outbox, Outgoing};
 use onceover_engine::api::effects::Output;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::{ConnId, Origin};
@@ -69,7 +69,7 @@ pub struct Core<S: Storage> {
     opened_at: Timestamp,
     pub(crate) clock_offset: ClockOffset,
     pub(crate) records_latency: bool,
-    add_log: Activity,
+    add_log: AddLog,
     last_minute: LastMinute,
     history: History,
     notices: HealthNotices,
@@ -79,7 +79,7 @@ pub struct Core<S: Storage> {
     busy: Busy,
     pub(crate) publisher: Publisher,
     /// Commands from the UI and the HTTP API that await a response, by call number.
-    calls: HashMap<u64, oneshot::Sender<Answered>>,
+    calls: HashMap<u64, oneshot::Sender<CallResponse>>,
     last_call_id: u64,
     revision: u64,
 }
@@ -98,7 +98,7 @@ impl<S: Storage> Core<S> {
             opened_at: now,
             clock_offset: ClockOffset::default(),
             records_latency: true,
-            add_log: Activity::default(),
+            add_log: AddLog::default(),
             last_minute: LastMinute::default(),
             history: History::new(now),
             notices: HealthNotices::default(),
@@ -201,7 +201,7 @@ impl<S: Storage> Core<S> {
 
     /// Returns the deduplication rules, for callers that submit adds.
     #[must_use]
-    pub fn rule_book(&self) -> &RuleCache {
+    pub fn rule_cache(&self) -> &RuleCache {
         &self.publisher.rule_cache
     }
 
@@ -211,7 +211,7 @@ impl<S: Storage> Core<S> {
     }
 
     #[must_use]
-    pub fn add_log(&self) -> &Activity {
+    pub fn add_log(&self) -> &AddLog {
         &self.add_log
     }
 
@@ -244,8 +244,8 @@ impl<S: Storage> Core<S> {
             return Some(message);
         }
         match message {
-            Message::Connected { client, line } => {
-                outbox.connect(client.conn, line);
+            Message::Connected { client, sender } => {
+                outbox.connect(client.conn, sender);
                 self.publisher.client(now, &client, "client:connected", turn.effects.notices_enabled);
                 self.conns.connect(client);
                 turn.end.changed = true;
@@ -333,7 +333,7 @@ impl<S: Storage> Core<S> {
                     if matches!(reply, Reply::Rejected(_)) {
                         self.conns.error(conn);
                     }
-                    outbox.push(conn, Out::Reply { request, reply });
+                    outbox.push(conn, Outgoing::Reply { request, reply });
                 }
                 Output::Reply { to: Origin::Inspector { call }, reply } => turn.responses.push((call, Ok(reply))),
                 // No caller waits for the broker's own adds.
@@ -351,9 +351,9 @@ impl<S: Storage> Core<S> {
                     for conn in slow {
                         self.subscribers.unsubscribe(conn);
                         self.conns.slow_subscriber(event.at, conn, &event.queue);
-                        outbox.push(conn, Out::Unsubscribed { queue: Arc::clone(&event.queue), at: event.at });
+                        outbox.push(conn, Outgoing::Unsubscribed { queue: Arc::clone(&event.queue), at: event.at });
                         // SDKs reconnect and subscribe again. If the connection stayed open, the client would wait forever.
-                        outbox.push(conn, Out::Close);
+                        outbox.push(conn, Outgoing::Close);
                     }
                 }
             }
@@ -400,7 +400,7 @@ impl<S: Storage> Core<S> {
             let add_seq = turn.logged.iter().find(|(of, _)| *of == call).map(|(_, seq)| *seq);
             // The caller may have stopped waiting. Its command has taken effect anyway.
             let decided = turn.http.remove(&call).unwrap_or_default();
-            let _ = response.send(Answered { reply, revision: self.revision, add_seq, decided });
+            let _ = response.send(CallResponse { reply, revision: self.revision, add_seq, decided });
         }
     }
 
@@ -409,7 +409,7 @@ impl<S: Storage> Core<S> {
         for NewEntry { add, read_at } in adds {
             let origin = match &add {
                 LoggedAdd::Decided(record) => record.origin,
-                LoggedAdd::Refused(rejected) => rejected.origin,
+                LoggedAdd::Invalid(rejected) => rejected.origin,
             };
             self.count_add(&add);
             let source = match origin {
@@ -440,7 +440,7 @@ impl<S: Storage> Core<S> {
         let (tally, decision) = match add {
             LoggedAdd::Decided(record) => (self.history.of(&record.add.spec.queue), record.decision.code),
             // An invalid add may name a queue that does not exist.
-            LoggedAdd::Refused(rejected) => match rejected.add.queue.as_deref() {
+            LoggedAdd::Invalid(rejected) => match rejected.add.queue.as_deref() {
                 Some(queue) if self.engine.lists_queue(queue) => {
                     (self.history.of(&queue.into()), DecisionCode::RejectedInvalid)
                 }
@@ -469,9 +469,9 @@ impl<S: Storage> Core<S> {
             now,
             revision: self.revision,
             engine: &self.engine,
-            activity: &self.add_log,
+            add_log: &self.add_log,
             last_minute: &self.last_minute,
-            trouble: self.notices.write_error().map(|write_error| write_error.error.as_str()),
+            write_error: self.notices.write_error().map(|write_error| write_error.error.as_str()),
             notices: &self.notices,
             connections: &self.conns,
             metrics: &self.publisher.metrics,

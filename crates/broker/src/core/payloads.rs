@@ -1,6 +1,6 @@
 //! Loads payloads and results from disk just before they are sent.
 
-use crate::outbox::Out;
+use crate::outbox::Outgoing;
 use onceover_engine::Engine;
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::api::rejection::Rejection;
@@ -12,7 +12,7 @@ use onceover_store::{BlobKind, Storage, StoreError};
 use std::sync::Arc;
 
 /// Loads the on-disk parts of `out`. If that fails, replaces a reply with an error.
-pub fn load_or_reject(out: &mut Out, storage: &dyn Storage, engine: &Engine) {
+pub fn load_or_reject(out: &mut Outgoing, storage: &dyn Storage, engine: &Engine) {
     if let Err(reason) = load_payloads(out, storage, engine) {
         let text = match &reason {
             LoadError::TooLong => reason.to_string(),
@@ -21,18 +21,22 @@ pub fn load_or_reject(out: &mut Out, storage: &dyn Storage, engine: &Engine) {
                 format!("Storage error: {error}")
             }
         };
-        if let Out::Reply { request, .. } = out {
-            *out = Out::Refused { request: *request, text: text.into() };
+        if let Outgoing::Reply { request, .. } = out {
+            *out = Outgoing::Error { request: *request, text: text.into() };
         }
     }
 }
 
-fn load_payloads(out: &mut Out, storage: &dyn Storage, engine: &Engine) -> Result<(), LoadError> {
+fn load_payloads(out: &mut Outgoing, storage: &dyn Storage, engine: &Engine) -> Result<(), LoadError> {
     match out {
-        Out::Reply { reply, .. } => load_reply_payloads(reply, storage),
-        Out::Event(event) => Ok(load_event(event, storage, engine)?),
-        Out::Figures { .. } => Ok(()),
-        Out::Refused { .. } | Out::Hello { .. } | Out::Pong { .. } | Out::Unsubscribed { .. } | Out::Close => Ok(()),
+        Outgoing::Reply { reply, .. } => load_reply_payloads(reply, storage),
+        Outgoing::Event(event) => Ok(load_event(event, storage, engine)?),
+        Outgoing::Metrics { .. } => Ok(()),
+        Outgoing::Error { .. }
+        | Outgoing::Hello { .. }
+        | Outgoing::Pong { .. }
+        | Outgoing::Unsubscribed { .. }
+        | Outgoing::Close => Ok(()),
     }
 }
 

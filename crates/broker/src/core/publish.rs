@@ -2,7 +2,7 @@
 
 use crate::common::client::{Client, INVALID_TOKEN, Problem, RATE_LIMITED};
 use crate::core::payloads::load_event;
-use crate::core::rule_book::RuleCache;
+use crate::core::rule_cache::RuleCache;
 use crate::observe::event_feed::{EventFeed, FeedItem, without_data};
 use crate::observe::metrics::{LatencySample, Metrics};
 use crate::webhook::delivery::WebhookDispatcher;

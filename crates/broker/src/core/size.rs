@@ -72,7 +72,7 @@ impl Size {
 }
 
 pub(crate) fn commands_of(frame: &Frame) -> usize {
-    let jobs = match &frame.ask {
+    let jobs = match &frame.request {
         CoreRequest::Chunk(chunk) => chunk.adds.len(),
         CoreRequest::Engine(command) => match command.batch() {
             Batch::Adds(adds) => adds.len(),

@@ -5,7 +5,7 @@ use crate::common::error::{BrokerDown, CoreError};
 use crate::core::new_entry::{NewEntry, mark_not_stored};
 use crate::core::restore::restored;
 use crate::core::turn::Turn;
-use crate::outbox::{Out, Outbox};
+use crate::outbox::{Outbox, Outgoing};
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::time::Timestamp;
 use onceover_store::{Storage, StoreError};
@@ -27,7 +27,7 @@ impl<S: Storage> Core<S> {
         self.publisher.discard(&self.engine);
         let text: Arc<str> = format!("Storage error: {error}").into();
         for (conn, request) in turn.requests.drain(..) {
-            outbox.push(conn, Out::Refused { request, text: Arc::clone(&text) });
+            outbox.push(conn, Outgoing::Error { request, text: Arc::clone(&text) });
         }
         let conns: Vec<ConnId> = outbox.conns().collect();
         outbox.close_all();

@@ -2,7 +2,7 @@
 //!
 //! Only one run is active at a time. It belongs to the broker, so it continues if the UI that started it closes.
 
-use crate::common::client::RunMark;
+use crate::common::client::RunTag;
 use crate::net::listener::{Listener, admit_run};
 use bytes::BytesMut;
 use onceover_wire::frame::write_frame;
@@ -54,7 +54,7 @@ pub enum RunState {
 /// A snapshot of a run's progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunStats {
-    pub mark: RunMark,
+    pub tag: RunTag,
     /// The planned number of adds.
     pub times: u32,
     pub connections: u32,
@@ -134,7 +134,7 @@ enum AddOutcome {
 }
 
 struct Run {
-    tag: RunMark,
+    tag: RunTag,
     times: u32,
     gap: Duration,
     connections: u32,
@@ -159,7 +159,7 @@ struct Tally {
 impl Run {
     fn new(plan: &RunPlan, number: u64) -> Run {
         Run {
-            tag: RunMark { run: number, origin: plan.origin },
+            tag: RunTag { run: number, origin: plan.origin },
             times: plan.times,
             gap: plan.gap,
             connections: plan.connections,
@@ -210,7 +210,7 @@ impl Run {
     fn stats(&self) -> RunStats {
         let tally = self.tally();
         let mut stats = RunStats {
-            mark: self.tag,
+            tag: self.tag,
             times: self.times,
             connections: self.connections,
             created: tally.created,
@@ -236,7 +236,7 @@ impl Run {
 }
 
 /// Starts a run. Must be called inside a tokio runtime.
-pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Result<RunMark, StartRunError> {
+pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Result<RunTag, StartRunError> {
     let run = runs.begin(&plan)?;
     let (tag, listener) = (run.tag, Arc::clone(listener));
     tokio::spawn(async move {

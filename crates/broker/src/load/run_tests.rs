@@ -14,7 +14,7 @@ fn allows_one_run_at_a_time_with_ascending_ids() {
     first.record(AddOutcome::Created);
     first.tally().elapsed = Some(Duration::from_millis(1));
     assert_eq!(runs.stats().unwrap().state, RunState::Done);
-    assert_eq!(runs.begin(&plan(1, Duration::ZERO)).unwrap().tag, RunMark { run: 2, origin: Some(812) });
+    assert_eq!(runs.begin(&plan(1, Duration::ZERO)).unwrap().tag, RunTag { run: 2, origin: Some(812) });
     assert!(!runs.stop(1), "run 1 has finished");
 }
 

@@ -10,11 +10,11 @@ use crate::common::client::{Client, Problem};
 use crate::common::config::ConnSettings;
 use crate::common::limits::{GRACEFUL_CLOSE_TIMEOUT, READ_BYTES, RELEASE_AFTER, WRITE_BYTES};
 use crate::core::message::Message;
-use crate::core::rule_book::RuleCache;
+use crate::core::rule_cache::RuleCache;
 use crate::net::in_flight::InFlight;
 use crate::net::partial_frames::PartialFrameBudget;
 use crate::net::reader::{ReadEnd, read_loop};
-use crate::outbox::{CloseReason, Out, OutputSize, ReplyReceiver, ReplySender};
+use crate::outbox::{CloseReason, Outgoing, OutputSize, ReplyReceiver, ReplySender};
 use crate::scheduler::inbox::Inbox;
 use bytes::BytesMut;
 use onceover_wire::encode::{
@@ -98,9 +98,9 @@ enum Closing {
 pub async fn serve(mut socket: impl Socket, session: Session) {
     // Disable Nagle's algorithm, or each response would wait for the previous one's ACK. An error means that the client is gone.
     let _ = socket.tcp().map(|tcp| tcp.set_nodelay(true));
-    let (line, receiver) = ReplySender::new();
+    let (sender, receiver) = ReplySender::new();
     let conn = session.client.conn;
-    if session.inbox.send(Message::Connected { client: Arc::clone(&session.client), line }).is_err() {
+    if session.inbox.send(Message::Connected { client: Arc::clone(&session.client), sender }).is_err() {
         return;
     }
     match exchange(&mut socket, &session, receiver).await {
@@ -198,21 +198,26 @@ async fn write(socket: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> std::io:
 }
 
 /// Encodes frames until a write is due. Returns whether to close the connection.
-fn encode(outs: &mut Iter<'_, Out>, encoded: &mut BytesMut, unsent: &mut OutputSize, in_flight: &InFlight) -> bool {
+fn encode(
+    outs: &mut Iter<'_, Outgoing>,
+    encoded: &mut BytesMut,
+    unsent: &mut OutputSize,
+    in_flight: &InFlight,
+) -> bool {
     let mut pending = in_flight.lock();
     let ctx = EncodeCtx { protocol2: pending.protocol2 };
     let mut close = false;
     for out in outs {
         unsent.add(out);
         match out {
-            Out::Reply { request, reply } => encode_reply(encoded, pending.take(*request).as_ref(), reply, ctx),
-            Out::Refused { request, text } => encode_error(encoded, pending.take(*request).as_ref(), text),
-            Out::Hello { request } => encode_hello(encoded, pending.take(*request).as_ref()),
-            Out::Pong { request, now } => encode_pong(encoded, pending.take(*request).as_ref(), *now),
-            Out::Figures { request, body } => encode_json_response(encoded, pending.take(*request).as_ref(), body),
-            Out::Event(event) => encode_event(encoded, event),
-            Out::Unsubscribed { queue, at } => encode_unsubscribed(encoded, queue, *at, UNSUBSCRIBED),
-            Out::Close => close = true,
+            Outgoing::Reply { request, reply } => encode_reply(encoded, pending.take(*request).as_ref(), reply, ctx),
+            Outgoing::Error { request, text } => encode_error(encoded, pending.take(*request).as_ref(), text),
+            Outgoing::Hello { request } => encode_hello(encoded, pending.take(*request).as_ref()),
+            Outgoing::Pong { request, now } => encode_pong(encoded, pending.take(*request).as_ref(), *now),
+            Outgoing::Metrics { request, body } => encode_json_response(encoded, pending.take(*request).as_ref(), body),
+            Outgoing::Event(event) => encode_event(encoded, event),
+            Outgoing::Unsubscribed { queue, at } => encode_unsubscribed(encoded, queue, *at, UNSUBSCRIBED),
+            Outgoing::Close => close = true,
         }
         if close || encoded.len() >= WRITE_BYTES {
             break;

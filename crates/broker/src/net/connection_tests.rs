@@ -62,8 +62,8 @@ async fn run_until_idle() {
 }
 
 async fn connected(mailbox: &Mailbox) -> ReplySender {
-    let Message::Connected { line, .. } = next(mailbox).await else { panic!("something else came first") };
-    line
+    let Message::Connected { sender, .. } = next(mailbox).await else { panic!("something else came first") };
+    sender
 }
 
 async fn frames(mailbox: &Mailbox) -> Frames {
@@ -82,8 +82,8 @@ async fn frames_from_one_read_are_sent_together() {
         socket.write_all(&[*byte]).await.unwrap();
     }
     let arrived = frames(&mailbox).await;
-    assert_eq!((arrived.frames.len(), arrived.frames[0].request), (1, 3));
-    assert!(matches!(arrived.frames[0].ask, CoreRequest::Ping));
+    assert_eq!((arrived.frames.len(), arrived.frames[0].number), (1, 3));
+    assert!(matches!(arrived.frames[0].request, CoreRequest::Ping));
 }
 
 #[tokio::test]
@@ -159,7 +159,7 @@ async fn a_large_frame_has_its_own_budget_and_keeps_its_order() {
     let long = batch(1, &data);
     socket.write_all(&[PING, &long, PING].concat()).await.unwrap();
     let arrived = [frames(&mailbox).await, frames(&mailbox).await, frames(&mailbox).await];
-    let order: Vec<u64> = arrived.iter().flat_map(|frames| &frames.frames).map(|frame| frame.request).collect();
+    let order: Vec<u64> = arrived.iter().flat_map(|frames| &frames.frames).map(|frame| frame.number).collect();
     assert_eq!(order, [0, 1, 2]);
     assert!(arrived[1].bytes >= long.len() && arrived[1].permit.is_some());
     assert!(timeout(TIMEOUT, inbox.reserve(INBOX_BYTES_MAX - 2 * PING.len())).await.is_ok(), "short ones wait for it");
@@ -196,7 +196,7 @@ async fn a_batch_is_charged_its_decoded_size() {
         let (mut jobs, mut weight, mut permits) = (0, 0, 0);
         while jobs < count {
             let arrived = frames(&mailbox).await;
-            jobs += match &arrived.frames[0].ask {
+            jobs += match &arrived.frames[0].request {
                 CoreRequest::Engine(_) => count,
                 CoreRequest::Chunk(chunk) => chunk.adds.len(),
                 _ => panic!("something else came"),
@@ -222,5 +222,5 @@ async fn a_small_frame_that_expands_waits_for_inbox_space() {
     assert!(mailbox.next().is_none(), "the batch came in without room");
     drop(all);
     let arrived = frames(&mailbox).await;
-    assert_eq!(arrived.frames.iter().map(|frame| frame.request).collect::<Vec<_>>(), [1, 2]);
+    assert_eq!(arrived.frames.iter().map(|frame| frame.number).collect::<Vec<_>>(), [1, 2]);
 }

@@ -1,13 +1,13 @@
 //! The listener for clients: binds an address, accepts, and starts one task per connection.
 
 use crate::common::access::Access;
-use crate::common::client::{Client, Problem, Process, RunMark};
+use crate::common::client::{Client, Problem, Process, RunTag};
 use crate::common::config::ConnSettings;
 use crate::common::error::ListenError;
-use crate::common::limits::{ACCEPT_PAUSE, ACCEPTS_AT_ONCE_MAX, BACKLOG_MAX, READ_BYTES, REJECTING_MAX};
+use crate::common::limits::{ACCEPT_BATCH_MAX, ACCEPT_PAUSE, BACKLOG_MAX, READ_BYTES, REJECTING_MAX};
 use crate::common::loopback::expect_free;
 use crate::core::message::Message;
-use crate::core::rule_book::RuleCache;
+use crate::core::rule_cache::RuleCache;
 use crate::net::connection::{Session, Socket, close_gracefully, serve};
 use crate::net::partial_frames::PartialFrameBudget;
 use crate::net::peer_process::LookupRequest;
@@ -139,7 +139,7 @@ fn free_port_near(addr: SocketAddr) -> Option<u16> {
 pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: oneshot::Receiver<()>) {
     let mut without_pause = 0;
     loop {
-        if without_pause == ACCEPTS_AT_ONCE_MAX {
+        if without_pause == ACCEPT_BATCH_MAX {
             without_pause = 0;
             tokio::time::sleep(ACCEPT_PAUSE).await;
         }
@@ -200,7 +200,7 @@ pub fn admit_tunneled(
 }
 
 /// Opens an authenticated in-process connection for a run. Returns `None` at the connection limit.
-pub(crate) fn admit_run(listener: &Listener, tag: RunMark) -> Option<DuplexStream> {
+pub(crate) fn admit_run(listener: &Listener, tag: RunTag) -> Option<DuplexStream> {
     let permit = Arc::clone(&listener.permits).try_acquire_owned().ok()?;
     let client = Arc::new(Client::new(listener.next_conn(), (Ipv4Addr::LOCALHOST, 0).into()));
     client.set_run(tag);

@@ -30,6 +30,6 @@ async fn connections_are_accepted_a_few_at_a_time() {
         max = max.max(accepted - seen);
         seen = accepted;
     }
-    assert!((1..=ACCEPTS_AT_ONCE_MAX).contains(&max), "{max} at once");
+    assert!((1..=ACCEPT_BATCH_MAX).contains(&max), "{max} at once");
     drop(clients);
 }

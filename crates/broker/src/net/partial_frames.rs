@@ -4,7 +4,7 @@
 //! budget is exhausted, connections that need more stop reading, and the connection with the oldest overdue frame is closed. So clients
 //! that never finish their large frames delay only other large frames, and only until their own are overdue.
 
-use crate::common::limits::{PARTIAL_FRAME_STEP_BYTES, READ_BYTES, UNFINISHED_BYTES_MAX, UNFINISHED_PATIENCE};
+use crate::common::limits::{PARTIAL_FRAME_BYTES_MAX, PARTIAL_FRAME_GRACE, PARTIAL_FRAME_STEP_BYTES, READ_BYTES};
 use crate::outbox::{CloseReason, SendBacklog};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -63,7 +63,7 @@ impl PartialFrameBudget {
 impl BudgetState {
     /// Closes the connection of the oldest overdue frame.
     fn evict_overdue(&mut self) {
-        let had_its_time = |frame: &&mut LargeFrame| frame.at.elapsed() >= UNFINISHED_PATIENCE;
+        let had_its_time = |frame: &&mut LargeFrame| frame.at.elapsed() >= PARTIAL_FRAME_GRACE;
         let mut waiting = self.frames.values_mut().take_while(had_its_time);
         if let Some(backlog) = waiting.find_map(|frame| frame.waits_for_client.take()) {
             backlog.close(CloseReason::PartialFrame);
@@ -95,7 +95,7 @@ impl Reservation {
     /// Reserves one more step. Returns false if the budget is exhausted.
     fn take_step(&mut self) -> bool {
         let mut state = self.budget.lock();
-        if state.bytes + PARTIAL_FRAME_STEP_BYTES > UNFINISHED_BYTES_MAX {
+        if state.bytes + PARTIAL_FRAME_STEP_BYTES > PARTIAL_FRAME_BYTES_MAX {
             state.evict_overdue();
             return false;
         }

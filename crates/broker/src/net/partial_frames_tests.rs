@@ -32,8 +32,8 @@ async fn one_read_is_free_and_a_large_frame_is_reserved_in_steps() {
 async fn a_full_budget_blocks_growth_until_a_release() {
     let all = Arc::new(PartialFrameBudget::default());
     let ((mut large, _a), (mut small, _b)) = (reservation(&all), reservation(&all));
-    large.reserve(UNFINISHED_BYTES_MAX - READ_BYTES).await;
-    assert_eq!(all.bytes(), UNFINISHED_BYTES_MAX);
+    large.reserve(PARTIAL_FRAME_BYTES_MAX - READ_BYTES).await;
+    assert_eq!(all.bytes(), PARTIAL_FRAME_BYTES_MAX);
     assert!(timeout(SOON, small.reserve(READ_BYTES + 1)).await.is_err(), "one step too many was given");
     let waits = tokio::spawn(async move {
         small.reserve(READ_BYTES + 1).await;
@@ -53,11 +53,11 @@ async fn the_oldest_overdue_frame_is_evicted_only_while_incomplete() {
     complete.reserve(READ_BYTES + 1).await;
     complete.complete();
     oldest.reserve(READ_BYTES + 1).await;
-    newer.reserve(UNFINISHED_BYTES_MAX - 2 * PARTIAL_FRAME_STEP_BYTES - READ_BYTES).await;
+    newer.reserve(PARTIAL_FRAME_BYTES_MAX - 2 * PARTIAL_FRAME_STEP_BYTES - READ_BYTES).await;
     let (mut more, _fill) = reservation(&all);
     let waits = tokio::spawn(async move { more.reserve(READ_BYTES + 1).await });
-    assert!(timeout(UNFINISHED_PATIENCE / 2, b.closed()).await.is_err(), "it has not had its time");
-    assert_eq!(timeout(UNFINISHED_PATIENCE, b.closed()).await, Ok(CloseReason::PartialFrame));
+    assert!(timeout(PARTIAL_FRAME_GRACE / 2, b.closed()).await.is_err(), "it has not had its time");
+    assert_eq!(timeout(PARTIAL_FRAME_GRACE, b.closed()).await, Ok(CloseReason::PartialFrame));
     drop(oldest);
     timeout(Duration::from_secs(5), waits).await.expect("there is room now").expect("it does not panic");
     for backlog in [a, c] {

@@ -125,7 +125,7 @@ impl Forward<'_> {
             let last = matches!(next_step, NextStep::End);
             if !frames.is_empty() {
                 if self.session.rule_cache.has_rules() {
-                    self.session.rule_cache.give_keys(&mut frames);
+                    self.session.rule_cache.assign_keys(&mut frames);
                 }
                 let permit = reserved.as_mut().and_then(|reserved| reserved.split(bytes.min(reserved.num_permits())));
                 self.send(Frames { conn: self.session.client.conn, frames, bytes, read_at, last, permit })?;
@@ -183,7 +183,7 @@ impl Forward<'_> {
                 }
                 NextFrame::Oversize { payload_bytes } => {
                     let frame = self.filter.oversize(payload_bytes);
-                    self.in_flight.register(frame.request, None, false);
+                    self.in_flight.register(frame.number, None, false);
                     frames.push(frame);
                     break NextStep::End;
                 }
@@ -218,7 +218,7 @@ impl Forward<'_> {
         if self.session.rule_cache.has_rules() {
             let rule_cache = self.session.rule_cache.clone();
             let with_keys = move || {
-                rule_cache.give_keys(&mut frames);
+                rule_cache.assign_keys(&mut frames);
                 frames
             };
             frames = run_blocking(with_keys).await?;
@@ -235,9 +235,9 @@ impl Forward<'_> {
             let _ = self.session.inbox.send(Message::Problem(Arc::clone(&self.session.client), problem));
         }
         let admitted = self.filter.admit(decoded, payload);
-        self.in_flight.register(admitted.frame.request, admitted.req_id, admitted.protocol2);
-        if matches!(&admitted.frame.ask, CoreRequest::Engine(command) if command.is_chunked()) {
-            self.in_flight.wait_for(admitted.frame.request);
+        self.in_flight.register(admitted.frame.number, admitted.req_id, admitted.protocol2);
+        if matches!(&admitted.frame.request, CoreRequest::Engine(command) if command.is_chunked()) {
+            self.in_flight.wait_for(admitted.frame.number);
         }
         into_chunk(admitted.frame)
     }
@@ -259,15 +259,15 @@ async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
 
 /// Wraps a batch of adds in a chunk, so that it can be split across turns.
 fn into_chunk(frame: Frame) -> Frame {
-    let Frame { request, cmd, ask } = frame;
-    let ask = match ask {
+    let Frame { number, cmd, request } = frame;
+    let request = match request {
         CoreRequest::Engine(Command::PushBulk { adds }) if adds.len() > 1 => match Chunk::all(adds) {
             Ok(chunk) => CoreRequest::Chunk(Box::new(chunk)),
             Err(adds) => CoreRequest::Engine(Command::PushBulk { adds }),
         },
         other => other,
     };
-    Frame { request, cmd, ask }
+    Frame { number, cmd, request }
 }
 
 /// Returns the size of a frame or of its decoded request, whichever is larger.

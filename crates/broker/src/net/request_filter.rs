@@ -58,7 +58,7 @@ impl RequestFilter {
     /// Applies the rate limit and authentication to a frame, and turns it into a request or a rejection.
     pub fn admit(&mut self, decoded: Decoded, payload: &[u8]) -> Admitted {
         let is_auth = decoded.cmd.as_deref() == Some("Auth");
-        let mut ask = match decoded.result {
+        let mut request = match decoded.result {
             _ if self.rate.as_mut().is_some_and(|rate| !rate.allows(Instant::now())) => self.rate_limited(payload),
             Err(error) if is_unreadable(&error) => reject_undecoded(error, payload),
             Ok(Request::Auth { token }) => self.authenticate(&token),
@@ -73,11 +73,11 @@ impl RequestFilter {
         };
         // The bytes of an unauthenticated client may be a password that was meant for another server.
         if !self.authenticated
-            && let CoreRequest::Reject(rejection) = &mut ask
+            && let CoreRequest::Reject(rejection) = &mut request
         {
             rejection.problem.iter_mut().for_each(|problem| problem.bytes.clear());
         }
-        let frame = Frame { request: self.next_request(), cmd: decoded.cmd, ask };
+        let frame = Frame { number: self.next_request(), cmd: decoded.cmd, request };
         Admitted { frame, req_id: decoded.req_id, protocol2: decoded.protocol2 }
     }
 
@@ -118,8 +118,8 @@ impl RequestFilter {
             _ => ("frame too large", text.as_str()),
         };
         let problem = Problem { label, text: words.to_owned(), bytes: Vec::new() };
-        let ask = reject(text, Some(problem));
-        Frame { request: self.next_request(), cmd: None, ask }
+        let request = reject(text, Some(problem));
+        Frame { number: self.next_request(), cmd: None, request }
     }
 
     fn authenticate(&mut self, token: &str) -> CoreRequest {

@@ -19,7 +19,7 @@ fn filter(tokens: &[&str]) -> RequestFilter {
 
 /// Returns a frame's request kind or error message, and the label of the problem that it causes.
 fn outcome(filter: &mut RequestFilter, payload: &[u8]) -> (String, Option<&'static str>) {
-    match filter.admit(decode(payload), payload).frame.ask {
+    match filter.admit(decode(payload), payload).frame.request {
         CoreRequest::Hello => ("hello".to_owned(), None),
         CoreRequest::Ping => ("ping".to_owned(), None),
         CoreRequest::AuthOk => ("confirm".to_owned(), None),
@@ -85,7 +85,7 @@ fn no_token_or_secret_is_shown() {
         frame(&[("cmd", "AddWebhook"), ("secret", "hidden")]),
     ] {
         let rejected = filter(&["one"]).admit(decode(&request), &request);
-        let CoreRequest::Reject(rejection) = rejected.frame.ask else { panic!("it was accepted") };
+        let CoreRequest::Reject(rejection) = rejected.frame.request else { panic!("it was accepted") };
         let problem = rejection.problem.expect("a problem");
         assert!(problem.bytes.is_empty() && !problem.text.contains("hidden"), "{problem:?}");
     }
@@ -97,11 +97,11 @@ fn frames_are_counted_from_zero_and_only_their_start_is_kept() {
     let long = [b"\xc1".as_slice(), &[7; 1000]].concat();
     for expected in 0..3 {
         let frame = filter.admit(decode(&long), &long).frame;
-        assert_eq!(frame.request, expected);
-        let CoreRequest::Reject(rejection) = frame.ask else { panic!("a broken frame was accepted") };
+        assert_eq!(frame.number, expected);
+        let CoreRequest::Reject(rejection) = frame.request else { panic!("a broken frame was accepted") };
         assert_eq!(rejection.problem.map(|problem| problem.bytes.len()), Some(PROBLEM_FRAME_BYTES_MAX));
     }
-    assert_eq!(filter.oversize(u32::MAX).request, 3);
+    assert_eq!(filter.oversize(u32::MAX).number, 3);
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn other_protocols_are_recognized_and_their_bytes_are_not_kept() {
         (b"*2\r\n", "Redis"),
         (b"\xff\xff\xff\xff", "frame too large"),
     ] {
-        let CoreRequest::Reject(rejection) = filter(&[]).oversize(u32::from_be_bytes(*header)).ask else {
+        let CoreRequest::Reject(rejection) = filter(&[]).oversize(u32::from_be_bytes(*header)).request else {
             panic!("it was accepted")
         };
         assert!(rejection.text.starts_with("Frame too large: "), "what is answered stays the same");
@@ -124,7 +124,7 @@ fn other_protocols_are_recognized_and_their_bytes_are_not_kept() {
 #[test]
 fn no_bytes_of_an_unauthenticated_client_are_kept() {
     let request = b"\xc1secret";
-    let CoreRequest::Reject(rejection) = filter(&["one"]).admit(decode(request), request).frame.ask else {
+    let CoreRequest::Reject(rejection) = filter(&["one"]).admit(decode(request), request).frame.request else {
         panic!("a broken frame was accepted")
     };
     assert_eq!(rejection.problem.expect("a problem").bytes, b"");

@@ -104,7 +104,7 @@ fn group_key(entry: &AddEntry) -> GroupKey<'_> {
     let (queue, key) = (entry.queue(), entry.key());
     let (decision, id, id_text) = match &entry.add {
         LoggedAdd::Decided(record) => (record.decision.code as u8, record.add.custom_id.as_ref(), None),
-        LoggedAdd::Refused(rejected) => (u8::MAX, None, rejected.add.custom_id.as_deref()),
+        LoggedAdd::Invalid(rejected) => (u8::MAX, None, rejected.add.custom_id.as_deref()),
     };
     let name = if key.is_none() && id.is_none() && id_text.is_none() { entry.name() } else { None };
     GroupKey { decision, key, id, id_text, name, queue }

@@ -14,8 +14,8 @@ const DATA_BYTES_MAX: usize = 1024 * 1024;
 /// Returns a page of the adds whose numbers are in `range`. `newest` is the number of the newest add in any queue.
 pub fn page(core: &CoreView<'_>, queue: Option<&str>, range: Range<u64>, limit: usize, ascending: bool) -> Value {
     let entries: Box<dyn Iterator<Item = &AddEntry>> = match ascending {
-        true => Box::new(core.activity.after(range.start - 1)),
-        false => Box::new(core.activity.before(range.end)),
+        true => Box::new(core.add_log.after(range.start - 1)),
+        false => Box::new(core.add_log.before(range.end)),
     };
     let in_range = entries.take_while(|entry| range.contains(&entry.seq));
     let mut matching = in_range.filter(|entry| queue.is_none_or(|queue| entry.queue() == Some(queue))).peekable();
@@ -24,13 +24,13 @@ pub fn page(core: &CoreView<'_>, queue: Option<&str>, range: Range<u64>, limit: 
         && let Some(entry) = matching.next_if(|entry| adds.is_empty() || bytes + entry.data_bytes <= DATA_BYTES_MAX)
     {
         bytes += entry.data_bytes;
-        adds.push(row(entry, core.activity.explainer));
+        adds.push(row(entry, core.add_log.explainer));
     }
     json!({
         "adds": adds,
         "hasMore": matching.peek().is_some(),
-        "oldest": core.activity.oldest_seq(),
-        "newest": core.activity.newest_seq(),
+        "oldest": core.add_log.oldest_seq(),
+        "newest": core.add_log.newest_seq(),
         "now": core.now.0,
     })
 }
@@ -47,7 +47,7 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "dataBytes": entry.data_bytes,
     });
     match &entry.add {
-        LoggedAdd::Refused(rejected) => {
+        LoggedAdd::Invalid(rejected) => {
             row["decision"] = DecisionCode::RejectedInvalid.as_str().into();
             row["error"] = rejected.text.as_str().into();
             row["why"] = rejected.text.as_str().into();
@@ -78,7 +78,7 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
                 row["ignored"] = record.add.unknown_options().into();
             }
             // The log keeps only the start of a large payload, which cannot be decoded.
-            if let Some(data) = record.add.data.as_ref().filter(|_| !entry.data_is_cut()) {
+            if let Some(data) = record.add.data.as_ref().filter(|_| !entry.is_truncated()) {
                 row["data"] = onceover_wire::json::to_json_value(data);
             }
         }

@@ -6,7 +6,7 @@
 
 use crate::common::client::Client;
 use crate::common::explainer::Explainer;
-use crate::common::limits::{ACTIVITY_BYTES_MAX, ACTIVITY_ENTRIES_MAX, ACTIVITY_PAYLOAD_BYTES_MAX};
+use crate::common::limits::{ADD_LOG_BYTES_MAX, ADD_LOG_ENTRIES_MAX, ADD_LOG_PAYLOAD_BYTES_MAX};
 use crate::common::rate::Rate;
 pub use crate::observe::add_groups::Group;
 use crate::observe::add_ring::Ring;
@@ -43,7 +43,8 @@ pub enum LoggedAdd {
     /// The engine made a decision.
     Decided(Box<AddRecord>),
     /// The add was invalid, and never reached the engine.
-    Refused(Box<InvalidEntry>),
+    #[serde(rename = "Refused")]
+    Invalid(Box<InvalidEntry>),
 }
 
 /// An add that was rejected before it reached the engine.
@@ -69,7 +70,7 @@ pub enum AddSource {
     /// The broker itself, for a follower or the next run of a repeating job.
     Broker,
     /// The label of a client from before the last restart.
-    Earlier(Arc<str>),
+    PreviousRun(Arc<str>),
 }
 
 impl From<AddSource> for String {
@@ -82,7 +83,7 @@ impl From<String> for AddSource {
     fn from(label: String) -> AddSource {
         let known =
             [AddSource::App, AddSource::Http, AddSource::Broker].into_iter().find(|source| source.label() == label);
-        known.unwrap_or_else(|| AddSource::Earlier(label.into()))
+        known.unwrap_or_else(|| AddSource::PreviousRun(label.into()))
     }
 }
 
@@ -95,7 +96,7 @@ impl AddSource {
             AddSource::App => "window".to_owned(),
             AddSource::Http => "HTTP".to_owned(),
             AddSource::Broker => "broker".to_owned(),
-            AddSource::Earlier(label) => label.to_string(),
+            AddSource::PreviousRun(label) => label.to_string(),
         }
     }
 }
@@ -106,7 +107,7 @@ impl AddEntry {
     pub fn at(&self) -> Timestamp {
         match &self.add {
             LoggedAdd::Decided(record) => record.at,
-            LoggedAdd::Refused(rejected) => rejected.at,
+            LoggedAdd::Invalid(rejected) => rejected.at,
         }
     }
 
@@ -114,7 +115,7 @@ impl AddEntry {
     pub fn decided(&self) -> Option<&AddRecord> {
         match &self.add {
             LoggedAdd::Decided(record) => Some(record),
-            LoggedAdd::Refused(_) => None,
+            LoggedAdd::Invalid(_) => None,
         }
     }
 
@@ -123,7 +124,7 @@ impl AddEntry {
     pub fn queue(&self) -> Option<&str> {
         match &self.add {
             LoggedAdd::Decided(record) => Some(&record.add.spec.queue),
-            LoggedAdd::Refused(rejected) => rejected.add.queue.as_deref(),
+            LoggedAdd::Invalid(rejected) => rejected.add.queue.as_deref(),
         }
     }
 
@@ -132,7 +133,7 @@ impl AddEntry {
     pub fn key(&self) -> Option<&str> {
         match &self.add {
             LoggedAdd::Decided(record) => record.add.dedup_key.as_deref(),
-            LoggedAdd::Refused(rejected) => rejected.add.key.as_deref(),
+            LoggedAdd::Invalid(rejected) => rejected.add.key.as_deref(),
         }
     }
 
@@ -141,7 +142,7 @@ impl AddEntry {
     pub fn custom_id(&self) -> Option<String> {
         match &self.add {
             LoggedAdd::Decided(record) => record.add.custom_id.as_ref().map(ToString::to_string),
-            LoggedAdd::Refused(rejected) => rejected.add.custom_id.clone(),
+            LoggedAdd::Invalid(rejected) => rejected.add.custom_id.clone(),
         }
     }
 
@@ -150,7 +151,7 @@ impl AddEntry {
     pub fn name(&self) -> Option<&str> {
         match &self.add {
             LoggedAdd::Decided(record) => Some(&record.add.spec.name),
-            LoggedAdd::Refused(rejected) => rejected.add.name.as_deref(),
+            LoggedAdd::Invalid(rejected) => rejected.add.name.as_deref(),
         }
     }
 
@@ -162,19 +163,19 @@ impl AddEntry {
 
     /// Returns whether the payload was truncated, in which case the add cannot be replayed.
     #[must_use]
-    pub fn data_is_cut(&self) -> bool {
-        self.data_bytes > ACTIVITY_PAYLOAD_BYTES_MAX
+    pub fn is_truncated(&self) -> bool {
+        self.data_bytes > ADD_LOG_PAYLOAD_BYTES_MAX
     }
 
     #[must_use]
-    pub fn is(&self, category: Mark) -> bool {
-        let Some(record) = self.decided() else { return category == Mark::Rejected };
+    pub fn is_in(&self, category: Category) -> bool {
+        let Some(record) = self.decided() else { return category == Category::Rejected };
         match category {
-            Mark::Collapsed => record.decision.code.outcome() == Outcome::Deduplicated,
-            Mark::Rejected => record.decision.code.outcome() == Outcome::Rejected,
-            Mark::DataDiffers => record.decision.facts.data_differs,
-            Mark::Replay => record.replay_of.is_some(),
-            Mark::MayRunTwice => record.decision.may_run_twice(),
+            Category::Deduplicated => record.decision.code.outcome() == Outcome::Deduplicated,
+            Category::Rejected => record.decision.code.outcome() == Outcome::Rejected,
+            Category::DataDiffers => record.decision.facts.data_differs,
+            Category::Replay => record.replay_of.is_some(),
+            Category::MayRunTwice => record.decision.may_run_twice(),
         }
     }
 
@@ -182,7 +183,7 @@ impl AddEntry {
     fn has_identity(&self) -> bool {
         match &self.add {
             LoggedAdd::Decided(record) => record.add.dedup_key.is_some() || record.add.custom_id.is_some(),
-            LoggedAdd::Refused(rejected) => rejected.add.key.is_some() || rejected.add.custom_id.is_some(),
+            LoggedAdd::Invalid(rejected) => rejected.add.key.is_some() || rejected.add.custom_id.is_some(),
         }
     }
 
@@ -190,7 +191,7 @@ impl AddEntry {
         const ENTRY: usize = 512;
         let variable = match &self.add {
             LoggedAdd::Decided(record) => add_bytes(&record.add),
-            LoggedAdd::Refused(rejected) => {
+            LoggedAdd::Invalid(rejected) => {
                 let RejectedAdd { queue, name, key, custom_id } = &rejected.add;
                 let texts = [queue, name, key, custom_id].map(|text| text.as_ref().map_or(0, String::len));
                 texts.iter().sum::<usize>() + rejected.text.len()
@@ -216,9 +217,9 @@ fn add_bytes(add: &Add) -> usize {
 
 /// A category to filter entries by. The log indexes each category, so that paging needs no scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mark {
+pub enum Category {
     /// The add was deduplicated, and created no job.
-    Collapsed,
+    Deduplicated,
     /// The add got an error response.
     Rejected,
     /// The add was deduplicated, and its payload differs from the owner's.
@@ -229,14 +230,14 @@ pub enum Mark {
     MayRunTwice,
 }
 
-impl Mark {
-    pub(crate) const ALL: [Mark; 5] =
-        [Mark::Collapsed, Mark::Rejected, Mark::DataDiffers, Mark::Replay, Mark::MayRunTwice];
+impl Category {
+    pub(crate) const ALL: [Category; 5] =
+        [Category::Deduplicated, Category::Rejected, Category::DataDiffers, Category::Replay, Category::MayRunTwice];
 }
 
 /// The add log.
 #[derive(Debug, Default)]
-pub struct Activity {
+pub struct AddLog {
     /// Adds without a key or custom ID.
     plain: Ring,
     /// Adds with a key or custom ID.
@@ -264,7 +265,7 @@ fn merged<T: Copy>(
     })
 }
 
-impl Activity {
+impl AddLog {
     /// Returns the entry with this sequence number, unless it was evicted.
     #[must_use]
     pub fn get(&self, seq: u64) -> Option<&AddEntry> {
@@ -333,12 +334,12 @@ impl Activity {
 
     /// Counts the entries that have `category` and a greater number than `since`.
     #[must_use]
-    pub fn marked(&self, category: Mark, since: u64) -> usize {
+    pub fn count_in(&self, category: Category, since: u64) -> usize {
         self.plain.count_in(category, since) + self.keyed.count_in(category, since)
     }
 
     /// Returns the entries that have `category` and a smaller number than `before`, newest first.
-    pub fn marked_before(&self, category: Mark, before: u64) -> impl Iterator<Item = &AddEntry> {
+    pub fn in_category_before(&self, category: Category, before: u64) -> impl Iterator<Item = &AddEntry> {
         merged(
             self.keyed.in_category_before(category, before),
             self.plain.in_category_before(category, before),
@@ -363,7 +364,7 @@ impl Activity {
     }
 
     /// Continues the numbering after `before`, the previous database's log, so that a sequence number never refers to two adds.
-    pub(crate) fn inherit(&mut self, before: &Activity) {
+    pub(crate) fn inherit(&mut self, before: &AddLog) {
         self.explainer = before.explainer;
         self.totals = before.totals;
         self.newest_seq += before.newest_seq;
@@ -406,13 +407,13 @@ impl Activity {
         self.rate.add(now, 1);
         let code = match &add {
             LoggedAdd::Decided(record) => record.decision.code,
-            LoggedAdd::Refused(_) => DecisionCode::RejectedInvalid,
+            LoggedAdd::Invalid(_) => DecisionCode::RejectedInvalid,
         };
         self.totals[code as usize] += 1;
         let (add, data_bytes) = with_truncated_data(add);
         let entry = AddEntry { seq: self.newest_seq, add, source, took_us, data_bytes, owner_data };
         self.ring_of(&entry).push(entry);
-        while self.len() > ACTIVITY_ENTRIES_MAX || self.plain.bytes() + self.keyed.bytes() > ACTIVITY_BYTES_MAX {
+        while self.len() > ADD_LOG_ENTRIES_MAX || self.plain.bytes() + self.keyed.bytes() > ADD_LOG_BYTES_MAX {
             let evicted = (self.plain_exceeds_share() && self.plain.pop()) || self.keyed.pop() || self.plain.pop();
             if !evicted {
                 break;
@@ -434,7 +435,7 @@ impl Activity {
 
     /// Returns whether adds without a key or custom ID exceed their guaranteed share of the log.
     fn plain_exceeds_share(&self) -> bool {
-        self.plain.len() > ACTIVITY_ENTRIES_MAX / PLAIN_SHARE || self.plain.bytes() > ACTIVITY_BYTES_MAX / PLAIN_SHARE
+        self.plain.len() > ADD_LOG_ENTRIES_MAX / PLAIN_SHARE || self.plain.bytes() > ADD_LOG_BYTES_MAX / PLAIN_SHARE
     }
 }
 
@@ -446,8 +447,8 @@ fn with_truncated_data(mut add: LoggedAdd) -> (LoggedAdd, usize) {
     let LoggedAdd::Decided(record) = &mut add else { return (add, 0) };
     let Some(data) = &record.add.data else { return (add, 0) };
     let data_bytes = data.len();
-    if data_bytes > ACTIVITY_PAYLOAD_BYTES_MAX {
-        record.add.data = Some(Arc::from(&data[..ACTIVITY_PAYLOAD_BYTES_MAX]));
+    if data_bytes > ADD_LOG_PAYLOAD_BYTES_MAX {
+        record.add.data = Some(Arc::from(&data[..ADD_LOG_PAYLOAD_BYTES_MAX]));
     }
     (add, data_bytes)
 }

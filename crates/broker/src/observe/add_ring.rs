@@ -1,14 +1,14 @@
 //! An indexed ring buffer of adds, oldest first. The log has two (`add_log.rs`), so each has gaps in its sequence numbers.
 
 use crate::observe::add_groups::{Group, GroupIndex, same};
-use crate::observe::add_log::{AddEntry, Mark};
+use crate::observe::add_log::{AddEntry, Category};
 use std::collections::VecDeque;
 
 #[derive(Debug, Default)]
 pub(crate) struct Ring {
     entries: VecDeque<AddEntry>,
-    /// The sequence numbers of the entries with each mark, ascending. Indexed by `Mark`.
-    by_category: [VecDeque<u64>; Mark::ALL.len()],
+    /// The sequence numbers of the entries with each mark, ascending. Indexed by `Category`.
+    by_category: [VecDeque<u64>; Category::ALL.len()],
     groups: GroupIndex,
     bytes: usize,
     has_dropped: bool,
@@ -47,13 +47,13 @@ impl Ring {
         self.entries.range(self.entries.partition_point(|entry| entry.seq <= after)..)
     }
 
-    pub(crate) fn count_in(&self, category: Mark, since: u64) -> usize {
+    pub(crate) fn count_in(&self, category: Category, since: u64) -> usize {
         let numbers = &self.by_category[category as usize];
         numbers.len() - numbers.partition_point(|seq| *seq <= since)
     }
 
     /// Returns the entries that have `category` and a smaller number than `before`, newest first.
-    pub(crate) fn in_category_before(&self, category: Mark, before: u64) -> impl Iterator<Item = &AddEntry> {
+    pub(crate) fn in_category_before(&self, category: Category, before: u64) -> impl Iterator<Item = &AddEntry> {
         let numbers = &self.by_category[category as usize];
         let end = numbers.partition_point(|seq| *seq < before);
         numbers.range(..end).rev().filter_map(|seq| self.get(*seq))
@@ -79,7 +79,7 @@ impl Ring {
 
     pub(crate) fn push(&mut self, entry: AddEntry) {
         self.bytes += entry.weight();
-        for category in Mark::ALL.into_iter().filter(|category| entry.is(*category)) {
+        for category in Category::ALL.into_iter().filter(|category| entry.is_in(*category)) {
             self.by_category[category as usize].push_back(entry.seq);
         }
         self.groups.record(&entry, |seq| get(&self.entries, seq));

@@ -1,7 +1,7 @@
 //! Tracks connections and their protocol problems. Only for display: no decision depends on this data.
 
 use crate::common::client::{Client, Problem, Transport};
-use crate::common::limits::{PROBLEMS_MAX, PROBLEMS_OF_ONE_MAX, SHOWN_TEXT_BYTES_MAX};
+use crate::common::limits::{PROBLEMS_MAX, PROBLEMS_PER_PROCESS_MAX, SHOWN_TEXT_BYTES_MAX};
 use crate::common::rate::Rate;
 use crate::observe::metrics::LatencySample;
 use onceover_engine::api::command::Command;
@@ -112,7 +112,7 @@ impl ConnTable {
 
     /// Returns the number of connections since startup.
     #[must_use]
-    pub fn connected_ever(&self) -> u64 {
+    pub fn total_connections(&self) -> u64 {
         self.total_connections
     }
 
@@ -226,7 +226,7 @@ impl ConnTable {
         problem.text = truncate(problem.text.into()).into_owned();
         let is_own = |entry: &ProblemEntry| entry.client.is_same_process(&client);
         let own = self.problems.iter().filter(|entry| is_own(entry)).count();
-        if own >= PROBLEMS_OF_ONE_MAX {
+        if own >= PROBLEMS_PER_PROCESS_MAX {
             let oldest = self.problems.iter().position(is_own).expect("there are some");
             self.problems.remove(oldest);
         } else if self.problems.len() == PROBLEMS_MAX {

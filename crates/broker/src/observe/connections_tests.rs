@@ -39,7 +39,7 @@ fn commands_are_counted_while_the_connection_is_open() {
     assert!(table.client(ConnId(1)).is_some(), "it left in this turn");
     table.prune_disconnected();
     assert!(table.client(ConnId(1)).is_none());
-    assert_eq!((table.len(), table.connected_ever()), (0, 1));
+    assert_eq!((table.len(), table.total_connections()), (0, 1));
     assert_eq!(table.newest().map(|client| client.conn), Some(ConnId(1)));
 }
 
@@ -67,8 +67,8 @@ fn a_noisy_program_leaves_room_for_the_problems_of_others() {
         table.problem(Timestamp(0), again, problem(&number.to_string()));
     }
     let texts: Vec<_> = table.problems().map(|entry| entry.problem.text.as_str()).collect();
-    assert_eq!(texts.len(), PROBLEMS_OF_ONE_MAX + 1);
-    assert_eq!((texts[0], texts[PROBLEMS_OF_ONE_MAX]), ("599", "quiet"));
+    assert_eq!(texts.len(), PROBLEMS_PER_PROCESS_MAX + 1);
+    assert_eq!((texts[0], texts[PROBLEMS_PER_PROCESS_MAX]), ("599", "quiet"));
 }
 
 #[test]

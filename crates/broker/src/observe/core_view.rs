@@ -1,6 +1,6 @@
 //! Read-only access to the core between two turns, for queries from the UI.
 
-use crate::observe::add_log::Activity;
+use crate::observe::add_log::AddLog;
 use crate::observe::connections::ConnTable;
 use crate::observe::health::HealthNotices;
 use crate::observe::history::History;
@@ -23,9 +23,9 @@ pub struct CoreView<'a> {
     pub revision: u64,
     pub engine: &'a Engine,
     /// The add log.
-    pub activity: &'a Activity,
+    pub add_log: &'a AddLog,
     /// The error of the last database write. `None` if it succeeded.
-    pub trouble: Option<&'a str>,
+    pub write_error: Option<&'a str>,
     /// Per-second counts of each queue over the last minute.
     pub last_minute: &'a LastMinute,
     /// Notices about the database and the clock.
@@ -97,20 +97,20 @@ impl CoreView<'_> {
 
     /// Returns the causes of muted alerts, or an empty list if the database cannot be read.
     #[must_use]
-    pub fn muted_alarms(&self) -> Vec<String> {
+    pub fn muted_alerts(&self) -> Vec<String> {
         self.storage.muted_alerts().unwrap_or_default()
     }
 
     /// Returns the rate of adds over the last 5s.
     #[must_use]
     pub fn adds_per_s(&self) -> f64 {
-        self.activity.per_second(self.now)
+        self.add_log.per_second(self.now)
     }
 
     /// Returns whether the add rate or any connection's command rate will change even without new activity.
     #[must_use]
     pub fn has_moving_rate(&self) -> bool {
-        self.activity.is_rate_moving(self.now)
+        self.add_log.is_rate_moving(self.now)
             || self.connections.iter().any(|info| info.commands_rate.is_moving(self.now))
     }
 }

@@ -61,7 +61,7 @@ impl Default for EventFeed {
 impl EventFeed {
     /// Subscribes to all future items.
     #[must_use]
-    pub fn watch(&self) -> broadcast::Receiver<FeedItem> {
+    pub fn subscribe(&self) -> broadcast::Receiver<FeedItem> {
         self.sender.subscribe()
     }
 

@@ -14,17 +14,17 @@ pub struct Item {
     /// The queue of a job event. `None` for other events.
     pub job_queue: Option<Arc<str>>,
     /// The event's fields, as a JSON object.
-    pub members: Value,
+    pub fields: Value,
 }
 
 #[must_use]
 pub fn item(item: &FeedItem) -> Item {
     match item {
         FeedItem::Event(event) => {
-            let members = event_fields(event);
-            Item { name: event_name(&event.kind), job_queue: Some(Arc::clone(&event.queue)), members }
+            let fields = event_fields(event);
+            Item { name: event_name(&event.kind), job_queue: Some(Arc::clone(&event.queue)), fields }
         }
-        FeedItem::Notice(notice) => Item { name: notice.name, job_queue: None, members: notice_fields(notice) },
+        FeedItem::Notice(notice) => Item { name: notice.name, job_queue: None, fields: notice_fields(notice) },
     }
 }
 

@@ -9,7 +9,7 @@ fn events_of_jobs_carry_no_data() {
     let render = |kind| {
         let event = Event { queue: "q".into(), job: Some(JobId::parse("j")), at: Timestamp(5), kind };
         let item = item(&FeedItem::Event(event));
-        (item.name, item.members.to_string())
+        (item.name, item.fields.to_string())
     };
     let members = |more: &str| format!(r#"{{"jobId":"j"{more},"queue":"q","timestamp":5}}"#);
     assert_eq!(render(EventKind::Completed { result: Some(vec![1].into()) }), ("job:completed", members("")));
@@ -28,5 +28,5 @@ fn notices_carry_their_fields() {
     let notice = DashboardEvent { at: Timestamp(0), name: "queue:drained", fields };
     let render = item(&FeedItem::Notice(notice));
     assert_eq!((render.name, render.job_queue), ("queue:drained", None));
-    assert_eq!(render.members, json!({"queue": "q", "count": 2, "share": 0.5}));
+    assert_eq!(render.fields, json!({"queue": "q", "count": 2, "share": 0.5}));
 }

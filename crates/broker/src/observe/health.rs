@@ -17,7 +17,7 @@ const RETRY_INTERVAL: Millis = Millis(10_000);
 pub struct HealthNotice {
     /// When it was noticed.
     pub at: Timestamp,
-    pub what: Event,
+    pub event: Event,
 }
 
 /// An event that does not stop the broker.
@@ -26,7 +26,7 @@ pub enum Event {
     /// A message from the store about the database file.
     File(String),
     /// Commits succeed again.
-    WorksAgain {
+    Recovered {
         /// When the first commit failed.
         since: Timestamp,
         /// The error of the last failed commit.
@@ -69,7 +69,7 @@ impl HealthNotices {
     pub(crate) fn clock(&mut self, at: Timestamp, jump: Jump) {
         tracing::warn!(?jump, "the system clock jumped");
         // Keep only the latest jump, or a machine that sleeps every night would flood the UI.
-        self.notices.retain(|notice| !matches!(notice.what, Event::Clock(_)));
+        self.notices.retain(|notice| !matches!(notice.event, Event::Clock(_)));
         self.add(at, Event::Clock(jump));
         if let Some(write_error) = &mut self.write_error {
             write_error.tried_at = write_error.tried_at.min(at);
@@ -95,7 +95,7 @@ impl HealthNotices {
             Ok(()) => {
                 if let Some(WriteError { since, error, .. }) = self.write_error.take() {
                     tracing::info!("the database is writable again");
-                    self.add(now, Event::WorksAgain { since, error });
+                    self.add(now, Event::Recovered { since, error });
                     changed = true;
                 }
             }
@@ -114,11 +114,11 @@ impl HealthNotices {
         changed
     }
 
-    fn add(&mut self, at: Timestamp, what: Event) {
+    fn add(&mut self, at: Timestamp, event: Event) {
         if self.notices.len() == NOTICES_MAX {
             self.notices.pop_front();
         }
-        self.notices.push_back(HealthNotice { at, what });
+        self.notices.push_back(HealthNotice { at, event });
     }
 }
 

@@ -79,7 +79,7 @@ fn a_write_error_is_detected_and_cleared_while_idle() {
     storage.broken = false;
     assert!(notices.check_storage(Timestamp(21_000), &mut storage, false));
     assert_eq!(notices.write_error(), None);
-    let [HealthNotice { at: Timestamp(21_000), what: Event::WorksAgain { since, .. } }] =
+    let [HealthNotice { at: Timestamp(21_000), event: Event::Recovered { since, .. } }] =
         &notices.notices.as_slices().0
     else {
         panic!("{notices:?}")
@@ -103,10 +103,10 @@ fn warnings_are_bounded_and_only_the_last_clock_jump_is_kept() {
         assert!(notices.check_storage(Timestamp(at), &mut storage, true));
     }
     assert_eq!(notices.iter().count(), NOTICES_MAX);
-    assert_eq!(notices.iter().last().unwrap().what, Event::File("remark 19".to_owned()));
+    assert_eq!(notices.iter().last().unwrap().event, Event::File("remark 19".to_owned()));
     for at in 20..23 {
         notices.clock(Timestamp(at), Jump::Back { by: Millis(30_000), since: Timestamp(0) });
     }
     assert_eq!(notices.iter().count(), NOTICES_MAX);
-    assert_eq!(notices.iter().filter(|notice| matches!(notice.what, Event::Clock(_))).count(), 1);
+    assert_eq!(notices.iter().filter(|notice| matches!(notice.event, Event::Clock(_))).count(), 1);
 }

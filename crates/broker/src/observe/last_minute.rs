@@ -20,9 +20,9 @@ pub struct Second {
     /// Jobs created.
     pub added: u32,
     /// Deduplicated adds.
-    pub collapsed: u32,
+    pub deduplicated: u32,
     /// Jobs that completed or failed.
-    pub ended: u32,
+    pub finished: u32,
 }
 
 /// The last minute of every active queue.
@@ -64,8 +64,8 @@ impl LastMinute {
             let increase = |now: u64, before: u64| u32::try_from(now.saturating_sub(before)).unwrap_or(u32::MAX);
             let counts = Second {
                 added: increase(totals.pushed, before.pushed),
-                collapsed: increase(totals.deduplicated, before.deduplicated),
-                ended: increase(totals.completed + totals.failed, before.completed + before.failed),
+                deduplicated: increase(totals.deduplicated, before.deduplicated),
+                finished: increase(totals.completed + totals.failed, before.completed + before.failed),
             };
             if counts != Second::default() {
                 self.write(queue, counts);

@@ -12,7 +12,7 @@ fn roll(last_minute: &mut LastMinute, second: i64, pushed: u64, completed: u64) 
 fn shown(last_minute: &LastMinute, second: i64) -> Vec<(usize, u32, u32)> {
     let seconds = last_minute.of("q", Timestamp(second * 1_000 + 500));
     let non_empty = seconds.iter().rev().enumerate().filter(|(_, second)| **second != Second::default());
-    non_empty.map(|(back, second)| (back, second.added, second.ended)).collect()
+    non_empty.map(|(back, second)| (back, second.added, second.finished)).collect()
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn duplicates_are_counted_separately() {
         last_minute.roll(Timestamp(second * 1_000), std::iter::once((&name, totals)));
     }
     let seconds = last_minute.of("q", Timestamp(101_500));
-    assert_eq!(seconds.last(), Some(&Second { added: 0, collapsed: 5, ended: 0 }));
+    assert_eq!(seconds.last(), Some(&Second { added: 0, deduplicated: 5, finished: 0 }));
 }
 
 #[test]

@@ -33,7 +33,7 @@ const PREVIEW_BYTES_MAX: usize = 64 * 1024;
 const MIB: f64 = 1_048_576.0;
 
 /// Returns the response fields for a monitoring command.
-pub fn answer(core: &CoreView<'_>, query: &Monitor) -> Value {
+pub fn response(core: &CoreView<'_>, query: &Monitor) -> Value {
     match query {
         Monitor::Stats => json!({ "stats": short_stats(core) }),
         Monitor::Metrics => json!({ "metrics": metrics(core) }),

@@ -34,7 +34,7 @@ fn request(query: Query) -> Value {
 }
 
 fn command(query: Monitor) -> Value {
-    request(Box::new(move |core| answer(core, &query)))
+    request(Box::new(move |core| response(core, &query)))
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! The counts are kept in memory since startup. [`crate::observe::last_minute`] updates them once per second, so there is no cost per job.
 //! The current second is added at query time.
 
-use crate::common::limits::{MINUTES_MAX, MINUTES_QUEUES_MAX, MINUTES_TOGETHER_MAX};
+use crate::common::limits::{MINUTES_MAX, MINUTES_QUEUES_MAX, MINUTES_TOTAL_MAX};
 use onceover_engine::api::reply::Totals;
 use onceover_engine::time::Timestamp;
 use std::collections::{HashMap, VecDeque};
@@ -109,7 +109,7 @@ impl AllMinutes {
         let held = |lines: &HashMap<Arc<str>, QueueMinutes>| -> usize {
             lines.values().flat_map(QueueMinutes::series).map(|series| series.counts.len()).sum()
         };
-        while held(&self.queues) > MINUTES_TOGETHER_MAX {
+        while held(&self.queues) > MINUTES_TOTAL_MAX {
             let series = || self.queues.values().flat_map(QueueMinutes::series);
             let oldest = series().filter_map(|series| series.counts.front()).map(|(minute, _)| *minute).min();
             let newest = series().filter_map(Minutes::last_minute).max();

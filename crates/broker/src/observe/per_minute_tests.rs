@@ -42,7 +42,7 @@ fn the_total_is_bounded_and_a_removed_queue_restarts_from_zero() {
     let held = |all: &AllMinutes| {
         all.queues.values().map(|line| line.completed.counts.len() + line.failed.counts.len()).sum::<usize>()
     };
-    assert!(held(&all) <= MINUTES_TOGETHER_MAX, "{}", held(&all));
+    assert!(held(&all) <= MINUTES_TOTAL_MAX, "{}", held(&all));
     assert_eq!(all.of("0").unwrap().completed.total, 2_000, "totals stay whole");
     assert_eq!(all.of("0").unwrap().completed.newest(), 1);
     for queue in &queues {

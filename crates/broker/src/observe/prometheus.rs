@@ -141,7 +141,7 @@ fn queues(page: &mut Page, core: &CoreView<'_>) {
 
 fn deduplication(page: &mut Page, core: &CoreView<'_>) {
     page.header("onceover_adds_total", "counter", "Total adds since startup, by decision and its outcome.");
-    for (code, count) in core.activity.totals() {
+    for (code, count) in core.add_log.totals() {
         let outcome = match code.outcome() {
             Outcome::Created => "created",
             Outcome::Deduplicated => "deduplicated",

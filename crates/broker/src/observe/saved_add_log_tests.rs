@@ -57,19 +57,19 @@ fn full(data_bytes: usize) -> LoggedAdd {
 
 fn invalid() -> LoggedAdd {
     let add = RejectedAdd { key: Some("k".to_owned()), ..RejectedAdd::default() };
-    LoggedAdd::Refused(Box::new(InvalidEntry { at: AT, origin: Origin::Internal, text: "no".to_owned(), add }))
+    LoggedAdd::Invalid(Box::new(InvalidEntry { at: AT, origin: Origin::Internal, text: "no".to_owned(), add }))
 }
 
-fn next(log: &Activity) -> Activity {
-    let mut next = Activity::default();
+fn next(log: &AddLog) -> AddLog {
+    let mut next = AddLog::default();
     restore(&mut next, &serialize(log));
     next
 }
 
 #[test]
 fn a_saved_log_is_restored_unchanged() {
-    let mut log = Activity::default();
-    for (add, source) in [(full(3), AddSource::App), (invalid(), AddSource::Earlier("node #3".into()))] {
+    let mut log = AddLog::default();
+    for (add, source) in [(full(3), AddSource::App), (invalid(), AddSource::PreviousRun("node #3".into()))] {
         log.record(AT, add, source, 12);
     }
     let mut next = next(&log);
@@ -80,28 +80,28 @@ fn a_saved_log_is_restored_unchanged() {
 
 #[test]
 fn the_newest_are_kept_within_their_bounds() {
-    let mut log = Activity::default();
-    for _ in 0..KEPT_ADDS_MAX + 10 {
+    let mut log = AddLog::default();
+    for _ in 0..SAVED_ADDS_MAX + 10 {
         log.record(AT, invalid(), AddSource::Broker, 0);
     }
     let few = next(&log);
-    assert_eq!((few.len(), few.oldest_seq(), few.dropped()), (KEPT_ADDS_MAX, Some(11), 0));
+    assert_eq!((few.len(), few.oldest_seq(), few.dropped()), (SAVED_ADDS_MAX, Some(11), 0));
     // A serialized payload takes twice its size.
     for _ in 0..5 {
-        log.record(AT, full(KEPT_ADDS_BYTES_MAX / 40), AddSource::Broker, 0);
+        log.record(AT, full(SAVED_ADDS_BYTES_MAX / 40), AddSource::Broker, 0);
     }
-    let long = 2 * KEPT_ADDS_BYTES_MAX / 40;
-    assert!(serialize(&log).iter().map(String::len).sum::<usize>() <= KEPT_ADDS_BYTES_MAX);
+    let long = 2 * SAVED_ADDS_BYTES_MAX / 40;
+    assert!(serialize(&log).iter().map(String::len).sum::<usize>() <= SAVED_ADDS_BYTES_MAX);
     assert_eq!(serialize(&log).iter().rev().take_while(|text| text.len() > long).count(), 5);
 }
 
 #[test]
 fn unreadable_entries_are_skipped() {
-    let mut log = Activity::default();
+    let mut log = AddLog::default();
     log.record(AT, invalid(), AddSource::Broker, 0);
     let mut texts = serialize(&log);
     texts.insert(0, r#"{"seq": 1, "shape": "of another version"}"#.to_owned());
-    let mut next = Activity::default();
+    let mut next = AddLog::default();
     restore(&mut next, &texts);
     assert_eq!(next.len(), 1);
 }

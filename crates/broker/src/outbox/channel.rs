@@ -3,7 +3,7 @@
 //! Unlike an ordinary channel, it does not wake a connection that is running and will poll before it waits. A task that is woken while it
 //! runs is queued behind all others, and another thread is woken to help.
 
-use crate::outbox::Out;
+use crate::outbox::Outgoing;
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -26,7 +26,7 @@ struct Shared(Mutex<Queue>);
 
 #[derive(Debug, Default)]
 struct Queue {
-    batches: VecDeque<Vec<Out>>,
+    batches: VecDeque<Vec<Outgoing>>,
     /// Wakes the receiver.
     waker: Option<Waker>,
     /// The receiver will poll before it waits, so it need not be woken.
@@ -43,7 +43,7 @@ pub fn batches() -> (BatchSender, BatchReceiver) {
 
 impl BatchSender {
     /// Sends a batch. If the connection has ended, the batch is dropped with the channel.
-    pub fn send(&self, batch: Vec<Out>) {
+    pub fn send(&self, batch: Vec<Outgoing>) {
         self.0.update_and_wake(|queue| queue.batches.push_back(batch));
     }
 }
@@ -56,12 +56,12 @@ impl Drop for BatchSender {
 
 impl BatchReceiver {
     /// Returns the next batch without waiting.
-    pub fn try_recv(&mut self) -> Option<Vec<Out>> {
+    pub fn try_recv(&mut self) -> Option<Vec<Outgoing>> {
         self.0.lock().batches.pop_front()
     }
 
     /// Waits for the next batch. Returns `None` once the core has dropped the sender.
-    pub async fn recv(&mut self) -> Option<Vec<Out>> {
+    pub async fn recv(&mut self) -> Option<Vec<Outgoing>> {
         poll_fn(|ctx| {
             let mut queue = self.0.lock();
             if let Some(batch) = queue.batches.pop_front() {

@@ -15,13 +15,13 @@ impl Wake for Woken {
     }
 }
 
-fn batch(request: u64) -> Vec<Out> {
-    vec![Out::Hello { request }]
+fn batch(request: u64) -> Vec<Outgoing> {
+    vec![Outgoing::Hello { request }]
 }
 
-fn first(batch: Option<Vec<Out>>) -> Option<u64> {
+fn first(batch: Option<Vec<Outgoing>>) -> Option<u64> {
     match batch?[..] {
-        [Out::Hello { request }] => Some(request),
+        [Outgoing::Hello { request }] => Some(request),
         _ => None,
     }
 }

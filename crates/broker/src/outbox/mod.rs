@@ -8,7 +8,9 @@
 pub(crate) mod channel;
 pub(crate) mod size;
 
-use crate::common::limits::{TURN_ANSWER_BYTES_MAX, UNSENT_BYTES_MAX, UNSENT_EVENT_BYTES_MAX, UNSENT_TOTAL_BYTES_MAX};
+use crate::common::limits::{
+    TURN_RESPONSE_BYTES_MAX, UNSENT_BYTES_MAX, UNSENT_EVENT_BYTES_MAX, UNSENT_TOTAL_BYTES_MAX,
+};
 use crate::outbox::channel::{BatchReceiver, BatchSender, batches};
 use onceover_engine::api::event::Event;
 use onceover_engine::api::reply::Reply;
@@ -21,7 +23,7 @@ use tokio::sync::Notify;
 
 /// A message for a connection to write.
 #[derive(Clone, Debug)]
-pub enum Out {
+pub enum Outgoing {
     /// The response to a request.
     Reply {
         /// The request's number within its connection.
@@ -29,7 +31,7 @@ pub enum Out {
         reply: Reply,
     },
     /// An error response.
-    Refused {
+    Error {
         /// The request's number within its connection.
         request: u64,
         text: Arc<str>,
@@ -47,7 +49,7 @@ pub enum Out {
         now: Timestamp,
     },
     /// The response to a monitoring command.
-    Figures {
+    Metrics {
         /// The request's number within its connection.
         request: u64,
         /// The response's fields.
@@ -96,10 +98,10 @@ pub struct OutputSize {
 }
 
 impl OutputSize {
-    pub fn add(&mut self, out: &Out) {
+    pub fn add(&mut self, out: &Outgoing) {
         let bytes = size::of_outgoing(out);
         self.bytes += bytes;
-        if let Out::Event(_) = out {
+        if let Outgoing::Event(_) = out {
             self.event_bytes += bytes;
         }
     }
@@ -126,7 +128,7 @@ impl ReplySender {
     }
 
     /// Sends a batch. Returns false if the backlog is over the limit, which closes the connection.
-    fn send(&self, batch: Vec<Out>, weight: OutputSize) -> bool {
+    fn send(&self, batch: Vec<Outgoing>, weight: OutputSize) -> bool {
         let OutputSize { bytes, event_bytes } = weight;
         self.backlog.unsent_event_bytes.fetch_add(event_bytes, Ordering::Relaxed);
         let before = self.backlog.unsent_bytes.fetch_add(bytes, Ordering::Relaxed);
@@ -198,7 +200,7 @@ pub struct Outbox {
 #[derive(Debug)]
 struct Queued {
     sender: ReplySender,
-    batch: Vec<Out>,
+    batch: Vec<Outgoing>,
     /// The size of `batch`.
     bytes: usize,
     /// The size of the events in `batch`.
@@ -210,7 +212,7 @@ impl Queued {
         self.sender.backlog.reason.get().is_some()
     }
 
-    fn clear(&mut self) -> Vec<Out> {
+    fn clear(&mut self) -> Vec<Outgoing> {
         (self.bytes, self.event_bytes) = (0, 0);
         std::mem::take(&mut self.batch)
     }
@@ -230,7 +232,7 @@ impl Outbox {
 
     /// Holds `out` for `conn` until [`Outbox::release`]. Does nothing if the connection is gone. If its output in this turn exceeds the
     /// limit, closes the connection immediately.
-    pub fn push(&mut self, conn: ConnId, out: Out) {
+    pub fn push(&mut self, conn: ConnId, out: Outgoing) {
         let Some(queued) = self.channels.get_mut(&conn).filter(|queued| !queued.is_closed()) else { return };
         if queued.batch.is_empty() {
             self.touched.push(conn);
@@ -249,14 +251,14 @@ impl Outbox {
     /// Returns whether the turn has produced so much output that its remaining commands should wait for the next turn.
     #[must_use]
     pub fn is_full(&self) -> bool {
-        self.turn_bytes > TURN_ANSWER_BYTES_MAX
+        self.turn_bytes > TURN_RESPONSE_BYTES_MAX
     }
 
     /// Works like [`Outbox::push`], for an event. Drops it and returns false if too many events are pending for the connection.
     #[must_use]
     pub fn push_event(&mut self, conn: ConnId, event: &Arc<Event>) -> bool {
         let Some(queued) = self.channels.get_mut(&conn) else { return true };
-        let out = Out::Event(Arc::clone(event));
+        let out = Outgoing::Event(Arc::clone(event));
         let event_bytes = queued.event_bytes + size::of_outgoing(&out);
         if event_bytes + queued.sender.backlog.unsent_event_bytes.load(Ordering::Relaxed) > UNSENT_EVENT_BYTES_MAX {
             return false;
@@ -279,7 +281,7 @@ impl Outbox {
     }
 
     /// Works like `release`, but calls `fill` on each message just before sending it. The added bytes count toward the limits.
-    pub fn release_filled(&mut self, mut fill: impl FnMut(&mut Out)) -> Vec<ConnId> {
+    pub fn release_filled(&mut self, mut fill: impl FnMut(&mut Outgoing)) -> Vec<ConnId> {
         let mut cut = Vec::new();
         self.turn_bytes = 0;
         for conn in std::mem::take(&mut self.touched) {
@@ -333,7 +335,7 @@ impl Outbox {
     /// Makes every connection write its pending output and then close.
     pub fn close_all(&mut self) {
         let conns: Vec<ConnId> = self.conns().collect();
-        conns.iter().for_each(|conn| self.push(*conn, Out::Close));
+        conns.iter().for_each(|conn| self.push(*conn, Outgoing::Close));
         self.release();
         self.channels.clear();
     }

@@ -7,33 +7,33 @@ use onceover_engine::api::event::EventKind;
 const A: ConnId = ConnId(1);
 const B: ConnId = ConnId(2);
 
-fn pong(request: u64) -> Out {
-    Out::Pong { request, now: Timestamp(0) }
+fn pong(request: u64) -> Outgoing {
+    Outgoing::Pong { request, now: Timestamp(0) }
 }
 
-fn event() -> Out {
-    Out::Event(Arc::new(Event { queue: Arc::from("q"), job: None, at: Timestamp(0), kind: EventKind::Paused }))
+fn event() -> Outgoing {
+    Outgoing::Event(Arc::new(Event { queue: Arc::from("q"), job: None, at: Timestamp(0), kind: EventKind::Paused }))
 }
 
 /// Returns the received output, one string per batch.
 fn received(end: &mut ReplyReceiver) -> Vec<String> {
-    let name = |out: &Out| match out {
-        Out::Reply { request, .. }
-        | Out::Refused { request, .. }
-        | Out::Hello { request }
-        | Out::Figures { request, .. }
-        | Out::Pong { request, .. } => request.to_string(),
-        Out::Event(_) => "event".to_owned(),
-        Out::Unsubscribed { .. } => "unsubscribed".to_owned(),
-        Out::Close => "close".to_owned(),
+    let name = |out: &Outgoing| match out {
+        Outgoing::Reply { request, .. }
+        | Outgoing::Error { request, .. }
+        | Outgoing::Hello { request }
+        | Outgoing::Metrics { request, .. }
+        | Outgoing::Pong { request, .. } => request.to_string(),
+        Outgoing::Event(_) => "event".to_owned(),
+        Outgoing::Unsubscribed { .. } => "unsubscribed".to_owned(),
+        Outgoing::Close => "close".to_owned(),
     };
     std::iter::from_fn(|| end.batches.try_recv())
         .map(|batch| batch.iter().map(name).collect::<Vec<_>>().join(" "))
         .collect()
 }
 
-fn error(bytes: usize) -> Out {
-    Out::Refused { request: 0, text: "x".repeat(bytes).into() }
+fn error(bytes: usize) -> Outgoing {
+    Outgoing::Error { request: 0, text: "x".repeat(bytes).into() }
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn a_slow_subscriber_loses_events_but_gets_its_replies() {
     let (line, mut end) = ReplySender::new();
     outbox.connect(A, line);
     let event = Arc::new(Event { queue: Arc::from("q"), job: None, at: Timestamp(0), kind: EventKind::Paused });
-    let fits = UNSENT_EVENT_BYTES_MAX / size::of_outgoing(&Out::Event(Arc::clone(&event)));
+    let fits = UNSENT_EVENT_BYTES_MAX / size::of_outgoing(&Outgoing::Event(Arc::clone(&event)));
     for number in 0..fits {
         assert!(outbox.push_event(A, &event), "event {number} of {fits}");
         // The limit applies whether the events are from one turn or many.

@@ -1,6 +1,6 @@
 //! Estimates the size of requests and responses, in memory and on the wire. Only limits depend on it, so it can be rough.
 
-use crate::outbox::Out;
+use crate::outbox::Outgoing;
 use onceover_engine::api::command::Batch;
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::api::reply::{FlowReply, JobRecord, Reply, RuleReply, ScheduleReply, WebhookReply};
@@ -41,13 +41,13 @@ fn of_rare(add: &Add) -> usize {
 }
 
 /// Estimates the size of one message to a client.
-pub fn of_outgoing(out: &Out) -> usize {
+pub fn of_outgoing(out: &Outgoing) -> usize {
     match out {
-        Out::Reply { reply, .. } => of_reply(reply),
-        Out::Refused { text, .. } => SMALL + text.len(),
-        Out::Hello { .. } | Out::Pong { .. } | Out::Unsubscribed { .. } | Out::Close => SMALL,
-        Out::Event(event) => of_event(event),
-        Out::Figures { body, .. } => of_metrics(body),
+        Outgoing::Reply { reply, .. } => of_reply(reply),
+        Outgoing::Error { text, .. } => SMALL + text.len(),
+        Outgoing::Hello { .. } | Outgoing::Pong { .. } | Outgoing::Unsubscribed { .. } | Outgoing::Close => SMALL,
+        Outgoing::Event(event) => of_event(event),
+        Outgoing::Metrics { body, .. } => of_metrics(body),
     }
 }
 

@@ -13,14 +13,14 @@ fn start() -> Instant {
 
 /// Returns a message with `count` commands. Its request numbers encode `number`.
 fn frames(conn: u64, number: u64, count: usize) -> Message {
-    let frame = |at: usize| Frame { request: number * 10_000 + at as u64, cmd: None, ask: CoreRequest::Ping };
+    let frame = |at: usize| Frame { number: number * 10_000 + at as u64, cmd: None, request: CoreRequest::Ping };
     let frames = (0..count).map(frame).collect();
     Message::Frames(Frames { conn: ConnId(conn), frames, bytes: 1, read_at: start(), last: false, permit: None })
 }
 
 fn name(message: &Message) -> String {
     match message {
-        Message::Frames(frames) => format!("{}.{}", frames.conn.0, frames.frames[0].request / 10_000),
+        Message::Frames(frames) => format!("{}.{}", frames.conn.0, frames.frames[0].number / 10_000),
         Message::HungUp(conn) => format!("{} hung up", conn.0),
         Message::Disconnected(conn) => format!("{} gone", conn.0),
         Message::ClearLog => "window".to_owned(),

@@ -176,7 +176,7 @@ impl Arrived {
         let since = self.last.filter(|(last, _)| last == conn).map_or(*read_at, |(_, since)| since);
         self.last = Some((*conn, since));
         let is_alone = read_at.saturating_duration_since(since) >= ALONE_AFTER;
-        let is_short = |Frame { ask, .. }: &Frame| match ask {
+        let is_short = |Frame { request, .. }: &Frame| match request {
             CoreRequest::Hello | CoreRequest::Ping | CoreRequest::AuthOk => true,
             CoreRequest::Engine(Command::Query(_)) => frames.len() == 1,
             CoreRequest::Engine(command) => is_alone && !command.is_chunked(),

@@ -5,7 +5,7 @@ use crate::common::client::Client;
 use crate::common::clock::TimeSource;
 use crate::core::Core;
 use crate::observe::change_hints::Hints;
-use crate::outbox::{Out, ReplyReceiver, ReplySender};
+use crate::outbox::{Outgoing, ReplyReceiver, ReplySender};
 use crate::scheduler::core_thread;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::{ChunkedCommand, Command, Query};
@@ -34,9 +34,9 @@ struct TestClient {
 
 impl TestClient {
     fn new(mailbox: &Mailbox, conn: u64) -> TestClient {
-        let (line, receiver) = ReplySender::new();
+        let (sender, receiver) = ReplySender::new();
         let client = Arc::new(Client::new(ConnId(conn), "127.0.0.1:5000".parse().unwrap()));
-        mailbox.send(Message::Connected { client, line }).unwrap();
+        mailbox.send(Message::Connected { client, sender }).unwrap();
         TestClient { conn: ConnId(conn), receiver, requests: 0, at: start() }
     }
 
@@ -44,7 +44,7 @@ impl TestClient {
         self.at += ALONE_AFTER;
         let frame = |command| {
             self.requests += 1;
-            Frame { request: self.requests, cmd: None, ask: CoreRequest::Engine(command) }
+            Frame { number: self.requests, cmd: None, request: CoreRequest::Engine(command) }
         };
         let frames: Vec<Frame> = commands.into_iter().map(frame).collect();
         let (conn, read_at) = (self.conn, self.at);
@@ -63,7 +63,7 @@ impl TestClient {
     fn responses(&mut self) -> Vec<u64> {
         let outs = std::iter::from_fn(|| self.receiver.batches.try_recv()).flatten();
         let number = |out| match out {
-            Out::Reply { request, reply } => {
+            Outgoing::Reply { request, reply } => {
                 assert!(!matches!(reply, Reply::Rejected(_)), "{reply:?}");
                 request
             }

@@ -13,12 +13,12 @@ pub fn split_off(frames: &mut Frames, max: Size) -> Option<Frames> {
     let sizes = frames.frames.iter().map(|frame| Size { commands: commands_of(frame), bytes: each });
     let fitting = max.fitting(sizes);
     if fitting == 0
-        && let Some(Frame { request, cmd, ask: CoreRequest::Chunk(chunk) }) = frames.frames.first_mut()
+        && let Some(Frame { number, cmd, request: CoreRequest::Chunk(chunk) }) = frames.frames.first_mut()
     {
         let adds = chunk.adds.len();
         if let Some(first) = chunk.split_off(max) {
             let bytes = each * first.adds.len() / adds;
-            let first = Frame { request: *request, cmd: cmd.clone(), ask: CoreRequest::Chunk(Box::new(first)) };
+            let first = Frame { number: *number, cmd: cmd.clone(), request: CoreRequest::Chunk(Box::new(first)) };
             return Some(portion(frames, vec![first], bytes));
         }
     }

@@ -19,7 +19,7 @@ fn batch(count: usize) -> CoreRequest {
 fn frames(requests: Vec<CoreRequest>, bytes: usize) -> Frames {
     let permits = Arc::new(Semaphore::new(bytes));
     let permit = permits.try_acquire_many_owned(bytes as u32).ok();
-    let frame = |(at, ask)| Frame { request: at as u64, cmd: None, ask };
+    let frame = |(at, request)| Frame { number: at as u64, cmd: None, request };
     let frames = requests.into_iter().enumerate().map(frame).collect();
     Frames { conn: ConnId(1), frames, bytes, read_at: Instant::now(), last: true, permit }
 }
@@ -28,7 +28,7 @@ fn frames(requests: Vec<CoreRequest>, bytes: usize) -> Frames {
 fn portions(mut rest: Frames) -> Vec<(Vec<u64>, usize, usize, bool)> {
     let mut portions = Vec::new();
     let describe = |frames: &Frames| {
-        let requests = frames.frames.iter().map(|frame| frame.request).collect();
+        let requests = frames.frames.iter().map(|frame| frame.number).collect();
         let held = frames.permit.as_ref().map_or(0, |permit| permit.num_permits());
         (requests, Size::of_frames(frames).commands, held, frames.last)
     };

@@ -6,7 +6,7 @@ use crate::common::client::Client;
 use crate::common::limits::{MESSAGE_FRAMES_MAX, SHORT_CHUNK_JOBS_MAX, SHORT_TURN_COMMANDS_MAX};
 use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame, Frames};
-use crate::outbox::{Out, OutputSize, ReplyReceiver, ReplySender};
+use crate::outbox::{Outgoing, OutputSize, ReplyReceiver, ReplySender};
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use onceover_engine::api::reply::Reply;
@@ -136,22 +136,22 @@ struct TestClient {
 impl TestClient {
     fn frames(&mut self, requests: Vec<CoreRequest>) -> Message {
         let bytes = 100 * requests.len();
-        let frame = |ask| {
+        let frame = |request| {
             self.sent += 1;
-            Frame { request: self.sent, cmd: None, ask }
+            Frame { number: self.sent, cmd: None, request }
         };
         let frames = requests.into_iter().map(frame).collect();
         Message::Frames(Frames { conn: self.conn, frames, bytes, read_at: instant(), last: false, permit: None })
     }
 
     fn responses(&mut self) -> Vec<Reply> {
-        let outs: Vec<Out> = std::iter::from_fn(|| self.receiver.batches.try_recv()).flatten().collect();
+        let outs: Vec<Outgoing> = std::iter::from_fn(|| self.receiver.batches.try_recv()).flatten().collect();
         let mut written = OutputSize::default();
         outs.iter().for_each(|out| written.add(out));
         self.receiver.backlog.written(written);
         let reply = |out| match out {
-            Out::Reply { reply: Reply::Rejected(reason), .. } => panic!("{reason:?}"),
-            Out::Reply { reply, .. } => reply,
+            Outgoing::Reply { reply: Reply::Rejected(reason), .. } => panic!("{reason:?}"),
+            Outgoing::Reply { reply, .. } => reply,
             other => panic!("{other:?}"),
         };
         outs.into_iter().map(reply).collect()
@@ -172,9 +172,9 @@ impl FairnessFixture {
         let mut runner = TurnRunner::new(core, Arc::new(Hints::default()), TimeSource::Fixed(NOW));
         runner.instant = instant;
         let mut connect = |conn| {
-            let (line, receiver) = ReplySender::new();
+            let (sender, receiver) = ReplySender::new();
             let client = Arc::new(Client::new(ConnId(conn), "127.0.0.1:5000".parse().unwrap()));
-            runner.arrived().push_back(Message::Connected { client, line });
+            runner.arrived().push_back(Message::Connected { client, sender });
             TestClient { conn: ConnId(conn), receiver, sent: 0 }
         };
         let (interactive, bulk) = (connect(1), connect(2));

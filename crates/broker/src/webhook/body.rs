@@ -44,7 +44,7 @@ struct Body<'a> {
 
 /// An alert, as it is sent to webhooks.
 #[derive(Clone, Debug)]
-pub struct RaisedAlarm {
+pub struct RaisedAlert {
     /// A machine-readable code, such as `no_worker`.
     pub cause: &'static str,
     /// The affected queues, each with a one-sentence description.
@@ -57,7 +57,7 @@ impl SignedRequest {
     }
 
     /// Builds the body for an alert. Chat services display its `text` field.
-    pub(crate) fn alert(at: Timestamp, alert: RaisedAlarm, secret: Option<&Secret>) -> SignedRequest {
+    pub(crate) fn alert(at: Timestamp, alert: RaisedAlert, secret: Option<&Secret>) -> SignedRequest {
         let (queues, sentences): (Vec<_>, Vec<_>) = alert.queues.into_iter().unzip();
         let (kind, text) = (WebhookEvent::Alert, sentences.join("\n"));
         let body = serde_json::json!({ "event": kind.as_str(), "timestamp": at, "cause": alert.cause, "queues": queues, "text": text });

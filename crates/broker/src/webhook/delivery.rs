@@ -6,7 +6,7 @@
 
 use crate::common::config::WebhookSettings;
 use crate::common::limits::{WEBHOOK_BYTES_MAX, WEBHOOK_CALLS_MAX, WEBHOOK_SLOTS, WEBHOOK_WAIT_MAX};
-use crate::webhook::body::{self, RaisedAlarm, SignedRequest};
+use crate::webhook::body::{self, RaisedAlert, SignedRequest};
 use crate::webhook::http::{DeliveryError, WebhookClient};
 use onceover_engine::Engine;
 use onceover_engine::api::command::WebhookCommand;
@@ -131,7 +131,7 @@ impl WebhookDispatcher {
     }
 
     /// Starts the calls for an alert: one per webhook, which covers all the affected queues that it subscribes to.
-    pub(crate) fn raise(&self, now: Timestamp, alert: &RaisedAlarm) {
+    pub(crate) fn raise(&self, now: Timestamp, alert: &RaisedAlert) {
         for (hook, backlog) in &self.hooks {
             let mut alert = alert.clone();
             alert.queues.retain(|(queue, _)| hook.subscribes_to(queue, WebhookEvent::Alert));
@@ -196,7 +196,7 @@ impl Call {
                 Ok(()) => return self.ended(None),
                 Err(rejected) => rejected,
             };
-            if is_gone || tried >= self.settings.tries || backlog.closed.load(Ordering::Relaxed) {
+            if is_gone || tried >= self.settings.max_attempts || backlog.closed.load(Ordering::Relaxed) {
                 // The URL may contain the receiver's secret, so log only the webhook's ID.
                 tracing::warn!(webhook = %self.hook.id, %error, "webhook call failed and will not be retried");
                 return self.ended(Some(error));

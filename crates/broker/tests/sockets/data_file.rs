@@ -1,12 +1,12 @@
 //! Tests of backup, restore and reset on a running broker whose database no other program can read.
 
 use crate::kit::connect;
-use onceover_broker::{Broker, BrokerConfig, DataPlace, Progress};
+use onceover_broker::{Broker, BrokerConfig, DataLocation, Progress};
 use onceover_store::{Access, SqliteStore};
 use serde_json::json;
 
 /// Starts a broker whose database cannot use shared memory, as on a network folder.
-fn on_a_network_folder(location: &DataPlace) -> Broker {
+fn on_a_network_folder(location: &DataLocation) -> Broker {
     let store = SqliteStore::open_as(&location.file(), |_| Access::Exclusive).unwrap();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(location.clone()) };
     let listen = config.addr();
@@ -17,7 +17,7 @@ fn on_a_network_folder(location: &DataPlace) -> Broker {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn backup_restore_and_reset_work_in_exclusive_mode() {
-    let location = DataPlace::temporary();
+    let location = DataLocation::temporary();
     let broker = on_a_network_folder(&location);
     let (handle, backup) = (broker.handle(), location.file().with_file_name("backup.db"));
     let count = || connect(&broker).call("Count", json!({"queue": "q"}))["count"].clone();

@@ -1,7 +1,9 @@
 //! Tests of the host's API: listening, queries, commands and change hints.
 
 use crate::kit::{TIMEOUT, connect, start};
-use onceover_broker::{Broker, BrokerConfig, BrokerDown, BrokerStatus, CoreView, DataPlace, ListenError, StartError};
+use onceover_broker::{
+    Broker, BrokerConfig, BrokerDown, BrokerStatus, CoreView, DataLocation, ListenError, StartError,
+};
 use onceover_engine::api::command::{Command, Query, QueueCommand};
 use onceover_engine::api::reply::Reply;
 use onceover_store::SimDisk;
@@ -10,7 +12,7 @@ use std::net::{SocketAddr, TcpListener};
 
 /// Opens a broker that is not listening yet.
 fn open() -> Broker {
-    let config = BrokerConfig::new(DataPlace::Folder("simulated".into()));
+    let config = BrokerConfig::new(DataLocation::Folder("simulated".into()));
     let store = SimDisk::default().open().expect("a new disk is free");
     Broker::with_storage(config, store, "simulated".into()).expect("an empty disk can be used")
 }
@@ -22,15 +24,15 @@ fn local(port: u16) -> SocketAddr {
 #[test]
 fn a_port_in_use_is_reported_and_another_can_be_tried() {
     let broker = open();
-    let wanted = local(6789);
-    assert_eq!(broker.handle().status(), BrokerStatus::NotListening { wanted, error: None });
+    let requested = local(6789);
+    assert_eq!(broker.handle().status(), BrokerStatus::NotListening { requested, error: None });
     let other_program = TcpListener::bind(local(0)).unwrap();
     let taken = other_program.local_addr().unwrap();
     let error = broker.listen(taken).unwrap_err();
     let ListenError::InUse { addr, free: Some(free) } = error else { panic!("{error}") };
     assert!(addr == taken && free != taken.port());
     assert!(error.to_string().contains("in use"), "{error}");
-    assert_eq!(broker.handle().status(), BrokerStatus::NotListening { wanted: taken, error: Some(error) });
+    assert_eq!(broker.handle().status(), BrokerStatus::NotListening { requested: taken, error: Some(error) });
     let bound = broker.listen(local(0)).unwrap();
     assert_eq!(broker.handle().status(), BrokerStatus::Listening { addr: bound });
     assert_eq!(broker.listen(bound), Ok(bound), "it is open already");
@@ -49,7 +51,7 @@ fn remote_access_requires_a_token() {
 #[test]
 fn a_file_has_one_broker() {
     let folder = onceover_broker::temporary_folder();
-    let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.clone())) };
+    let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataLocation::Folder(folder.clone())) };
     let first = Broker::start(config.clone()).unwrap();
     assert_eq!(first.handle().data_file(), folder.join("onceover.db"));
     assert!(matches!(Broker::start(config.clone()), Err(StartError::DataInUse(_))));
@@ -63,7 +65,7 @@ async fn the_ui_sends_commands_runs_queries_and_gets_hints() {
     let broker = open();
     let handle = broker.handle();
     let mut changes = handle.changes();
-    let reply = handle.act(Command::Queue(QueueCommand::Pause { queue: "q".into() })).await;
+    let reply = handle.execute(Command::Queue(QueueCommand::Pause { queue: "q".into() })).await;
     assert!(matches!(reply, Ok(Reply::Ok)), "{reply:?}");
     tokio::time::timeout(TIMEOUT, changes.changed()).await.unwrap().unwrap();
     let hinted = *changes.borrow_and_update();
@@ -99,6 +101,6 @@ async fn a_stopped_broker_reports_its_status() {
     broker.stop();
     assert_eq!(handle.status(), BrokerStatus::Stopped);
     assert_eq!(handle.view(|_| ()).await, Err(BrokerDown::Stopped));
-    assert!(matches!(handle.act(Command::Query(Query::ListQueues)).await, Err(BrokerDown::Stopped)));
+    assert!(matches!(handle.execute(Command::Query(Query::ListQueues)).await, Err(BrokerDown::Stopped)));
     assert_eq!(handle.listen(local(0)), Err(ListenError::Stopped { addr: local(0) }));
 }

@@ -2,7 +2,7 @@
 
 use bytes::BytesMut;
 use onceover_broker::observe::connections::ProblemEntry;
-use onceover_broker::{Broker, BrokerConfig, BrokerStatus, DataPlace};
+use onceover_broker::{Broker, BrokerConfig, BrokerStatus, DataLocation};
 use onceover_store::SimDisk;
 use onceover_wire::msgpack::{Raw, Value, write};
 use serde_json::{Map, Number, json};
@@ -20,7 +20,7 @@ pub fn start(disk: &SimDisk, tokens: &[&str]) -> Broker {
 
 /// Works like `start`, with the settings modified by `change`.
 pub fn start_with(disk: &SimDisk, change: impl FnOnce(&mut BrokerConfig)) -> Broker {
-    let mut config = BrokerConfig::new(DataPlace::Folder("simulated".into()));
+    let mut config = BrokerConfig::new(DataLocation::Folder("simulated".into()));
     config.port = 0;
     change(&mut config);
     let addr = config.addr();

@@ -2,7 +2,7 @@
 
 use crate::kit::{TIMEOUT, connect, problem, problems, start, start_with};
 use onceover_broker::common::config::RateLimit;
-use onceover_broker::common::limits::{PROBLEMS_MAX, PROBLEMS_OF_ONE_MAX, TURN_COMMANDS_MAX};
+use onceover_broker::common::limits::{PROBLEMS_MAX, PROBLEMS_PER_PROCESS_MAX, TURN_COMMANDS_MAX};
 use onceover_store::SimDisk;
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
@@ -81,8 +81,8 @@ fn every_kind_of_problem_is_logged_up_to_a_limit() {
     let mut noisy = connect(&broker);
     assert_eq!(noisy.call("Auth", json!({"token": "token"}))["ok"], true);
     (0..PROBLEMS_MAX).for_each(|_| drop(noisy.call("Nonsense", json!({}))));
-    assert!(problems(&broker).len() <= 2 * PROBLEMS_OF_ONE_MAX, "before and after its program was found");
-    assert!(problems(&broker).len() >= PROBLEMS_OF_ONE_MAX);
+    assert!(problems(&broker).len() <= 2 * PROBLEMS_PER_PROCESS_MAX, "before and after its program was found");
+    assert!(problems(&broker).len() >= PROBLEMS_PER_PROCESS_MAX);
 }
 
 #[test]

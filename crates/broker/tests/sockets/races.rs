@@ -4,7 +4,7 @@
 //! real SQLite file.
 
 use crate::kit::connect;
-use onceover_broker::{Broker, BrokerConfig, DataPlace};
+use onceover_broker::{Broker, BrokerConfig, DataLocation};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::sync::Barrier;
@@ -58,7 +58,7 @@ fn check(responses: &[Responses], rule: &str) {
 #[test]
 fn sixty_four_connections_make_one_job_a_round() {
     let folder = onceover_broker::temporary_folder();
-    let mut config = BrokerConfig::new(DataPlace::Folder(folder.clone()));
+    let mut config = BrokerConfig::new(DataLocation::Folder(folder.clone()));
     config.port = 0;
     let broker = Broker::start(config).expect("a broker on a new folder");
     let by_key = race(&broker, |round| json!({"queue": "keys", "data": {}, "uniqueKey": format!("k{round}")}));

@@ -2,7 +2,7 @@
 
 use crate::kit::{Client, connect, problem, start};
 use onceover_broker::{
-    Broker, BrokerConfig, BrokerStatus, DataError, DataPlace, ListenError, StartError, TokensError, temporary_folder,
+    Broker, BrokerConfig, BrokerStatus, DataError, DataLocation, ListenError, StartError, TokensError, temporary_folder,
 };
 use onceover_store::SimDisk;
 use serde_json::json;
@@ -25,7 +25,7 @@ fn addr(broker: &Broker) -> SocketAddr {
 /// Starts a broker with its own database file.
 fn on_disk() -> (Broker, PathBuf) {
     let folder = temporary_folder();
-    let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.clone())) };
+    let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataLocation::Folder(folder.clone())) };
     (Broker::start(config).unwrap(), folder)
 }
 
@@ -111,18 +111,18 @@ async fn switching_databases_and_back_keeps_the_data() {
     let mut worker = connect(&broker);
     let id = worker.call("PUSH", json!({"queue": "first", "data": 1}))["id"].clone();
     assert_eq!(worker.call("PULL", json!({"queue": "first", "owner": "w"}))["job"]["id"], id);
-    let before = handle.view(|core| (core.revision, core.activity.newest_seq())).await.unwrap();
-    handle.open_data(DataPlace::Folder(second.clone())).await.unwrap();
+    let before = handle.view(|core| (core.revision, core.add_log.newest_seq())).await.unwrap();
+    handle.open_data(DataLocation::Folder(second.clone())).await.unwrap();
     assert_eq!(worker.read(), None, "connections are closed as by a restart");
     assert_eq!(handle.data_file(), second.join("onceover.db"));
     let mut client = connect(&broker);
     assert_eq!(client.call("Count", json!({"queue": "first"}))["count"], 0);
     assert_eq!(client.call("PUSH", json!({"queue": "second", "data": 1}))["ok"], true);
-    let after = handle.view(|core| (core.revision, core.activity.newest_seq(), core.activity.dropped())).await.unwrap();
+    let after = handle.view(|core| (core.revision, core.add_log.newest_seq(), core.add_log.dropped())).await.unwrap();
     assert!(after.0 > before.0 && (after.1, after.2) == (before.1 + 1, 0), "{before:?} {after:?}");
-    let known = handle.view(|core| core.connections.connected_ever()).await.unwrap();
+    let known = handle.view(|core| core.connections.total_connections()).await.unwrap();
     assert_eq!(known, 2, "who was ever connected is still known");
-    handle.open_data(DataPlace::Folder(first.clone())).await.unwrap();
+    handle.open_data(DataLocation::Folder(first.clone())).await.unwrap();
     let job = connect(&broker).call("GetJob", json!({"id": id}))["job"].clone();
     assert_eq!((&job["attempts"], job["startedAt"].is_null()), (&json!(0), true), "it went back, for free: {job}");
     assert_eq!(connect(&broker).call("Count", json!({"queue": "second"}))["count"], 0);
@@ -139,15 +139,15 @@ async fn an_unusable_database_changes_nothing() {
     assert_eq!(client.call("PUSH", json!({"queue": "q", "data": 1}))["ok"], true);
     let text_file = first.join("diary.txt");
     std::fs::write(&text_file, "dear diary").unwrap();
-    let rejected = handle.open_data(DataPlace::File(text_file.clone())).await;
+    let rejected = handle.open_data(DataLocation::File(text_file.clone())).await;
     assert!(matches!(rejected, Err(DataError::Open(StartError::Data(_)))), "{rejected:?}");
-    let rejected = handle.open_data(DataPlace::Folder(taken.clone())).await;
+    let rejected = handle.open_data(DataLocation::Folder(taken.clone())).await;
     assert!(matches!(rejected, Err(DataError::Open(StartError::DataInUse(_)))), "{rejected:?}");
-    handle.open_data(DataPlace::File(first.join("onceover.db"))).await.expect("what is open stays open");
+    handle.open_data(DataLocation::File(first.join("onceover.db"))).await.expect("what is open stays open");
     assert_eq!(client.call("Count", json!({"queue": "q"}))["count"], 1, "nobody was disconnected");
     assert_eq!(std::fs::read_to_string(text_file).unwrap(), "dear diary");
     drop((broker, other));
-    assert!(matches!(handle.open_data(DataPlace::temporary()).await, Err(DataError::Down(_))));
+    assert!(matches!(handle.open_data(DataLocation::temporary()).await, Err(DataError::Down(_))));
     [first, taken].iter().for_each(|folder| std::fs::remove_dir_all(folder).unwrap());
 }
 
@@ -157,7 +157,7 @@ async fn a_temporary_database_is_deleted_afterward() {
     let handle = broker.handle();
     let mut gone = Vec::new();
     for _ in 0..2 {
-        handle.open_data(DataPlace::temporary()).await.unwrap();
+        handle.open_data(DataLocation::temporary()).await.unwrap();
         gone.push(handle.data_file());
         assert!(gone.iter().all(|file| file.exists() == (*file == handle.data_file())), "{gone:?}");
         assert_eq!(connect(&broker).call("PUSH", json!({"queue": "q", "data": 1}))["ok"], true);
@@ -201,13 +201,13 @@ async fn nothing_acknowledged_is_lost_when_the_data_changes_under_load() {
             break;
         }
         let location = if turn % 2 == 0 { &second } else { &first };
-        handle.open_data(DataPlace::Folder(location.clone())).await.unwrap();
+        handle.open_data(DataLocation::Folder(location.clone())).await.unwrap();
     }
     producers.into_iter().for_each(|producer| producer.join().unwrap());
     let acknowledged = acknowledged.load(Ordering::Relaxed);
     let mut stored = 0;
     for location in [&first, &second] {
-        handle.open_data(DataPlace::Folder(location.clone())).await.unwrap();
+        handle.open_data(DataLocation::Folder(location.clone())).await.unwrap();
         stored += connect(&broker).call("Count", json!({"queue": "q"}))["count"].as_i64().unwrap();
     }
     assert!(acknowledged > 0 && stored >= acknowledged, "{stored} stored, {acknowledged} acknowledged");

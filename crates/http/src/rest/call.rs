@@ -269,7 +269,7 @@ impl Call {
         let (decoded, mut out) = (decode(&self.frame()).result, BytesMut::new());
         match decoded {
             Ok(Request::Engine(command)) => {
-                encode_reply(&mut out, None, &broker.act_for_client(command, |_| ()).await.0?, EncodeCtx::default());
+                encode_reply(&mut out, None, &broker.execute_http(command, |_| ()).await.0?, EncodeCtx::default());
             }
             Ok(_) => {
                 // These responses have no payloads, so JSON loses nothing.
@@ -293,7 +293,7 @@ impl Call {
         match decoded {
             Ok(Request::Engine(command)) => return run_command(command, broker).await,
             Ok(Request::Monitor(query)) => {
-                let body = broker.view(move |core| monitor::answer(core, &query)).await?;
+                let body = broker.view(move |core| monitor::response(core, &query)).await?;
                 return Ok(JsonResponse::ok(body));
             }
             Ok(Request::Ping) => encode_pong(&mut out, None, broker.now()),
@@ -319,7 +319,7 @@ impl Call {
 /// The broker has stopped, or cannot write to its database.
 pub async fn run_command(command: Command, broker: &BrokerHandle) -> Result<JsonResponse, BrokerDown> {
     let is_batch = matches!(command, Command::PushBulk { .. });
-    let (reply, mut decided) = broker.act_for_client(command, decision).await;
+    let (reply, mut decided) = broker.execute_http(command, decision).await;
     let mut out = BytesMut::new();
     encode_reply(&mut out, None, &reply?, EncodeCtx::default());
     let response = parse_response(&out);

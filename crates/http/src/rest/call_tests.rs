@@ -1,11 +1,11 @@
 //! Tests for executing JSON commands against a broker.
 
 use super::*;
-use onceover_broker::{Broker, BrokerConfig, DataPlace};
+use onceover_broker::{Broker, BrokerConfig, DataLocation};
 use serde_json::json;
 
 fn broker() -> Broker {
-    Broker::open(BrokerConfig::new(DataPlace::temporary())).unwrap()
+    Broker::open(BrokerConfig::new(DataLocation::temporary())).unwrap()
 }
 
 #[tokio::test]
@@ -57,7 +57,7 @@ async fn bulk_add_is_chunked_and_reports_every_decision() {
         assert_eq!(decision["code"], if at % 2 == 0 { "created" } else { "existing.job_id" }, "{decision}");
     }
     let logged = |core: &onceover_broker::CoreView<'_>| {
-        let positions = core.activity.iter().filter_map(|entry| entry.decided()?.bulk);
+        let positions = core.add_log.iter().filter_map(|entry| entry.decided()?.bulk);
         positions.collect::<Vec<_>>()
     };
     let positions = broker.handle().view(logged).await.unwrap();

@@ -121,7 +121,7 @@ impl Hub {
         let mut state = self.state();
         let live = self.live.subscribe();
         if !std::mem::replace(&mut state.is_running, true) {
-            tokio::spawn(Arc::clone(self).run(self.broker.event_feed().watch()));
+            tokio::spawn(Arc::clone(self).run(self.broker.event_feed().subscribe()));
         }
         let missed = state.retained.iter().filter(|frame| last_id.is_some_and(|last| frame.id > last));
         (missed.cloned().collect(), live)
@@ -189,7 +189,7 @@ impl Hub {
     }
 
     fn publish(&self, item: Item) {
-        let Item { name, job_queue: queue, members: fields } = item;
+        let Item { name, job_queue: queue, fields } = item;
         let mut state = self.state();
         state.last_id += 1;
         let timestamp = fields["timestamp"].as_i64().unwrap_or_else(|| self.broker.now().0);
@@ -205,7 +205,7 @@ impl Hub {
     }
 
     fn publish_global(&self, name: &'static str, fields: Value) {
-        self.publish(Item { name, job_queue: None, members: fields });
+        self.publish(Item { name, job_queue: None, fields });
     }
 
     /// Publishes `queue:idle` for inactive queues that still exist.
@@ -241,7 +241,7 @@ impl Hub {
         let metrics = self.broker.view(|core| {
             let storage = json!({
                 "collections": monitor::collections(core),
-                "diskFull": core.trouble.is_some(),
+                "diskFull": core.write_error.is_some(),
             });
             (monitor::snapshot(core), monitor::health(core).1, storage)
         });

@@ -28,12 +28,15 @@ pub const QUERY: &[&str] = &["name", "token"];
 pub fn has_url_token(rest: &Rest, request: &Request) -> bool {
     let uri = request.uri();
     let queue = uri.path().strip_prefix("/queues/").and_then(|path| path.strip_suffix("/ingest"));
-    if request.method() != Method::POST || queue.is_none_or(|queue| queue.contains('/')) || rest.broker.lets_in(None) {
+    if request.method() != Method::POST
+        || queue.is_none_or(|queue| queue.contains('/'))
+        || rest.broker.accepts_token(None)
+    {
         return false;
     }
     let Some((_, token)) = query(uri).find(|(name, _)| name == "token") else { return false };
     // A `+` that was pasted into the URL decodes as a space.
-    rest.broker.lets_in(Some(&token)) || rest.broker.lets_in(Some(&token.replace(' ', "+")))
+    rest.broker.accepts_token(Some(&token)) || rest.broker.accepts_token(Some(&token.replace(' ', "+")))
 }
 
 pub async fn add(

@@ -91,7 +91,7 @@ impl Rest {
 
     /// Returns a token that the broker accepts: the request's own or, if that is a web UI token, the broker's first.
     fn client_token(&self, headers: &HeaderMap) -> String {
-        let token = Rest::request_token(headers).filter(|token| self.broker.lets_in(Some(token)));
+        let token = Rest::request_token(headers).filter(|token| self.broker.accepts_token(Some(token)));
         token.map(str::to_owned).or_else(|| self.broker.auth_tokens().into_iter().next()).unwrap_or_default()
     }
 
@@ -100,8 +100,8 @@ impl Rest {
         let token = Rest::request_token(headers);
         let web_ui_access = token.and_then(|token| self.guard.token_access(token));
         // The broker's last token can be removed at runtime. That must not open the API to other machines.
-        let may_be_open = self.guard.remote_access() == RemoteAccess::Disabled || !self.broker.lets_in(None);
-        let client_access = (self.broker.lets_in(token) && may_be_open).then_some(Access::ReadWrite);
+        let may_be_open = self.guard.remote_access() == RemoteAccess::Disabled || !self.broker.accepts_token(None);
+        let client_access = (self.broker.accepts_token(token) && may_be_open).then_some(Access::ReadWrite);
         let access = web_ui_access.or(client_access)?;
         Some(if self.rules.read_only { Access::ReadOnly } else { access })
     }
@@ -147,7 +147,7 @@ async fn guarded(State(rest): State<Arc<Rest>>, mut request: Request, next: Next
     // An origin that is not ASCII becomes empty, which matches no listed origin.
     let origin = headers.get(ORIGIN).map(|origin| origin.to_str().unwrap_or_default().to_owned());
     let foreign = origin.filter(|_| !rest.guard.is_same_origin(headers));
-    let is_open = rest.broker.lets_in(None);
+    let is_open = rest.broker.accepts_token(None);
     let allowed = foreign.as_deref().is_none_or(|origin| rest.rules.cors.allows(origin, is_open));
     let path = request.uri().path();
     let is_probe = matches!(path, "/health" | "/healthz" | "/live" | "/ready");

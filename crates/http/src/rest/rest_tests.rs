@@ -6,7 +6,7 @@ use crate::remote_access::ListenConfig;
 use crate::rest::cors::Cors;
 use axum::http::header::HOST;
 use axum::http::request;
-use onceover_broker::{Broker, BrokerConfig, DataPlace};
+use onceover_broker::{Broker, BrokerConfig, DataLocation};
 use serde_json::Value;
 use std::time::Duration;
 use tower::ServiceExt;
@@ -18,7 +18,7 @@ struct Fixture {
 }
 
 fn fixture(tokens: &[&str], cors: Cors, read_only: bool) -> Fixture {
-    let mut config = BrokerConfig::new(DataPlace::temporary());
+    let mut config = BrokerConfig::new(DataLocation::temporary());
     config.auth_tokens = tokens.iter().map(|token| (*token).to_owned()).collect();
     let broker = Broker::open(config).unwrap();
     let page = Tokens { read_write: "page token".to_owned(), read_only: "read-only token".to_owned() };

@@ -124,7 +124,7 @@ async fn health(State(rest): Shared, connection: Option<Extension<Connection>>, 
 
 async fn ready(State(rest): Shared, connection: Option<Extension<Connection>>, headers: HeaderMap) -> Response {
     let readiness =
-        rest.broker.view(|core| core.trouble.is_none().then_some(()).ok_or_else(|| monitor::storage(core))).await;
+        rest.broker.view(|core| core.write_error.is_none().then_some(()).ok_or_else(|| monitor::storage(core))).await;
     match readiness {
         Ok(Ok(())) => respond(StatusCode::OK, &JsonResponse::ok(json!({ "ready": true }))),
         Ok(Err(storage)) => {

@@ -110,7 +110,7 @@ fn open(
     let broker = if access == Access::ReadOnly {
         None
     } else {
-        match rest.broker.connect_inside(connection.ends, &rest.client_token(headers)) {
+        match rest.broker.connect_tunneled(connection.ends, &rest.client_token(headers)) {
             Some(broker) => Some(broker),
             None => return refuse(StatusCode::SERVICE_UNAVAILABLE, "Too many connections"),
         }

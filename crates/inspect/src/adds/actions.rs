@@ -4,7 +4,7 @@ use crate::compose;
 use crate::query::core_access::{broker_error, check_reply, read_core};
 use crate::query::data::{can_replay, full_payload};
 use onceover_activity::Ending;
-use onceover_broker::{Answered, BrokerHandle, CoreView};
+use onceover_broker::{BrokerHandle, CallResponse, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::model::deduplication_rule::as_sent;
 use onceover_engine::model::job_spec::Add;
@@ -30,8 +30,8 @@ pub async fn replay_add(broker: &BrokerHandle, seq: u64) -> Outcome {
 /// # Errors
 /// The add is not in the log, was invalid, or its payload was not kept.
 pub fn add_for_replay(core: &CoreView<'_>, seq: u64) -> Result<Add, (RefusalCode, String)> {
-    let missing = if seq > core.activity.newest_seq() { "does not exist" } else { "is no longer in the add log" };
-    let entry = core.activity.get(seq).ok_or_else(|| (RefusalCode::Gone, format!("Add #{seq} {missing}.")))?;
+    let missing = if seq > core.add_log.newest_seq() { "does not exist" } else { "is no longer in the add log" };
+    let entry = core.add_log.get(seq).ok_or_else(|| (RefusalCode::Gone, format!("Add #{seq} {missing}.")))?;
     let data = full_payload(core, entry);
     let status = can_replay(entry, data.is_some());
     match (entry.decided(), status.reason) {
@@ -64,10 +64,10 @@ pub async fn clear_log(broker: &BrokerHandle) -> Outcome {
 }
 
 async fn push(broker: &BrokerHandle, add: Add, replay_of: Option<u64>) -> Outcome {
-    let Answered { reply, add_seq: seq, .. } = broker.begin(Command::Push { add, replay_of }).await;
+    let CallResponse { reply, add_seq: seq, .. } = broker.submit(Command::Push { add, replay_of }).await;
     let reply = check_reply(broker, reply)?;
     let explain = move |core: &CoreView<'_>| {
-        let record = core.activity.get(seq?)?.decided()?;
+        let record = core.add_log.get(seq?)?.decided()?;
         let rounded = record.add.rounded().map(|rounded| format!(" {}", notes::rounded(rounded)));
         let is_created = record.decision.code.outcome() == AddOutcome::Created;
         let job = record.decision.job.as_ref().map(|job| (job.to_string(), is_created));

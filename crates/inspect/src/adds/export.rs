@@ -109,7 +109,7 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
     if let Some(decided) = decided {
         let options = options(&decided.add);
         put("options", if options.is_empty() { Value::Null } else { Value::Object(options) });
-        put("data", json!(decided.add.data.as_deref().map(|data| data_text(data, entry.data_is_cut()))));
+        put("data", json!(decided.add.data.as_deref().map(|data| data_text(data, entry.is_truncated()))));
     }
     record
 }

@@ -2,7 +2,7 @@
 
 use crate::query::data::job_data;
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::{Activity, AddEntry};
+use onceover_broker::observe::add_log::{AddEntry, AddLog};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
@@ -48,13 +48,13 @@ pub fn owner_payload(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
     let data = match core.engine.job_by_generation(job).map(|job| &job.data) {
         Some(Blob::InMemory(_) | Blob::OnDisk) => return job_data(core, job),
         Some(Blob::Absent) => None,
-        None => creating_add(core.activity, job).filter(|entry| !entry.data_is_cut())?.decided()?.add.data.clone(),
+        None => creating_add(core.add_log, job).filter(|entry| !entry.is_truncated())?.decided()?.add.data.clone(),
     };
     Some(data.unwrap_or_else(|| Payload::from(EMPTY_MAP)))
 }
 
 /// Finds the add that created a job by binary search, since generations increase with sequence numbers.
-fn creating_add(log: &Activity, job: Generation) -> Option<&AddEntry> {
+fn creating_add(log: &AddLog, job: Generation) -> Option<&AddEntry> {
     let created = |entry: &AddEntry| {
         let decision = &entry.decided()?.decision;
         decision.generation.filter(|_| decision.code.outcome() == Outcome::Created)

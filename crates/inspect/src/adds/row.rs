@@ -34,7 +34,7 @@ pub fn facts<'a>(
         key: entry.key(),
         requested_id: match &entry.add {
             LoggedAdd::Decided(record) => record.add.custom_id.as_ref().map(Id::Local),
-            LoggedAdd::Refused(refused) => refused.add.custom_id.as_deref().map(Id::Text),
+            LoggedAdd::Invalid(refused) => refused.add.custom_id.as_deref().map(Id::Text),
         },
         job: record.and_then(|record| record.decision.job.as_ref()).map(Id::Local),
         decision: record.map_or(DecisionCode::RejectedInvalid, |record| record.decision.code),
@@ -52,7 +52,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
     let facts = facts(entry, entry.at(), None);
     let record = match &entry.add {
         LoggedAdd::Decided(record) => record,
-        LoggedAdd::Refused(refused) => {
+        LoggedAdd::Invalid(refused) => {
             // The add may have had a key that the decoder could not read.
             let (why, short) = (explain_invalid_add(&refused.text), decision::short_rejection(&refused.text));
             return AddRow { warn: true, ..facts.row(why, short, IdKind::Unknown) };
@@ -95,7 +95,7 @@ struct AddSnapshot {
 
 /// Copies an entry and its payloads. Runs on the core thread.
 fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
-    let entry = core.activity.get(seq)?.clone();
+    let entry = core.add_log.get(seq)?.clone();
     let data = full_payload(core, &entry);
     let owner_data = lost::owner_data(core, &entry);
     let since = entry.decided().and_then(|record| since::changes(core, record));
@@ -112,7 +112,7 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
     let (key_before, key_after) = record.map_or((None, None), decision::key_states);
     let asked = match &entry.add {
         LoggedAdd::Decided(record) => requested(&record.add, record.bulk.is_some()),
-        LoggedAdd::Refused(_) => Vec::new(),
+        LoggedAdd::Invalid(_) => Vec::new(),
     };
     let available_data = data.as_ref().or(record.and_then(|record| record.add.data.as_ref()));
     AddDetail {
@@ -139,7 +139,7 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
 fn format_response(entry: &AddEntry) -> String {
     let quote = payload::quoted;
     let record = match &entry.add {
-        LoggedAdd::Refused(refused) => return format!("{{\"ok\": false, \"error\": {}}}", quote(&refused.text)),
+        LoggedAdd::Invalid(refused) => return format!("{{\"ok\": false, \"error\": {}}}", quote(&refused.text)),
         LoggedAdd::Decided(record) => record,
     };
     match record.add.fault() {

@@ -7,7 +7,7 @@
 use crate::adds::lost;
 use crate::adds::row::{facts, short_row};
 use crate::query::core_access::run_search;
-use onceover_broker::observe::add_log::{Activity, AddEntry, Group, Mark};
+use onceover_broker::observe::add_log::{AddEntry, AddLog, Category, Group};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
@@ -29,7 +29,7 @@ pub async fn page(broker: &BrokerHandle, query: &AddsQuery) -> Result<AddsPage, 
 
 pub struct ParsedQuery {
     filter: Filter<Field>,
-    mark: Option<Mark>,
+    mark: Option<Category>,
     after: Option<Cursor>,
     limit: usize,
     /// Sequence number of the newest entry that the UI already shows.
@@ -77,14 +77,14 @@ pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
     })
 }
 
-fn chip_mark(chip: AddsChip) -> Option<Mark> {
+fn chip_mark(chip: AddsChip) -> Option<Category> {
     match chip {
         AddsChip::All => None,
-        AddsChip::Collapsed => Some(Mark::Collapsed),
-        AddsChip::Rejected => Some(Mark::Rejected),
-        AddsChip::DataDiffers => Some(Mark::DataDiffers),
-        AddsChip::Replays => Some(Mark::Replay),
-        AddsChip::MayRunTwice => Some(Mark::MayRunTwice),
+        AddsChip::Collapsed => Some(Category::Deduplicated),
+        AddsChip::Rejected => Some(Category::Rejected),
+        AddsChip::DataDiffers => Some(Category::DataDiffers),
+        AddsChip::Replays => Some(Category::Replay),
+        AddsChip::MayRunTwice => Some(Category::MayRunTwice),
     }
 }
 
@@ -131,7 +131,7 @@ impl Search {
         } else if let Some(group) = self.query.within {
             self.scan_within_group(core, &mut results, group);
         } else if self.query.filter.is_empty() {
-            results.fill_unfiltered(core.activity, &self.query);
+            results.fill_unfiltered(core.add_log, &self.query);
             self.below = None;
         } else {
             self.scan(core, &mut results);
@@ -165,7 +165,7 @@ impl Search {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         let from = self.query.after.map_or(u64::MAX, |after| after.seq);
         let below = self.below.take().unwrap_or(from);
-        for (index, entry) in core.activity.before(below).enumerate() {
+        for (index, entry) in core.add_log.before(below).enumerate() {
             if index == LOG_STEP_MAX || budget.get() == 0 {
                 self.below = Some(entry.seq + 1);
                 return;
@@ -181,12 +181,12 @@ impl Search {
     fn scan_groups(&mut self, core: &CoreView<'_>, results: &mut Results) {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         let below = self.below.take().or(self.query.after.map(|after| after.seq)).unwrap_or(u64::MAX);
-        for (index, group) in core.activity.groups_before(below).enumerate() {
+        for (index, group) in core.add_log.groups_before(below).enumerate() {
             if index == LOG_STEP_MAX || budget.get() == 0 {
                 self.below = Some(group.oldest + 1);
                 return;
             }
-            let Some(entry) = core.activity.get(group.newest) else { continue };
+            let Some(entry) = core.add_log.get(group.newest) else { continue };
             results.scanned += group.count;
             if self.accepts(core, entry, &budget) {
                 results.record_group(&self.query, *group, entry);
@@ -197,7 +197,7 @@ impl Search {
     fn scan_within_group(&mut self, core: &CoreView<'_>, results: &mut Results, group: u64) {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         let below = self.below.take().or(self.query.after.map(|after| after.seq)).unwrap_or(u64::MAX);
-        for entry in core.activity.members(group).skip_while(|entry| entry.seq >= below) {
+        for entry in core.add_log.members(group).skip_while(|entry| entry.seq >= below) {
             if budget.get() == 0 {
                 self.below = Some(entry.seq + 1);
                 return;
@@ -211,7 +211,7 @@ impl Search {
 
     fn accepts(&self, core: &CoreView<'_>, entry: &AddEntry, budget: &Cell<usize>) -> bool {
         let row = facts(entry, core.now, Some(budget));
-        self.query.mark.is_none_or(|mark| entry.is(mark)) && self.query.filter.accepts(&row)
+        self.query.mark.is_none_or(|mark| entry.is_in(mark)) && self.query.filter.accepts(&row)
     }
 
     #[must_use]
@@ -266,7 +266,7 @@ fn rows(results: &Results) -> Vec<AddRow> {
 
 impl Results {
     fn new(core: &CoreView<'_>, query: &ParsedQuery) -> Results {
-        let marked = |mark| core.activity.marked(mark, 0) as u64;
+        let marked = |mark| core.add_log.count_in(mark, 0) as u64;
         Results {
             revision: core.revision,
             now: core.now,
@@ -275,24 +275,24 @@ impl Results {
             groups: Vec::new(),
             last: None,
             next: None,
-            newest_seq: core.activity.newest_seq(),
+            newest_seq: core.add_log.newest_seq(),
             newer: 0,
             matched: query.after.map_or(0, |after| after.matched),
             scanned: query.after.map_or(0, |after| after.scanned),
-            has_gaps: core.activity.has_gaps(),
+            has_gaps: core.add_log.has_gaps(),
             counts: AddCounts {
-                all: core.activity.len() as u64,
-                collapsed: marked(Mark::Collapsed),
-                rejected: marked(Mark::Rejected),
-                data_differs: marked(Mark::DataDiffers),
-                replays: marked(Mark::Replay),
-                may_run_twice: marked(Mark::MayRunTwice),
+                all: core.add_log.len() as u64,
+                collapsed: marked(Category::Deduplicated),
+                rejected: marked(Category::Rejected),
+                data_differs: marked(Category::DataDiffers),
+                replays: marked(Category::Replay),
+                may_run_twice: marked(Category::MayRunTwice),
             },
         }
     }
 
     /// Fills the page directly from the log or its index of marks, without scanning.
-    fn fill_unfiltered(&mut self, activity: &Activity, query: &ParsedQuery) {
+    fn fill_unfiltered(&mut self, activity: &AddLog, query: &ParsedQuery) {
         let after = query.after.map_or(u64::MAX, |after| after.seq);
         let since = query.since.unwrap_or(u64::MAX);
         let Some(mark) = query.mark else {
@@ -302,9 +302,9 @@ impl Results {
             self.set_next_cursor(self.entries.last().is_some_and(|last| activity.before(last.seq).next().is_some()));
             return;
         };
-        self.matched = activity.marked(mark, 0) as u64;
-        self.newer = activity.marked(mark, since) as u64;
-        let mut marked = activity.marked_before(mark, after);
+        self.matched = activity.count_in(mark, 0) as u64;
+        self.newer = activity.count_in(mark, since) as u64;
+        let mut marked = activity.in_category_before(mark, after);
         self.entries.extend(marked.by_ref().take(query.limit).cloned());
         self.set_next_cursor(marked.next().is_some());
     }

@@ -18,7 +18,7 @@ fn broker_with_adds(count: usize) -> TestBroker {
         let name = Arc::from(if index == 0 { "first" } else { "other" });
         Add { dedup_key, ..Add::new(JobSpec { name, ..spec(ttl) }) }
     };
-    bench.block_on(handle.act(Command::PushBulk { adds: (0..count).map(add).collect() })).unwrap();
+    bench.block_on(handle.execute(Command::PushBulk { adds: (0..count).map(add).collect() })).unwrap();
     bench
 }
 
@@ -156,7 +156,7 @@ fn reused_id_is_not_flagged_if_its_job_never_completed() {
     bench.pull();
     let handle = bench.broker.as_ref().unwrap().handle();
     let id = onceover_engine::model::ids::JobId::parse("order-1");
-    bench.block_on(handle.act(Command::Job(JobCommand::RemoveJob { id }))).unwrap();
+    bench.block_on(handle.execute(Command::Job(JobCommand::RemoveJob { id }))).unwrap();
     bench.add(order.clone());
     let page = bench.call(json!({ "type": "adds", "chip": "mayRunTwice", "limit": 5 }));
     assert_eq!(

@@ -29,7 +29,7 @@ pub async fn retry_port(broker: &BrokerHandle) -> Outcome {
 /// Returns the configured address, or `None` if the broker has stopped or failed.
 fn configured_addr(broker: &BrokerHandle) -> Option<SocketAddr> {
     match broker.status() {
-        BrokerStatus::Listening { addr } | BrokerStatus::NotListening { wanted: addr, .. } => Some(addr),
+        BrokerStatus::Listening { addr } | BrokerStatus::NotListening { requested: addr, .. } => Some(addr),
         BrokerStatus::Failed { .. } | BrokerStatus::Stopped => None,
     }
 }
@@ -39,6 +39,6 @@ async fn listen(broker: &BrokerHandle, addr: SocketAddr) -> Outcome {
         Ok(bound) => done(format!("Listening for clients on {bound}.")),
         Err(error) => refused(RefusalCode::NotPossible, error.to_string()),
     };
-    broker.changed_outside();
+    broker.notify_external_change();
     read_core(broker, |_| result).await
 }

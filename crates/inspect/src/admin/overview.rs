@@ -36,7 +36,7 @@ pub struct StartupFailure {
 /// Builds the fields that come from the core. Runs on the core thread. Without `health`, the key alert count is zero.
 pub fn from_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
     let newest = core.connections.newest().map(|client| client.label());
-    let newest_adds = || core.activity.iter().take(RECENT_ADDS_SEARCHED);
+    let newest_adds = || core.add_log.iter().take(RECENT_ADDS_SEARCHED);
     let newest_add =
         || newest_adds().find(|entry| is_from_client(entry)).map(|entry| client_name(entry.source.label()));
     let totals = core.engine.totals();
@@ -45,10 +45,10 @@ pub fn from_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
         now: core.now.0,
         stale_at: stale_at(core, health).map(|at| at.0),
         data_bytes: core.store_bytes,
-        storage_trouble: core.trouble.map(str::to_owned),
+        storage_trouble: core.write_error.map(str::to_owned),
         counts: NavCounts {
-            adds: core.activity.newest_seq(),
-            logged: core.activity.len() as u64,
+            adds: core.add_log.newest_seq(),
+            logged: core.add_log.len() as u64,
             keys: core.engine.keys_len() as u64,
             jobs: total_count(core.engine.counts(None)),
             schedules: core.engine.schedules().count() as u64,
@@ -61,9 +61,9 @@ pub fn from_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
         workers: clients::workers(core),
         dedup_window: dedup_window(core.engine.config().dedup_window),
         // Jobs that existed at startup imply an earlier client. Jobs added since may all come from the UI.
-        ever_connected: core.connections.connected_ever() > 0 || core.engine.jobs_len() as u64 > totals.pushed,
+        ever_connected: core.connections.total_connections() > 0 || core.engine.jobs_len() as u64 > totals.pushed,
         last_client: newest.or_else(newest_add),
-        first_add_seq: core.activity.oldest_seq(),
+        first_add_seq: core.add_log.oldest_seq(),
         notices: core.notices.iter().map(notice).collect(),
         ..placeholder()
     }
@@ -83,9 +83,9 @@ fn stale_at(core: &CoreView<'_>, health: Option<&Health>) -> Option<Timestamp> {
 }
 
 fn notice(notice: &HealthNotice) -> Notice {
-    let text = match &notice.what {
+    let text = match &notice.event {
         Event::File(text) => text.clone(),
-        Event::WorksAgain { since, error } => {
+        Event::Recovered { since, error } => {
             let outage = duration(notice.at.since(*since));
             format!("The database is writable again. Writes failed for {outage}: {error}")
         }
@@ -136,13 +136,13 @@ pub fn with_handle(overview: Overview, broker: &BrokerHandle) -> Overview {
 fn state(status: BrokerStatus) -> (BrokerState, Option<SocketAddr>) {
     match status {
         BrokerStatus::Listening { addr } => (BrokerState::Listening, Some(addr)),
-        BrokerStatus::NotListening { wanted, error: None } => (BrokerState::Starting, Some(wanted)),
-        BrokerStatus::NotListening { wanted, error: Some(ListenError::InUse { addr, free }) } => {
-            (BrokerState::PortTaken { port: addr.port(), suggestion: free }, Some(wanted))
+        BrokerStatus::NotListening { requested, error: None } => (BrokerState::Starting, Some(requested)),
+        BrokerStatus::NotListening { requested, error: Some(ListenError::InUse { addr, free }) } => {
+            (BrokerState::PortTaken { port: addr.port(), suggestion: free }, Some(requested))
         }
-        BrokerStatus::NotListening { wanted, error: Some(error) } => {
+        BrokerStatus::NotListening { requested, error: Some(error) } => {
             let remedy = "Clients cannot connect, but everything else works.".to_owned();
-            (BrokerState::NotListening { message: error.to_string(), remedy }, Some(wanted))
+            (BrokerState::NotListening { message: error.to_string(), remedy }, Some(requested))
         }
         BrokerStatus::Failed { message, remedy } => (BrokerState::Failed { message, remedy }, None),
         BrokerStatus::Stopped => (BrokerState::Stopped, None),

@@ -25,7 +25,7 @@ fn save(bench: &TestBroker, name: &str, timing: Timing, timezone: Option<&str>, 
     };
     let save = SaveSchedule { rule: Arc::new(rule), data: None, immediately: false, removes_queued_job: false };
     let request = Command::Schedule(ScheduleCommand::Save(Box::new(save)));
-    bench.block_on(bench.broker.as_ref().unwrap().handle().act(request)).unwrap();
+    bench.block_on(bench.broker.as_ref().unwrap().handle().execute(request)).unwrap();
 }
 
 fn list(bench: &TestBroker, filter: &str) -> Value {

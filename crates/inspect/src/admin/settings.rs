@@ -8,7 +8,7 @@ use crate::admin::transfer::{self, MovePlans};
 use crate::admin::{backup, ephemeral, redis_port};
 use crate::query::core_access::{act, read_core};
 use onceover_broker::common::config::parse_path;
-use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace, Progress};
+use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataLocation, Progress};
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{
@@ -163,11 +163,11 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
         auth_token_count: u32::try_from(tokens.len()).unwrap_or(u32::MAX),
         auth_tokens: if settings.0.locked { Vec::new() } else { tokens },
         tls: broker.uses_tls(),
-        data: match broker.data_place() {
-            DataPlace::Folder(_) => DataKind::Folder,
-            DataPlace::File(_) => DataKind::File,
-            DataPlace::Temporary(_) => DataKind::Temporary,
-            DataPlace::Memory => DataKind::Memory,
+        data: match broker.data_location() {
+            DataLocation::Folder(_) => DataKind::Folder,
+            DataLocation::File(_) => DataKind::File,
+            DataLocation::Temporary(_) => DataKind::Temporary,
+            DataLocation::Memory => DataKind::Memory,
         },
         data_file: broker.data_file().display().to_string(),
         data_id: broker.data_id(),
@@ -186,7 +186,7 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
 /// Returns the address that the broker listens on or is trying to listen on.
 fn address(broker: &BrokerHandle) -> Option<SocketAddr> {
     match broker.status() {
-        BrokerStatus::Listening { addr } | BrokerStatus::NotListening { wanted: addr, .. } => Some(addr),
+        BrokerStatus::Listening { addr } | BrokerStatus::NotListening { requested: addr, .. } => Some(addr),
         BrokerStatus::Failed { .. } | BrokerStatus::Stopped => None,
     }
 }
@@ -251,7 +251,7 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPor
             }
         }
     };
-    broker.changed_outside();
+    broker.notify_external_change();
     read_core(broker, |_| result).await
 }
 
@@ -329,9 +329,9 @@ async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice)
     let location = match &data {
         DataChoice::File { path } => {
             let path = absolute_path(path)?;
-            if path.is_dir() { DataPlace::Folder(path) } else { DataPlace::File(path) }
+            if path.is_dir() { DataLocation::Folder(path) } else { DataLocation::File(path) }
         }
-        DataChoice::Temporary => DataPlace::temporary(),
+        DataChoice::Temporary => DataLocation::temporary(),
     };
     Ok(match broker.open_data(location).await {
         Ok(()) => {

@@ -8,7 +8,7 @@ use crate::query::core_access::{broker_error, read_core};
 use crate::query::key_alerts::has_worker;
 use onceover_backend::Instant;
 use onceover_broker::alert_store::AlertFile;
-use onceover_broker::{BrokerHandle, CoreView, RaisedAlarm};
+use onceover_broker::{BrokerHandle, CoreView, RaisedAlert};
 use onceover_engine::api::view::QueueView;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::request::HistoryQuery;
@@ -82,7 +82,7 @@ impl Alerts {
             async move {
                 // A check fails only if the broker has stopped.
                 let _ = alerts.check(&broker, &health).await;
-                let _ = broker.aside(move || alerts.remote.save_abandoned()).await;
+                let _ = broker.run_blocking(move || alerts.remote.save_abandoned()).await;
             }
         });
         let alerts = self.clone();
@@ -142,7 +142,7 @@ impl Alerts {
         self.refresh(broker, health, Duration::MAX).await?;
         let now = broker.now().0;
         let result = self.with_state(broker, move |state| state.tracker.mute_queue(queue, muted, for_ms, now)).await?;
-        broker.changed_outside();
+        broker.notify_external_change();
         result
     }
 
@@ -154,7 +154,7 @@ impl Alerts {
         muted: bool,
     ) -> Outcome {
         self.refresh(broker, health, Duration::MAX).await?;
-        if let Err(error) = broker.mute_alarm(cause.as_str(), muted).await {
+        if let Err(error) = broker.mute_alert(cause.as_str(), muted).await {
             return Ok(not_saved(&error));
         }
         let (next_snapshot, now) = (self.local.snapshots.load(Ordering::Relaxed), broker.now().0);
@@ -164,7 +164,7 @@ impl Alerts {
             state.tracker.mute_cause(cause, muted, now)
         };
         let result = self.with_state(broker, mute).await;
-        broker.changed_outside();
+        broker.notify_external_change();
         result
     }
 
@@ -179,7 +179,7 @@ impl Alerts {
         let snapshot = read_core(broker, move |core| local.snapshot(core, health.as_deref())).await?;
         let (local, handle) = (Arc::clone(&self.local), broker.clone());
         // This also announces the alerts, so that none is lost if the request is canceled.
-        let apply = broker.aside(move || local.announce(&handle, local.apply(&handle, snapshot)));
+        let apply = broker.run_blocking(move || local.announce(&handle, local.apply(&handle, snapshot)));
         apply.await.map_err(|error| broker_error(broker, &error))
     }
 
@@ -190,7 +190,7 @@ impl Alerts {
         work: impl FnOnce(&mut State) -> T + Send + 'static,
     ) -> Result<T, ApiError> {
         let local = Arc::clone(&self.local);
-        let result = broker.aside(move || {
+        let result = broker.run_blocking(move || {
             let mut state = locked(&local.state);
             let state = state.as_mut().expect("the first check creates the state");
             let result = work(state);
@@ -227,7 +227,7 @@ impl Local {
         Snapshot {
             number: self.snapshots.fetch_add(1, Ordering::Relaxed),
             check: Check { now: core.now.0, queues, counts_from_zero: true, ..Check::default() },
-            muted_causes: core.muted_alarms(),
+            muted_causes: core.muted_alerts(),
             opened_at: core.data_opened_at(),
         }
     }
@@ -270,10 +270,10 @@ impl Local {
                 notify(cause.title(), &format!("{}{more}", queues[0].text.replace('`', "")));
             }
             let queues = queues.into_iter().map(|alerted| (alerted.queue, alerted.text)).collect();
-            broker.raise_alarm(RaisedAlarm { cause: cause.as_str(), queues });
+            broker.raise_alert(RaisedAlert { cause: cause.as_str(), queues });
         }
         if changes.is_visible {
-            broker.changed_outside();
+            broker.notify_external_change();
         }
     }
 }

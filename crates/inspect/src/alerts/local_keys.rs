@@ -76,7 +76,7 @@ pub fn find(core: &CoreView<'_>, health: Option<&Health>, watched: &mut WatchedK
 
 fn recent_and_at_risk<'a>(core: &CoreView<'a>) -> BTreeMap<EntryId, &'a KeyEntry> {
     let recent: BTreeSet<_> =
-        core.activity.iter().take(RECENT_ADDS_CHECKED).filter_map(|add| add.queue().zip(add.key())).collect();
+        core.add_log.iter().take(RECENT_ADDS_CHECKED).filter_map(|add| add.queue().zip(add.key())).collect();
     let recent = recent.into_iter().filter_map(|(queue, key)| core.engine.key(queue, key, core.now));
     recent.chain(core.engine.keys_at_risk()).map(|key| (key.entry, key)).collect()
 }
@@ -88,7 +88,7 @@ fn is_being_replaced(key: &KeyEntry, now: i64) -> bool {
 
 /// Returns whether a recent add created a job without replacing one, which means that the previous job had started.
 fn has_run_since(core: &CoreView<'_>, (queue, key): &(Arc<str>, Arc<str>), since: i64) -> bool {
-    let adds = core.activity.of_key(queue, key, RECENT_ADDS_CHECKED).take_while(|add| add.at().0 > since);
+    let adds = core.add_log.of_key(queue, key, RECENT_ADDS_CHECKED).take_while(|add| add.at().0 > since);
     let mut codes = adds.filter_map(|add| Some(add.decided()?.decision.code));
     codes.any(|code| code.outcome() == Outcome::Created && code != DecisionCode::Replaced)
 }

@@ -21,7 +21,7 @@ fn build_request(kind: &str, add: &Value, overrides: Value) -> Value {
 
 fn logged_payload(bench: &TestBroker, seq: u64) -> Payload {
     let broker = bench.broker.as_ref().unwrap().handle();
-    let data = bench.block_on(broker.view(move |core| core.activity.get(seq)?.decided()?.add.data.clone()));
+    let data = bench.block_on(broker.view(move |core| core.add_log.get(seq)?.decided()?.add.data.clone()));
     data.unwrap().unwrap()
 }
 
@@ -33,7 +33,7 @@ fn add_raw(bench: &TestBroker, data: &[u8]) {
     )
     .unwrap();
     let broker = bench.broker.as_ref().unwrap().handle();
-    bench.block_on(broker.act(Command::Push { add, replay_of: None })).unwrap();
+    bench.block_on(broker.execute(Command::Push { add, replay_of: None })).unwrap();
 }
 
 #[test]
@@ -232,7 +232,7 @@ fn log_can_be_exported_and_cleared() {
     assert_eq!(bench.call(json!({ "type": "jobs" }))["total"], json!(301), "jobs are kept");
     let broker = bench.broker.as_ref().unwrap().handle();
     let add = crate::testing::keyed_add(None);
-    bench.block_on(broker.act(Command::Push { add, replay_of: None })).unwrap();
+    bench.block_on(broker.execute(Command::Push { add, replay_of: None })).unwrap();
     assert_eq!(
         bench.call(json!({ "type": "adds", "limit": 1 }))["rows"][0]["seq"],
         json!(452),

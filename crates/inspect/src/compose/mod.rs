@@ -26,7 +26,7 @@ pub async fn draft(broker: &BrokerHandle, seq: u64) -> Result<DraftView, ApiErro
 
 /// Returns `None` if the add is not in the log, and an error if it cannot be replayed.
 fn read_draft(core: &CoreView<'_>, seq: u64) -> Option<Result<DraftView, String>> {
-    let entry = core.activity.get(seq)?;
+    let entry = core.add_log.get(seq)?;
     let status = can_replay(entry, full_payload(core, entry).is_some());
     let draft = match (entry.decided(), status.reason) {
         (Some(record), None) => Ok(DraftView {
@@ -82,7 +82,7 @@ pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<T
 pub async fn dry_run(broker: &BrokerHandle, new_add: &NewAdd) -> Result<DryRun, ApiError> {
     match build_add(broker, new_add).await? {
         Ok(add) => {
-            let add = broker.under_rule(add);
+            let add = broker.apply_rule(add);
             let simulation = read_core(broker, move |core| dry_run::simulate(core, &add)).await?;
             Ok(dry_run::view(new_add, &simulation))
         }
@@ -118,7 +118,7 @@ pub async fn resolve_payload(
 
 /// Returns the payload of a logged add with long integers as they were sent, or the reason it is unavailable.
 fn original_payload(core: &CoreView<'_>, seq: u64) -> Result<Option<Payload>, String> {
-    let Some(entry) = core.activity.get(seq) else { return Err(format!("Add #{seq} is no longer in the add log.")) };
+    let Some(entry) = core.add_log.get(seq) else { return Err(format!("Add #{seq} is no longer in the add log.")) };
     let data = full_payload(core, entry);
     let status = can_replay(entry, data.is_some());
     let exact = entry.decided().zip(data).map(|(record, data)| Payload::from(exact_payload(&record.add, &data)));

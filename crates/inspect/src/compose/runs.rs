@@ -66,8 +66,8 @@ pub async fn view(broker: &BrokerHandle) -> Result<RunView, ApiError> {
 
 fn progress(stats: &RunStats) -> RunProgress {
     RunProgress {
-        id: stats.mark.run,
-        origin: stats.mark.origin,
+        id: stats.tag.run,
+        origin: stats.tag.origin,
         going: stats.state == RunState::Running,
         times: stats.times,
         answered: stats.responses(),

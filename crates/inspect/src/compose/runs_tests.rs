@@ -1,12 +1,12 @@
 //! Tests for the summary of a run.
 
 use super::*;
-use onceover_broker::common::client::RunMark;
+use onceover_broker::common::client::RunTag;
 
 #[test]
 fn summary_reflects_state_and_counts() {
     let stats = RunStats {
-        mark: RunMark { run: 3, origin: Some(812) },
+        tag: RunTag { run: 3, origin: Some(812) },
         times: 1_000,
         connections: 16,
         created: 1,

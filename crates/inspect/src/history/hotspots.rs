@@ -2,7 +2,7 @@
 
 use crate::query::core_access::read_core;
 use onceover_backend::KeyKind;
-use onceover_broker::observe::add_log::Mark;
+use onceover_broker::observe::add_log::Category;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::job::Job;
@@ -58,7 +58,7 @@ fn scan_jobs(mut hotspots: Hotspots, core: &CoreView<'_>, query: JobsQuery) -> (
 /// Scans one batch of deduplicated adds and returns the cursor for the next batch.
 fn scan_adds(mut hotspots: Hotspots, core: &CoreView<'_>, cursor: u64) -> (Hotspots, Option<u64>) {
     let mut last = None;
-    for add in core.activity.marked_before(Mark::Collapsed, cursor).take(LOG_STEP_MAX) {
+    for add in core.add_log.in_category_before(Category::Deduplicated, cursor).take(LOG_STEP_MAX) {
         last = Some(add.seq);
         let job_id = add.decided().map(|record| &record.decision).filter(|decision| is_by_job_id(decision.code));
         let job_id = job_id.and_then(|decision| decision.job.as_ref()).map(ToString::to_string);

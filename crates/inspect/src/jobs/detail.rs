@@ -141,7 +141,7 @@ fn progress(job: &Job) -> Option<String> {
 /// Merges the job's state changes with the adds that created or matched it, oldest first. At equal timestamps the add
 /// comes first, because it caused the change.
 fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
-    let related = core.activity.iter().take(LOG_SCAN_MAX).filter_map(|entry| {
+    let related = core.add_log.iter().take(LOG_SCAN_MAX).filter_map(|entry| {
         let record = entry.decided()?;
         let is_owner = record.decision.owner.as_ref().is_some_and(|owner| owner.generation == job.generation);
         (record.decision.generation == Some(job.generation) || is_owner).then_some((entry.seq, record))
@@ -193,7 +193,7 @@ pub fn data_version(job: &Job) -> String {
 pub fn creating_add<'a>(core: &'a CoreView<'_>, job: &Job) -> Option<&'a AddEntry> {
     // An add that is older than the job cannot have created it.
     let is_recent = |entry: &&AddEntry| entry.at() >= job.created_at;
-    let mut recent = core.activity.iter().take(LOG_SCAN_MAX).take_while(is_recent);
+    let mut recent = core.add_log.iter().take(LOG_SCAN_MAX).take_while(is_recent);
     recent.find(|entry| {
         let decided = entry.decided().map(|record| &record.decision);
         decided.is_some_and(|decision| {

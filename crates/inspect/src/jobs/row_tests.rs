@@ -13,7 +13,7 @@ fn large_search_runs_in_steps_and_reports_progress() {
         |index: usize| JobSpec { name: Arc::from(if index == 24_999 { "last" } else { "other" }), ..spec(None) };
     let adds = (0..25_000).map(|index| Add::new(named(index)));
     let handle = bench.broker.as_ref().unwrap().handle();
-    bench.block_on(handle.act(Command::PushBulk { adds: adds.collect() })).unwrap();
+    bench.block_on(handle.execute(Command::PushBulk { adds: adds.collect() })).unwrap();
     let query = |after: &Value| {
         let query = json!({ "queue": null, "state": null, "filter": "name:last", "after": after, "limit": 5 });
         Search::new(parse_query(&serde_json::from_value(query).unwrap()).unwrap())

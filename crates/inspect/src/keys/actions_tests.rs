@@ -101,7 +101,7 @@ fn alerts_are_grouped_and_sorted_by_severity() {
     bench.add(json!({ "dedupId": "twin" }));
     let broker = bench.broker.as_ref().unwrap().handle();
     let (queue, key): (Arc<str>, Arc<str>) = (Arc::from("q"), Arc::from("twin"));
-    bench.block_on(broker.act(Command::Key(KeyCommand::RemoveDeduplicationKey { queue, key }))).unwrap();
+    bench.block_on(broker.execute(Command::Key(KeyCommand::RemoveDeduplicationKey { queue, key }))).unwrap();
     bench.add(json!({ "dedupId": "twin" }));
     let view = bench.call(json!({ "type": "attention" }));
     let groups = |view: &Value| -> Vec<(String, u64, String)> {

@@ -131,7 +131,7 @@ async fn run(
     let (mut changed, mut refused) = (Vec::new(), Vec::new());
     for batch in keys.chunks(BULK_BATCH_SIZE) {
         // Send the whole batch before awaiting the first reply, so that its commands share a commit.
-        let pending: Vec<_> = batch.iter().map(|key| broker.begin(command(key))).collect();
+        let pending: Vec<_> = batch.iter().map(|key| broker.submit(command(key))).collect();
         for (key, response) in batch.iter().zip(pending) {
             match response.await.reply {
                 Ok(Reply::Rejected(reason)) => refused.push((key.clone(), reason.to_string())),

@@ -38,7 +38,7 @@ fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
     };
     let owner = core.engine.job_by_generation(entry.owner);
     let inspector = KeyInspector::new(core);
-    let adds: Vec<&AddEntry> = core.activity.of_key(queue, key, LOG_SCAN_MAX).take(KEY_ADDS_MAX).collect();
+    let adds: Vec<&AddEntry> = core.add_log.of_key(queue, key, LOG_SCAN_MAX).take(KEY_ADDS_MAX).collect();
     Some(KeyDetail {
         revision: core.revision,
         now: core.now.0,
@@ -101,7 +101,7 @@ pub fn job_by_custom_id<'a>(core: &'a CoreView<'_>, queue: &str, id: &str) -> Op
 fn job_id_detail(core: &CoreView<'_>, job: &Job) -> KeyDetail {
     let has_this_id =
         |entry: &&AddEntry| entry.decided().is_some_and(|record| record.add.custom_id.as_ref() == Some(&job.id));
-    let recent = core.activity.iter().take(LOG_SCAN_MAX);
+    let recent = core.add_log.iter().take(LOG_SCAN_MAX);
     let adds: Vec<&AddEntry> = recent.filter(has_this_id).take(KEY_ADDS_MAX).collect();
     let (release, mut blockers) = (release::job_id_preview(core, job), BlockerCache::default());
     KeyDetail {

@@ -22,7 +22,7 @@ fn bench() -> TestBroker {
         Add { dedup_key, data, ..Add::new(JobSpec { queue, dedup, ..spec(None) }) }
     };
     let adds = (0..KEYS).map(|index| add(index, 1)).chain((0..KEYS).step_by(100).map(|index| add(index, 2)));
-    bench.block_on(handle.act(Command::PushBulk { adds: adds.collect() })).unwrap();
+    bench.block_on(handle.execute(Command::PushBulk { adds: adds.collect() })).unwrap();
     bench
 }
 

@@ -8,7 +8,7 @@ use onceover_engine::time::Millis;
 use serde_json::{Value, json};
 
 fn act(bench: &TestBroker, command: Command) {
-    bench.block_on(bench.broker.as_ref().unwrap().handle().act(command)).unwrap();
+    bench.block_on(bench.broker.as_ref().unwrap().handle().execute(command)).unwrap();
 }
 
 fn push(bench: &TestBroker, add: Add) {

@@ -31,7 +31,7 @@ pub async fn act(broker: &BrokerHandle, command: Command) -> Result<CommandResul
 
 /// Runs a command and returns its reply, or the reason it was rejected.
 pub async fn act_with_reply(broker: &BrokerHandle, command: Command) -> Result<Result<Reply, String>, ApiError> {
-    check_reply(broker, broker.act(command).await)
+    check_reply(broker, broker.execute(command).await)
 }
 
 /// Separates a reply from the reason for a rejection. Storage errors count as rejections.

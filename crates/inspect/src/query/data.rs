@@ -12,7 +12,7 @@ use onceover_explain::text::words;
 /// that job still exists.
 pub fn full_payload(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
     let record = entry.decided()?;
-    if !entry.data_is_cut() {
+    if !entry.is_truncated() {
         return record.add.data.clone();
     }
     let created = record.decision.generation.filter(|_| !words::is_deduplicated(record.decision.code))?;
@@ -31,8 +31,8 @@ pub fn job_data(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
 /// Returns whether the add can be replayed and, if not, the reason.
 pub fn can_replay(entry: &AddEntry, has_full_payload: bool) -> ActionStatus {
     let reason = match &entry.add {
-        LoggedAdd::Refused(_) => Some("This add was invalid and cannot be replayed."),
-        LoggedAdd::Decided(_) if entry.data_is_cut() && !has_full_payload => {
+        LoggedAdd::Invalid(_) => Some("This add was invalid and cannot be replayed."),
+        LoggedAdd::Decided(_) if entry.is_truncated() && !has_full_payload => {
             Some("This add cannot be replayed because only part of its payload was kept.")
         }
         LoggedAdd::Decided(_) => None,

@@ -50,7 +50,7 @@ async fn analyze<T: Send + 'static>(
     let queue = query.queue.clone().unwrap_or_default();
     let rule = query.rule.clone().map(|spec| rules::parse(&queue, spec, false)).transpose()?;
     let sample = read::sample(broker, queue, query.with_own).await?;
-    let result = broker.aside(move || convert(&Analysis::new(sample, rule), &query)).await;
+    let result = broker.run_blocking(move || convert(&Analysis::new(sample, rule), &query)).await;
     result.map_err(|error| broker_error(broker, &error))
 }
 

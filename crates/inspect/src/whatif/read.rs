@@ -69,7 +69,7 @@ impl Sample {
     fn step(mut self, core: &CoreView<'_>) -> Sample {
         let Some(cursor) = self.cursor.take() else { return self };
         (self.now, self.window) = (core.now, core.engine.config().dedup_window);
-        for (scanned, entry) in core.activity.before(cursor).enumerate() {
+        for (scanned, entry) in core.add_log.before(cursor).enumerate() {
             if scanned == LOG_STEP_MAX || self.bytes > DATA_BYTES_MAX {
                 self.cursor = Some(entry.seq + 1);
                 return self;
@@ -87,7 +87,7 @@ impl Sample {
         if is_explicit && !self.include_explicit {
             return;
         }
-        if entry.data_is_cut() {
+        if entry.is_truncated() {
             self.truncated += 1;
             return;
         }
@@ -161,7 +161,7 @@ impl QueueScan {
 pub async fn queues(broker: &BrokerHandle) -> Result<Vec<WhatIfQueue>, ApiError> {
     let step = |mut scan: QueueScan, core: &CoreView<'_>| {
         let cursor = scan.cursor.take().unwrap_or_default();
-        for (scanned, entry) in core.activity.before(cursor).enumerate() {
+        for (scanned, entry) in core.add_log.before(cursor).enumerate() {
             if scanned == LOG_STEP_MAX {
                 scan.cursor = Some(entry.seq + 1);
                 break;

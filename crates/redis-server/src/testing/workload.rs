@@ -45,7 +45,7 @@ impl State {
             let mut queue = QueueKeys { keyspace: &mut self.keyspace, db, prefix: &prefix };
             let was_limited = was_limited && queue.is_bullmq();
             let jobs = Jobs::read(&mut queue, self.now, was_limited);
-            jobs.next_due.into_iter().for_each(|wait| found.jobs.note_due(wait));
+            jobs.next_due.into_iter().for_each(|wait| found.jobs.record_due(wait));
             if only.is_some_and(|name| !has_name(&prefix, name)) {
                 continue;
             }

@@ -4,7 +4,7 @@
 use super::World;
 use crate::client::{Client, subjects};
 use crate::ledger::QUIET;
-use onceover_broker::outbox::Out;
+use onceover_broker::outbox::Outgoing;
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use onceover_engine::api::reply::{Reply, WebhookReply};
 use onceover_engine::api::worker_command::Renewal;
@@ -54,7 +54,7 @@ impl World {
         for at in 0..self.clients.len() {
             for out in self.clients[at].read() {
                 match out {
-                    Out::Reply { request, reply } => {
+                    Outgoing::Reply { request, reply } => {
                         assert!(!undone, "an answer left without its commit: {reply:?}");
                         self.tally.answers += 1;
                         let command = self.clients[at].open.remove(&request).expect("one answer to each request");
@@ -71,7 +71,7 @@ impl World {
                             (command, reply) => self.answered(at, &command, &reply),
                         }
                     }
-                    Out::Refused { request, .. } => {
+                    Outgoing::Error { request, .. } => {
                         let command = self.clients[at].open.remove(&request).expect("one answer to each request");
                         assert!(undone || self.is_busy, "only a file that cannot be written refuses this: {command:?}");
                         if undone {
@@ -80,9 +80,9 @@ impl World {
                             self.tally.refused += 1;
                         }
                     }
-                    Out::Close => self.clients[at].closed = true,
-                    Out::Event(_) | Out::Unsubscribed { .. } => panic!("nobody subscribed: {out:?}"),
-                    Out::Hello { .. } | Out::Figures { .. } | Out::Pong { .. } => {
+                    Outgoing::Close => self.clients[at].closed = true,
+                    Outgoing::Event(_) | Outgoing::Unsubscribed { .. } => panic!("nobody subscribed: {out:?}"),
+                    Outgoing::Hello { .. } | Outgoing::Metrics { .. } | Outgoing::Pong { .. } => {
                         panic!("nobody asked for this: {out:?}")
                     }
                 }

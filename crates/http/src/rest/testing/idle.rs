@@ -74,7 +74,7 @@ async fn read_workload(rest: &Rest, queue: Option<&Arc<str>>) -> Result<(Workloa
         queue.obstacle.get_or_insert(Obstacle::OtherLibrary);
     }
     workload.busy.extend(redis.jobs.busy);
-    redis.jobs.next_due.into_iter().for_each(|wait| workload.note_due(wait));
+    redis.jobs.next_due.into_iter().for_each(|wait| workload.record_due(wait));
     Ok((workload, redis.is_settling))
 }
 

@@ -56,9 +56,9 @@ impl RuleCache {
     }
 
     /// Assigns rule keys to the adds in `frames`.
-    pub fn give_keys(&self, frames: &mut [Frame]) {
-        for Frame { ask, .. } in frames {
-            match ask {
+    pub fn assign_keys(&self, frames: &mut [Frame]) {
+        for Frame { request, .. } in frames {
+            match request {
                 CoreRequest::Engine(command) => self.assign_command_keys(command),
                 CoreRequest::Chunk(chunk) => {
                     let Chunk { adds, rule, .. } = &mut **chunk;
