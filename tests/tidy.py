@@ -28,9 +28,7 @@ OURS = {
     "onceover-tls": {"onceover-backend"},
     "onceover-bullmq": {"onceover-backend", "onceover-tls"},
     "onceover-client": {"onceover-backend", "onceover-tls", "onceover-wire"},
-    "onceover-bunqueue": {"onceover-backend", "onceover-client"},
-    "onceover-remote-onceover": {"onceover-backend", "onceover-client"},
-    "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-bunqueue", "onceover-remote-onceover", "onceover-client", "onceover-tls"},
+    "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-client", "onceover-tls"},
     "onceover-hidden-chars": set(),
     "onceover-explain": {"onceover-hidden-chars", "onceover-activity", "onceover-engine", "onceover-backend", "onceover-wire"},
     "onceover-playground": {"onceover-explain", "onceover-engine", "onceover-backend", "onceover-wire"},
@@ -54,7 +52,7 @@ OURS = {
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
     "rusqlite": {"onceover-store", "onceover-migrate"},
-    "tokio": {"onceover-redis-server", "onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-bunqueue", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover-test-features", "onceover"},
+    "tokio": {"onceover-redis-server", "onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover-test-features", "onceover"},
     "redis": {"onceover-bullmq"},
     "mlua": {"onceover-lua"},
     "axum": {"onceover-http"},

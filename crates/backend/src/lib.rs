@@ -42,6 +42,7 @@ mod queue;
 mod refusal;
 mod system;
 mod tally;
+mod text;
 mod writer;
 
 pub use add::{Add, AddResult, AddsMode, Decision};
@@ -68,6 +69,7 @@ pub use queue::{
 pub use refusal::{FAILED_NOT_EDITABLE, JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
+pub use text::join_list;
 /// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.
 pub use tokio::time::Instant;
 pub use writer::Writer;

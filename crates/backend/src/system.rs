@@ -40,14 +40,20 @@ impl System {
 
     /// Returns whether a job with this ID would be stored under a name that the system can use for other data.
     pub fn is_reserved_job_id(self, id: &str) -> bool {
-        const NAMES: &str = "active completed delayed events failed id limiter marker meta meta-paused paused pc prioritized priority \
-                             repeat stalled stalled-check wait waiting-children";
-        const STARTS: [&str; 4] = ["de:", "dn:", "limiter:", "metrics:"];
-        const ENDS: [&str; 6] = [":lock", ":logs", ":dependencies", ":processed", ":failed", ":unsuccessful"];
-        matches!(self, System::BullMq | System::Bull)
-            && (NAMES.split(' ').any(|name| name == id)
-                || STARTS.iter().any(|start| id.starts_with(start))
-                || ENDS.iter().any(|end| id.ends_with(end)))
+        const SHARED_NAMES: &str =
+            "active completed delayed events failed id limiter meta meta-paused paused priority repeat stalled stalled-check wait";
+        let (names, starts, ends) = match self {
+            System::BullMq => (
+                "marker pc prioritized waiting-children",
+                "de: dn: limiter: metrics:",
+                ":lock :logs :dependencies :processed :failed :unsuccessful",
+            ),
+            System::Bull => ("de metrics", "de: limiter: metrics:", ":lock :logs"),
+            System::Bunqueue | System::Onceover => return false,
+        };
+        SHARED_NAMES.split(' ').chain(names.split(' ')).any(|name| name == id)
+            || starts.split(' ').any(|start| id.starts_with(start))
+            || ends.split(' ').any(|end| id.ends_with(end))
     }
 }
 

@@ -36,7 +36,7 @@ pub async fn target(servers: &Servers, queue: &str) -> Result<AddTarget, Error> 
     }
     let (prefix, name) = queue.rsplit_once(':').unwrap_or((DEFAULT_PREFIX, queue));
     if prefix.is_empty() || name.is_empty() {
-        return Err(Error::new(ErrorKind::InvalidInput, "The queue must be NAME or PREFIX:NAME."));
+        return Err(Error::invalid("queue", "The queue must be NAME or PREFIX:NAME."));
     }
     Ok(AddTarget { queue: QueueName { prefix: Some(prefix.to_owned()), name: name.to_owned() }, exists: false })
 }
@@ -60,18 +60,8 @@ pub async fn check(
     let keyspace = Keyspace::from(queue);
     let conn = servers.for_queue(&keyspace).await?;
     let flavor = flavor::for_add(&conn, &keyspace).await?;
-    let problem = match flavor {
-        Flavor::Bull => bull::add_problem(job).map(str::to_owned),
-        Flavor::BullMq if job.priority.is_some_and(|priority| !(0..=PRIORITY_MAX).contains(&priority)) => {
-            Some(format!("priority must be between 0 and {PRIORITY_MAX} on BullMQ."))
-        }
-        Flavor::BullMq => {
-            let problem = job.id.as_deref().and_then(job_id_problem);
-            problem.map(|problem| format!("BullMQ does not allow a job ID that {problem}."))
-        }
-    };
-    if let Some(problem) = problem {
-        return Err(Error::new(ErrorKind::InvalidInput, problem));
+    if let Some((field, problem)) = invalid_option(flavor, job) {
+        return Err(Error::invalid(field, problem));
     }
     if flavor == Flavor::BullMq {
         check_queue(&conn, &keyspace, job.priority > Some(0)).await?;
@@ -117,9 +107,23 @@ fn without_nulls(mut object: Json) -> Json {
     object
 }
 
-fn job_id_problem(id: &str) -> Option<&'static str> {
-    let is_reserved = mistyped::is_queue_key(id) || ["de:", "dn:"].iter().any(|start| id.starts_with(start));
-    System::BullMq.job_id_rejection(id).or(is_reserved.then_some("is the name of one of its own Redis keys"))
+/// Returns an option that the library would reject or ignore, and the reason.
+fn invalid_option(flavor: Flavor, job: &NewJob) -> Option<(&'static str, String)> {
+    let (system, library) = match flavor {
+        Flavor::Bull if job.extend || job.replace => {
+            let field = if job.extend { "dedup.extend" } else { "dedup.replace" };
+            return Some((field, "Bull's debounce option supports neither `extend` nor `replace`.".to_owned()));
+        }
+        Flavor::BullMq if job.priority.is_some_and(|priority| !(0..=PRIORITY_MAX).contains(&priority)) => {
+            return Some(("priority", format!("priority must be between 0 and {PRIORITY_MAX} on BullMQ.")));
+        }
+        Flavor::Bull => (System::Bull, "Bull"),
+        Flavor::BullMq => (System::BullMq, "BullMQ"),
+    };
+    let id = job.id.as_deref()?;
+    let reserved = system.is_reserved_job_id(id).then_some("is the name of one of its own Redis keys");
+    let problem = system.job_id_rejection(id).or(reserved)?;
+    Some(("jobId", format!("{library} does not allow a job ID that {problem}.")))
 }
 
 /// Runs `scripts/add.lua`.
@@ -128,7 +132,7 @@ pub async fn send(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -
     let version = check_queue(conn, keyspace, options["priority"].as_f64() > Some(0.0)).await?;
     if let Some(limit) = options["sizeLimit"].as_u64().filter(|limit| (1..job.data.len() as u64).contains(limit)) {
         let message = format!("The payload is larger than the job's sizeLimit of {limit} bytes.");
-        return Err(Error::new(ErrorKind::InvalidInput, message));
+        return Err(Error::invalid("data", message));
     }
     let bytes = job.name.len() + job.data.len() + job.options.len() + job.key.len();
     conn.current_headroom().await?.check_write("the job", bytes as u64)?;

@@ -103,7 +103,7 @@ impl Jobs {
         let is_plain = !id.is_empty() && !id.contains(char::is_whitespace) && !id.contains(':');
         // Bull allows any ID, but some of its other hashes have a colon in their name too.
         let is_bull_id =
-            id.contains(':') && !bull::is_reserved_id(id) && flavor::of(conn, keyspace).await? == Flavor::Bull;
+            id.contains(':') && !onceover_backend::System::Bull.is_reserved_job_id(id) && flavor::of(conn, keyspace).await? == Flavor::Bull;
         let is_id = is_plain || is_bull_id || id.starts_with("repeat:");
         let found =
             if is_id { detail::read(conn, keyspace, id, Scope::Full(&[])).await?.map(|found| found.job) } else { None };

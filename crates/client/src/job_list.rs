@@ -2,6 +2,9 @@
 //!
 //! The protocol cannot list IDs without payloads. But jobs keep their order within a state: if some cached jobs are all still in
 //! that state and the last of them is at the expected position, no job has come between them. One download confirms them all.
+//!
+//! If a list contains jobs that are waiting for children or are still in bunqueue's write buffer, bunqueue rereads the list from the
+//! beginning for every page.
 
 use crate::cache::{ListStart, Row};
 use crate::{Client, parse};

@@ -1,11 +1,13 @@
 //! A client for the protocol that Onceover and bunqueue share, over TCP or through Onceover's HTTP API.
 //!
-//! [`Client`] also implements the reads and changes that work the same way on both servers. The `onceover-bunqueue` and
-//! `onceover-remote-onceover` crates add the rest of the `Backend` trait.
+//! [`Client`] also implements the reads and changes that work the same way on both servers, and the `bunqueue` and `onceover` modules
+//! have the others. [`BrokerBackend`] combines them into a backend.
 //!
 //! Reads change nothing, and a change is applied only if the key or job still matches what was read.
 
 mod address;
+mod backend;
+mod bunqueue;
 mod cache;
 mod change;
 mod clean;
@@ -17,6 +19,7 @@ mod job;
 mod job_list;
 mod link;
 mod links;
+mod onceover;
 mod packed;
 mod page_size;
 mod pages;
@@ -32,6 +35,8 @@ mod transport;
 mod watch;
 
 pub use crate::address::{Address, Security};
+pub use crate::backend::BrokerBackend;
+pub use crate::onceover::rules::RuleClient;
 pub use crate::cache::Row;
 pub use crate::connection::Connection;
 pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
@@ -46,7 +51,7 @@ pub use crate::subscription::{AddEvent, Subscription};
 
 use crate::cache::Cache;
 use crate::links::LinkCache;
-use onceover_backend::{Capabilities, Capability, Error, ErrorKind, IdentityCheck};
+use onceover_backend::{Error, ErrorKind, IdentityCheck};
 use serde_json::json;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -132,12 +137,4 @@ impl Client {
     fn cache(&self) -> MutexGuard<'_, Cache> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Returns the capabilities that the protocol allows. A server may support fewer.
-pub fn protocol_capabilities() -> Capabilities {
-    Capabilities::all()
-        .without(Capability::Restore, "Released keys cannot be restored over this connection.")
-        .without(Capability::RemoveCompleted, change::COMPLETED_NOT_REMOVABLE)
-        .without(Capability::LiveCapture, "Live capture would show nothing more on this server.")
 }

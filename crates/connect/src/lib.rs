@@ -17,7 +17,7 @@ mod server_url;
 mod survey;
 
 pub use detect::{Detected, detect};
-pub use onceover_remote_onceover::RuleClient;
+pub use onceover_client::RuleClient;
 pub use onceover_tls::TlsOptions;
 pub use problem::{Field, Problem};
 pub use server_url::{AddressError, Protocol, Secrets, ServerUrl};
@@ -26,9 +26,7 @@ pub use survey::{Survey, survey};
 use crate::server_url::{HostPort, Server};
 use onceover_backend::{Error, ErrorKind, Guarded, Result, Writer};
 use onceover_bullmq::{BullMq, Endpoint, Login, Settings};
-use onceover_bunqueue::Bunqueue;
-use onceover_client::{Client, Link, Security, ServerKind};
-use onceover_remote_onceover::RemoteOnceover;
+use onceover_client::{BrokerBackend, Client, Link, Security, ServerKind};
 use std::sync::Arc;
 
 const REDIS_PORT: u16 = 6379;
@@ -44,13 +42,7 @@ enum Target {
 pub async fn open(url: &ServerUrl) -> Result<Guarded> {
     let backend: Arc<dyn Writer> = match target(url)? {
         Target::Redis(settings) => Arc::new(BullMq::open(settings).await?),
-        Target::Broker(address) => {
-            let client = Client::connect(address).await?;
-            match client.kind() {
-                ServerKind::Onceover => Arc::new(RemoteOnceover::new(client)),
-                ServerKind::Bunqueue => Arc::new(Bunqueue::new(client)),
-            }
-        }
+        Target::Broker(address) => Arc::new(BrokerBackend::new(Client::connect(address).await?)),
     };
     Ok(Guarded::new(backend))
 }

@@ -3,11 +3,8 @@
 /// Joins the nonzero counts, as in `2 keys, 1 schedule and 3 queues with settings`. Returns `None` if all are zero.
 pub(crate) fn counted(counts: &[(u64, &str)]) -> Option<String> {
     let counts = counts.iter().filter(|(count, _)| *count > 0);
-    let counts: Vec<String> = counts.map(|(count, noun)| plural(*count, noun)).collect();
-    Some(match counts.split_last()? {
-        (last, []) => last.clone(),
-        (last, others) => format!("{} and {last}", others.join(", ")),
-    })
+    let text = onceover_backend::join_list(counts.map(|(count, noun)| plural(*count, noun)), "and");
+    (!text.is_empty()).then_some(text)
 }
 
 fn plural(count: u64, noun: &str) -> String {

@@ -10,18 +10,8 @@ use serde_json::{Value as Json, json};
 
 /// The name of a job that is added without one. Only such a job reaches a processor without a name.
 const DEFAULT_NAME: &str = "__default__";
-/// The Redis keys of a queue that a job's hash would overwrite if the job had that ID.
-const RESERVED_IDS: &str = "active completed de delayed events failed id limiter meta meta-paused metrics paused priority repeat stalled stalled-check wait";
 
-/// Explains why Bull cannot take a job.
-pub fn add_problem(job: &NewJob) -> Option<&'static str> {
-    if job.extend || job.replace {
-        return Some("Bull's debounce option supports neither `extend` nor `replace`.");
-    }
-    job.id.as_deref().is_some_and(is_reserved_id).then_some("The job ID is the name of one of Bull's own Redis keys.")
-}
-
-/// Adds a job that has no [`add_problem`].
+/// Adds a job that has passed [`check`](crate::add::check).
 pub async fn add(conn: &Connection, keyspace: &Keyspace, job: &NewJob) -> Result<AddResult, Error> {
     let now = crate::now(conn).await?;
     let mut options = common_options(job, 1);
@@ -41,13 +31,6 @@ pub async fn replay(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>)
         Error::new(ErrorKind::Forbidden, "The job cannot be replayed because its options are not in Bull's format.")
     })?;
     send(conn, keyspace, &StoredJob { options: &options, ..*job }, now).await
-}
-
-/// Returns whether a job with this ID would be stored under one of Bull's own Redis keys.
-pub fn is_reserved_id(id: &str) -> bool {
-    let is_queue_key = |name| RESERVED_IDS.split(' ').any(|reserved| reserved == name);
-    let is_below_queue_key = ["de:", "limiter:", "metrics:"].iter().any(|start| id.starts_with(start));
-    is_queue_key(id) || is_below_queue_key || id.ends_with(":lock") || id.ends_with(":logs")
 }
 
 /// Replaces the top-level `timestamp` in JSON text, and keeps every other byte.

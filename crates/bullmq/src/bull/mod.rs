@@ -16,7 +16,7 @@ mod schedules;
 mod script;
 mod subscription;
 
-pub use add::{add, add_problem, is_reserved_id, replay};
+pub use add::{add, replay};
 pub use adds::AddsWithBull;
 pub use change::{complete_links, remove_jobs, run_job};
 pub use control::set_paused;

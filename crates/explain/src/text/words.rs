@@ -1,5 +1,7 @@
 //! Formats IDs, durations, states and numbers. The rules match the UI's, so that a sentence agrees with the cell beside it.
 
+pub use onceover_backend::join_list;
+
 use crate::api::view::{Chip, JobState, Strategy};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::DedupRequest;
@@ -165,13 +167,10 @@ pub fn plural(number: u64, noun: &str) -> String {
     format!("{} {noun}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
-/// Joins items as `a`, `a and b` or `a, b and c`.
-pub fn join_list(items: impl Iterator<Item = String>, conjunction: &str) -> String {
-    let items: Vec<String> = items.collect();
-    match items.split_last() {
-        Some((last, before)) if !before.is_empty() => format!("{} {conjunction} {last}", before.join(", ")),
-        _ => items.concat(),
-    }
+/// Capitalizes the first letter of a message or clause.
+pub fn capitalize(text: &str) -> String {
+    let mut chars = text.chars();
+    chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).collect())
 }
 
 /// Whether a sentence reports an add or predicts one.

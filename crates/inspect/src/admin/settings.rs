@@ -259,12 +259,6 @@ fn bad_request(message: &str) -> ApiError {
     ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() }
 }
 
-/// Capitalizes a broker error, which starts in lowercase for the log.
-pub(super) fn capitalize(text: &str) -> String {
-    let mut chars = text.chars();
-    chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).collect())
-}
-
 fn set_tokens(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, tokens: Vec<String>) -> ActionResult {
     if let Err(error) = broker.set_auth_tokens(&tokens) {
         return refused(RefusalCode::NotPossible, capitalize(&error.to_string()));

@@ -2,7 +2,7 @@
 
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Blocker, Dedup, Duplicates, Error, JobState, Key, KeyKind, Owner, Page, Pages, async_trait};
-use onceover_client::{Client, DEPENDENCIES_MAX, parse, refresh_limit};
+use crate::{Client, DEPENDENCIES_MAX, parse, refresh_limit};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,9 +1,9 @@
 //! Reports adds as they happen. bunqueue keeps no add log, but sends a queue's subscribers the ID of the job that each add created
 //! or matched.
 
-use crate::keys;
+use super::keys;
 use onceover_backend::{Add, Decision, Error, ErrorKind, JobsQuery, Omission, Page, Pages, QueueName, async_trait};
-use onceover_client::{Client, Subscription};
+use crate::{Client, Subscription};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::time::{Duration, Instant};
 

@@ -2,7 +2,7 @@
 //! unfinished jobs finds them all.
 
 use onceover_backend::{Error, JobState, Key, KeyKind, Owner, Page, Pages, QueueName, async_trait};
-use onceover_client::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
+use crate::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
 use serde_json::json;
 use std::collections::{HashSet, VecDeque};
 

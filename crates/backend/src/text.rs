@@ -1,0 +1,10 @@
+//! Text formatting that backends and front ends share.
+
+/// Joins items as `a`, `a and b` or `a, b and c`.
+pub fn join_list(items: impl Iterator<Item = String>, conjunction: &str) -> String {
+    let items: Vec<String> = items.collect();
+    match items.split_last() {
+        Some((last, before)) if !before.is_empty() => format!("{} {conjunction} {last}", before.join(", ")),
+        _ => items.concat(),
+    }
+}

@@ -1,0 +1,249 @@
+//! The backend for bunqueue servers and remote Onceover servers.
+
+use crate::bunqueue::background::Background;
+use crate::bunqueue::live::LiveAdds;
+use crate::onceover::adds::AddPages;
+use crate::onceover::rules::RuleClient;
+use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceover, parse, single_page};
+use onceover_backend::{
+    Add, AddResult, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup, Error, ErrorKind,
+    IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages,
+    Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, Writer, async_trait,
+};
+use std::sync::Arc;
+
+const NO_ADD_LOG: &str =
+    "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
+const CLEANS_ALL_STATES: &str = "bunqueue cleans waiting, prioritized and delayed jobs only all together. Use `onceoverd remove \
+    --state STATE --all` instead.";
+const DEFERRED_ADD_STAYS: &str =
+    "An Onceover broker stores a deferred add with its job, so a release cannot discard it. Remove the job instead.";
+
+/// A connection to a bunqueue server or a remote Onceover server.
+pub struct BrokerBackend {
+    client: Client,
+    /// On bunqueue, key scans and bulk changes can wait a minute for the rate limit, so each has a connection of its own.
+    scan_client: Client,
+    bulk_client: Client,
+}
+
+impl BrokerBackend {
+    pub fn new(client: Client) -> BrokerBackend {
+        let for_long_tasks = || match client.kind() {
+            ServerKind::Onceover => client.clone(),
+            ServerKind::Bunqueue => client.with_own_connection(),
+        };
+        BrokerBackend { scan_client: for_long_tasks(), bulk_client: for_long_tasks(), client }
+    }
+
+    fn client_for_change(&self, items: usize) -> &Client {
+        if items > 1 { &self.bulk_client } else { &self.client }
+    }
+
+    async fn send(&self, push: &Push) -> Result<AddResult, Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => onceover::send(&self.client, push).await,
+            ServerKind::Bunqueue => bunqueue::add::send(&self.client, push).await,
+        }
+    }
+
+    /// Releases keys one by one, and appends their outcomes until a request fails.
+    async fn release_each(&self, keys: &[Key], drop_deferred: bool, outcomes: &mut Vec<Outcome>) -> Result<(), Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => {
+                for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
+                    outcomes.push(match drop_deferred && key.has_deferred_add {
+                        true => Outcome::Refused(DEFERRED_ADD_STAYS.to_owned()),
+                        false => self.client.release(key, current).await?,
+                    });
+                }
+            }
+            ServerKind::Bunqueue => {
+                for key in keys {
+                    if let Some(owner) = &key.owner {
+                        // A cached owner would hide that its ID was reused.
+                        self.client.evict(&owner.id);
+                    }
+                    let current = bunqueue::keys::find(&self.client, &key.queue.name, &key.key, 0).await?;
+                    outcomes.push(self.client.release(key, current).await?);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl Backend for BrokerBackend {
+    fn title(&self) -> &str {
+        self.client.title()
+    }
+
+    fn system(&self) -> System {
+        match self.client.kind() {
+            ServerKind::Onceover => System::Onceover,
+            ServerKind::Bunqueue => System::Bunqueue,
+        }
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let warning = "bunqueue does not report when a key's TTL is extended, so keys may be held longer than shown.";
+        (self.client.kind() == ServerKind::Bunqueue).then(|| warning.to_owned()).into_iter().collect()
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        let in_protocol = Capabilities::all()
+            .without(Capability::Restore, "Released keys cannot be restored over this connection.")
+            .without(Capability::RemoveCompleted, change::COMPLETED_NOT_REMOVABLE)
+            .without(Capability::LiveCapture, "Live capture would show nothing more on this server.");
+        match self.client.kind() {
+            ServerKind::Onceover => in_protocol,
+            ServerKind::Bunqueue => in_protocol
+                .without(Capability::PastAdds, NO_ADD_LOG)
+                .without(Capability::CleanUnfinished, CLEANS_ALL_STATES)
+                .without(Capability::AddClient, "bunqueue does not report which client sent an add.")
+                .without(Capability::DuplicatePayloads, "bunqueue does not store the payloads of duplicates."),
+        }
+    }
+
+    async fn policy(&self, queue: &str) -> Result<QueuePolicy, Error> {
+        let rule = match self.client.kind() {
+            ServerKind::Onceover => RuleClient::new(self.client.clone()).rule(queue).await?,
+            ServerKind::Bunqueue => None,
+        };
+        let rule = rule.map(|rule| rule.to_string());
+        Ok(QueuePolicy { queue: parse::queue(queue), system: self.system(), rule, doubts: Vec::new() })
+    }
+
+    fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
+        match self.client.kind() {
+            ServerKind::Onceover => Box::new(onceover::keys::KeyPages::new(&self.scan_client, queue)),
+            ServerKind::Bunqueue => {
+                Box::new(Background::new(Box::new(bunqueue::keys::KeyPages::new(&self.scan_client, queue))))
+            }
+        }
+    }
+
+    async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => onceover::keys::find(&self.client, queue, key).await,
+            ServerKind::Bunqueue => bunqueue::keys::find(&self.client, queue, key, DEPENDENCIES_MAX).await,
+        }
+    }
+
+    async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => onceover::keys::refresh(&self.client, keys).await,
+            ServerKind::Bunqueue => bunqueue::keys::refresh(&self.client, keys).await,
+        }
+    }
+
+    async fn job_id(&self, _queue: &str, id: &str) -> Result<Option<Key>, Error> {
+        self.client.job_id(id, DEPENDENCIES_MAX).await
+    }
+
+    fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        match (self.client.kind(), mode) {
+            (ServerKind::Onceover, _) => Box::new(AddPages::new(&self.client, queue, mode)),
+            (ServerKind::Bunqueue, AddsMode::Past) => {
+                single_page(|| async { Err(Error::new(ErrorKind::Forbidden, NO_ADD_LOG)) })
+            }
+            (ServerKind::Bunqueue, AddsMode::Live | AddsMode::Capture) => Box::new(LiveAdds::new(&self.client, queue)),
+        }
+    }
+
+    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
+        let push = self.client.add_command(queue, job)?;
+        // Our decoder's rules differ from bunqueue's in details.
+        if self.client.kind() == ServerKind::Onceover { push.validate() } else { Ok(()) }
+    }
+
+    async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
+        self.client.job_links(jobs, actions).await
+    }
+
+    async fn now(&self) -> Result<i64, Error> {
+        self.client.now().await
+    }
+
+    fn queues(&self) -> Box<dyn Pages<Queue>> {
+        self.client.queues()
+    }
+
+    fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
+        self.client.watch_queues()
+    }
+
+    async fn queue(&self, queue: &str) -> Result<Queue, Error> {
+        self.client.queue(queue).await
+    }
+
+    async fn has_queue(&self, queue: &str) -> Result<bool, Error> {
+        self.client.has_queue(queue).await
+    }
+
+    async fn known_queues(&self) -> Result<Vec<QueueName>, Error> {
+        self.client.queue_names(None).await
+    }
+
+    fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
+        self.bulk_client.old_jobs(queue, cleanup)
+    }
+
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
+        self.client.jobs(query)
+    }
+
+    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.client.job(queue, id, &[]).await
+    }
+
+    async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>, Error> {
+        self.client.job(queue, id, fields).await
+    }
+
+    async fn related_job(&self, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.client.detail(id).await
+    }
+
+    fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
+        self.client.schedules(queue)
+    }
+}
+
+#[async_trait]
+impl Writer for BrokerBackend {
+    fn identity(&self) -> Arc<IdentityCheck> {
+        self.client.identity()
+    }
+
+    async fn release(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
+        let mut outcomes = Vec::with_capacity(keys.len());
+        let result = self.release_each(keys, drop_deferred, &mut outcomes).await;
+        Outcome::complete(outcomes, keys.len(), result)
+    }
+
+    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
+        self.client_for_change(jobs.len()).change_jobs(jobs, change).await
+    }
+
+    async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+        self.send(&self.client.replay_command(job, data, replace).await?).await
+    }
+
+    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
+        self.client.edit_data(job, data).await
+    }
+
+    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
+        self.send(&self.client.add_command(queue, job)?).await
+    }
+
+    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
+        self.client.set_paused(queue, is_paused).await
+    }
+
+    async fn clean(&self, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
+        self.bulk_client.clean(batch).await
+    }
+}

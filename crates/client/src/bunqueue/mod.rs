@@ -1,0 +1,7 @@
+//! The parts of the backend that are specific to bunqueue. It has no key list and no add log, and its response to an add has only a
+//! job ID, so keys and decisions are derived from jobs and events.
+
+pub mod add;
+pub mod background;
+pub mod keys;
+pub mod live;

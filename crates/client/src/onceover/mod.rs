@@ -1,0 +1,23 @@
+//! The parts of the backend that are specific to a remote Onceover server. Unlike bunqueue, it lists its keys, keeps an add log, and
+//! reports each add's decision in the response.
+
+pub mod adds;
+pub mod keys;
+pub mod rules;
+
+use crate::{Client, Push};
+use onceover_backend::{AddResult, Decision, Error};
+
+/// Sends an add, and reads its decision from the response.
+pub async fn send(client: &Client, push: &Push) -> Result<AddResult, Error> {
+    let response = client.push(push).await?;
+    let decision = match response["duplicate"].as_str() {
+        Some("jobId") => Decision::ExistingJobId,
+        Some("extend") => Decision::Extended,
+        Some("keepLast") => Decision::Deferred,
+        Some(_) => Decision::ExistingKey,
+        None if response["replaced"].is_null() => Decision::Created,
+        None => Decision::Replaced,
+    };
+    Ok(AddResult { decision, job: response["id"].as_str().unwrap_or_default().to_owned() })
+}
