@@ -49,7 +49,7 @@ impl AddReport {
 /// # Errors
 /// The text is not exactly one JSON value.
 pub fn check_payload(payload: &str) -> Result<(), Error> {
-    let invalid = |cause| Error::new(ErrorKind::InvalidInput, format!("The payload is not valid JSON: {cause}."));
+    let invalid = |cause| Error::invalid("data", format!("The payload is not valid JSON: {cause}."));
     serde_json::from_str::<IgnoredAny>(payload).map(drop).map_err(invalid)
 }
 

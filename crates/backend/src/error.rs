@@ -10,6 +10,8 @@ pub struct Error {
     pub kind: ErrorKind,
     /// The cause and the fix, in complete sentences. Never contains a password.
     pub message: String,
+    /// The input that has to change: an add's option by its name in the protocol, or [`SENTINEL_PASSWORD`](Error::SENTINEL_PASSWORD).
+    pub field: Option<&'static str>,
 }
 
 /// The category of an [`Error`].
@@ -52,8 +54,20 @@ pub fn explain_rejection(reason: &str) -> String {
 }
 
 impl Error {
+    pub const SENTINEL_PASSWORD: &str = "sentinelPassword";
+
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Error {
-        Error { kind, message: message.into() }
+        Error { kind, message: message.into(), field: None }
+    }
+
+    /// Returns the error for an invalid option of an add.
+    pub fn invalid(field: &'static str, message: impl Into<String>) -> Error {
+        Error { field: Some(field), ..Error::new(ErrorKind::InvalidInput, message) }
+    }
+
+    /// Returns the error for a Sentinel password that is missing or wrong.
+    pub fn sentinel_login(message: impl Into<String>) -> Error {
+        Error { field: Some(Error::SENTINEL_PASSWORD), ..Error::new(ErrorKind::Unauthenticated, message) }
     }
 
     /// Returns the error for a change that was sent to `server` and got no response.

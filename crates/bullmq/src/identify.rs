@@ -56,7 +56,7 @@ pub async fn connect(address: &Address, sentinel_login: &Login) -> Result<(Conne
                 "Authentication failed for {}: it accepts neither the password nor the Sentinel password.",
                 address.endpoint
             );
-            Err(Error::new(ErrorKind::Unauthenticated, message))
+            Err(Error::sentinel_login(message))
         }
         (_, Some(error)) => Err(error),
         (result, None) => result.map(|identity| (sentinel, identity)),

@@ -2,7 +2,7 @@
 
 use crate::ServerUrl;
 use onceover_backend::{Error, ErrorKind, Result};
-use onceover_tls::read_certificates;
+use onceover_tls::{TlsOption, read_certificates};
 use std::path::Path;
 
 impl ServerUrl {
@@ -24,7 +24,7 @@ impl ServerUrl {
                 folder.display()
             ));
         }
-        if tls.cacert.as_ref().is_some_and(|path| !path.is_file() || read_certificates(path, "").is_err()) {
+        if tls.cacert.as_ref().is_some_and(|path| !path.is_file() || read_certificates(path, TlsOption::CaCert).is_err()) {
             return refuse("cacert must be a readable certificate file on the machine that runs onceoverd.".to_owned());
         }
         Ok(())

@@ -81,7 +81,7 @@ fn target(url: &ServerUrl) -> Result<Target> {
     };
     if url.lacks_sentinel_password() {
         let message = "sentinelUsername needs a Sentinel password. Add sentinelPassword to the address, or remove sentinelUsername.";
-        return Err(Error::new(ErrorKind::Unauthenticated, message));
+        return Err(Error::sentinel_login(message));
     }
     Ok(Target::Redis(Settings {
         endpoint,

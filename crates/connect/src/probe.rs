@@ -30,7 +30,7 @@ pub enum Response {
 pub async fn send(url: &ServerUrl, request: &[u8], is_complete: fn(&[u8]) -> bool) -> Result<Response, Problem> {
     let (at, host) = (url.location(), url.host_port().map(|at| at.host).unwrap_or_default());
     let Some(options) = url.tls() else { return Ok(exchange(connect(&at, &host).await?, request, is_complete).await) };
-    let invalid = |error| Problem::of_tls_options(options, &error);
+    let invalid = |error| Problem::of_tls_options(options, error);
     let tls = TlsClient::new(options, &host, url.fingerprint().and_then(Fingerprint::parse)).map_err(invalid)?;
     let name = tls.server_name(&host).map_err(invalid)?;
     let handshake = TlsConnector::from(tls.config()).connect(name, connect(&at, &host).await?);

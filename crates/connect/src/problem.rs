@@ -3,7 +3,7 @@
 use crate::{Protocol, ServerUrl};
 use onceover_backend::{Error, ErrorKind};
 use onceover_tls::rustls::CertificateError;
-use onceover_tls::{TlsOptions, read_certificates};
+use onceover_tls::{OptionError, TlsOption, TlsOptions};
 
 /// The part of an address that has to change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,21 +54,16 @@ impl Problem {
         Problem::new(Field::Password, message)
     }
 
-    /// Explains TLS options that cannot be loaded. They are read in this order: server name, CA, certificate, key.
-    pub(crate) fn of_tls_options(options: &TlsOptions, error: &Error) -> Problem {
-        let is_unreadable =
-            |path: &Option<std::path::PathBuf>| path.as_ref().is_some_and(|path| read_certificates(path, "").is_err());
-        let field = if error.message.contains("TLS server name") {
-            if options.sni.is_some() { Field::ServerName } else { Field::Url }
-        } else if is_unreadable(&options.cacert) {
-            Field::CaFile
-        } else if options.cert.is_none() || is_unreadable(&options.cert) {
-            Field::CertFile
-        } else {
-            Field::KeyFile
+    /// Explains TLS options that cannot be loaded.
+    pub(crate) fn of_tls_options(options: &TlsOptions, error: OptionError) -> Problem {
+        let field = match error.option {
+            TlsOption::CaCert => Field::CaFile,
+            TlsOption::Cert => Field::CertFile,
+            TlsOption::Key => Field::KeyFile,
+            TlsOption::Sni if options.sni.is_some() => Field::ServerName,
+            TlsOption::Sni => Field::Url,
         };
-        let without_flag = error.message.split_once(". Pass ").map(|(cause, _)| format!("{cause}."));
-        Problem::new(field, without_flag.unwrap_or_else(|| error.message.clone()))
+        Problem::new(field, error.cause)
     }
 
     /// Explains why the server's certificate was rejected.

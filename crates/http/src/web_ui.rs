@@ -176,7 +176,7 @@ fn unauthorized() -> Response {
 }
 
 fn error_response(status: StatusCode, code: ApiErrorCode, message: &str) -> Response {
-    json_response(status, &ApiError { code, message: message.to_owned() })
+    json_response(status, &ApiError::new(code, message))
 }
 
 fn json_response(status: StatusCode, body: &impl serde::Serialize) -> Response {

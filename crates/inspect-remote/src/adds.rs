@@ -16,7 +16,7 @@ use onceover_explain::rows::add::{AddFacts, Field, build_filter};
 use onceover_explain::rows::values::{Data, Id, Queue, payload_text};
 use onceover_explain::text::content::{text_or_size, undecided_note};
 use onceover_explain::text::decision::logged_remote_sentence;
-use onceover_explain::text::key::holder;
+use onceover_explain::text::key::stuck_cause;
 use onceover_explain::text::words::{self, chip, is_deduplicated};
 use serde_json::Value;
 
@@ -35,7 +35,7 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
     let unreported = [("latency", Field::Latency), ("replay", Field::Replay), ("run", Field::Run)];
     let filter = build_filter(query)?.refuse_unreported(&unreported)?;
     let bad =
-        |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
+        |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
     let cache = connection.cache();
@@ -82,7 +82,7 @@ fn stuck_fact(key: &Key) -> Fact {
     let label = if key.kind == KeyKind::JobId { "stuck job ID" } else { "stuck key" };
     let text = match key.stuck() {
         Some(StuckReason::Stray) => "This key never expires. It blocks new jobs until you release it.".to_owned(),
-        _ => holder(key).replacen("Stuck: job", "Job", 1).trim_start_matches("Stuck: ").to_owned(),
+        _ => stuck_cause(key),
     };
     Fact { label: label.to_owned(), text, warn: true, kind: None }
 }

@@ -3,7 +3,7 @@
 use crate::changes::failed_change;
 use crate::connection::Connection;
 use crate::control::refresh;
-use crate::new_job::{Invalid, convert};
+use crate::new_job::convert;
 use onceover_actions::adds;
 use onceover_activity::Ending;
 use onceover_backend::{AddTarget, Backend, Capability, Error, ErrorKind, JobState, Key, Loss, NewJob, System};
@@ -12,7 +12,7 @@ use onceover_explain::api::new_add::NewAdd;
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{ActionResult, ApiError, BlockingKey, DryRun, RefusalCode};
 use onceover_explain::changes::jobs::NOT_REPLACEABLE;
-use onceover_explain::compose::check::invalid;
+use onceover_explain::compose::check::{Invalid, invalid};
 use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::key::holder;
 use onceover_explain::text::rule::{self, DeduplicationRule};
@@ -47,10 +47,7 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
     };
     let (target, job) = match prepare(connection, add).await? {
         Ok(prepared) => prepared,
-        Err(Invalid { field, message }) => {
-            let rejected = base(message);
-            return Ok(DryRun { field: Some(field).filter(|field| !field.is_empty()).or(rejected.field), ..rejected });
-        }
+        Err(invalid) => return Ok(base(invalid)),
     };
     let (decision, why) = predict(&connection.backend, &target, &job).await?;
     let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&target.queue.to_string()));
@@ -59,11 +56,10 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
         decision: code,
         chip: chip(code),
         warn: false,
-        field: None,
         data_bytes: Some(job.data.len() as u64),
         notes: (!target.exists).then_some(new_queue).into_iter().collect(),
         uncertain: decision.is_none().then_some(true),
-        ..base(why)
+        ..base(Invalid { field: None, message: why })
     })
 }
 
@@ -80,17 +76,10 @@ async fn prepare(connection: &Connection, add: &NewAdd) -> Result<Result<(AddTar
     };
     match checked.await {
         Ok(target) => Ok(Ok((target, job))),
-        Err(Error { kind: ErrorKind::InvalidInput, message }) => {
-            Ok(Err(Invalid { field: field_of(&message), message }))
-        }
+        Err(Error { field: Some(field), message, kind: ErrorKind::InvalidInput }) => Ok(Err(Invalid::new(field, message))),
+        Err(Error { field: None, message, kind: ErrorKind::InvalidInput }) => Ok(Err(Invalid::rejected(message))),
         Err(error) => Err(error.into()),
     }
-}
-
-/// Returns the option that a backend's error is about, or nothing if its first word has to decide.
-fn field_of(message: &str) -> String {
-    let phrases = [("job ID", "jobId"), ("The payload", "data"), ("`extend`", "dedup.extend"), ("The queue", "queue")];
-    phrases.into_iter().find(|(phrase, _)| message.contains(phrase)).map_or("", |(_, field)| field).to_owned()
 }
 
 /// Returns the decision, unless the server's facts leave it open, and its explanation.

@@ -144,7 +144,7 @@ impl Connection {
             Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
             Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) | Request::Activity(_) => {
                 let message = format!("This action is not supported on {}.", self.backend.title());
-                return Err(ApiError { code: ApiErrorCode::Refused, message });
+                return Err(ApiError::new(ApiErrorCode::Refused, message));
             }
         };
         result.revision = self.cache().revision;
@@ -256,7 +256,7 @@ impl Connection {
             match self.backend.write_access() {
                 WriteAccess::Denied => {
                     let message = "Live capture slows the server, so it needs permission. Allow changes first.";
-                    return Err(ApiError { code: ApiErrorCode::LookingOnly, message: message.to_owned() });
+                    return Err(ApiError::new(ApiErrorCode::LookingOnly, message));
                 }
                 WriteAccess::Until(end) => *until = end.min(*until),
                 WriteAccess::Always => {}

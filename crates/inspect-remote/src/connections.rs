@@ -204,7 +204,7 @@ impl Connections {
         let mut entered = Secrets { password, sentinel_password };
         if self.shared.opener.is_none() || (read_only && !(self.is_home(&address) && entered.is_empty())) {
             let message = "Cannot connect to remote servers in read-only mode.".to_owned();
-            return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
+            return Err(ApiError::new(ApiErrorCode::ReadOnly, message));
         }
         self.check_files(&address)?;
         let invalid = self.startup_login(&address).filter(|_| address == INVALID);
@@ -249,10 +249,7 @@ impl Connections {
         if let Some((keychain, saved)) = self.keychain().zip(saved)
             && !startup.as_ref().is_some_and(ServerUrl::has_secret)
         {
-            let secrets = keychain::load(keychain, saved, &url).await.map_err(|cause| ApiError {
-                code: ApiErrorCode::Password,
-                message: format!("Cannot read the stored password. {cause}"),
-            })?;
+            let secrets = keychain::load(keychain, saved, &url).await.map_err(|cause| ApiError::new(ApiErrorCode::Password, format!("Cannot read the stored password. {cause}")))?;
             if !secrets.is_empty() {
                 return Ok(Login { url: url.with_secrets(secrets), is_private: true });
             }
@@ -370,10 +367,7 @@ impl Connections {
     /// # Errors
     /// This window has not opened the address, or its connection has expired.
     pub fn get(&self, address: &str) -> Result<Arc<Connection>, ApiError> {
-        self.find(address).map(|(connection, _)| connection).ok_or_else(|| ApiError {
-            code: ApiErrorCode::NotOpen,
-            message: format!("This window has no open connection to {address}."),
-        })
+        self.find(address).map(|(connection, _)| connection).ok_or_else(|| ApiError::new(ApiErrorCode::NotOpen, format!("This window has no open connection to {address}.")))
     }
 
     /// Returns this window's connection. Without one, shares a connection that another window opened without a password.
@@ -434,7 +428,7 @@ fn opened(connection: &Connection, url: &ServerUrl, saved: Option<&Record>) -> C
 fn login_error(url: &ServerUrl, error: Error, saved: &Option<Record>) -> ApiError {
     match Problem::of_login(url, &error) {
         Problem { field: Field::Password | Field::SentinelPassword, message } if saved.is_some() => {
-            ApiError { code: ApiErrorCode::Password, message }
+            ApiError::new(ApiErrorCode::Password, message).with_field(error.field)
         }
         _ => error.into(),
     }

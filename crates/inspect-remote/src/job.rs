@@ -131,7 +131,7 @@ pub async fn data(connection: &Connection, name: &str, part: JobPart) -> Result<
     let detail = load(connection, name, fields).await?;
     if detail.not_loaded().iter().any(|(field, _)| fields.contains(field)) {
         let message = format!("This value is too large for {} to send.", connection.backend.title());
-        return Err(ApiError { code: ApiErrorCode::Refused, message });
+        return Err(ApiError::new(ApiErrorCode::Refused, message));
     }
     if part == JobPart::Data {
         locked(&connection.loaded_payloads).remember(&detail.job);

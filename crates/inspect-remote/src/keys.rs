@@ -21,7 +21,7 @@ use onceover_explain::rows::alert_codes::{AlertCodes, stuck_alert};
 use onceover_explain::rows::key::{self, Field, KeyFacts, ParsedQuery};
 use onceover_explain::rows::values::{Id, Queue as QueueLabel};
 use onceover_explain::text::content::undecided_note;
-use onceover_explain::text::key::holder;
+use onceover_explain::text::key::{holder, missing_owner};
 use onceover_explain::text::queue::Obstacle;
 use onceover_explain::text::words::plural;
 use std::time::Duration;
@@ -249,7 +249,7 @@ impl Cache {
         let (held, stats, now) = (self.keys.get(name)?, self.stats(name), self.now());
         let key = Key { duplicates: stats.duplicates_of(&held.key), ..with_current_ttl(&held.key, now) };
         let row = self.key_facts(name, held, now).row(generation(&key), alert(&key, stats).into_iter().collect());
-        Some(KeyRow { holder: Some(holder(&key)), ..row })
+        Some(KeyRow { holder: Some(holder(&key)), missing_owner: missing_owner(&key), ..row })
     }
 }
 

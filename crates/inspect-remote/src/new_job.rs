@@ -3,6 +3,7 @@
 use onceover_actions::adds::compact_payload;
 use onceover_backend::{NewJob, RetryDelay};
 use onceover_explain::api::new_add::{BackoffKind, NewAdd};
+use onceover_explain::compose::check::Invalid;
 use serde_json::json;
 
 /// The fields of [`NewAdd`] that backends accept besides the queue, the name and the payload.
@@ -22,14 +23,6 @@ pub const ADD_OPTIONS: [&str; 12] = [
 ];
 const NEEDS_KEY: &str = "has no effect without a deduplication key.";
 
-/// Why an add cannot be sent.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Invalid {
-    /// The option's name in the protocol.
-    pub field: String,
-    pub message: String,
-}
-
 pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
     check_options(add)?;
     let data = match add.data_text.as_deref().map(str::trim) {
@@ -39,7 +32,7 @@ pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
         // This is what BullMQ and Bull store for a job without a payload.
         None | Some("") => "{}".to_owned(),
         Some(text) => {
-            compact_payload(text).map_err(|error| Invalid { field: "data".to_owned(), message: error.message })?
+            compact_payload(text).map_err(|error| Invalid::new("data", error.message))?
         }
     };
     let kind = |kind| if kind == BackoffKind::Fixed { "fixed" } else { "exponential" };
@@ -96,5 +89,5 @@ fn unsupported_option(add: &NewAdd) -> Option<String> {
 }
 
 fn invalid(field: &str, problem: &str) -> Invalid {
-    Invalid { field: field.to_owned(), message: format!("`{field}` {problem}") }
+    Invalid::new(field, format!("`{field}` {problem}"))
 }

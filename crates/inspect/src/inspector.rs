@@ -437,7 +437,7 @@ impl Inspector {
 }
 
 fn error(code: ApiErrorCode, message: impl ToString) -> ApiError {
-    ApiError { code, message: message.to_string() }
+    ApiError::new(code, message.to_string())
 }
 
 #[cfg(test)]

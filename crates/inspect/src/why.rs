@@ -27,7 +27,7 @@ use std::net::Ipv4Addr;
 /// The text is empty, the queue is unknown (`NotFound`), or the broker has stopped.
 pub async fn ask_broker(broker: &BrokerHandle, queue: String, text: String) -> Result<Why, ApiError> {
     if text.is_empty() {
-        return Err(ApiError { code: ApiErrorCode::BadRequest, message: EMPTY_TEXT.to_owned() });
+        return Err(ApiError::new(ApiErrorCode::BadRequest, EMPTY_TEXT));
     }
     let facts = read_core(broker, move |core| {
         let facts = read(core, &queue, &text);

@@ -127,7 +127,7 @@ fn evict_sessions(sessions: &mut HashMap<String, Session>, name: &str, now: Inst
 }
 
 fn bad_request(message: String) -> ApiError {
-    ApiError { code: ApiErrorCode::BadRequest, message }
+    ApiError::new(ApiErrorCode::BadRequest, message)
 }
 
 #[cfg(test)]

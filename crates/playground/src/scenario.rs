@@ -146,18 +146,8 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
         field => format!("{field}: {}", error.inner()),
     });
     let complete = parsed.and_then(|parsed: Scenario| json.end().map(|()| parsed).map_err(|error| error.to_string()));
-    let scenario = complete.map_err(|error| format!("Invalid scenario: {error}."))?;
-    scenario.validate().map_err(|error| explain_invalid_field(&error))?;
-    Ok(scenario)
-}
-
-/// Turns a validation error of the form `path: problem` into a message for the scenario's author.
-fn explain_invalid_field(error: &str) -> String {
-    match error.split_once(": ") {
-        Some((path, problem)) if problem.starts_with("must ") => format!("Invalid scenario: `{path}` {problem}."),
-        Some((path, problem)) => format!("Invalid scenario. Check `{path}`: {problem}."),
-        None => format!("Invalid scenario: {error}."),
-    }
+    let valid = complete.and_then(|scenario| scenario.validate().map(|()| scenario));
+    valid.map_err(|error| format!("Invalid scenario: {error}."))
 }
 
 /// Strips the byte order mark that editors add and the code fence that chat programs add.

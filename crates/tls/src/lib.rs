@@ -3,10 +3,12 @@
 
 mod files;
 mod fingerprint;
+mod option_error;
 mod verifier;
 
 pub use files::read_certificates;
 pub use fingerprint::Fingerprint;
+pub use option_error::{OptionError, TlsOption};
 pub use tokio_rustls::rustls;
 
 use crate::verifier::Verifier;
@@ -53,11 +55,11 @@ struct Identity {
 impl TlsClient {
     /// Reads the files that the options name. A certificate for `host` is also accepted from other servers, because cluster nodes
     /// usually share one and announce only their IP addresses. The `pinned` certificate is accepted regardless of issuer and name.
-    pub fn new(options: &TlsOptions, host: &str, pinned: Option<Fingerprint>) -> Result<TlsClient, Error> {
+    pub fn new(options: &TlsOptions, host: &str, pinned: Option<Fingerprint>) -> Result<TlsClient, OptionError> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let name = parse_name(options.sni.as_deref().unwrap_or(host))?;
         let trusted = match &options.cacert {
-            Some(path) => read_certificates(path, "CA certificate")?,
+            Some(path) => read_certificates(path, TlsOption::CaCert)?,
             None if options.insecure => Vec::new(),
             None => rustls_native_certs::load_native_certs().certs,
         };
@@ -66,7 +68,7 @@ impl TlsClient {
         let identity = Arc::new(Identity { key, was_requested: AtomicBool::new(false) });
         let config = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
-            .map_err(|error| Error::new(ErrorKind::Other, format!("Cannot configure TLS: {error}.")))?
+            .expect("ring supports the default TLS versions")
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier))
             .with_client_cert_resolver(identity.clone());
@@ -78,7 +80,7 @@ impl TlsClient {
     }
 
     /// Returns the name to send to a host.
-    pub fn server_name(&self, host: &str) -> Result<ServerName<'static>, Error> {
+    pub fn server_name(&self, host: &str) -> Result<ServerName<'static>, OptionError> {
         parse_name(self.sni.as_deref().unwrap_or(host))
     }
 
@@ -127,12 +129,11 @@ pub fn is_certificate_error(error: &io::Error) -> bool {
     matches!(error.get_ref().and_then(|cause| cause.downcast_ref()), Some(rustls::Error::InvalidCertificate(_)))
 }
 
-fn parse_name(name: &str) -> Result<ServerName<'static>, Error> {
-    ServerName::try_from(name.trim_matches(['[', ']']).to_owned()).map_err(|_| {
-        Error::new(
-            ErrorKind::InvalidInput,
-            format!("`{name}` is not a valid TLS server name. Pass a host name with --sni."),
-        )
+fn parse_name(name: &str) -> Result<ServerName<'static>, OptionError> {
+    ServerName::try_from(name.trim_matches(['[', ']']).to_owned()).map_err(|_| OptionError {
+        option: TlsOption::Sni,
+        cause: format!("`{name}` is not a valid TLS server name."),
+        flag_hint: " Pass a host name with --sni.",
     })
 }
 

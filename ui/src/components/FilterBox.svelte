@@ -13,7 +13,7 @@
     /** What the rows can be filtered by. */
     fields?: FilterField[];
     /** The broker's complaint about the text. */
-    problem?: string | null;
+    problem?: { field?: string | undefined } | null;
     onchange: (value: string) => void;
   }
   let { value, placeholder, testid, fields = [], problem = null, onchange }: Props = $props();
@@ -34,7 +34,7 @@
   let chosen = $state(-1);
 
   const offers = $derived(offering ? suggest(text, cursor, fields) : []);
-  const wrong = $derived(problem === null ? null : wrongPart(text, problem));
+  const wrong = $derived(problem === null ? null : wrongPart(text, problem.field));
 
   function typed(next: string) {
     text = typedLast = next;

@@ -284,7 +284,7 @@
       placeholder={p.placeholder}
       fields={p.fields ?? []}
       testid="{screen}.filter"
-      problem={filterError}
+      problem={filterError === null ? null : p.pager.error}
       onchange={(q) => setParams({ q })}
     />
     {@render p.beside?.()}

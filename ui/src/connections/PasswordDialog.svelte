@@ -9,7 +9,7 @@
   import { placeOf, savedConnection } from '../lib/places.svelte';
   import { connectionDialogs } from './dialog.svelte';
   import { shortAddress } from './labels';
-  import { cancelConnecting, connecting, messageOf, openConnection } from './open.svelte';
+  import { cancelConnecting, connecting, messageOf, needsSentinelPassword, openConnection } from './open.svelte';
 
   let props: { address: string } = $props();
 
@@ -20,11 +20,7 @@
   let password = $state('');
   let sentinelPassword = $state('');
   let error = $state<string | null>(null);
-  let hasSentinel = $state(mentionsSentinel(connecting.failure?.message ?? ''));
-
-  function mentionsSentinel(message: string): boolean {
-    return message.includes('Sentinel');
-  }
+  let hasSentinel = $state(connecting.failure?.isSentinel);
 
   async function submit(event: SubmitEvent): Promise<void> {
     event.preventDefault();
@@ -35,7 +31,7 @@
       if (connectionDialogs.passwordFor === address) connectionDialogs.passwordFor = null;
     } catch (reason) {
       error = messageOf(reason);
-      hasSentinel ||= mentionsSentinel(error);
+      hasSentinel ||= needsSentinelPassword(reason);
       input?.focus();
     }
   }

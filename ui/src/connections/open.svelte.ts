@@ -14,7 +14,7 @@ export interface Credentials {
 }
 
 /** The address that is being opened, and the last one that failed. */
-export const connecting = $state<{ address: string | null; failure: { address: string; message: string } | null }>({
+export const connecting = $state<{ address: string | null; failure: { address: string; message: string; isSentinel?: boolean } | null }>({
   address: null,
   failure: null,
 });
@@ -28,6 +28,8 @@ export function cancelConnecting(): void {
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 export const needsPassword = (error: unknown): boolean => error instanceof HostError && error.code === 'password';
+
+export const needsSentinelPassword = (error: unknown): boolean => error instanceof HostError && error.field === 'sentinelPassword';
 
 /** Has the host parse an address. The UI has no address rules of its own, so it cannot change what an address means. */
 export function parseAddress(text: string): Promise<ParsedAddress> {
@@ -64,7 +66,7 @@ export async function connectTo(address: string, screen?: Screen): Promise<void>
     await openConnection(address, undefined, screen);
   } catch (error) {
     const message = messageOf(error);
-    connecting.failure = { address, message };
+    connecting.failure = { address, message, isSentinel: needsSentinelPassword(error) };
     if (needsPassword(error)) askForPassword(address);
     // For the current address, the screen itself shows the failure.
     else if (address !== currentTarget()) editConnection(address, message);

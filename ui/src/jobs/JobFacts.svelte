@@ -11,7 +11,7 @@
   import { hrefTo } from '../lib/links';
   import { here } from '../lib/places.svelte';
   import { go, joinKey } from '../lib/route.svelte';
-  import { STATES, STRATEGIES } from '../lib/words';
+  import { STATES, strategyName } from '../lib/words';
   import LeaseLeft from './LeaseLeft.svelte';
   import LifeBar from './LifeBar.svelte';
 
@@ -120,7 +120,7 @@
       {:else}No, the key is free{/if}
     </dd>
     <dt>Strategy</dt>
-    <dd>{STRATEGIES[key.strategy]}{key.ttlMs !== null ? `, TTL ${span(key.ttlMs)}` : ', no TTL'}</dd>
+    <dd>{strategyName(key.strategy)}{key.ttlMs !== null ? `, TTL ${span(key.ttlMs)}` : ', no TTL'}</dd>
     <dt>Duplicates</dt>
     <dd class="line" data-testid="jobs.duplicates">
       {#if !here()}{plural(key.absorbed, 'add')}

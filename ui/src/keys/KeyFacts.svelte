@@ -11,7 +11,7 @@
   import { hrefTo } from '../lib/links';
   import { here } from '../lib/places.svelte';
   import { settings } from '../lib/settings.svelte';
-  import { STRATEGIES } from '../lib/words';
+  import { strategyName } from '../lib/words';
 
   interface Props {
     key: KeyDetail;
@@ -60,7 +60,7 @@
       {/if}
     </dd>
     <dt>Strategy</dt>
-    <dd>{STRATEGIES[row.strategy]}{row.ttlMs === null ? '' : `, TTL ${span(row.ttlMs)}`}</dd>
+    <dd>{strategyName(row.strategy)}{row.ttlMs === null ? '' : `, TTL ${span(row.ttlMs)}`}</dd>
   {/if}
   {#if row.registeredAt !== null}
     <dt>Acquired</dt>

@@ -54,7 +54,7 @@ export function warningOf(row: KeyRow): string {
 /** Describes a key's owner in a few words. */
 export function ownerText(row: KeyRow): string {
   // On a remote server, `gone` also covers a job that exists but has no state, or belongs to another key.
-  if (row.ownerState === 'gone' && row.holder) return capitalized(row.holder.replace(/^\w+: |\.( .*)?$/g, ''));
+  if (row.missingOwner) return row.missingOwner;
   return `Job ${row.kind === 'jobId' ? '' : `${middle(shortId(plainId(row.ownerId)), 20)} `}${stateVerb(row.ownerState)}`;
 }
 

@@ -24,7 +24,7 @@ it('looks at the part under the cursor only, and not inside quotes for its end',
 
 it('finds the part that a complaint is about', () => {
   const text = 'queue:a left:soon key:b';
-  expect(wrongPart(text, 'left: "soon" is not a duration. Example: left:<10s')).toEqual({ start: 8, end: 17 });
-  expect(wrongPart('a "b c', 'Missing closing quote.')).toEqual({ start: 2, end: 6 });
-  expect(wrongPart('a b', 'Something else.')).toBeNull();
+  expect(wrongPart(text, 'left')).toEqual({ start: 8, end: 17 });
+  expect(wrongPart('a "b c', undefined)).toEqual({ start: 2, end: 6 });
+  expect(wrongPart('a b', undefined)).toBeNull();
 });

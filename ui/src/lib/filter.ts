@@ -68,10 +68,10 @@ export function suggest(text: string, cursor: number, fields: FilterField[]): Su
 }
 
 /** The part of the filter that a complaint of the broker is about; null when it cannot be told. */
-export function wrongPart(text: string, problem: string): Part | null {
+export function wrongPart(text: string, field: string | undefined): Part | null {
   if (text.replace(/"(\\.|[^"\\])*"/g, '').includes('"')) return { start: text.lastIndexOf('"'), end: text.length };
   const nameOf = (part: Part) => /^-?([a-z._]+):/i.exec(text.slice(part.start, part.end))?.[1]?.toLowerCase();
-  return parts(text).find((part) => problem.startsWith(`${nameOf(part) ?? ''}: `)) ?? null;
+  return parts(text).find((part) => field && nameOf(part) === field) ?? null;
 }
 
 const REASONS = ['max_attempts_exceeded', 'timeout', 'stalled', 'unknown'];

@@ -29,7 +29,7 @@ export class Pager<Row, P extends Page<Row>> {
   rows = $state.raw<Row[]>([]);
   /** The last page that came, for its counts. */
   last = $state.raw<P | null>(null);
-  error = $state.raw<{ code: string; message: string } | null>(null);
+  error = $state.raw<{ code: string; message: string; field?: string | undefined } | null>(null);
   /** True once anything came. */
   ready = $state(false);
   /** How far the search behind the last row looked, when it stopped before its end. */
@@ -156,8 +156,8 @@ export class Pager<Row, P extends Page<Row>> {
         (reason: unknown) => {
           if (query !== this.query) return;
           if (this.isResetting) this.clear();
-          const code = reason instanceof HostError ? reason.code : 'internal';
-          this.error = { code, message: reason instanceof Error ? reason.message : String(reason) };
+          const { code, field } = reason instanceof HostError ? reason : { code: 'internal' as const, field: undefined };
+          this.error = { code, field, message: reason instanceof Error ? reason.message : String(reason) };
         },
       )
       .finally(() => {

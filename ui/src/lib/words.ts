@@ -44,12 +44,14 @@ export function jobInState(state: JobState): string {
   return state === 'gone' || state === 'waiting-children' ? 'job' : `${state} job`;
 }
 
-export const STRATEGIES: Record<Strategy, string> = {
+const STRATEGIES: Record<Strategy, string> = {
   plain: 'default',
   extend: 'extend',
   replace: 'replace',
   keepLast: 'keepLastIfActive',
 };
+
+export const strategyName = (strategy: Strategy | null): string => (strategy ? STRATEGIES[strategy] : 'Unknown');
 
 /** Why a job is a dead letter: the protocol's word, and what it means. */
 export const REASONS: Record<string, string> = {

@@ -102,7 +102,7 @@ async function post(path: string, body: unknown, keepalive = false): Promise<Res
 
 async function failureOf(response: Response): Promise<HostError> {
   const failure = (await response.json().catch(() => null)) as ApiError | null;
-  if (failure?.code) return new HostError(failure.code, failure.message);
+  if (failure?.code) return new HostError(failure.code, failure.message, failure.field);
   if (response.status === 401)
     return new HostError('unauthorized', 'Not authorized. Open the link that onceoverd printed.');
   return new HostError('internal', `The broker returned HTTP status ${response.status}.`);

@@ -67,7 +67,7 @@ function theShell(): Shell {
 function asHostError(reason: unknown): HostError {
   const failure = reason as Partial<ApiError> | null;
   if (failure && typeof failure === 'object' && failure.code && failure.message) {
-    return new HostError(failure.code, failure.message);
+    return new HostError(failure.code, failure.message, failure.field);
   }
   return new HostError('unreachable', String(reason));
 }

@@ -180,6 +180,7 @@ export class HostError extends Error {
   constructor(
     readonly code: ApiError['code'] | 'unreachable',
     message: string,
+    readonly field?: string,
   ) {
     super(message);
     this.name = 'HostError';

@@ -28,7 +28,7 @@
   import { go, route } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
   import { lineCount, monoWidth, plainText, sentenceWidth, textWidth } from '../lib/textWidth';
-  import { CHIPS, STRATEGIES } from '../lib/words';
+  import { CHIPS, strategyName } from '../lib/words';
 
   const PAGE_ROWS = 100;
   /** How often an unchanged list is reloaded, in seconds. Time alone changes its counts and alerts. */
@@ -217,7 +217,7 @@
         title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with a different payload` : undefined}
         >{count(row.collapsed)}</span
       >
-    {:else if column === 'strategy'}<span class="t2">{STRATEGIES[row.strategy]}</span>
+    {:else if column === 'strategy'}<span class="t2">{strategyName(row.strategy)}</span>
     {:else if column === 'age'}<span class="t2"
         >{#if row.registeredAt !== null}<Moment at={row.registeredAt} />{/if}</span
       >

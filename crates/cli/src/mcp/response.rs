@@ -6,7 +6,7 @@ use crate::keys::unchecked_note;
 use crate::listing::Listing;
 use crate::mcp::size::{BODY_BYTES_MAX, encoded_len};
 use onceover_backend::{
-    Add, Duplicates, Job, JobDetail, JobState, Key, KeyKind, LARGE_BYTES, Omission, Queue, format_bytes,
+    Add, Content, Duplicates, Job, JobDetail, JobState, Key, KeyKind, LARGE_BYTES, Omission, Queue, format_bytes,
 };
 use onceover_explain::text::decision::remote_sentence;
 use onceover_explain::text::key::{holder, time_left};
@@ -53,8 +53,32 @@ pub fn error_message(error: impl std::error::Error) -> String {
     error.to_string()
 }
 
+/// A row of a list.
+pub trait Row {
+    /// Returns the values of which the row's text has only an excerpt.
+    fn excerpted(&self) -> Vec<&Content> {
+        Vec::new()
+    }
+}
+
+impl Row for Key {}
+
+impl Row for Queue {}
+
+impl Row for Add {
+    fn excerpted(&self) -> Vec<&Content> {
+        [&self.data, &self.options, &self.existing_data].into_iter().flatten().collect()
+    }
+}
+
+impl Row for Job {
+    fn excerpted(&self) -> Vec<&Content> {
+        self.error.iter().collect()
+    }
+}
+
 /// Formats the first matching rows, one per line, and adds a note if the list is incomplete.
-pub async fn list<T>(
+pub async fn list<T: Row>(
     mut pages: Listing<'_, T>,
     range: impl Into<Range>,
     filter: impl Fn(&T) -> bool,
@@ -63,7 +87,7 @@ pub async fn list<T>(
     let Range { limit, offset } = range.into();
     let (offset, mut skipped) = (offset.unwrap_or(0), 0);
     let (limit, deadline) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + SEARCH_TIME_MAX);
-    let (mut lines, mut timed_out) = (Vec::new(), false);
+    let (mut lines, mut is_cut, mut timed_out) = (Vec::new(), Vec::new(), false);
     while lines.len() <= limit {
         // The deadline also interrupts a page, which can wait longer than this for a rate limit.
         let Ok(page) = timeout_at(deadline, pages.next()).await else {
@@ -74,7 +98,11 @@ pub async fn list<T>(
         let Some(page) = page.map_err(error_message)? else { break };
         let mut rows = page.rows.iter().filter(|row| filter(row));
         skipped += rows.by_ref().take(offset - skipped).count();
-        lines.extend(rows.map(|row| truncated(write(row), ROW_BYTES_MAX)));
+        for row in rows {
+            let (line, is_long) = (write(row), |value: &&Content| value.text().is_none_or(|text| text.len() > ROW_VALUE_BYTES_MAX));
+            is_cut.push(line.len() > ROW_BYTES_MAX || row.excerpted().iter().any(is_long));
+            lines.push(truncated(line, ROW_BYTES_MAX));
+        }
     }
     let has_more = lines.len() > limit;
     lines.truncate(limit);
@@ -88,7 +116,7 @@ pub async fn list<T>(
     lines.truncate(fitting);
     if lines.is_empty() {
         lines.push(pages.empty_note(if offset > 0 { "No more results." } else { "None found." }));
-    } else if lines.iter().any(|line| line.contains("truncated)") || line.contains("not loaded)")) {
+    } else if is_cut[..fitting].contains(&true) {
         lines.push(TRUNCATED_VALUES_NOTE.to_owned());
     }
     let next = format!("For the rest, repeat the call with offset: {}, or narrow the request.", offset + fitting);

@@ -12,7 +12,7 @@ use onceover_backend::ErrorKind;
 pub type Outcome = Result<ActionResult, ApiError>;
 
 pub fn not_found(message: String) -> ApiError {
-    ApiError { code: ApiErrorCode::NotFound, message }
+    ApiError::new(ApiErrorCode::NotFound, message)
 }
 
 /// Returns the error for an add that was evicted from the add log.
@@ -43,7 +43,7 @@ pub fn refused(code: RefusalCode, message: String) -> ActionResult {
 }
 
 pub fn bad_request(message: &str) -> ApiError {
-    ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() }
+    ApiError::new(ApiErrorCode::BadRequest, message)
 }
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -95,6 +95,6 @@ impl From<onceover_backend::Error> for ApiError {
             | ErrorKind::Interrupted
             | ErrorKind::Other => ApiErrorCode::Refused,
         };
-        ApiError { code, message: error.message }
+        ApiError::new(code, error.message).with_field(error.field)
     }
 }

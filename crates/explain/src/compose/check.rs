@@ -16,7 +16,7 @@ pub fn parse_command(text: &str, origin: Option<u64>) -> ParsedAdd {
     let base = ParsedAdd { revision: 0, add: None, error: None, ignored: Vec::new() };
     let command = match payload::parse_exact(text, None) {
         Ok(command) => command,
-        Err(error) => return ParsedAdd { error: Some(error.to_string().replace("The data is", "This is")), ..base },
+        Err(error) => return ParsedAdd { error: Some(format!("This is not valid JSON: {}", error.0)), ..base },
     };
     let Ok(Value::Map(fields)) = Raw::parse(&command).map(Raw::value) else {
         return ParsedAdd { error: Some("The command must be an object.".to_owned()), ..base };
@@ -38,15 +38,34 @@ pub fn parse_command(text: &str, origin: Option<u64>) -> ParsedAdd {
     }
 }
 
+/// Why an add cannot be sent.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Invalid {
+    /// The option's name in the protocol.
+    pub field: Option<String>,
+    pub message: String,
+}
+
+impl Invalid {
+    pub fn new(field: &str, message: String) -> Invalid {
+        Invalid { field: Some(field.to_owned()), message }
+    }
+
+    /// Wraps an error message of the protocol.
+    pub fn rejected(message: String) -> Invalid {
+        Invalid { field: rejected_field(&message), message }
+    }
+}
+
 /// Builds the result for an add that fails validation before it reaches the engine.
-pub fn invalid(revision: u64, now: i64, why: String) -> DryRun {
+pub fn invalid(revision: u64, now: i64, Invalid { field, message: why }: Invalid) -> DryRun {
     DryRun {
         revision,
         now,
         decision: DecisionCode::RejectedInvalid,
         chip: Chip::Rejected,
         warn: true,
-        field: rejected_field(&why),
+        field,
         why,
         facts: Vec::new(),
         data_bytes: None,
@@ -56,13 +75,13 @@ pub fn invalid(revision: u64, now: i64, why: String) -> DryRun {
     }
 }
 
-/// Returns the option that a rejection message refers to. Most messages start with the option's name.
+/// Returns the option that an error message of the protocol refers to. The protocol has no error codes, and bunqueue fixes the wording.
+/// Most messages start with the option's name.
 pub fn rejected_field(message: &str) -> Option<String> {
-    const PHRASES: [(&str, &str); 8] = [
+    const PHRASES: [(&str, &str); 7] = [
         ("Queue name", "queue"),
         ("Job name", "name"),
         ("Job data", "data"),
-        ("The data", "data"),
         ("Deduplication requires", "dedup.key"),
         ("group.priority", "priority"),
         ("group.maxSize", "groupMaxSize"),

@@ -15,7 +15,7 @@ use std::fmt;
 /// The text is not JSON.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("The data is not valid JSON: {0}")]
-pub struct ParseError(String);
+pub struct ParseError(pub(crate) String);
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Node {

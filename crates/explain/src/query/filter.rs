@@ -117,7 +117,7 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
     pub fn refuse_unreported(self, unreported: &[(&str, F)]) -> Result<Filter<F>, ApiError> {
         let is_used = |field: F| self.terms.iter().any(|term| term.condition.field() == Some(field));
         match unreported.iter().find(|(_, field)| is_used(*field)) {
-            Some((name, _)) => Err(bad_filter(&format!("{name}: this field is available only on the local broker."))),
+            Some((name, _)) => Err(bad_term(name, "this field is available only on the local broker.")),
             None => Ok(self),
         }
     }
@@ -132,7 +132,7 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
             return Ok(());
         }
         let values = reported.join(", ");
-        Err(bad_filter(&format!("{name}: this value is available only on the local broker. Use one of: {values}.")))
+        Err(bad_term(name, &format!("this value is available only on the local broker. Use one of: {values}.")))
     }
 
     pub fn is_empty(&self) -> bool {
@@ -232,16 +232,14 @@ fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<T
     let word = || Ok(Term { negated, condition: Condition::Word(parse_word(token, start)?) });
     let Some((name, values)) = token.field(start) else { return word() };
     if name.starts_with("data.") {
-        return Err(bad_filter(&format!(
-            "{name}: to search by payload field, write it as in JSON, for example \"user\": 42."
-        )));
+        return Err(bad_term(&name, "to search by payload field, write it as in JSON, for example \"user\": 42."));
     }
     let Some((_, kind, field)) = fields.iter().find(|(field_name, _, _)| *field_name == name) else {
         return word();
     };
     let values = values.split(|character| *character == (',', false));
     if values.clone().any(|value| matches!(value, [] | [('=', false)])) {
-        return Err(bad_filter(&format!("{name}: missing value.")));
+        return Err(bad_term(&name, "missing value."));
     }
     let field = *field;
     let condition = match kind {
@@ -279,11 +277,16 @@ fn parse_choice(name: &str, value: &[Character], choices: Choices) -> Result<Pat
     if choices.listed.iter().copied().chain((choices.others)()).any(|choice| pattern.matches(choice)) {
         return Ok(pattern);
     }
-    Err(bad_filter(&format!("{name}: unknown value {:?}. Use one of: {}.", to_text(value), choices.listed.join(", "))))
+    Err(bad_term(name, &format!("unknown value {:?}. Use one of: {}.", to_text(value), choices.listed.join(", "))))
 }
 
-pub fn bad_filter(message: &str) -> ApiError {
-    ApiError { code: ApiErrorCode::BadFilter, message: message.to_owned() }
+/// Returns the error for the term with the field `name`.
+pub fn bad_term(name: &str, problem: &str) -> ApiError {
+    bad_filter(&format!("{name}: {problem}")).with_field(Some(name))
+}
+
+fn bad_filter(message: &str) -> ApiError {
+    ApiError::new(ApiErrorCode::BadFilter, message)
 }
 
 #[cfg(test)]

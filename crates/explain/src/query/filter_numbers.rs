@@ -1,7 +1,7 @@
 //! Parses the numbers, durations and timestamps in a filter, and compares rows with them.
 
 use crate::api::view::ApiError;
-use crate::query::filter::{Kind, bad_filter};
+use crate::query::filter::{Kind, bad_term};
 use crate::text::duration::{DurationError, parse_duration, ungrouped};
 use std::ops::RangeInclusive;
 
@@ -51,7 +51,7 @@ pub fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String
             Kind::Number if is_grouped && is_one_number => *last = joined,
             Kind::Number if is_grouped => {
                 let advice = format!("Write {last}{item} for one number, or {last},={item} for either of two.");
-                return Err(bad_filter(&format!("{name}: {joined:?} is ambiguous. {advice}")));
+                return Err(bad_term(name, &format!("{joined:?} is ambiguous. {advice}")));
             }
             _ => values.push(item),
         }
@@ -82,15 +82,15 @@ fn parse_number(name: &str, text: &str) -> Result<i64, ApiError> {
     // A point may be a decimal point, so it is not accepted as a thousands separator.
     let grouped = || Some(sign * ungrouped(digits).filter(|_| !text.contains('.'))?.parse::<i64>().ok()?);
     let number = text.parse().ok().or_else(grouped);
-    number.ok_or_else(|| bad_filter(&format!("{name}: {text:?} is not a whole number. Example: {name}:>100")))
+    number.ok_or_else(|| bad_term(name, &format!("{text:?} is not a whole number. Example: {name}:>100")))
 }
 
 fn parse_millis(name: &str, text: &str) -> Result<i64, ApiError> {
     parse_duration(text).map(u64::cast_signed).map_err(|error| match error {
         DurationError::Syntax => {
-            bad_filter(&format!("{name}: {text:?} is not a duration. Example: {name}:<10s, with ms, s, m, h or d."))
+            bad_term(name, &format!("{text:?} is not a duration. Example: {name}:<10s, with ms, s, m, h or d."))
         }
-        _ => bad_filter(&format!("{name}: {text:?} must be {}.", error.expected())),
+        _ => bad_term(name, &format!("{text:?} must be {}.", error.expected())),
     })
 }
 
@@ -108,9 +108,7 @@ fn parse_period(name: &str, text: &str) -> Result<RangeInclusive<i64>, ApiError>
     };
     let start =
         onceover_wire::timestamp::from_text(format!("{local}{padding}{offset}").as_bytes()).ok_or_else(|| {
-            bad_filter(&format!(
-                "{name}: {text:?} is not a date or time. Example: {name}:>=2026-12-24 or {name}:>=2026-12-24T03:00"
-            ))
+            bad_term(name, &format!("{text:?} is not a date or time. Example: {name}:>=2026-12-24 or {name}:>=2026-12-24T03:00"))
         })?;
     Ok(start..=start + length - 1)
 }

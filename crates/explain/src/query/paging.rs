@@ -36,7 +36,7 @@ impl SortKey {
     /// Parses a cursor created by [`SortKey::cursor`]. Any other text is a `BadRequest` error.
     pub fn parse(cursor: &str) -> Result<SortKey, ApiError> {
         let message = "after: invalid cursor for this list".to_owned();
-        serde_json::from_str(cursor).map_err(|_| ApiError { code: ApiErrorCode::BadRequest, message })
+        serde_json::from_str(cursor).map_err(|_| ApiError::new(ApiErrorCode::BadRequest, message))
     }
 
     /// Serializes the sort key as an opaque cursor.

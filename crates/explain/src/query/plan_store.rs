@@ -71,7 +71,7 @@ impl<T> PlanStore<T> {
         let mut plans = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let index = plans.iter().position(|stored| stored.id == id && stored.subject == *subject);
         let message = "Nothing was changed, because the preview has expired or was already confirmed. Open it again.";
-        let expired = || ApiError { code: ApiErrorCode::Refused, message: message.to_owned() };
+        let expired = || ApiError::new(ApiErrorCode::Refused, message);
         index.and_then(|index| plans.remove(index)).map(|stored| Some(stored.plan)).ok_or_else(expired)
     }
 }

@@ -147,6 +147,7 @@ impl<'a, O: Fn() -> (JobState, Option<Strategy>)> KeyFacts<'a, O> {
             stuck: self.alerts.is_stuck(),
             attention,
             holder: None,
+            missing_owner: None,
         }
     }
 }

@@ -12,10 +12,7 @@ pub fn literal(text: &str) -> String {
 
 /// Compiles a case-insensitive pattern. Fails if it exceeds the regex size limit.
 pub fn compiled(pattern: &str) -> Result<Regex, ApiError> {
-    let bad = |_| ApiError {
-        code: ApiErrorCode::BadFilter,
-        message: "The filter is too long. Shorten it and try again.".to_owned(),
-    };
+    let bad = |_| ApiError::new(ApiErrorCode::BadFilter, "The filter is too long. Shorten it and try again.");
     RegexBuilder::new(pattern).case_insensitive(true).build().map_err(bad)
 }
 

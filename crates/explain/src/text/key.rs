@@ -1,12 +1,35 @@
 //! Describes a key's owner, its remaining TTL and the effect of releasing it.
 
-use crate::text::words::{code, duration, plural, remaining_time, visible};
+use crate::text::words::{capitalize, code, duration, plural, remaining_time, visible};
 use onceover_backend::{Assumption, JobState, Key, KeyKind, Owner, StuckReason, Verdict};
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
 
 /// Describes the job that holds a key, and says so if the key is stuck.
 pub fn holder(key: &Key) -> String {
+    describe_holder(key, |cause| format!("Stuck: {cause}"))
+}
+
+/// Describes the job that holds a key, for a reader who already knows that the key is stuck.
+pub fn stuck_cause(key: &Key) -> String {
+    describe_holder(key, |cause| capitalize(&cause))
+}
+
+/// Says in a few words why a key has no usable owner, such as `Job 7 no longer exists`.
+pub fn missing_owner(key: &Key) -> Option<String> {
+    let Some(owner) = &key.owner else { return Some("No owner".to_owned()) };
+    let status = match owner.state {
+        JobState::Gone => "no longer exists",
+        JobState::OtherJob => "does not reference this key",
+        JobState::InNoList if key.kind == KeyKind::JobId => "has no state and will never run",
+        JobState::InNoList => "has no state, so it will never run",
+        _ => return None,
+    };
+    Some(format!("Job {} {status}", visible(&owner.id)))
+}
+
+/// `stuck` turns the clause about a stuck key into a sentence.
+fn describe_holder(key: &Key, stuck: fn(String) -> String) -> String {
     let Some(owner) = &key.owner else {
         return "No owner. A leftover deferred add will become a job when the next job with this key finishes."
             .to_owned();
@@ -20,15 +43,14 @@ pub fn holder(key: &Key) -> String {
             } else {
                 format!(" in {}", visible(&blocker.queue.to_string()))
             };
-            return format!("Stuck: {job} is waiting for job {}{place}, which {status}.", visible(&blocker.id));
+            return stuck(format!("{job} is waiting for job {}{place}, which {status}.", visible(&blocker.id)));
         }
         Some(StuckReason::Renewed { for_ms }) => {
-            return format!(
-                "Stuck: `extend` has kept resetting the TTL for {} since {job} finished.",
+            return stuck(format!("`extend` has kept resetting the TTL for {} since {job} finished.",
                 duration(millis(for_ms))
-            );
+            ));
         }
-        _ if key.kind == KeyKind::JobId => return job_id_holder(key, owner),
+        _ if key.kind == KeyKind::JobId => return job_id_holder(key, owner, stuck),
         None if key.heals_on_next_add => {
             return format!(
                 "May be stuck: {job} no longer exists. Only BullMQ 6.3.7 or later frees the key on the next add."
@@ -38,10 +60,10 @@ pub fn holder(key: &Key) -> String {
     }
     let finished = |status: &str| match key.verdict() {
         Verdict::Stray if matches!(owner.state, JobState::Completed | JobState::Failed) => {
-            format!("Stuck: {job} {} without releasing the key.", owner.state.as_str())
+            stuck(format!("{job} {} without releasing the key.", owner.state.as_str()))
         }
-        Verdict::Stray => format!("Stuck: {job} {status}."),
-        _ => format!("{}{} {status}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
+        Verdict::Stray => stuck(format!("{job} {status}.")),
+        _ => format!("{} {status}. The key is held until its TTL expires.", capitalize(&job)),
     };
     match owner.state {
         JobState::Gone => finished("no longer exists"),
@@ -77,13 +99,13 @@ pub fn assumption(key: &Key) -> Option<String> {
     ))
 }
 
-fn job_id_holder(key: &Key, owner: &Owner) -> String {
+fn job_id_holder(key: &Key, owner: &Owner, stuck: fn(String) -> String) -> String {
     let id = visible(&owner.id);
     let status = match owner.state {
         JobState::Completed => format!("Job {id} has completed. Its ID stays in use until the job is removed."),
-        JobState::Failed => format!("Stuck: job {id} has failed. Its ID stays in use until the job is removed."),
+        JobState::Failed => stuck(format!("job {id} has failed. Its ID stays in use until the job is removed.")),
         state if state.is_unfinished() => format!("Job {id} ({}) holds its ID.", state.as_str()),
-        _ => format!("Stuck: job {id} has no state and will never run. Its ID stays in use until the job is removed."),
+        _ => stuck(format!("job {id} has no state and will never run. Its ID stays in use until the job is removed.")),
     };
     match key.duplicates.filter(|adds| adds.count > 0) {
         Some(adds) => format!(

@@ -32,7 +32,7 @@ impl<'a> Editor<'a> {
     pub fn new(connections: &'a Connections, read_only: bool) -> Result<Editor<'a>, ApiError> {
         if !connections.are_allowed(read_only) {
             let message = "Saved connections are not available in read-only mode.".to_owned();
-            return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
+            return Err(ApiError::new(ApiErrorCode::ReadOnly, message));
         }
         Ok(Editor { connections })
     }

@@ -162,5 +162,5 @@ fn set_aside(path: &Path) -> io::Result<PathBuf> {
 }
 
 fn error(message: String) -> ApiError {
-    ApiError { code: ApiErrorCode::Internal, message }
+    ApiError::new(ApiErrorCode::Internal, message)
 }

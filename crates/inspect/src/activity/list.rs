@@ -60,9 +60,9 @@ fn select(
 ) -> Result<(Vec<Entry>, Option<u64>), ApiError> {
     if all && viewer.is_read_only {
         let message = "In read-only mode, only the activity of the current server can be listed.".to_owned();
-        return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
+        return Err(ApiError::new(ApiErrorCode::ReadOnly, message));
     }
-    let entries = log.entries().map_err(|message| ApiError { code: ApiErrorCode::Internal, message })?;
+    let entries = log.entries().map_err(|message| ApiError::new(ApiErrorCode::Internal, message))?;
     let (current, mut is_current) = (viewer.at.map(ServerUrl::parse), HashMap::new());
     let mut found = Vec::new();
     for entry in entries.iter().filter(|entry| after.is_none_or(|after| entry.seq < after)) {

@@ -45,7 +45,7 @@ pub fn add_for_replay(core: &CoreView<'_>, seq: u64) -> Result<Add, (RefusalCode
 pub async fn send_add(broker: &BrokerHandle, new_add: &NewAdd, replaces: Option<&str>) -> Outcome {
     let add = match compose::build_add(broker, new_add).await? {
         Ok(add) => add,
-        Err(text) => return Ok(refused(RefusalCode::Rejected, text)),
+        Err(invalid) => return Ok(refused(RefusalCode::Rejected, invalid.message)),
     };
     if replaces.is_some() {
         let add = add.clone();

@@ -64,7 +64,7 @@ impl Cursor {
 /// Parses a query's filter and cursor, and caps its page size.
 pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
     let message = "after: invalid cursor for this list".to_owned();
-    let invalid = || ApiError { code: ApiErrorCode::BadRequest, message };
+    let invalid = || ApiError::new(ApiErrorCode::BadRequest, message);
     let after = query.after.as_deref().map(|after| Cursor::parse(after).ok_or_else(invalid)).transpose()?;
     Ok(ParsedQuery {
         filter: build_filter(query)?,

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 pub async fn use_port(broker: &BrokerHandle, port: u16) -> Outcome {
     if port == 0 {
         let message = "port: must be between 1 and 65535".to_owned();
-        return Err(ApiError { code: ApiErrorCode::BadRequest, message });
+        return Err(ApiError::new(ApiErrorCode::BadRequest, message));
     }
     match configured_addr(broker) {
         Some(addr) => listen(broker, SocketAddr::new(addr.ip(), port)).await,

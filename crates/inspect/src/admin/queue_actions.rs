@@ -55,7 +55,7 @@ pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcom
     let ConfigureQueue { queue, config } = request;
     if config.dead_max == 0 {
         let message = "config.deadMax: must be at least 1".to_owned();
-        return Err(ApiError { code: ApiErrorCode::BadRequest, message });
+        return Err(ApiError::new(ApiErrorCode::BadRequest, message));
     }
     let name: Arc<str> = Arc::from(queue);
     if let Some(refusal) = refuse_if_missing(broker, &name).await? {

@@ -80,7 +80,7 @@ pub async fn change(broker: &BrokerHandle, change: LimitChange) -> Outcome {
     if let Some((field, _)) = invalid {
         let message =
             format!("{field}: values must be integers up to {MAX_SAFE_INTEGER}, and the duration must be at least 1ms");
-        return Err(ApiError { code: ApiErrorCode::BadRequest, message });
+        return Err(ApiError::new(ApiErrorCode::BadRequest, message));
     }
     let name: Arc<str> = Arc::from(queue);
     if let Some(refusal) = refuse_if_missing(broker, &name).await? {

@@ -1,6 +1,7 @@
 //! Turns the local broker's Redis port on and off.
 
-use crate::admin::settings::{Settings, capitalize};
+use crate::admin::settings::Settings;
+use onceover_explain::text::words::capitalize;
 use onceover_broker::BrokerHandle;
 use onceover_explain::api::result::{done, refused};
 use onceover_explain::api::view::{ActionResult, RefusalCode};

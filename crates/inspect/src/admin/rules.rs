@@ -18,7 +18,7 @@ pub fn parse(queue: &str, spec: RuleOptions, dry_run: bool) -> Result<Deduplicat
     let same = same.map(|fields| fields.into_iter().map(Into::into).collect());
     let ttl = ttl_ms.map(|ttl| Millis(i64::try_from(ttl).unwrap_or(i64::MAX)));
     let rule = DeduplicationRule { queue: queue.into(), fields: same, ttl, extend, replace, dry_run };
-    rule.validate().map_err(|error| ApiError { code: ApiErrorCode::BadRequest, message: format!("rule.{error}") })
+    rule.validate().map_err(|error| ApiError::new(ApiErrorCode::BadRequest, format!("rule.{error}")))
 }
 
 /// Converts a rule to the form used in requests.

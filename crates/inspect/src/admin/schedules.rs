@@ -82,7 +82,7 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
 }
 
 fn bad_cursor() -> ApiError {
-    ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() }
+    ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list")
 }
 
 fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {

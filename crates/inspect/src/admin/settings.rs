@@ -14,7 +14,7 @@ use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{
     ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
 };
-use onceover_explain::text::words::{code, plural};
+use onceover_explain::text::words::{capitalize, code, plural};
 use onceover_migrate::{Import, Move};
 use onceover_redis_server::RedisPort;
 use serde::{Deserialize, Serialize};
@@ -256,7 +256,7 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPor
 }
 
 fn bad_request(message: &str) -> ApiError {
-    ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() }
+    ApiError::new(ApiErrorCode::BadRequest, message)
 }
 
 fn set_tokens(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, tokens: Vec<String>) -> ActionResult {

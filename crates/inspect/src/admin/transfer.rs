@@ -61,6 +61,6 @@ pub fn report(result: Result<Finished, Error>) -> ActionResult {
 fn failure(error: &Error) -> ActionResult {
     // Without a record, the broker has stopped in the middle.
     let ending = error.record().cloned().map_or_else(|| Ending::new(Outcome::Unconfirmed), Ending::from);
-    let message = super::settings::capitalize(&error.to_string());
+    let message = onceover_explain::text::words::capitalize(&error.to_string());
     ActionResult { ending: Some(ending), ..refused(RefusalCode::NotPossible, message) }
 }

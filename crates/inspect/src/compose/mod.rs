@@ -11,6 +11,7 @@ use onceover_engine::model::job_spec::{Add, Payload};
 use onceover_explain::api::new_add::NewAdd;
 use onceover_explain::api::result::{add_not_found, not_found};
 use onceover_explain::api::view::{ApiError, DraftView, DryRun, Text};
+use onceover_explain::compose::check::Invalid;
 use onceover_explain::compose::{check, draft, send};
 use onceover_explain::payload;
 use onceover_wire::long_integer::{exact_payload, for_each_rounded};
@@ -95,8 +96,9 @@ pub async fn dry_run(broker: &BrokerHandle, new_add: &NewAdd) -> Result<DryRun, 
 
 /// Converts a draft to an engine add. The inner error is the message that a client would receive; the outer error means
 /// that the broker could not be queried for the original payload.
-pub async fn build_add(broker: &BrokerHandle, new_add: &NewAdd) -> Result<Result<Add, String>, ApiError> {
-    Ok(resolve_payload(broker, new_add).await?.and_then(|data| send::add(new_add, data.as_deref())))
+pub async fn build_add(broker: &BrokerHandle, new_add: &NewAdd) -> Result<Result<Add, Invalid>, ApiError> {
+    let data = resolve_payload(broker, new_add).await?.map_err(|message| Invalid::new("data", message));
+    Ok(data.and_then(|data| send::add(new_add, data.as_deref()).map_err(Invalid::rejected)))
 }
 
 /// Returns the payload of a draft: its `data_text` if set, otherwise the payload of the original add. Errors are nested

@@ -46,7 +46,7 @@ fn check_range<T: PartialOrd + std::fmt::Display>(field: &str, value: T, min: T,
     if value >= min && value <= max {
         return Ok(());
     }
-    Err(ApiError { code: ApiErrorCode::BadRequest, message: format!("{field}: must be between {min} and {max}") })
+    Err(ApiError::new(ApiErrorCode::BadRequest, format!("{field}: must be between {min} and {max}")))
 }
 
 pub async fn stop(broker: &BrokerHandle, id: u64) -> Outcome {

@@ -13,7 +13,7 @@ pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryV
         let curve = core.history(query.queue.as_deref().unwrap_or(ALL_QUEUES), period(query.period))?;
         Ok((core.queues_since(curve.from)?, curve, core.now))
     });
-    let storage_error = |error: StoreError| ApiError { code: ApiErrorCode::Internal, message: error.to_string() };
+    let storage_error = |error: StoreError| ApiError::new(ApiErrorCode::Internal, error.to_string());
     let (queues, curve, now) = read.await?.map_err(storage_error)?;
     let note = (queues.len() >= HISTORY_QUEUES_MAX).then(|| {
         format!(

@@ -37,7 +37,7 @@ pub struct ParsedQuery {
 
 /// Validates a query's state, cursor and filter.
 pub fn parse_query(query: &JobsQuery) -> Result<ParsedQuery, ApiError> {
-    let bad_request = |message: &str| ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() };
+    let bad_request = |message: &str| ApiError::new(ApiErrorCode::BadRequest, message);
     if query.state == Some(JobState::Gone) {
         return Err(bad_request("state: gone applies only to key owners, not to jobs"));
     }

@@ -11,7 +11,7 @@ use onceover_explain::query::limits::SEARCH_TIME_MAX;
 pub fn broker_error(broker: &BrokerHandle, error: &BrokerDown) -> ApiError {
     let is_stopped = matches!(broker.status(), BrokerStatus::Stopped | BrokerStatus::Failed { .. });
     let code = if is_stopped { ApiErrorCode::NotRunning } else { ApiErrorCode::Internal };
-    ApiError { code, message: error.to_string() }
+    ApiError::new(code, error.to_string())
 }
 
 /// Whether the engine applied a command.

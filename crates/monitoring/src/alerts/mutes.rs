@@ -39,7 +39,7 @@ impl Mutes {
 
     /// Validates a request, and returns the mute to store with a confirmation. An unmute is a mute that ends now.
     pub fn plan(&self, queue: String, muted: bool, for_ms: Option<u64>, now: i64) -> Result<(Mute, String), ApiError> {
-        let bad_request = |message| Err(ApiError { code: ApiErrorCode::BadRequest, message });
+        let bad_request = |message| Err(ApiError::new(ApiErrorCode::BadRequest, message));
         let duration = for_ms.filter(|_| muted).map(|ms| Millis(i64::try_from(ms).unwrap_or(i64::MAX)));
         if queue.is_empty() || queue.len() > QUEUE_NAME_BYTES_MAX {
             return bad_request(format!("queue: must be a name of 1 to {} bytes", count(QUEUE_NAME_BYTES_MAX as u64)));

@@ -148,6 +148,21 @@ pub struct ApiError {
     pub code: ApiErrorCode,
     /// The cause and a suggested fix, for people.
     pub message: String,
+    /// The input that has to change, such as a filter field or `sentinelPassword`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub field: Option<String>,
+}
+
+impl ApiError {
+    pub fn new(code: ApiErrorCode, message: impl Into<String>) -> ApiError {
+        ApiError { code, message: message.into(), field: None }
+    }
+
+    #[must_use]
+    pub fn with_field(self, field: Option<&str>) -> ApiError {
+        ApiError { field: field.map(str::to_owned), ..self }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,23 +6,22 @@ use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
 use crate::text::words::{Tense, code, duration, plural, visible, visible_sentence};
 use onceover_backend::{Add, AddResult, Decision, JobState, Key, explain_rejection};
 use onceover_engine::model::add_notes::SkipCause;
+use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Millis;
 
 /// Describes the decision for an add, followed by any warnings. The first word names the decision.
 pub fn remote_sentence(add: &Add) -> String {
     let mut text = add.explanation.as_deref().map_or_else(|| decision(add), visible_sentence);
     // For an invalid add, the broker's explanation is only the error that the client received.
-    if add.decision.as_str().starts_with("rejected") && !text.starts_with("Rejected") {
+    if add.decision.as_str() == DecisionCode::RejectedInvalid.as_str() && add.explanation.is_some() {
         text = format!("Rejected: {}", explain_rejection(&text));
     }
     if add.is_payload_discarded {
         text += " This add had a different payload, which was discarded.";
     }
-    if let Some(field) = &add.missing_rule_field {
-        let note = rule_not_applied(&SkipCause::Missing(field.as_str().into()), Tense::Past);
-        if !text.contains(&note) {
-            text += &format!(" {note}");
-        }
+    // The server's explanation already has this note.
+    if let Some(field) = add.missing_rule_field.as_deref().filter(|_| add.explanation.is_none()) {
+        text += &format!(" {}", rule_not_applied(&SkipCause::Missing(field.into()), Tense::Past));
     }
     if let Some(field) = &add.rounded_field {
         text += &format!(" {} was rounded. {ROUNDING_ADVICE}", field_or_payload(field));

@@ -78,7 +78,6 @@ fn a_servers_explanation_keeps_its_code_marks_and_is_not_repeated() {
 fn an_error_is_named_as_a_rejection() {
     for (why, text) in [
         ("dedup.ttl must be a number", "Rejected: dedup.ttl must be a number"),
-        ("Rejected: job `7` is active.", "Rejected: job `7` is active."),
         (
             "jobs[3]: Queue name contains invalid characters",
             "Rejected: jobs[3]: Queue name contains invalid characters. Use only A-Z, a-z, 0-9 and `_ - . :`.",
@@ -91,4 +90,6 @@ fn an_error_is_named_as_a_rejection() {
         let rejected = add(Decision::Other("rejected.invalid".to_owned()));
         assert_eq!(remote_sentence(&Add { explanation: Some(why.to_owned()), ..rejected }), text);
     }
+    let (why, refused) = ("Rejected: job `7` is active.", add(Decision::Other("rejected.extend".to_owned())));
+    assert_eq!(remote_sentence(&Add { explanation: Some(why.to_owned()), ..refused }), why);
 }

@@ -48,12 +48,16 @@ fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
 }
 
 fn remove(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
+    job_fix(FixAction::Remove, &key.queue, (&owner.id, owner.state), removal_effect(owner, "ID"), context)
+}
+
+/// Describes the removal of a job that blocks adds with the same `noun`.
+pub fn removal_effect(owner: &Owner, noun: &str) -> String {
     let deleted = match owner.state.is_unfinished() {
         true => "The job is deleted permanently and will not run.",
         false => "The job and its logs are deleted permanently.",
     };
-    let effect = format!("{deleted} The next add with this ID creates a job.");
-    job_fix(FixAction::Remove, &key.queue, (&owner.id, owner.state), effect, context)
+    format!("{deleted} The next add with this {noun} creates a job.")
 }
 
 fn retry_child(owner: &Owner, child: &Blocker, context: Context<'_>) -> Fix {

@@ -92,7 +92,9 @@ pub fn collision(text: &str, job: &Key, context: Context<'_>) -> Diagnosis {
     );
     let mut diagnosis = diagnose(job, Context { cannot_remove: None, ..context });
     diagnosis.fixes.retain(|fix| fix.unblocks);
-    diagnosis.fixes.iter_mut().for_each(|fix| fix.effect = fix.effect.replace("with this ID", "with this key"));
+    if let Some((removal, owner)) = diagnosis.fixes.first_mut().zip(job.owner.as_ref()) {
+        removal.effect = fixes::removal_effect(owner, "key");
+    }
     let prevention = Prevention {
         text: "Do not start a job ID with `de:`.".to_owned(),
         code: format!("jobId: {}", serde_json::Value::from(job.key.replace(':', "-"))),
