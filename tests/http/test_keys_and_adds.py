@@ -91,8 +91,27 @@ def test_idempotency_key(broker):
     replaced = [send("d", data=n, dedup={"replace": True})[1]["decision"]["code"] for n in (1, 2)]
     same((replaced, key("d")["ttl"]), (["created", "replaced"], DAY_MS))
     ids = [send("e", "jobs/bulk", jobs=[{"data": 1}, {"data": 2}])[1]["ids"] for _ in range(2)]
-    same((ids[1], len(set(ids[0])), key("e:1")["jobId"]), (ids[0], 2, ids[0][1]))
+    same((ids[1], len(set(ids[0])), key("e%1F1")["jobId"]), (ids[0], 2, ids[0][1]))
     same([send("", data=1)[0], send("f", data=1, dedup="x")[0]], [400, 400])
+
+
+def test_idempotency_key_with_another_payload(broker):
+    """a reused key returns the first job, and the decision says whether a different payload was discarded"""
+    client = Client(broker, **{"Idempotency-Key": "reused"})
+    for path, body in (("jobs", lambda n: {"data": {"n": n}}), ("ingest", lambda n: {"n": n})):
+        responses = [client.good("POST", f"/queues/reused-{path}/{path}", body(n)) for n in (1, 1, 2)]
+        same([response["id"] for response in responses], [responses[0]["id"]] * 3)
+        same([response["decision"].get("payloadDiscarded") for response in responses], [None, None, True])
+    batches = [client.good("POST", "/queues/reused/jobs/bulk", {"jobs": [{"data": 1}, {"data": n}]}) for n in (2, 3)]
+    same([decision.get("payloadDiscarded") for decision in batches[1]["decisions"]], [None, True])
+
+
+def test_idempotency_keys_of_a_batch_do_not_collide(broker):
+    """a batch with the header `order` blocks neither the header `order:0` nor the key `order:1`"""
+    Client(broker, **{"Idempotency-Key": "order"}).good("POST", "/queues/apart/jobs/bulk", {"jobs": [{"data": 1}, {"data": 2}]})
+    by_header = Client(broker, **{"Idempotency-Key": "order:0"}).good("POST", "/queues/apart/jobs", {"data": 3})
+    by_key = add(Client(broker), "apart", "order:1")
+    same([response["decision"]["code"] for response in (by_header, by_key)], ["created", "created"])
 
 
 def test_unknown_options(broker):

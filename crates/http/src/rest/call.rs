@@ -353,7 +353,11 @@ fn parse_response(frame: &[u8]) -> JsonResponse {
 
 /// Describes a decision with the same wording as the add log.
 fn decision(record: &AddRecord) -> Json {
-    serde_json::json!({ "code": record.decision.code, "why": sentence(record) })
+    let mut decision = serde_json::json!({ "code": record.decision.code, "why": sentence(record) });
+    if record.decision.facts.data_differs {
+        decision["payloadDiscarded"] = true.into();
+    }
+    decision
 }
 
 /// Converts a WebSocket command to a frame, including its length prefix.

@@ -9,6 +9,8 @@ use onceover_wire::msgpack::{Raw, Value};
 
 pub const HEADER: &str = "Idempotency-Key";
 const TTL_MS: i64 = 24 * 60 * 60 * 1000;
+/// Precedes a job's index in the keys of a batch. A header cannot contain this control character, so no other header yields the same key.
+const INDEX_SEPARATOR: char = '\u{1f}';
 
 /// The value of the header, if the request has one.
 pub struct IdempotencyKey(Option<String>);
@@ -32,7 +34,7 @@ impl IdempotencyKey {
         }
     }
 
-    /// Gives the key to an add, or `KEY:INDEX` to each job of a batch. An add that has its own key keeps it.
+    /// Gives the key to an add, or the key and an index to each job of a batch. An add that has its own key keeps it.
     pub fn apply(&self, call: Call) -> Call {
         let Some(key) = &self.0 else { return call };
         let is_batch = call.get("cmd").is_some_and(|cmd| cmd.value() == Value::Str(b"PUSHB"));
@@ -40,7 +42,9 @@ impl IdempotencyKey {
             Some(Value::Array(jobs)) if is_batch => {
                 let mut out = BytesMut::new();
                 write::array(&mut out, jobs.len());
-                jobs.iter().enumerate().for_each(|(index, job)| write_job(&mut out, job, &format!("{key}:{index}")));
+                for (index, job) in jobs.iter().enumerate() {
+                    write_job(&mut out, job, &format!("{key}{INDEX_SEPARATOR}{index}"));
+                }
                 Some(("jobs", out))
             }
             _ if is_batch => None,

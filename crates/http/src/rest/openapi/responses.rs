@@ -64,8 +64,11 @@ fn list(items: &Value) -> Value {
 /// Returns the named schemas.
 pub fn schemas() -> Value {
     let (string, integer, boolean) = (of_type("string"), of_type("integer"), of_type("boolean"));
-    let decision =
-        json!({ "type": "object", "properties": { "code": string, "why": string }, "required": ["code", "why"] });
+    let decision = json!({
+        "type": "object",
+        "properties": { "code": string, "why": string, "payloadDiscarded": boolean },
+        "required": ["code", "why"],
+    });
     let key = json!({
         "queue": string, "key": string, "jobId": string, "state": string, "stuck": boolean, "hits": integer,
         "ttl": nullable("integer"), "remainingMs": nullable("integer"), "expiresAt": nullable("integer"), "registeredAt": integer,
@@ -73,7 +76,7 @@ pub fn schemas() -> Value {
     let logged_add = json!({
         "seq": integer, "at": integer, "client": string, "queue": nullable("string"), "name": nullable("string"),
         "deduplicationId": nullable("string"), "customId": nullable("string"), "jobId": nullable("string"),
-        "decision": string, "why": string, "data": {}, "ignored": list(&string),
+        "decision": string, "why": string, "data": {}, "ignored": list(&string), "payloadDiscarded": boolean,
         "fault": { "enum": Fault::ALL },
     });
     let keys = json!({ "keys": list(&schema("Key")), "total": integer, "next": nullable("integer"), "now": integer });
