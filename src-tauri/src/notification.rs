@@ -27,7 +27,14 @@ fn notify(title: &str, text: &str) -> Result<(), gtk::glib::Error> {
 
 #[cfg(windows)]
 fn notify(title: &str, text: &str) -> Result<(), notify_rust::error::Error> {
-    notify_rust::Notification::new().appname("Onceover").icon("onceover").summary(title).body(text).show().map(drop)
+    let mut notification = notify_rust::Notification::new();
+    // The installer registers the identifier in `tauri.conf.json`. Windows drops notifications with an unregistered one, so any other
+    // copy keeps the default, which is PowerShell's.
+    let locations = std::env::current_exe().ok().zip(std::env::var_os("ProgramFiles"));
+    if locations.is_some_and(|(program, program_files)| program.starts_with(program_files)) {
+        notification.app_id("dev.onceover.desktop");
+    }
+    notification.appname("Onceover").icon("onceover").summary(title).body(text).show().map(drop)
 }
 
 /// Uses AppleScript, which needs neither an app bundle nor Apple's headers at compile time.
