@@ -24,6 +24,9 @@ jobs:
           node-version: 22
       - name: Let Git read the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: Swatinem/rust-cache@v2
+        with:
+          cache-on-failure: true
       - name: All tests
         run: .ci/run
       - if: failure()
@@ -40,14 +43,27 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # Linux packages need at least the glibc that they were built with, so they are built on the oldest supported system.
-        os: [ubuntu-22.04, macos-latest, windows-latest]
+        include:
+          # Linux packages need at least the glibc that they were built with, so they are built on the oldest supported system.
+          - os: ubuntu-24.04
+            container: ubuntu:22.04
+          - os: macos-latest
+          - os: windows-latest
     runs-on: ${{ matrix.os }}
+    container: ${{ matrix.container }}
     timeout-minutes: 90
     defaults:
       run:
         shell: bash
     steps:
+      - name: Install the tools that the container lacks
+        if: matrix.container
+        run: |
+          apt-get -q update
+          apt-get -qq install -y --no-install-recommends ca-certificates curl git make
+          curl --proto '=https' -sSf https://sh.rustup.rs | sh -s -- -y --default-toolchain none
+          echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Keep the line endings of shell scripts
         run: git config --global core.autocrlf false
       - uses: actions/checkout@v4
