@@ -95,7 +95,7 @@ pub async fn apply(
     is_reported: impl Fn(&Refusal) -> bool,
     mut on_outcome: impl FnMut(&Job, &Outcome),
 ) -> Report<Job> {
-    let mut report = Report::new();
+    let mut report = Report::empty();
     let mut record = |job: Job, outcome: Outcome| {
         if !matches!(outcome, Outcome::Failed(_)) {
             on_outcome(&job, &outcome);

@@ -108,7 +108,7 @@ pub fn plan_release(backend: &Guarded, keys: &[Key], deferred: DeferredAdd) -> R
 
 /// Releases each key that has not changed since it was read.
 pub async fn release(backend: &Guarded, plan: ReleasePlan) -> Report<Key> {
-    let mut report = Report::new();
+    let mut report = Report::empty();
     for plan in plan.0 {
         if !report.record(&plan.keys.clone(), backend.release(plan).await) {
             break;
@@ -119,7 +119,7 @@ pub async fn release(backend: &Guarded, plan: ReleasePlan) -> Report<Key> {
 
 /// Returns released keys to their owners. `keys` are the values that were passed to [`plan_release`].
 pub async fn restore(backend: &Guarded, keys: &[Key]) -> Report<Key> {
-    let mut report = Report::new();
+    let mut report = Report::empty();
     if !keys.is_empty() {
         report.record(keys, backend.restore(backend.plan(RestoreKeys(keys.to_vec()))).await);
     }

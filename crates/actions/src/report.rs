@@ -40,7 +40,7 @@ pub enum ActionError {
 }
 
 impl<T: Clone> Report<T> {
-    pub(crate) fn new() -> Report<T> {
+    pub fn empty() -> Report<T> {
         Report { applied: Vec::new(), skipped: Vec::new(), unknown: Vec::new(), error: None }
     }
 

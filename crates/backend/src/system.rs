@@ -40,8 +40,7 @@ impl System {
 
     /// Returns whether a job with this ID would be stored under a name that the system can use for other data.
     pub fn is_reserved_job_id(self, id: &str) -> bool {
-        const SHARED_NAMES: &str =
-            "active completed delayed events failed id limiter meta meta-paused paused priority repeat stalled stalled-check wait";
+        const SHARED_NAMES: &str = "active completed delayed events failed id limiter meta meta-paused paused priority repeat stalled stalled-check wait";
         let (names, starts, ends) = match self {
             System::BullMq => (
                 "marker pc prioritized waiting-children",

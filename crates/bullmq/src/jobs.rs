@@ -1,6 +1,5 @@
 //! Lists and searches jobs.
 
-use crate::bull;
 use crate::connection::Connection;
 use crate::counts::is_marker;
 use crate::detail::{self, Scope};
@@ -102,8 +101,9 @@ impl Jobs {
         let id = self.query.words.trim();
         let is_plain = !id.is_empty() && !id.contains(char::is_whitespace) && !id.contains(':');
         // Bull allows any ID, but some of its other hashes have a colon in their name too.
-        let is_bull_id =
-            id.contains(':') && !onceover_backend::System::Bull.is_reserved_job_id(id) && flavor::of(conn, keyspace).await? == Flavor::Bull;
+        let is_bull_id = id.contains(':')
+            && !onceover_backend::System::Bull.is_reserved_job_id(id)
+            && flavor::of(conn, keyspace).await? == Flavor::Bull;
         let is_id = is_plain || is_bull_id || id.starts_with("repeat:");
         let found =
             if is_id { detail::read(conn, keyspace, id, Scope::Full(&[])).await?.map(|found| found.job) } else { None };

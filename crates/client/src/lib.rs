@@ -36,13 +36,13 @@ mod watch;
 
 pub use crate::address::{Address, Security};
 pub use crate::backend::BrokerBackend;
-pub use crate::onceover::rules::RuleClient;
 pub use crate::cache::Row;
 pub use crate::connection::Connection;
 pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
 pub use crate::identity::Identity;
 pub use crate::job_list::JobList;
 pub use crate::link::{Link, base_path};
+pub use crate::onceover::rules::RuleClient;
 pub use crate::page_size::SizedPage;
 pub use crate::pages::single_page;
 pub use crate::push::Push;

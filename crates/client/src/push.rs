@@ -66,8 +66,7 @@ impl Client {
 
     /// Converts JSON to MessagePack. Fields keep their order, and an integer that cannot be stored exactly is an error.
     pub(crate) fn pack_payload(&self, json: &str) -> Result<Bytes, Error> {
-        let invalid =
-            |cause: String| Error::invalid("data", format!("The payload cannot be sent: {cause}."));
+        let invalid = |cause: String| Error::invalid("data", format!("The payload cannot be sent: {cause}."));
         let parsed = from_json(json.as_bytes()).map_err(|cause| invalid(cause.to_string()))?;
         let mut packed = BytesMut::with_capacity(parsed.len());
         let value = Raw::parse(&parsed).map_err(|cause| invalid(cause.to_string()))?;

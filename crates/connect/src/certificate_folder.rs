@@ -24,7 +24,11 @@ impl ServerUrl {
                 folder.display()
             ));
         }
-        if tls.cacert.as_ref().is_some_and(|path| !path.is_file() || read_certificates(path, TlsOption::CaCert).is_err()) {
+        if tls
+            .cacert
+            .as_ref()
+            .is_some_and(|path| !path.is_file() || read_certificates(path, TlsOption::CaCert).is_err())
+        {
             return refuse("cacert must be a readable certificate file on the machine that runs onceoverd.".to_owned());
         }
         Ok(())

@@ -26,7 +26,7 @@ pub use survey::{Survey, survey};
 use crate::server_url::{HostPort, Server};
 use onceover_backend::{Error, ErrorKind, Guarded, Result, Writer};
 use onceover_bullmq::{BullMq, Endpoint, Login, Settings};
-use onceover_client::{BrokerBackend, Client, Link, Security, ServerKind};
+use onceover_client::{BrokerBackend, Client, Link, Security};
 use std::sync::Arc;
 
 const REDIS_PORT: u16 = 6379;

@@ -33,13 +33,13 @@ async fn an_error_stops_the_remaining_batches() {
 
 #[test]
 fn a_report_keeps_its_counts_after_an_error_and_never_calls_an_unknown_outcome_skipped() {
-    let mut report = Report::new();
+    let mut report = Report::empty();
     let unknown = || Outcome::Unknown("The connection closed.".to_owned());
     assert!(!report.record(&[1, 2], Ok(vec![Outcome::Applied, unknown()])));
     assert!(!report.record(&[3], Err(Error::new(ErrorKind::Unreachable, "Connection refused."))));
     assert_eq!((report.applied.len(), report.skipped.len()), (1, 0));
     assert!(report.unknown_note("job").starts_with(" The change may have been applied to 1 job,"));
-    let mut single = Report::new();
+    let mut single = Report::empty();
     single.record(&[1], Ok(vec![unknown()]));
     assert!(matches!(single.into_result("job"), Err(ActionError::Unknown(_))));
 }

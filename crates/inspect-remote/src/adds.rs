@@ -10,7 +10,6 @@ use onceover_explain::api::view::{
     AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, FactKind, IdKind, Named, Text,
 };
 use onceover_explain::payload;
-use onceover_explain::query::filter::Row;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
 use onceover_explain::rows::add::{AddFacts, Field, build_filter};
 use onceover_explain::rows::values::{Data, Id, Queue, payload_text};
@@ -34,8 +33,7 @@ const SHORT_OPTIONS: [(&str, &str); 6] = [
 pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
     let unreported = [("latency", Field::Latency), ("replay", Field::Replay), ("run", Field::Run)];
     let filter = build_filter(query)?.refuse_unreported(&unreported)?;
-    let bad =
-        |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
+    let bad = |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
     let cache = connection.cache();

@@ -76,7 +76,9 @@ async fn prepare(connection: &Connection, add: &NewAdd) -> Result<Result<(AddTar
     };
     match checked.await {
         Ok(target) => Ok(Ok((target, job))),
-        Err(Error { field: Some(field), message, kind: ErrorKind::InvalidInput }) => Ok(Err(Invalid::new(field, message))),
+        Err(Error { field: Some(field), message, kind: ErrorKind::InvalidInput }) => {
+            Ok(Err(Invalid::new(field, message)))
+        }
         Err(Error { field: None, message, kind: ErrorKind::InvalidInput }) => Ok(Err(Invalid::rejected(message))),
         Err(error) => Err(error.into()),
     }

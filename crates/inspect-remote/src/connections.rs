@@ -249,7 +249,9 @@ impl Connections {
         if let Some((keychain, saved)) = self.keychain().zip(saved)
             && !startup.as_ref().is_some_and(ServerUrl::has_secret)
         {
-            let secrets = keychain::load(keychain, saved, &url).await.map_err(|cause| ApiError::new(ApiErrorCode::Password, format!("Cannot read the stored password. {cause}")))?;
+            let secrets = keychain::load(keychain, saved, &url).await.map_err(|cause| {
+                ApiError::new(ApiErrorCode::Password, format!("Cannot read the stored password. {cause}"))
+            })?;
             if !secrets.is_empty() {
                 return Ok(Login { url: url.with_secrets(secrets), is_private: true });
             }
@@ -367,7 +369,9 @@ impl Connections {
     /// # Errors
     /// This window has not opened the address, or its connection has expired.
     pub fn get(&self, address: &str) -> Result<Arc<Connection>, ApiError> {
-        self.find(address).map(|(connection, _)| connection).ok_or_else(|| ApiError::new(ApiErrorCode::NotOpen, format!("This window has no open connection to {address}.")))
+        self.find(address).map(|(connection, _)| connection).ok_or_else(|| {
+            ApiError::new(ApiErrorCode::NotOpen, format!("This window has no open connection to {address}."))
+        })
     }
 
     /// Returns this window's connection. Without one, shares a connection that another window opened without a password.

@@ -49,8 +49,7 @@ pub struct Search {
 
 /// Returns a page of jobs, which may be short if the search runs out of time.
 pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage, ApiError> {
-    let bad =
-        |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
+    let bad = |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
     let filter = parse_filter(query)?;

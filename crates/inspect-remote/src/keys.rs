@@ -14,7 +14,6 @@ use onceover_explain::api::view::{
     ReleasedKey, Severity, Strategy,
 };
 use onceover_explain::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
-use onceover_explain::query::filter::Row;
 use onceover_explain::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use onceover_explain::query::paging::Rank;
 use onceover_explain::rows::alert_codes::{AlertCodes, stuck_alert};

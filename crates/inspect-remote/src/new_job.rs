@@ -31,9 +31,7 @@ pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
         }
         // This is what BullMQ and Bull store for a job without a payload.
         None | Some("") => "{}".to_owned(),
-        Some(text) => {
-            compact_payload(text).map_err(|error| Invalid::new("data", error.message))?
-        }
+        Some(text) => compact_payload(text).map_err(|error| Invalid::new("data", error.message))?,
     };
     let kind = |kind| if kind == BackoffKind::Fixed { "fixed" } else { "exponential" };
     Ok(NewJob {

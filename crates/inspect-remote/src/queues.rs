@@ -116,8 +116,7 @@ fn unknown_fields(cache: &Cache, queue: &Queue) -> Vec<String> {
 
 /// Returns a page of the matching schedules.
 pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result<SchedulesView, ApiError> {
-    let bad =
-        |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
+    let bad = |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let word = Needle::new(&query.filter)?;
     let (schedules, omissions) = read_schedules(connection).await?;

@@ -1,10 +1,10 @@
 //! Reads certificates and keys. Errors name the file but never quote its content.
 
-use crate::{OptionError, TlsOption, TlsOptions};
 use crate::rustls::crypto::CryptoProvider;
 use crate::rustls::pki_types::pem::PemObject;
 use crate::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use crate::rustls::sign::CertifiedKey;
+use crate::{OptionError, TlsOption, TlsOptions};
 use std::fmt::Display;
 use std::fs;
 use std::path::Path;
@@ -40,15 +40,25 @@ pub fn read_identity(options: &TlsOptions, provider: &CryptoProvider) -> Result<
     if pem.contains("BEGIN ENCRYPTED") || pem.contains("Proc-Type: 4,ENCRYPTED") {
         return Err(unusable(path, TlsOption::Key, "it is encrypted. Decrypt it with `openssl pkey`"));
     }
-    let key = PrivateKeyDer::from_pem_slice(pem.as_bytes())
-        .map_err(|_| OptionError { flag_hint: " Pass the key's file with --key.", ..unusable(path, TlsOption::Key, "it contains no PEM private key") })?;
+    let key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(|_| OptionError {
+        flag_hint: " Pass the key's file with --key.",
+        ..unusable(path, TlsOption::Key, "it contains no PEM private key")
+    })?;
     let key = provider.key_provider.load_private_key(key).map_err(|_| {
-        unusable(path, TlsOption::Key, "the key must be RSA with 2048 to 4096 bits, ECDSA with P-256 or P-384, or Ed25519")
+        unusable(
+            path,
+            TlsOption::Key,
+            "the key must be RSA with 2048 to 4096 bits, ECDSA with P-256 or P-384, or Ed25519",
+        )
     })?;
     // rustls can make this check only for version 3 certificates.
     let certified = parse_x509_certificate(&chain[0]).ok().map(|(_, cert)| cert.tbs_certificate.subject_pki.raw);
     if key.public_key().as_deref() != certified {
-        return Err(unusable(path, TlsOption::Key, format!("it does not belong to the certificate in {}", cert_path.display())));
+        return Err(unusable(
+            path,
+            TlsOption::Key,
+            format!("it does not belong to the certificate in {}", cert_path.display()),
+        ));
     }
     Ok(Some(CertifiedKey::new(chain, key)))
 }

@@ -14,7 +14,10 @@ export interface Credentials {
 }
 
 /** The address that is being opened, and the last one that failed. */
-export const connecting = $state<{ address: string | null; failure: { address: string; message: string; isSentinel?: boolean } | null }>({
+export const connecting = $state<{
+  address: string | null;
+  failure: { address: string; message: string; isSentinel?: boolean } | null;
+}>({
   address: null,
   failure: null,
 });
@@ -29,7 +32,8 @@ export const messageOf = (error: unknown): string => (error instanceof Error ? e
 
 export const needsPassword = (error: unknown): boolean => error instanceof HostError && error.code === 'password';
 
-export const needsSentinelPassword = (error: unknown): boolean => error instanceof HostError && error.field === 'sentinelPassword';
+export const needsSentinelPassword = (error: unknown): boolean =>
+  error instanceof HostError && error.field === 'sentinelPassword';
 
 /** Has the host parse an address. The UI has no address rules of its own, so it cannot change what an address means. */
 export function parseAddress(text: string): Promise<ParsedAddress> {

@@ -1,7 +1,7 @@
 // How a key's status is worded and grouped in the list and the drawer.
 import type { KeyAlert } from '../bindings/KeyAlert';
 import type { KeyRow } from '../bindings/KeyRow';
-import { capitalized, middle, shortId } from '../lib/format';
+import { middle, shortId } from '../lib/format';
 import type { IconName } from '../lib/icons';
 import { plainId } from '../lib/route.svelte';
 import type { Section } from '../lib/sections';

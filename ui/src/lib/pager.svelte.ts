@@ -156,7 +156,8 @@ export class Pager<Row, P extends Page<Row>> {
         (reason: unknown) => {
           if (query !== this.query) return;
           if (this.isResetting) this.clear();
-          const { code, field } = reason instanceof HostError ? reason : { code: 'internal' as const, field: undefined };
+          const { code, field } =
+            reason instanceof HostError ? reason : { code: 'internal' as const, field: undefined };
           this.error = { code, field, message: reason instanceof Error ? reason.message : String(reason) };
         },
       )

@@ -13,7 +13,7 @@ use hyper_util::rt::TokioIo;
 use onceover_wire::address_class;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -137,9 +137,17 @@ async fn exchange(
     let driven = AbortOnDrop(tokio::spawn(async move { drop(connection.await) }));
     let response = sender.send_request(request(url, signed)?).await.map_err(failed)?;
     drop(driven);
-    // In seconds. HTTP also allows a date, which few endpoints send. In that case, the usual backoff applies.
-    let wait = response.headers().get("Retry-After").and_then(|wait| wait.to_str().ok()?.trim().parse().ok());
-    Ok(Response { status: response.status().as_u16(), wait: wait.map(Duration::from_secs).unwrap_or_default() })
+    let wait =
+        response.headers().get("Retry-After").and_then(|wait| retry_after(wait.to_str().ok()?, SystemTime::now()));
+    Ok(Response { status: response.status().as_u16(), wait: wait.unwrap_or_default() })
+}
+
+/// Parses a number of seconds or an HTTP date. Returns `None` for any other text, and for a date in the past.
+fn retry_after(header: &str, now: SystemTime) -> Option<Duration> {
+    match header.trim().parse() {
+        Ok(seconds) => Some(Duration::from_secs(seconds)),
+        Err(_) => httpdate::parse_http_date(header).ok()?.duration_since(now).ok(),
+    }
 }
 
 fn request(url: &Url, signed: &SignedRequest) -> Result<Request<Full<Bytes>>, String> {
@@ -183,5 +191,20 @@ struct AbortOnDrop(tokio::task::JoinHandle<()>);
 impl Drop for AbortOnDrop {
     fn drop(&mut self) {
         self.0.abort();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retry_after_is_seconds_or_a_date() {
+        let now = SystemTime::UNIX_EPOCH + Duration::from_secs(784_111_771);
+        let seconds = |header| retry_after(header, now).map(|wait| wait.as_secs());
+        assert_eq!(seconds(" 30"), Some(30));
+        assert_eq!(seconds("Sun, 06 Nov 1994 08:49:37 GMT"), Some(6));
+        assert_eq!(seconds("Sun, 06 Nov 1994 08:49:00 GMT"), None);
+        assert_eq!(seconds("soon"), None);
     }
 }

@@ -99,7 +99,8 @@ pub async fn list<T: Row>(
         let mut rows = page.rows.iter().filter(|row| filter(row));
         skipped += rows.by_ref().take(offset - skipped).count();
         for row in rows {
-            let (line, is_long) = (write(row), |value: &&Content| value.text().is_none_or(|text| text.len() > ROW_VALUE_BYTES_MAX));
+            let (line, is_long) =
+                (write(row), |value: &&Content| value.text().is_none_or(|text| text.len() > ROW_VALUE_BYTES_MAX));
             is_cut.push(line.len() > ROW_BYTES_MAX || row.excerpted().iter().any(is_long));
             lines.push(truncated(line, ROW_BYTES_MAX));
         }

@@ -1,8 +1,8 @@
 //! Sends an add and infers its decision, because bunqueue responds with only a job ID.
 
 use super::keys::owner_id;
-use onceover_backend::{AddResult, Decision, Error};
 use crate::{Client, Push};
+use onceover_backend::{AddResult, Decision, Error};
 use serde_json::json;
 
 pub async fn send(client: &Client, push: &Push) -> Result<AddResult, Error> {

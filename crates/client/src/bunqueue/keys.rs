@@ -1,8 +1,8 @@
 //! Finds keys through the jobs that hold them. bunqueue cannot list keys, but a key never outlives its job, so scanning the
 //! unfinished jobs finds them all.
 
-use onceover_backend::{Error, JobState, Key, KeyKind, Owner, Page, Pages, QueueName, async_trait};
 use crate::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
+use onceover_backend::{Error, JobState, Key, KeyKind, Owner, Page, Pages, QueueName, async_trait};
 use serde_json::json;
 use std::collections::{HashSet, VecDeque};
 

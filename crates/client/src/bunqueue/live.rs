@@ -2,8 +2,8 @@
 //! or matched.
 
 use super::keys;
-use onceover_backend::{Add, Decision, Error, ErrorKind, JobsQuery, Omission, Page, Pages, QueueName, async_trait};
 use crate::{Client, Subscription};
+use onceover_backend::{Add, Decision, Error, ErrorKind, JobsQuery, Omission, Page, Pages, QueueName, async_trait};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::time::{Duration, Instant};
 

@@ -1,7 +1,7 @@
 //! Reads the add log with `ListAdds`.
 
-use onceover_backend::{Add, AddsMode, Content, Decision, Error, ErrorKind, Omission, Page, Pages, async_trait};
 use crate::{Client, parse};
+use onceover_backend::{Add, AddsMode, Content, Decision, Error, ErrorKind, Omission, Page, Pages, async_trait};
 use serde_json::{Value, json};
 
 /// The broker also ends a page after 1 MiB of payloads.

@@ -1,8 +1,8 @@
 //! Reads keys with `ListDeduplicationKeys`, the only command that returns a key's TTL and its owner's state.
 
+use crate::{Client, DEPENDENCIES_MAX, parse, refresh_limit};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Blocker, Dedup, Duplicates, Error, JobState, Key, KeyKind, Owner, Page, Pages, async_trait};
-use crate::{Client, DEPENDENCIES_MAX, parse, refresh_limit};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, HashMap};
 

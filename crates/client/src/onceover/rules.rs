@@ -1,7 +1,7 @@
 //! Deduplication rules, which only Onceover has. Rules are passed as the JSON objects of the protocol.
 
-use onceover_backend::Error;
 use crate::Client;
+use onceover_backend::Error;
 use serde_json::{Value, json};
 
 /// Reads and changes the rules of one broker.

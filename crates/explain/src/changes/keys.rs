@@ -13,7 +13,10 @@ pub const JOB_ID_NOT_RELEASABLE: &str = "A job ID cannot be released. Remove the
 pub fn check_limit(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, ApiError> {
     match keys.len() {
         0..=BULK_KEYS_MAX => Ok(keys),
-        _ => Err(ApiError::new(ApiErrorCode::BadRequest, format!("keys: at most {} per request", count(BULK_KEYS_MAX as u64)))),
+        _ => Err(ApiError::new(
+            ApiErrorCode::BadRequest,
+            format!("keys: at most {} per request", count(BULK_KEYS_MAX as u64)),
+        )),
     }
 }
 

@@ -108,7 +108,10 @@ fn parse_period(name: &str, text: &str) -> Result<RangeInclusive<i64>, ApiError>
     };
     let start =
         onceover_wire::timestamp::from_text(format!("{local}{padding}{offset}").as_bytes()).ok_or_else(|| {
-            bad_term(name, &format!("{text:?} is not a date or time. Example: {name}:>=2026-12-24 or {name}:>=2026-12-24T03:00"))
+            bad_term(
+                name,
+                &format!("{text:?} is not a date or time. Example: {name}:>=2026-12-24 or {name}:>=2026-12-24T03:00"),
+            )
         })?;
     Ok(start..=start + length - 1)
 }

@@ -46,7 +46,8 @@ fn describe_holder(key: &Key, stuck: fn(String) -> String) -> String {
             return stuck(format!("{job} is waiting for job {}{place}, which {status}.", visible(&blocker.id)));
         }
         Some(StuckReason::Renewed { for_ms }) => {
-            return stuck(format!("`extend` has kept resetting the TTL for {} since {job} finished.",
+            return stuck(format!(
+                "`extend` has kept resetting the TTL for {} since {job} finished.",
                 duration(millis(for_ms))
             ));
         }

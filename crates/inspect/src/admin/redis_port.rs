@@ -1,10 +1,10 @@
 //! Turns the local broker's Redis port on and off.
 
 use crate::admin::settings::Settings;
-use onceover_explain::text::words::capitalize;
 use onceover_broker::BrokerHandle;
 use onceover_explain::api::result::{done, refused};
 use onceover_explain::api::view::{ActionResult, RefusalCode};
+use onceover_explain::text::words::capitalize;
 use onceover_redis_server::RedisPort;
 
 /// Opens or closes the port, and saves the choice for the next start.

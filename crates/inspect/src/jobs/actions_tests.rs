@@ -39,13 +39,10 @@ fn payload_edit_is_refused_after_a_concurrent_change() {
     let detail = job(&bench, "a");
     bench.pull();
     let started = bench.call(edit(&detail, "{\"n\": 3}"));
-    assert_eq!(
-        started["message"],
-        "Nothing was saved. The job is active. A payload can be edited only before the job starts."
-    );
+    assert_eq!(started["message"], "Nothing was saved. The job is active, so a new payload would have no effect.");
     assert_eq!(
         action_status(&job(&bench, "a"), "edit")["reason"],
-        "The job is active. A payload can be edited only before the job starts."
+        "The job is active, so a new payload would have no effect."
     );
     assert_eq!(
         bench.call(edit(&json!({ "row": { "id": "b" }, "generation": 1, "dataMark": "0" }), "1"))["code"],
@@ -90,7 +87,7 @@ fn failing_an_active_job_clears_its_holder() {
         (&json!("failed"), &Value::Null, &json!("unknown"))
     );
     let again = bench.call(json!({ "type": "failJob", "id": "a" }));
-    assert_eq!(again["message"], "The job has already failed. Only waiting and active jobs can be marked as failed.");
+    assert_eq!(again["message"], "The job has failed. Only waiting and active jobs can be marked as failed.");
 }
 
 #[test]
@@ -124,7 +121,9 @@ fn bulk_action_reports_skipped_jobs() {
         (
             &json!(1_201),
             &json!(1_200),
-            &json!("1 job will be skipped: The job is active. Wait for it to finish, or mark it as failed first.")
+            &json!(
+                "1 job will be skipped: The job is active and locked by a worker. Wait for it to finish, or mark it as failed first."
+            )
         )
     );
     assert_eq!((&preview["counts"]["delayed"], &preview["counts"]["active"]), (&json!(1_200), &json!(1)));

@@ -51,9 +51,7 @@ pub fn restore_command(key: &KeyRef) -> Command {
 fn validate(key: KeyRef) -> Result<KeyRef, ApiError> {
     let missing = [("queue", &key.queue), ("key", &key.key)].into_iter().find(|(_, text)| text.is_empty());
     match missing {
-        Some((field, _)) => {
-            Err(ApiError::new(ApiErrorCode::BadRequest, format!("{field}: must not be empty")))
-        }
+        Some((field, _)) => Err(ApiError::new(ApiErrorCode::BadRequest, format!("{field}: must not be empty"))),
         None => Ok(key),
     }
 }
@@ -124,7 +122,9 @@ pub fn restore_refused(core: &CoreView<'_>, key: &KeyRef, text: &str) -> ActionR
 
 /// Changes or removes a key's TTL. The result includes an undo request.
 pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
-    let out_of_range = |field: &str| ApiError::new(ApiErrorCode::BadRequest, format!("{field}: must be between 1ms and 365 days from now"));
+    let out_of_range = |field: &str| {
+        ApiError::new(ApiErrorCode::BadRequest, format!("{field}: must be between 1ms and 365 days from now"))
+    };
     if request.ttl_ms.is_some_and(|ttl| !(1..=KEY_TTL_MS_MAX).contains(&ttl)) {
         return Err(out_of_range("ttlMs"));
     }

@@ -9,7 +9,7 @@ use onceover_explain::api::view::{
 use onceover_explain::rows::alert_codes::code_name;
 use onceover_explain::text::words::{code, count, period, plural, spelled_duration, visible};
 
-pub trait AlertKindExt: Sized {
+pub trait AlertKindExt: Copy {
     const ALL: [AlertKind; 12];
     /// Returns the name in the alert file.
     fn as_str(self) -> &'static str;

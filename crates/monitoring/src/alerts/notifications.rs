@@ -14,7 +14,7 @@ const COOLDOWN: i64 = 15 * MINUTE;
 
 pub type AlertsByCause = BTreeMap<AlertCause, Vec<AlertedQueue>>;
 
-pub trait AlertCauseExt: Sized {
+pub trait AlertCauseExt: Copy {
     const ALL: [AlertCause; 5];
     /// Returns the name used in webhooks and in the database.
     fn as_str(self) -> &'static str;

@@ -159,7 +159,7 @@ fn keys_are_looked_up_listed_and_removed() {
     let all = page(&mut broker, json!({}));
     let first = json!({
         "queue": "q", "key": "k1", "jobId": id, "state": "waiting", "ttl": 500, "expiresAt": (START + 500) as f64, "remainingMs": 400,
-        "registeredAt": START as f64, "hits": 1,
+        "registeredAt": START as f64, "hits": 1, "strategy": "default",
     });
     assert_eq!((&all["total"], &all["now"], &all["keys"][0]), (&json!(3), &json!((START + 100) as f64), &first));
     let names = |data: &Json| -> Vec<String> {
