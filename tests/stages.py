@@ -46,7 +46,7 @@ MAIN = [
     Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
     Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row confirmations drawers job_list")),
     Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover",
-          files("conformance", "conformance consequences plans server_identity why why_mixed")),
+          files("conformance", "conformance consequences filters plans server_identity why why_mixed")),
     Stage("redis-server", "Redis commands, scripts and BullMQ programs behave on --redis-port as they do on Redis", ["redis_server"]),
     Stage("dedup", "Deduplication scenarios", ["dedup"]),
 ]
