@@ -172,33 +172,33 @@ fn scenarios_round_trip_through_json() {
 fn parse_errors_name_the_field() {
     let valid = serde_json::to_value(builtin_by_id("double-click")).unwrap();
     let cases = [
-        ("/title", "\"\"", "`title` must not be empty"),
-        ("/queue", "\"a b\"", "Check `queue`: Queue name contains invalid characters"),
-        ("/lanes", "[]", "`lanes` must have 1 to 3 entries"),
-        ("/lanes/0", r#"{"strategy": "extend"}"#, "Check `lanes[0].ttlMs`: required for this strategy"),
+        ("/title", "\"\"", "title: must not be empty"),
+        ("/queue", "\"a b\"", "queue: Queue name contains invalid characters"),
+        ("/lanes", "[]", "lanes: must have 1 to 3 entries"),
+        ("/lanes/0", r#"{"strategy": "extend"}"#, "lanes[0].ttlMs: required for this strategy"),
         (
             "/lanes/1",
             r#"{"strategy": "jobId", "ttlMs": 5}"#,
-            "Check `lanes[1].ttlMs`: not allowed for a strategy without a key",
+            "lanes[1].ttlMs: not allowed for a strategy without a key",
         ),
-        ("/lanes/1", r#"{"strategy": "ttl", "ttlMs": 3600001}"#, "`lanes[1].ttlMs` must be between 0 and 3600000"),
+        ("/lanes/1", r#"{"strategy": "ttl", "ttlMs": 3600001}"#, "lanes[1].ttlMs: must be between 0 and 3600000"),
         ("/lanes/0", r#"{"strategy": "magic"}"#, "unknown variant `magic`"),
         ("/lanes/0", r#"{"strategy": "plain", "tll": 5}"#, "unknown field `tll`"),
         ("/lanes/0/rules", r#""sidekiq""#, "lanes[0].rules: unknown variant `sidekiq`"),
-        ("/payloads", r#"["a", ""]"#, "`payloads[1]` must not be empty"),
-        ("/payloads", r#"["a", "b", "a"]"#, "`payloads[2]` must differ from payloads[0]"),
-        ("/explanation", r#"["", "", "", "", "", ""]"#, "`explanation` must have at most 5 lines"),
-        ("/worker/durationMs", "1", "`worker.durationMs` must be between 10 and 600000"),
+        ("/payloads", r#"["a", ""]"#, "payloads[1]: must not be empty"),
+        ("/payloads", r#"["a", "b", "a"]"#, "payloads[2]: must differ from payloads[0]"),
+        ("/explanation", r#"["", "", "", "", "", ""]"#, "explanation: must have at most 5 lines"),
+        ("/worker/durationMs", "1", "worker.durationMs: must be between 10 and 600000"),
         ("/worker/leaseMs", "-4", "invalid value: integer `-4`"),
-        ("/script/1/atMs", "1", "`script[1].atMs` must not be earlier than the previous step"),
-        ("/script/1/atMs", "9999", "`script[1].atMs` must not exceed lengthMs (3500)"),
-        ("/script/0/act", r#"{"do": "add", "v": 0}"#, "`script[0].act.v` must be between 1 and 4294967295"),
+        ("/script/1/atMs", "1", "script[1].atMs: must not be earlier than the previous step"),
+        ("/script/1/atMs", "9999", "script[1].atMs: must not exceed lengthMs (3500)"),
+        ("/script/0/act", r#"{"do": "add", "v": 0}"#, "script[0].act.v: must be between 1 and 4294967295"),
         (
             "/script/0/act",
             r#"{"do": "work", "what": "kill", "lane": 2}"#,
-            "`script[0].act.lane` must be between 0 and 1",
+            "script[0].act.lane: must be between 0 and 1",
         ),
-        ("/lengthMs", "600001", "`lengthMs` must be between 0 and 600000"),
+        ("/lengthMs", "600001", "lengthMs: must be between 0 and 600000"),
     ];
     for (pointer, value, expected) in cases {
         let mut invalid = valid.clone();

@@ -8,4 +8,8 @@ export type ApiError = { code: ApiErrorCode,
 /**
  * The cause and a suggested fix, for people.
  */
-message: string, };
+message: string, 
+/**
+ * The input that has to change, such as a filter field or `sentinelPassword`.
+ */
+field?: string, };

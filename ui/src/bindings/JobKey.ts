@@ -9,7 +9,11 @@ held: boolean,
 /**
  * The key's owner, if that is another job.
  */
-holderId: string | null, ttlMs: number | null, expiresAt: number | null, strategy: Strategy, 
+holderId: string | null, ttlMs: number | null, expiresAt: number | null, 
+/**
+ * Absent if the server does not report it. `ttlMs` is then unknown too.
+ */
+strategy: Strategy | null, 
 /**
  * The number of adds that were deduplicated against this job.
  */

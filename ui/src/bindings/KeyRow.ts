@@ -15,9 +15,9 @@ generation: number,
  */
 registeredAt: number | null, ttlMs: number | null, expiresAt: number | null, 
 /**
- * The strategy of the last add.
+ * The strategy of the owner's add. Absent if the owner no longer exists, or the server does not report it.
  */
-strategy: Strategy, 
+strategy: Strategy | null, 
 /**
  * The number of duplicates since the owner acquired the key.
  */
@@ -37,4 +37,8 @@ attention: Array<KeyAlert>,
 /**
  * Describes the owner and when the key will be released. Set only for remote connections.
  */
-holder?: string, };
+holder?: string, 
+/**
+ * On a connection, why the key has no usable owner.
+ */
+missingOwner?: string, };

@@ -15,4 +15,8 @@ hidden: number,
 /**
  * Keys that were released or expired in the last 3s, newest first, at most 200.
  */
-ended: Array<ReleasedKey>, counts: KeyCounts, };
+ended: Array<ReleasedKey>, counts: KeyCounts, 
+/**
+ * Set if the filter could not be decided for some keys.
+ */
+note?: string, };

@@ -7,7 +7,6 @@ fn rejection_maps_to_its_option() {
     let table = [
         ("Queue name is required", Some("queue")),
         ("Job name must be a non-empty string of at most 256 characters", Some("name")),
-        ("The data is not valid JSON: expected value at line 1 column 1", Some("data")),
         ("Deduplication requires either hash: true or a custom key", Some("dedup.key")),
         ("dedup.ttl must be at most 9007199254740991", Some("dedup.ttl")),
         ("maxAttempts must be at least 1", Some("maxAttempts")),

@@ -133,7 +133,7 @@ fn bulk_action_reports_skipped_jobs() {
     assert_eq!(promoted["message"], "Promoted 1 job. 2 were skipped.");
     let reasons: Vec<&Value> =
         promoted["leftAlone"].as_array().unwrap().iter().map(|skipped| &skipped["reason"]).collect();
-    assert_eq!(reasons, ["The job is active. Only delayed jobs can be run early.", "Job `nobody` no longer exists."]);
+    assert_eq!(reasons, ["The job is active. Only delayed jobs can be promoted.", "Job `nobody` no longer exists."]);
 
     let removed = bench.call(json!({ "type": "bulkJobs", "action": "remove", "jobs": all }));
     assert_eq!((&removed["ok"], &removed["message"]), (&json!(true), &json!("Removed 1,200 jobs. 1 was skipped.")));
