@@ -7,7 +7,7 @@ import { FakeHost } from './fakeHost';
 import { keyRow, keysPage } from './fixtures';
 import { setupUser } from './user';
 
-const rows = ['a', 'b', 'c'].map((key) => keyRow({ key, kind: 'jobId', ownerId: key }));
+const rows = ['a', 'b', 'c'].map((key) => keyRow({ key, kind: 'jobId', ownerId: key, ownerState: 'waiting' }));
 let host: FakeHost;
 
 beforeEach(() => {
