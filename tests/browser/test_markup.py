@@ -77,7 +77,10 @@ def test_keys(page):
     """Keys, its drawer, and the question before a release"""
     page.show("keys")
     page.at("keys.row", queue=QUEUE).click()
-    shows(page, page.at("keys.drawer"))
+    # The heading shortens a long key and has all of it in its tooltip.
+    heading = page.at("keys.drawer").locator("header").get_by_test_id("ident")
+    shows(page, heading, "</script></style></textarea><x-ran id=")
+    assert EVIL.removesuffix("\u202e") in heading.get_attribute("title")
     page.at("keys.release").click()
     expect(page.at("keys.release.preview")).to_be_visible()
     shows(page, page.at("keys.release.dialog"), "</script>")
