@@ -16,7 +16,7 @@ TERMS = {
             "alert:paused attention:blocked left:>2h age:<1h deduplicated:>0 absorbed:2 collapsed:0 extended:>0 replaced:>0",
     "jobs": "queue:mail state:failed id:a job:b name:welcome key:user:42 error:*smtp* attempts:>0 priority:>0 age:<1h "
             "reason:max_attempts_exceeded failed:<1h added:>2020-01-01 finished:>2020-01-01 ended:<2020-01-01",
-    "adds": "queue:mail key:user:42 id:a job:b name:welcome decision:deduplicated decision:replaced client:127.0.0.1* size:>20 "
+    "adds": "queue:mail key:user:42 id:a job:b name:welcome decision:deduplicated decision:replaced client:py* size:>20 "
             "latency:<1h took:<1h age:<1h replay:>0 run:>0 time:>2020-01-01 added:<2020-01-01",
 }
 UNAVAILABLE = {
@@ -48,6 +48,8 @@ def select():
     """Yields a function that returns the rows that a filter selects, on the broker itself or through a connection."""
     with Broker() as server, Broker() as viewer, server.connect() as wire:
         fill(wire)
+        # A client is listed by its address until the broker has found its process.
+        until("the client has a name", lambda: server.rpc({"type": "adds", "filter": "client:py*", "chip": "all", "limit": 1})["rows"])
         at = viewer.rpc({"type": "openPlace", "address": f"bunqueue://127.0.0.1:{server.port}"})["address"]
 
         def rows(screen, text, remote):

@@ -106,7 +106,7 @@ async fn rpc(State(web_ui): State<Arc<WebUi>>, headers: HeaderMap, body: Bytes) 
     let window = headers.get(WINDOW_HEADER).map(|id| inspector.for_window(&String::from_utf8_lossy(id.as_bytes())));
     match window.as_ref().unwrap_or(inspector).call(request).await {
         Ok(view) => json_response(StatusCode::OK, &view),
-        Err(error) => error_response(status_of(error.code), error.code, &error.message),
+        Err(error) => json_response(status_of(error.code), &error),
     }
 }
 

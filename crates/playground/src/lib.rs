@@ -1,6 +1,6 @@
 //! The playground, which sends the same adds to several lanes, each with its own engine, rule set and strategy.
 //!
-//! It needs no broker or database. Each UI instance has its own session, bounded by [`limits`]. Nothing runs in the
+//! It needs no broker or database. Each UI instance has its own session, bounded by `limits`. Nothing runs in the
 //! background: each request first advances its session by the time elapsed since the previous one.
 
 use crate::rule_set::RuleSetExt;
