@@ -40,6 +40,8 @@ pub fn fingerprint(payload: &[u8]) -> u64 {
     hasher.finish()
 }
 
+// Always inlined, so that the token's type is matched only once.
+#[inline(always)]
 fn add<'a>(
     hasher: &mut FxHasher,
     token: Token<'a>,
@@ -47,9 +49,6 @@ fn add<'a>(
     depth_left: usize,
     values_left: &mut u32,
 ) -> Result<(), Malformed> {
-    if let Token::Array(count) | Token::Map(count) = token {
-        *values_left = values_left.checked_sub(count).ok_or(Malformed::Bytes)?;
-    }
     let mut bytes = |kind: Kind, bytes: &[u8]| {
         hasher.write_u64(kind as u64 | (bytes.len() as u64) << 8);
         hasher.write(bytes);
@@ -70,13 +69,7 @@ fn add<'a>(
             }
         },
         Token::Array(_) | Token::Map(_) if depth_left == 0 => return Err(Malformed::Depth),
-        Token::Array(count) => {
-            hasher.write_u64(Kind::Array as u64 | u64::from(count) << 8);
-            for _ in 0..count {
-                let element = reader.token()?;
-                add(hasher, element, reader, depth_left - 1, values_left)?;
-            }
-        }
+        Token::Array(count) => add_elements(hasher, count, reader, depth_left - 1, values_left)?,
         Token::Map(count) => {
             let (fields, sum) = hash_fields(count, reader, depth_left - 1, values_left)?;
             hasher.write_u64(Kind::Map as u64 | fields << 8);
@@ -86,6 +79,18 @@ fn add<'a>(
     Ok(())
 }
 
+fn add_elements(
+    hasher: &mut FxHasher,
+    count: u32,
+    reader: &mut Reader<'_>,
+    depth_left: usize,
+    values_left: &mut u32,
+) -> Result<(), Malformed> {
+    *values_left = values_left.checked_sub(count).ok_or(Malformed::Bytes)?;
+    hasher.write_u64(Kind::Array as u64 | u64::from(count) << 8);
+    (0..count).try_for_each(|_| add(hasher, reader.token()?, reader, depth_left, values_left))
+}
+
 /// Returns the number of fields and an order-independent sum of their hashes.
 fn hash_fields(
     count: u32,
@@ -93,6 +98,7 @@ fn hash_fields(
     depth_left: usize,
     values_left: &mut u32,
 ) -> Result<(u64, u64), Malformed> {
+    *values_left = values_left.checked_sub(count).ok_or(Malformed::Bytes)?;
     let (mut fields, mut sum) = (0, 0_u64);
     for _ in 0..count {
         let mut hasher = FxHasher::default();

@@ -7,7 +7,7 @@
 
 use crate::long_integer;
 use crate::msgpack::read::{Token, key_text};
-use crate::msgpack::{EXT_UNDEFINED, Raw, Reader, write};
+use crate::msgpack::{DEPTH_MAX, EXT_UNDEFINED, Raw, Reader, write};
 use crate::timestamp::{self, EXT_TIMESTAMP};
 use bytes::{BufMut, BytesMut};
 use onceover_engine::model::add_notes::LongInteger;
@@ -15,7 +15,7 @@ use std::borrow::Cow;
 
 /// Returns the payload, rewritten if some client could not decode it. Appends the long integers that it replaces to `long`.
 pub fn normalize<'a>(payload: Raw<'a>, long: &mut Vec<LongInteger>) -> Cow<'a, [u8]> {
-    if is_normalized(&mut Reader::new(payload.bytes())) {
+    if read_normalized(&mut Reader::new(payload.bytes())).is_some() {
         return Cow::Borrowed(payload.bytes());
     }
     let mut out = BytesMut::with_capacity(payload.bytes().len());
@@ -23,20 +23,30 @@ pub fn normalize<'a>(payload: Raw<'a>, long: &mut Vec<LongInteger>) -> Cow<'a, [
     Cow::Owned(out.to_vec())
 }
 
-/// Checks the next value. Its depth was already validated when it was first parsed.
-fn is_normalized(reader: &mut Reader<'_>) -> bool {
-    if let Some(text) = reader.fixstr() {
-        return is_text(text);
-    }
+/// Validates the value of a request's field and returns its bytes. Returns `None` if it is malformed or would be rewritten.
+#[inline]
+pub fn read_normalized<'a>(reader: &mut Reader<'a>) -> Option<&'a [u8]> {
+    let start = reader.rest();
+    is_normalized(reader, DEPTH_MAX - 1).then(|| &start[..start.len() - reader.rest().len()])
+}
+
+#[inline(always)]
+fn is_normalized(reader: &mut Reader<'_>, depth_left: usize) -> bool {
     match reader.token() {
         Ok(Token::Str(text)) => is_text(text),
         Ok(Token::Ext(kind, bytes)) => is_known(kind, bytes),
-        Ok(Token::Array(count)) => (0..count).all(|_| is_normalized(reader)),
-        Ok(Token::Map(count)) => (0..count).all(|_| is_name(reader) && is_normalized(reader)),
-        _ => true,
+        Ok(Token::Array(count)) => are_normalized(reader, count, false, depth_left),
+        Ok(Token::Map(count)) => are_normalized(reader, count, true, depth_left),
+        other => other.is_ok(),
     }
 }
 
+/// Checks the elements of an array, or the pairs of a map.
+fn are_normalized(reader: &mut Reader<'_>, count: u32, is_map: bool, depth_left: usize) -> bool {
+    depth_left > 0 && (0..count).all(|_| (!is_map || is_name(reader)) && is_normalized(reader, depth_left - 1))
+}
+
+#[inline]
 fn is_name(reader: &mut Reader<'_>) -> bool {
     match reader.fixstr() {
         Some(text) => is_text(text),
@@ -44,6 +54,7 @@ fn is_name(reader: &mut Reader<'_>) -> bool {
     }
 }
 
+#[inline]
 fn is_text(text: &[u8]) -> bool {
     // Nearly all names are ASCII, which is four times faster to check.
     text.is_ascii() || std::str::from_utf8(text).is_ok()

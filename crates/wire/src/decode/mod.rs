@@ -18,6 +18,7 @@ mod query;
 mod repeat;
 mod rule;
 mod schedule;
+mod template;
 mod unknown;
 mod unreadable;
 mod webhook;
@@ -27,10 +28,11 @@ use crate::msgpack::Value;
 use crate::request::{DecodeError, Decoded, ReqId, Request};
 use fields::Fields;
 use onceover_engine::api::command::Command;
-use onceover_engine::model::job_spec::JobSpec;
+use onceover_engine::model::job_spec::{Add, JobSpec};
 use rustc_hash::FxHashMap;
 use std::borrow::Cow;
 use std::sync::{Arc, LazyLock};
+use template::Template;
 
 type Result<T> = std::result::Result<T, DecodeError>;
 
@@ -182,6 +184,9 @@ pub fn decode(frame: &[u8]) -> Decoded {
 #[derive(Debug, Default)]
 pub struct Decoder {
     spec: Option<Arc<JobSpec>>,
+    template: Option<Template>,
+    /// The number of adds since the last one that fitted the template.
+    misses: u32,
 }
 
 impl Decoder {
@@ -189,14 +194,29 @@ impl Decoder {
     /// hundreds of nanoseconds and bytes to decode, so a latency-sensitive caller decodes such frames elsewhere.
     #[must_use]
     pub fn decode(&mut self, frame: &[u8], batch_max: usize) -> Option<Decoded> {
+        let shortcut = self.template.as_ref().and_then(|template| template.decode(frame));
+        if shortcut.is_some() {
+            self.misses = 0;
+            return shortcut;
+        }
         match Fields::of_frame(frame) {
-            Ok(Some(fields)) => self.fields(&fields, batch_max),
+            Ok(Some(fields)) => self.fields(frame, &fields, batch_max),
             Ok(None) => Some(unreadable::not_a_map(frame)),
             Err(error) => Some(unreadable::invalid_fields(frame, error)),
         }
     }
 
-    fn fields(&mut self, fields: &Fields<'_>, batch_max: usize) -> Option<Decoded> {
+    /// Replaces the template at the second miss in a row. If a client's adds keep changing, only one in 32 is tried as a template.
+    fn record_miss(&mut self, frame: &[u8], fields: &Fields<'_>, add: &Add) {
+        self.misses = self.misses.wrapping_add(1);
+        match self.misses % 32 {
+            1 => {}
+            2 => self.template = Template::of(frame, fields, add),
+            _ => self.template = None,
+        }
+    }
+
+    fn fields(&mut self, frame: &[u8], fields: &Fields<'_>, batch_max: usize) -> Option<Decoded> {
         let as_sent = fields.raw("reqId").map(|raw| ReqId::new(raw.bytes()));
         let Some((name, decode)) = command(fields) else {
             let Some(cmd) = command_name(fields) else { return Some(unreadable::missing_command(fields)) };
@@ -216,6 +236,9 @@ impl Decoder {
         let result = decode(fields, &mut ctx);
         let DecodeContext { protocol2, deferred, spec, unknown_options, .. } = ctx;
         self.spec = spec;
+        if let Ok(Request::Engine(Command::Push { add, .. })) = &result {
+            self.record_miss(frame, fields, add);
+        }
         (!deferred).then_some(Decoded {
             req_id: as_sent,
             cmd: Some(Cow::Borrowed(name)),
@@ -247,9 +270,13 @@ fn command_name<'a>(fields: &Fields<'a>) -> Option<Cow<'a, str>> {
 /// Detects the Python, Rust and PHP clients, which use protocol 2, by the prefixes of their IDs.
 fn is_from_protocol2(fields: &Fields<'_>) -> bool {
     ["reqId", "owner", "workerId"].iter().any(|field| match fields.non_nil(field) {
-        Some(Value::Str(id)) => id.starts_with(b"py-") || id.starts_with(b"rust-") || id.starts_with(b"php-"),
+        Some(Value::Str(id)) => has_protocol2_prefix(id),
         _ => false,
     })
+}
+
+fn has_protocol2_prefix(id: &[u8]) -> bool {
+    id.starts_with(b"py-") || id.starts_with(b"rust-") || id.starts_with(b"php-")
 }
 
 fn engine(command: Command) -> Result<Request> {

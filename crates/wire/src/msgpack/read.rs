@@ -183,18 +183,21 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
+    #[inline]
     fn byte(&mut self) -> Result<u8, Malformed> {
         let (first, rest) = self.rest.split_first().ok_or(Malformed::Bytes)?;
         self.rest = rest;
         Ok(*first)
     }
 
+    #[inline]
     fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
         let (first, rest) = self.rest.split_first_chunk::<N>().ok_or(Malformed::Bytes)?;
         self.rest = rest;
         Ok(*first)
     }
 
+    #[inline]
     fn take(&mut self, count: usize) -> Result<&'a [u8], Malformed> {
         let (taken, rest) = self.rest.split_at_checked(count).ok_or(Malformed::Bytes)?;
         self.rest = rest;
@@ -202,6 +205,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a length of 1, 2 or 4 bytes, for a `width` of 0, 1 or 2.
+    #[inline]
     fn length(&mut self, width: u8) -> Result<usize, Malformed> {
         Ok(match width {
             0 => usize::from(self.byte()?),
