@@ -56,8 +56,9 @@ pub fn canonical_hash(payload: &[u8]) -> Result<String, CanonicalError> {
 /// Returns the SHA-256 in lowercase hexadecimal.
 pub(crate) fn sha256(text: &str) -> String {
     let digest = Sha256::digest(text.as_bytes());
-    let hex = |nibble: u8| char::from(b"0123456789abcdef"[usize::from(nibble)]);
-    digest.iter().flat_map(|byte| [hex(byte >> 4), hex(byte & 0x0f)]).collect()
+    let hex = |nibble: u8| b"0123456789abcdef"[usize::from(nibble)];
+    let digits: [[u8; 2]; 32] = std::array::from_fn(|at| [hex(digest[at] >> 4), hex(digest[at] & 0x0f)]);
+    String::from_utf8(digits.as_flattened().to_vec()).expect("hexadecimal digits are ASCII")
 }
 
 /// A field's name, and the range of its `"name":value` in the output.
@@ -168,8 +169,10 @@ impl Canonical {
 
     fn text(&mut self, text: &str) {
         self.json.push('"');
-        let escaped = text.bytes().position(|byte| matches!(byte, ..b' ' | b'"' | b'\\'));
-        let (plain, rest) = text.split_at(escaped.unwrap_or(text.len()));
+        // Unlike `any`, `fold` has no early exit, so it is vectorized.
+        let has_escapes =
+            text.bytes().fold(false, |found, byte| found | (byte < b' ') | (byte == b'"') | (byte == b'\\'));
+        let (plain, rest) = if has_escapes { ("", text) } else { (text, "") };
         self.json.push_str(plain);
         for character in rest.chars() {
             match character {

@@ -264,7 +264,7 @@ impl<S: Storage> Core<S> {
     }
 
     fn log_rejected(&self, now: Timestamp, origin: Origin, adds: Vec<&Add>, read_at: Option<Instant>, turn: &mut Turn) {
-        let decided = |add| NewEntry::decided(AddRecord { origin, ..self.engine.dry_run(now, add) }, read_at);
+        let decided = |add| NewEntry::decided(Box::new(AddRecord { origin, ..self.engine.dry_run(now, add) }), read_at);
         let mut rejected: Vec<NewEntry> = adds.into_iter().map(decided).collect();
         mark_not_stored(&mut rejected, &self.rejection());
         turn.adds.append(&mut rejected);

@@ -52,7 +52,7 @@ impl<S: Storage> Core<S> {
 
     /// Applies the add at this index a second time if `duplicate-add` is pending. The client sees only the first result.
     fn duplicate(&mut self, index: usize, effects: &mut Effects) {
-        let AddRecord { at, origin, ref add, .. } = effects.adds[index];
+        let AddRecord { at, origin, ref add, .. } = *effects.adds[index];
         if !self.engine.take_fault(&add.spec.queue, Fault::DuplicateAdd) {
             return;
         }

@@ -120,7 +120,7 @@ impl<S: Storage> Core<S> {
         core.history.count_outcomes(&effects.finished);
         for record in effects.adds {
             core.history.of(&record.add.spec.queue).count_adds(record.decision.code, 1);
-            core.add_log.record(now, LoggedAdd::Decided(Box::new(record)), AddSource::Broker, 0);
+            core.add_log.record(now, LoggedAdd::Decided(record), AddSource::Broker, 0);
         }
         Ok(core)
     }

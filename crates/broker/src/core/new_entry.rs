@@ -17,8 +17,8 @@ pub(crate) struct NewEntry {
 }
 
 impl NewEntry {
-    pub(crate) fn decided(record: AddRecord, read_at: Option<Instant>) -> NewEntry {
-        NewEntry { add: LoggedAdd::Decided(Box::new(record)), read_at }
+    pub(crate) fn decided(record: Box<AddRecord>, read_at: Option<Instant>) -> NewEntry {
+        NewEntry { add: LoggedAdd::Decided(record), read_at }
     }
 }
 

@@ -100,6 +100,7 @@ struct GroupKey<'a> {
     queue: Option<&'a str>,
 }
 
+#[inline(always)]
 fn group_key(entry: &AddEntry) -> GroupKey<'_> {
     let (queue, key) = (entry.queue(), entry.key());
     let (decision, id, id_text) = match &entry.add {

@@ -27,8 +27,8 @@ pub enum Output {
 #[derive(Debug, Default)]
 pub struct Effects {
     pub outputs: Vec<Output>,
-    /// Every add that received a decision, in order.
-    pub adds: Vec<AddRecord>,
+    /// Every add that received a decision, in order. The records are large, so they are boxed once here and then passed on to the add log.
+    pub adds: Vec<Box<AddRecord>>,
     /// Every job that completed or failed permanently, with its queue.
     pub finished: Vec<(Arc<str>, JobOutcome)>,
     /// Whether a command in this turn requested that its changes survive a power loss.

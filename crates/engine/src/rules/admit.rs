@@ -106,7 +106,8 @@ impl Engine {
         let key_after = entry.and_then(|entry| self.keys.get(entry)).map(ObservedKey::from);
         let Source { origin, bulk, replay_of } = source;
         let add = self.with_shared_spec(Some(queue), add);
-        effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
+        let record = AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after };
+        effects.adds.push(Box::new(record));
         outcome
     }
 
@@ -326,7 +327,8 @@ impl Engine {
         let key_after = self.entry_of(add).map(ObservedKey::from);
         let add = self.with_shared_spec(Some(queue), add.clone());
         let (origin, bulk, replay_of) = (Origin::Internal, None, None);
-        effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
+        let record = AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after };
+        effects.adds.push(Box::new(record));
         generation
     }
 
@@ -396,7 +398,8 @@ impl Engine {
         let key = self.entry_of(add).map(ObservedKey::from);
         let (key_before, key_after) = (key.clone(), key);
         let add = self.with_shared_spec(self.queues.find(&add.spec.queue).map(|queue| queue.id), add.clone());
-        effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
+        let record = AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after };
+        effects.adds.push(Box::new(record));
     }
 
     /// Prepares an add for the add log by sharing its spec with existing jobs, if possible.

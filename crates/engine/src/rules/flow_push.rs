@@ -101,7 +101,8 @@ impl Engine {
             self.record_new_job(now, generation, &mut decision, effects);
             let Source { origin, bulk, replay_of } = source(at);
             let (add, key_before, key_after) = (add.clone(), None, None);
-            effects.adds.push(AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after });
+            let record = AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after };
+            effects.adds.push(Box::new(record));
             let job = self.job(generation);
             records.push(JobRecord { job: job.clone(), state: job.state_name(now) });
         }

@@ -26,7 +26,12 @@ impl Engine {
     }
 
     /// Reports newly listed queues.
+    #[inline]
     pub(crate) fn notify_new_queues(&mut self, now: Timestamp, effects: &mut Effects) {
+        // This runs twice for every command, and draining even an empty list has a cost.
+        if self.queues.queue_changes().created.is_empty() {
+            return;
+        }
         for queue in self.queues.queue_changes().created.drain(..) {
             effects.notify(now, "queue:created", [("queue", (&queue).into())]);
         }

@@ -156,6 +156,7 @@ impl Keys {
         self.slab.get_mut(slot)
     }
 
+    #[inline(always)]
     fn slot(&self, entry: EntryId) -> Option<u32> {
         if self.slab.get(self.last.get()).is_some_and(|key| key.entry == entry) {
             return Some(self.last.get());

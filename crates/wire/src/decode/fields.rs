@@ -100,7 +100,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Adds a field. Ignores keys that are not strings, because they cannot match any field name.
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, name: Option<&'a [u8]>, value: Raw<'a>) {
         let Some(name) = name else { return };
         if value.is_undefined() {

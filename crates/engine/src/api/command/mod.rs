@@ -173,6 +173,7 @@ impl Command {
     }
 
     /// Returns the command's adds, in order.
+    #[inline]
     pub fn adds(&self) -> impl Iterator<Item = &Add> {
         let (adds, planned): (&[Add], &[FlowJob]) = match self.batch() {
             Batch::Adds(adds) => (adds, &[]),
