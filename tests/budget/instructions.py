@@ -2,7 +2,7 @@
 """What an operation costs in instructions: `instructions.py [--optimised] [--renew] [--keep FOLDER] [WORKLOAD...]`.
 
 Each workload runs through the broker's core, from a request's bytes to those of its answer and with its commit to SQLite, but
-without sockets and threads, under callgrind. So the figure is the same on every machine and under any load, and a change that
+without sockets and threads, under callgrind. So the figure is the same under any load, and varies only slightly with the processor, and a change that
 makes an operation dearer is seen at once. Time is another matter: that is what `make bench` measures.
 
 `instructions.json` holds the figures for the toolchain of rust-toolchain.toml: of the debug program, which all tests use, and with

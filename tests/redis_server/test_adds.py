@@ -41,6 +41,8 @@ def test_every_decision_of_bullmq(server, library):
     same(rows("adds", f"{server.redis_url}/1"), [])
     with server.client() as client:
         same(client.info("unsupported_commands"), "")
+        same([record["job"] for record in records(client, "AFTER", 0, 100)[2] if "hasChildren" in record], [b"parent"])
+    contains(onceoverd("why", server.redis_url, "--queue", "everyDecision", "bull:everyDecision:de:simple")[1], "Did you mean", "simple")
 
 
 def test_adds_of_bull(server):

@@ -1,4 +1,5 @@
 """The queues of the Redis port appear in the UI by themselves."""
+import json
 from types import SimpleNamespace
 
 import pytest
@@ -46,6 +47,22 @@ def test_from_the_first_add_to_its_replay(server, app, database):
     expect(app.at("adds.row")).to_have_count(3)
     expect(app.at("adds.row").first).to_contain_text("Created job")
     same(server.rpc({"type": "overview"})["redis"]["warning"], None)
+
+
+def test_a_replay_has_the_name_and_options_of_the_add_and_needs_no_job(server, app):
+    with Program(SimpleNamespace(url=server.redis_url)) as program, server.client() as client:
+        program.ask("send", "bullmq6", "bull", "mail", name="welcome", data={"v": 1}, options=KEY)
+        program.ask("send", "bullmq6", "bull", "mail", name="receipt", data={"v": 2}, options={**KEY, "attempts": 5})
+        client("DEL", "bull:mail:1", "bull:mail:wait", "bull:mail:de:user:42")
+        app.page.get_by_role("button", name="Show adds").click()
+        expect(app.at("adds.row")).to_have_count(2)
+        app.at("adds.row").first.click()
+        app.click("adds.remoteReplay")
+        expect(app.at("jobs.replay.dialog")).to_contain_text("its original name and options, with key user:42")
+        app.click("jobs.replay.dialog.confirm")
+        expect(app.at("adds.row")).to_have_count(3)
+        name, data, options = client("HMGET", "bull:mail:3", "name", "data", "opts")
+        same((name, data, json.loads(options)), (b"receipt", b'{"v":2}', {"attempts": 5, "de": {"id": "user:42"}}))
 
 
 def test_a_replay_that_deletes_a_job_needs_its_button(server, app):

@@ -3,6 +3,7 @@
 use crate::{ActionError, queue_name};
 use onceover_backend::{
     AddJob, AddResult, AddTarget, Backend, Decision, Error, ErrorKind, Guarded, Job, Loss, NewJob, Plan, ReplayJob,
+    ReplaySource,
 };
 use onceover_engine::time::Millis;
 use onceover_explain::text::decision::add_result_sentence;
@@ -117,7 +118,7 @@ pub fn loss_warnings(losses: &[Loss]) -> impl Iterator<Item = String> {
 /// The payload is not valid JSON, the job cannot be replayed, or the request failed.
 pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) -> Result<Plan<ReplayJob>, Error> {
     payload.map(check_payload).transpose()?;
-    Ok(backend.plan_replay(job.clone()).await?.with_data(payload.map(str::to_owned)))
+    Ok(backend.plan_replay(ReplaySource::Job(Box::new(job.clone()))).await?.with_data(payload.map(str::to_owned)))
 }
 
 /// Sends a planned replay. Deduplication applies as to any other add.

@@ -49,6 +49,8 @@ pub struct Add {
     pub is_payload_discarded: bool,
     /// The fault that a test injected into this add.
     pub fault: Option<String>,
+    /// The links of the requested job. [`Backend::load_add`](crate::Backend::load_add) sets them if the whole request was recorded.
+    pub links: Option<Box<crate::JobLinks>>,
 }
 
 impl Add {
@@ -79,6 +81,7 @@ impl Add {
             rounded_field: None,
             is_payload_discarded: false,
             fault: None,
+            links: None,
         }
     }
 }

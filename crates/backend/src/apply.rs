@@ -4,8 +4,8 @@ use crate::budget::BATCH_SIZE;
 use crate::tally::Counted;
 use crate::{
     AddJob, AddResult, Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, EditJob, Error, ErrorKind,
-    Guarded, Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, ReplayJob, RestoreKeys, Result,
-    SetPaused, Target,
+    Guarded, Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, ReplayJob, ReplaySource,
+    RestoreKeys, Result, SetPaused, Target,
 };
 use std::time::Duration;
 use tokio::time::timeout;
@@ -49,14 +49,22 @@ impl Guarded {
     /// Replays an add. Returns `None` if the job is gone, its ID has been reused, the payload to be sent has been edited, or the add
     /// would delete something that the plan does not name.
     pub async fn replay(&self, plan: Plan<ReplayJob>) -> Result<Option<AddResult>> {
-        let ReplayJob { job, data, replace, losses } = self.open(plan, Capability::Replay).await?;
-        let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
-        if !current.is_some_and(|now| now.added_at == job.added_at && (data.is_some() || now.may_have_data_of(&job)))
-            || !self.replay_losses(&job, replace).await?.iter().all(|loss| losses.contains(loss))
-        {
+        let ReplayJob { source, data, replace, losses } = self.open(plan, Capability::Replay).await?;
+        if let ReplaySource::Job(job) = &source {
+            let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
+            if !current.is_some_and(|now| now.added_at == job.added_at && (data.is_some() || now.may_have_data_of(job)))
+            {
+                return Ok(None);
+            }
+        }
+        if !self.replay_losses(&source, replace).await?.iter().all(|loss| losses.contains(loss)) {
             return Ok(None);
         }
-        self.write_one(Capability::Replay, self.backend.replay(&job, data.as_deref(), replace)).await.map(Some)
+        let write = match &source {
+            ReplaySource::Job(job) => self.backend.replay(job, data.as_deref(), replace),
+            ReplaySource::Add(add) => self.backend.replay_add(add, data.as_deref(), replace),
+        };
+        self.write_one(Capability::Replay, write).await.map(Some)
     }
 
     pub async fn edit_data(&self, plan: Plan<EditJob>) -> Result<Outcome> {

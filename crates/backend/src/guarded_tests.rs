@@ -128,7 +128,12 @@ async fn changes_need_write_access() {
     for access in [WriteAccess::Denied, WriteAccess::Until(Instant::now())] {
         guarded.set_write_access(access);
         assert_eq!(apply(&guarded, plan_removal(&guarded, 1).await).await.unwrap_err().kind, ErrorKind::ReadOnly);
-        let replay = guarded.plan(ReplayJob { job: job("", ""), data: None, replace: false, losses: Vec::new() });
+        let replay = guarded.plan(ReplayJob {
+            source: crate::ReplaySource::Job(Box::new(job("", ""))),
+            data: None,
+            replace: false,
+            losses: Vec::new(),
+        });
         assert_eq!(guarded.replay(replay).await.unwrap_err().kind, ErrorKind::ReadOnly);
     }
     assert!(backend.batches.lock().unwrap().is_empty());

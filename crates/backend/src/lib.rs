@@ -61,7 +61,9 @@ pub use key::{
 };
 pub use loss::Loss;
 pub use pages::{Omission, Page, Pages};
-pub use plan::{AddJob, Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, ReplayJob, RestoreKeys, SetPaused};
+pub use plan::{
+    AddJob, Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, ReplayJob, ReplaySource, RestoreKeys, SetPaused,
+};
 pub use queue::{
     Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause,
     Throttle,

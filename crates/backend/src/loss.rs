@@ -1,8 +1,8 @@
 //! What an add or a replay would delete. Its plan names these losses, and is not applied if there is another one.
 
 use crate::{
-    AddJob, Backend, Dedup, ErrorKind, Guarded, Job, JobAction, JobState, NewJob, Plan, QueueName, ReplayJob, Result,
-    System,
+    AddJob, Backend, Dedup, ErrorKind, Guarded, JobAction, JobLinks, JobState, NewJob, Plan, QueueName, ReplayJob,
+    ReplaySource, Result, System,
 };
 use std::fmt;
 
@@ -60,10 +60,10 @@ impl Guarded {
         Ok(self.plan(AddJob { queue, job, losses }))
     }
 
-    /// Plans to send a job's add again with its own payload. Fails if the job does not allow that.
-    pub async fn plan_replay(&self, job: Job) -> Result<Plan<ReplayJob>> {
-        let losses = self.replay_losses(&job, false).await?;
-        Ok(self.plan(ReplayJob { job, data: None, replace: false, losses }))
+    /// Plans to send an add again with its own payload. Fails if its job does not allow that.
+    pub async fn plan_replay(&self, source: ReplaySource) -> Result<Plan<ReplayJob>> {
+        let losses = self.replay_losses(&source, false).await?;
+        Ok(self.plan(ReplayJob { source, data: None, replace: false, losses }))
     }
 
     pub(crate) async fn add_losses(&self, queue: &QueueName, job: &NewJob) -> Result<Vec<Loss>> {
@@ -75,14 +75,27 @@ impl Guarded {
         }
     }
 
-    pub(crate) async fn replay_losses(&self, job: &Job, replace: bool) -> Result<Vec<Loss>> {
+    /// Returns the custom job ID and the deduplication options that a replay sends. Fails if the replay is not allowed.
+    pub async fn replay_options<'a>(&self, source: &'a ReplaySource) -> Result<(Option<&'a str>, Dedup)> {
         let (action, capabilities) = (JobAction::Replay, self.capabilities());
-        action.refusal_by_state(&capabilities, job).map_or(Ok(()), Err)?;
-        let links = self.job_links(std::slice::from_ref(job), &[action]).await?.pop().unwrap_or_default();
-        action.refusal(&capabilities, job, &links).map_or(Ok(()), Err)?;
-        let id = links.has_custom_id.then_some(&*job.id);
-        let dedup = Dedup { replace: replace || links.dedup.replace, ..links.dedup };
-        self.losses(&job.queue.to_string(), id, job.key.as_deref(), dedup).await
+        let (refusal, id, dedup) = match source {
+            ReplaySource::Job(job) => {
+                action.refusal_by_state(&capabilities, job).map_or(Ok(()), Err)?;
+                let links = self.job_links(std::slice::from_ref(job), &[action]).await?.pop().unwrap_or_default();
+                (action.refusal(&capabilities, job, &links), links.has_custom_id.then_some(&*job.id), links.dedup)
+            }
+            ReplaySource::Add(add) => {
+                let links: JobLinks = add.links.as_deref().cloned().unwrap_or_default();
+                (action.job_refusal(JobState::Waiting, &links), add.requested_id.as_deref(), links.dedup)
+            }
+        };
+        refusal.map_or(Ok((id, dedup)), |refusal| Err(refusal.into()))
+    }
+
+    pub(crate) async fn replay_losses(&self, source: &ReplaySource, replace: bool) -> Result<Vec<Loss>> {
+        let (id, dedup) = self.replay_options(source).await?;
+        let dedup = Dedup { replace: replace || dedup.replace, ..dedup };
+        self.losses(&source.queue().to_string(), id, source.key(), dedup).await
     }
 
     async fn losses(&self, queue: &str, id: Option<&str>, key: Option<&str>, dedup: Dedup) -> Result<Vec<Loss>> {

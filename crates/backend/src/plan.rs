@@ -1,8 +1,8 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
 use crate::{
-    Backend, Candidate, Cleanup, Guarded, Instant, Job, JobAction, JobChange, Key, Loss, NewJob, QueueName, Refusal,
-    Result, Selection, Target, Targets,
+    Add, Backend, Candidate, Cleanup, Guarded, Instant, Job, JobAction, JobChange, Key, Loss, NewJob, QueueName,
+    Refusal, Result, Selection, Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
@@ -57,11 +57,35 @@ pub struct AddJob {
     pub losses: Vec<Loss>,
 }
 
-/// Sends a job's add again, optionally with another JSON payload. Only [`Guarded::plan_replay`] creates one.
+/// Where a replay gets its name, payload and options.
+#[derive(Debug)]
+pub enum ReplaySource {
+    Job(Box<Job>),
+    /// An add that has [`Add::links`].
+    Add(Box<Add>),
+}
+
+impl ReplaySource {
+    pub fn queue(&self) -> &QueueName {
+        match self {
+            ReplaySource::Job(job) => &job.queue,
+            ReplaySource::Add(add) => &add.queue,
+        }
+    }
+
+    pub fn key(&self) -> Option<&str> {
+        match self {
+            ReplaySource::Job(job) => job.key.as_deref(),
+            ReplaySource::Add(add) => add.key.as_deref(),
+        }
+    }
+}
+
+/// Sends an add again, optionally with another JSON payload. Only [`Guarded::plan_replay`] creates one.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ReplayJob {
-    pub job: Job,
+    pub source: ReplaySource,
     pub data: Option<String>,
     /// Whether the add gets the `replace` option.
     pub replace: bool,
@@ -113,7 +137,7 @@ queue_of! {
     RestoreKeys: |plan| plan.0.first().map(|key| &key.queue),
     SetPaused: |plan| Some(&plan.queue),
     AddJob: |plan| Some(&plan.queue),
-    ReplayJob: |plan| Some(&plan.job.queue),
+    ReplayJob: |plan| Some(plan.source.queue()),
     EditJob: |plan| Some(&plan.job.queue),
     ChangeJobs: |plan| plan.targets.first().map(|target| &target.job).or(plan.skipped.first().map(|(job, _)| job)).map(|job| &job.queue),
     CleanJobs: |plan| Some(&plan.queue),

@@ -1,7 +1,7 @@
 //! The changes that a backend can make.
 
 use crate::{
-    AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, Key, NewJob, Outcome,
+    Add, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, Key, NewJob, Outcome,
     QueueName, Result, async_trait,
 };
 use std::sync::Arc;
@@ -34,6 +34,11 @@ pub trait Writer: Backend {
     /// Sends a job's add again, optionally with other JSON data or with `replace` set. The add is deduplicated like any other. The
     /// caller has checked [`JobAction::refusal`](crate::JobAction::refusal).
     async fn replay(&self, _job: &Job, _data: Option<&str>, _replace: bool) -> Result<AddResult> {
+        Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
+    /// Works like [`Writer::replay`], for an add that has [`Add::links`].
+    async fn replay_add(&self, _add: &Add, _data: Option<&str>, _replace: bool) -> Result<AddResult> {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 

@@ -102,9 +102,10 @@ pub fn common_options(job: &NewJob, default_attempts: u32) -> Json {
     }))
 }
 
-fn without_nulls(mut object: Json) -> Json {
-    object.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
-    object
+/// Removes the null fields of an object, at any depth.
+pub fn without_nulls(value: Json) -> Json {
+    let Json::Object(fields) = value else { return value };
+    fields.into_iter().filter(|(_, value)| !value.is_null()).map(|(name, value)| (name, without_nulls(value))).collect()
 }
 
 /// Returns an option that the library would reject or ignore, and the reason.

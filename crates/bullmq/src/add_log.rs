@@ -6,14 +6,16 @@ use crate::duplicates::is_scheduled;
 use crate::flavor::{self, Flavor};
 use crate::jobs::label;
 use crate::keyspace::Keyspace;
+use crate::owners::parse_dedup;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use crate::{BullMq, lookup, queues};
 use onceover_backend::{
-    Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages,
+    Add, AddsMode, Content, Decision, Error, ErrorKind, JobLinks, JobState, Key, KeyKind, Omission, Owner, Page, Pages,
     QueueName, Verdict, async_trait,
 };
 use redis::{Pipeline, Value};
+use serde_json::Value as Json;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The server also ends a page after 1 MiB.
@@ -117,7 +119,22 @@ impl Pages<Add> for LoggedAdds {
 pub async fn load(servers: &Servers, add: &Add) -> Result<Option<Add>, Error> {
     let Some(number) = position(add) else { return Ok(None) };
     let mut adds = fetch(&servers.any().await?, None, "AFTER", number - 1, 1).await?.adds;
-    Ok(adds.pop().filter(|found| found.id == add.id))
+    Ok(adds.pop().filter(|found| found.id == add.id).map(with_requested_options))
+}
+
+/// Completes an add's links and custom job ID from its options.
+fn with_requested_options(mut add: Add) -> Add {
+    let text = add.options.as_ref().and_then(Content::text).unwrap_or_default();
+    let options = text.parse::<Json>().unwrap_or_default();
+    add.requested_id = options["jobId"].as_str().map(str::to_owned);
+    add.links = add.links.filter(|_| options.is_object()).map(|mut links| {
+        links.is_in_flow |= !options["parent"].is_null();
+        links.is_scheduled = add.schedule.is_some() || !options["repeat"].is_null();
+        links.is_in_group = !options["group"].is_null();
+        links.dedup = parse_dedup(text).unwrap_or_default();
+        links
+    });
+    add
 }
 
 async fn fetch(
@@ -185,6 +202,9 @@ impl Record<'_> {
             client: Some(self.text("clientName").map_or(address.clone(), |name| format!("{name} ({address})"))),
             explanation,
             fault: self.text("fault"),
+            links: self
+                .text("name")
+                .map(|_| Box::new(JobLinks { is_in_flow: self.field("hasChildren").is_some(), ..JobLinks::default() })),
             ..Add::new(queue.queue(), at, id, decision)
         })
     }
@@ -192,7 +212,7 @@ impl Record<'_> {
 
 /// Ignores spacing and the order of fields. The server has already compared the bytes.
 fn is_same_json(first: &Content, second: Option<&Content>) -> bool {
-    let parse = |value: &Content| value.text()?.parse::<serde_json::Value>().ok();
+    let parse = |value: &Content| value.text()?.parse::<Json>().ok();
     parse(first).is_some_and(|first| Some(first) == second.and_then(parse))
 }
 

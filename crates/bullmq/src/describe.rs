@@ -128,6 +128,7 @@ impl Describer {
                 rounded_field: None,
                 is_payload_discarded: false,
                 fault: None,
+                links: None,
             });
         }
         crate::lookup::attach_job_ids(conn, &mut self.waiting, keyspace, &mut adds).await?;

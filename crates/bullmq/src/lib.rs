@@ -314,6 +314,10 @@ impl Writer for BullMq {
         replay::replay(&self.servers, job, data, replace).await
     }
 
+    async fn replay_add(&self, add: &Add, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+        replay::replay_add(&self.servers, add, data, replace).await
+    }
+
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
         change::edit_data(&self.servers, job, data).await
     }

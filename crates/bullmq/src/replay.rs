@@ -1,19 +1,19 @@
-//! Replays the add of a job with its stored name, payload and options.
+//! Replays an add with the name, payload and options that its job stores, or that the add log recorded.
 
 use crate::add::{self, StoredJob};
 use crate::bull;
+use crate::connection::Connection;
 use crate::fields::{self, Selection};
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
-use onceover_backend::{AddResult, Error, ErrorKind, Job, Refusal};
+use onceover_backend::{Add, AddResult, Content, Error, ErrorKind, Job, Refusal};
 use serde_json::Value as Json;
 
 /// Adds a job again. If `data` (JSON) is given, it replaces the payload.
 pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
     let keyspace = Keyspace::from(&job.queue);
     let conn = servers.for_queue(&keyspace).await?;
-    let flavor = flavor::current(&conn, &keyspace).await?;
     // `deid` is the job's deduplication key.
     let (hash, values) = (keyspace.key(&job.id), ["name", "opts", "deid", "data"]);
     let values = &values[..values.len() - usize::from(data.is_some())];
@@ -27,8 +27,27 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>, replace: b
         let message = format!("Job {} no longer exists, or its payload is not UTF-8 text.", job.id);
         return Err(Error::new(ErrorKind::InvalidInput, message));
     };
+    send(&conn, &keyspace, StoredJob { name, data, options, key: key.unwrap_or_default() }, replace).await
+}
+
+/// Sends a recorded add again. If `data` (JSON) is given, it replaces the payload.
+pub async fn replay_add(servers: &Servers, add: &Add, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+    let (data, options) = (data.or_else(|| add.data.as_ref()?.text()), add.options.as_ref().and_then(Content::text));
+    let (Some(name), Some(data), Some(options)) = (add.name.as_deref(), data, options) else {
+        return Err(Error::new(ErrorKind::InvalidInput, "The add was too large to be recorded."));
+    };
+    // BullMQ's scripts drop the options that a client sends as nil.
+    let parsed: Json = serde_json::from_str(options).unwrap_or_default();
+    let stored =
+        Some(add::without_nulls(parsed.clone())).filter(|stored| *stored != parsed).map(|stored| stored.to_string());
+    let options = stored.as_deref().unwrap_or(options);
+    let (keyspace, key) = (Keyspace::from(&add.queue), add.key.as_deref().unwrap_or_default());
+    send(&servers.for_queue(&keyspace).await?, &keyspace, StoredJob { name, data, options, key }, replace).await
+}
+
+async fn send(conn: &Connection, keyspace: &Keyspace, job: StoredJob<'_>, replace: bool) -> Result<AddResult, Error> {
     // These options remain after a job has been detached from its parent or schedule, and the script does not apply them.
-    let mut parsed: Json = serde_json::from_str(options).unwrap_or_default();
+    let mut parsed: Json = serde_json::from_str(job.options).unwrap_or_default();
     for (option, refusal) in [("parent", Refusal::InFlow), ("repeat", Refusal::Scheduled), ("group", Refusal::InGroup)]
     {
         if !parsed[option].is_null() {
@@ -39,10 +58,9 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>, replace: b
         parsed["de"]["replace"] = true.into();
         parsed.to_string()
     });
-    let options = changed.as_deref().unwrap_or(options);
-    let stored = StoredJob { name, data, options, key: key.unwrap_or_default() };
-    match flavor {
-        Flavor::BullMq => add::send(&conn, &keyspace, &stored).await,
-        Flavor::Bull => bull::replay(&conn, &keyspace, &stored).await,
+    let job = StoredJob { options: changed.as_deref().unwrap_or(job.options), ..job };
+    match flavor::current(conn, keyspace).await? {
+        Flavor::BullMq => add::send(conn, keyspace, &job).await,
+        Flavor::Bull => bull::replay(conn, keyspace, &job).await,
     }
 }

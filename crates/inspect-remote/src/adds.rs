@@ -4,6 +4,7 @@ use crate::cache::{Cache, KeyName, name_of_add, with_current_ttl};
 use crate::connection::Connection;
 use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, StuckReason};
 use onceover_engine::model::key::DecisionCode;
+use onceover_engine::time::Millis;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::{
@@ -149,8 +150,13 @@ async fn current_state(connection: &Connection, add: &Add, state: JobState) -> R
     let has_key =
         add.decision != Decision::ExistingJobId && connection.backend.capabilities().reason(Capability::Keys).is_none();
     let Some(key) = add.key.as_ref().filter(|_| has_key) else { return Ok(Some(job)) };
-    let key = match connection.backend.key(&add.queue.to_string(), key).await?.and_then(|key| key.owner) {
-        Some(owner) if owner.id == *id => "The key is still held.".to_owned(),
+    let held = connection.backend.key(&add.queue.to_string(), key).await?;
+    let remaining = held.as_ref().and_then(|key| i64::try_from(key.ttl_ms?).ok()).map(|ms| words::duration(Millis(ms)));
+    let key = match held.and_then(|key| key.owner) {
+        Some(owner) if owner.id == *id => match remaining {
+            Some(remaining) => format!("The key is still held, and expires in {remaining}."),
+            None => "The key is still held.".to_owned(),
+        },
         Some(owner) => format!("The key is now held by job {}.", words::code(&owner.id)),
         None => "The key is no longer held.".to_owned(),
     };

@@ -168,8 +168,12 @@ impl Connection {
             QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
             QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
             QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
-            QueueQuery::JobsPreview { action: Action::Replay, jobs } => replay::preview(self, jobs).await?.into(),
-            QueueQuery::JobsPreview { action, jobs } => Reply::JobsPreview(changes::preview(self, action, jobs).await?),
+            QueueQuery::JobsPreview { action: Action::Replay, jobs, add } => {
+                replay::preview(self, jobs, add).await?.into()
+            }
+            QueueQuery::JobsPreview { action, jobs, .. } => {
+                Reply::JobsPreview(changes::preview(self, action, jobs).await?)
+            }
             QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
             QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),
             QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),

@@ -120,7 +120,10 @@ async fn ineligible_jobs_are_skipped() {
     let (fake, connection) = open().await;
     let all = JobSelection::Matching { queue: None, state: None, filter: String::new(), exactly: None };
     let Ok(Reply::JobsPreview(preview)) = connection
-        .handle(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() }), None)
+        .handle(
+            Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone(), add: None }),
+            None,
+        )
         .await
     else {
         panic!("no preview")

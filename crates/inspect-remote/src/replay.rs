@@ -1,4 +1,4 @@
-//! Previews and replays the add of a job on a connection.
+//! Previews and replays an add on a connection.
 
 use crate::changes::failed_change;
 use crate::compose::blocking_key;
@@ -6,23 +6,33 @@ use crate::connection::Connection;
 use crate::job::read;
 use onceover_actions::adds;
 use onceover_activity::Ending;
-use onceover_backend::{Backend, Capability, Job, JobAction, JobState, Key, NewJob, System};
+use onceover_backend::{self as backend, Backend, Capability, JobState, Key, NewJob, Plan, ReplaySource, System};
 use onceover_explain::api::request::{JobSelection, ReplayJob};
-use onceover_explain::api::result::{bad_request, done, refused};
-use onceover_explain::api::view::{Action, ActionResult, ApiError, BlockingKey, JobCounts, JobsPreview, RefusalCode};
+use onceover_explain::api::result::{add_not_found, bad_request, done, refused};
+use onceover_explain::api::view::{
+    Action, ActionResult, ApiError, ApiErrorCode, BlockingKey, JobCounts, JobsPreview, RefusalCode,
+};
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::plan::joined;
 use serde_json::Value;
 
-/// Plans the replay of one job. The note says what it would delete.
-pub async fn preview(connection: &Connection, selection: JobSelection) -> Result<JobsPreview, ApiError> {
+/// Plans the replay of one job, or of the add number `seq`. The note says what it would delete, and the sample is the job whose name and
+/// options are used, if any.
+pub async fn preview(
+    connection: &Connection,
+    selection: JobSelection,
+    seq: Option<u64>,
+) -> Result<JobsPreview, ApiError> {
     let id = match &selection {
         JobSelection::Ids { ids } if ids.len() == 1 => &ids[0],
         _ => return Err(bad_request("jobs: a replay takes one job ID")),
     };
-    let plan = connection.backend.plan_replay(read(connection, id).await?.job).await?;
-    let blocking_key = find_blocking_key(connection, &plan.job).await?;
+    let plan = match seq {
+        Some(seq) => plan_add(connection, seq, id).await?,
+        None => connection.backend.plan_replay(ReplaySource::Job(Box::new(read(connection, id).await?.job))).await?,
+    };
+    let blocking_key = find_blocking_key(connection, &plan.source).await?;
     let cache = connection.cache();
     Ok(JobsPreview {
         blocking_key,
@@ -32,24 +42,45 @@ pub async fn preview(connection: &Connection, selection: JobSelection) -> Result
         possible: 1,
         counts: JobCounts { all: 1, ..JobCounts::default() },
         keys: 0,
-        sample: vec![cache.job_row(&plan.job, &Value::Null)],
+        sample: match &plan.source {
+            ReplaySource::Job(job) => vec![cache.job_row(job, &Value::Null)],
+            ReplaySource::Add(_) => Vec::new(),
+        },
         note: joined(adds::loss_warnings(&plan.losses)),
         plan: connection.replay_plans.insert(Subject::job(Action::Replay, id), 1, plan),
     })
 }
 
-/// Returns the job's key if it would deduplicate the replay.
-async fn find_blocking_key(connection: &Connection, job: &Job) -> Result<Option<BlockingKey>, ApiError> {
-    let (backend, queue) = (&connection.backend, job.queue.to_string());
-    let Some(key) = &job.key else { return Ok(None) };
+/// Plans to send a recorded add as it was sent. If the server recorded only a part of it, the rest comes from the job `id`.
+async fn plan_add(connection: &Connection, seq: u64, id: &str) -> Result<Plan<backend::ReplayJob>, ApiError> {
+    let (backend, add) = (&connection.backend, connection.cache().log.get(seq).cloned());
+    let add = add.ok_or_else(|| add_not_found(seq))?;
+    if let Some(recorded) = backend.load_add(&add).await?.filter(|add| add.links.is_some()) {
+        return Ok(backend.plan_replay(ReplaySource::Add(Box::new(recorded))).await?);
+    }
+    let job = read(connection, id).await?.job;
+    if add.name.is_some_and(|name| name != job.name) {
+        let message = "The server did not record this add's options, and the job has another name.";
+        return Err(ApiError::new(ApiErrorCode::Refused, message));
+    }
+    Ok(backend.plan_replay(ReplaySource::Job(Box::new(job))).await?)
+}
+
+/// Returns the add's key if it would deduplicate the replay.
+async fn find_blocking_key(connection: &Connection, source: &ReplaySource) -> Result<Option<BlockingKey>, ApiError> {
+    let (backend, queue) = (&connection.backend, source.queue().to_string());
+    let Some(key) = source.key() else { return Ok(None) };
     let Some(held) = backend.key(&queue, key).await?.filter(Key::blocks_adds) else { return Ok(None) };
-    let links = backend.job_links(std::slice::from_ref(job), &[JobAction::Replay]).await?.pop().unwrap_or_default();
-    let system = backend.policy(&queue).await?.system;
-    let is_id_taken =
-        links.has_custom_id && (job.state.is_unfinished() || matches!(system, System::BullMq | System::Bull));
-    let is_deferred = links.dedup.keep_last && held.owner.as_ref().is_some_and(|owner| owner.state == JobState::Active);
-    let add = NewJob { replace: links.dedup.replace, extend: links.dedup.extend, ..NewJob::default() };
-    Ok(blocking_key(connection, &add, &held, system).filter(|_| !is_id_taken && !is_deferred))
+    let ((id, dedup), system) = (backend.replay_options(source).await?, backend.policy(&queue).await?.system);
+    if let Some(id) = id
+        && let Some(existing) = backend.job(&queue, id).await?
+        && (existing.job.state.is_unfinished() || matches!(system, System::BullMq | System::Bull))
+    {
+        return Ok(None);
+    }
+    let is_deferred = dedup.keep_last && held.owner.as_ref().is_some_and(|owner| owner.state == JobState::Active);
+    let add = NewJob { replace: dedup.replace, extend: dedup.extend, ..NewJob::default() };
+    Ok(blocking_key(connection, &add, &held, system).filter(|_| !is_deferred))
 }
 
 /// Applies the plan of a preview, or without one plans first. The request can have another payload.
@@ -68,7 +99,7 @@ pub async fn apply(
     }
     let plan = match connection.replay_plans.take(plan_id, &Subject::job(Action::Replay, &id))? {
         Some(plan) => plan,
-        None => match backend.plan_replay(read(connection, &id).await?.job).await {
+        None => match adds::plan_replay(backend, &read(connection, &id).await?.job, None).await {
             Ok(plan) => plan,
             Err(error) => return failed_change(error.into()),
         },
@@ -77,7 +108,7 @@ pub async fn apply(
         Some(owner) => plan.replacing(owner),
         None => plan,
     };
-    let queue = plan.job.queue.clone();
+    let queue = plan.source.queue().clone();
     let report = match adds::replay(backend, plan.with_data(data_text)).await {
         Ok(report) => report,
         Err(error) => return failed_change(error),

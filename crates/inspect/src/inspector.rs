@@ -297,8 +297,9 @@ impl Inspector {
             QueueQuery::JobsPreview {
                 action: action @ (Action::Drain | Action::Obliterate),
                 jobs: JobSelection::Matching { queue: Some(queue), .. },
+                ..
             } => queue_plan::preview(broker?, &self.plans, action, queue).await?.into(),
-            QueueQuery::JobsPreview { action, jobs } => {
+            QueueQuery::JobsPreview { action, jobs, .. } => {
                 jobs::bulk::preview(broker?, &self.plans, action, jobs).await?.into()
             }
             QueueQuery::ReadAdd { text, origin } => {

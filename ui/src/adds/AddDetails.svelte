@@ -3,13 +3,13 @@
   import { Tabs } from 'bits-ui';
   import type { AddDetail } from '../bindings/AddDetail';
   import type { AddRow } from '../bindings/AddRow';
-  import type { JobDetail } from '../bindings/JobDetail';
+  import type { JobsPreview } from '../bindings/JobsPreview';
   import Drawer from '../components/Drawer.svelte';
   import DrawerActions from '../components/DrawerActions.svelte';
   import DrawerAnswer from '../components/DrawerAnswer.svelte';
   import Sentence from '../components/Sentence.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
-  import { openReplay, replayRefusal } from '../jobs/remoteReplay';
+  import { openReplay, previewReplay } from '../jobs/remoteReplay';
   import { supports } from '../lib/capabilities';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -44,12 +44,12 @@
   // The decision is final, but the payloads that replay and the diff need can be evicted.
   followPulse(1000, () => void detail.load(fetchAdd, false));
 
-  /** A remote add is replayed with the options of its job. */
-  const job = new Detail<JobDetail>();
+  /** On a connection, only a preview shows whether the add can be replayed. */
+  const preview = new Detail<JobsPreview>();
   const replayedId = $derived(!hasLog && supports('replay') && add?.data?.complete ? add.row.jobId : null);
   $effect(() => {
-    const id = replayedId;
-    if (id) void job.load(() => ask({ type: 'job', id }), true);
+    const [id, number] = [replayedId, seq];
+    if (id) void preview.load(() => previewReplay(id, number), true);
   });
 
   const REMOTE_REPLAY: RowAction<AddRow> = {
@@ -61,10 +61,10 @@
     hidden: () => hasLog,
     blocked: () => {
       if (!replayedId) return 'The payload of this add is not available.';
-      if (job.gone) return 'The options are not available because the job no longer exists.';
-      return job.value ? replayRefusal(job.value) : (job.error ?? 'The job is still loading.');
+      if (preview.gone) return 'The options are not available because the job no longer exists.';
+      return preview.value ? null : (preview.error ?? 'The add is still loading.');
     },
-    run: (row) => replayedId && openReplay(replayedId, add?.data?.text ?? '', row.decision === 'created'),
+    run: (row) => openReplay({ id: replayedId, add: row, text: add?.data?.text ?? '' }),
   };
 
   function linksOf(row: AddRow): [string, string][] {
@@ -105,7 +105,7 @@
       prefer={[
         'replay',
         'remoteReplay',
-        ...(replayedId && !job.value && !job.gone && !job.error ? [] : ['showJob', 'showKey']),
+        ...(replayedId && !preview.value && !preview.gone && !preview.error ? [] : ['showJob', 'showKey']),
       ]}
       {row}
       can={add.can}

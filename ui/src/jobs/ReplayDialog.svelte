@@ -1,4 +1,4 @@
-<!-- @component Sends the add of a remote job again, with an editable payload. -->
+<!-- @component Sends an add again on a connection, with an editable payload. -->
 <script lang="ts">
   import type { JobsPreview } from '../bindings/JobsPreview';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
@@ -8,27 +8,27 @@
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { visible } from '../lib/format';
-  import { ask } from '../lib/live.svelte';
   import { plainId } from '../lib/route.svelte';
-  import { replaying } from './remoteReplay';
+  import { previewReplay, replaying } from './remoteReplay';
 
   const preview = new Detail<JobsPreview>();
   const warning = $derived(preview.error ?? preview.value?.note);
   const held = $derived(preview.value?.blockingKey);
-  const key = $derived(preview.value?.sample[0]?.key?.key);
+  /** The job that supplies the name and options, if the server did not record the add's own. */
+  const job = $derived(preview.value?.sample[0]);
+  const key = $derived(job ? job.key?.key : replaying.add?.idKind === 'key' && replaying.add.idText);
 
-  function load(id: string | null): void {
-    if (id === null) return;
-    void preview.load(() => ask({ type: 'jobsPreview', action: 'replay', jobs: { by: 'ids', ids: [id] } }), true);
-  }
-
-  $effect(() => load(replaying.id));
+  $effect(() => {
+    const { id, add } = replaying;
+    if (id !== null) void preview.load(() => previewReplay(id, add?.seq), true);
+  });
 
   async function run(send: Perform, replaces?: string): Promise<void> {
-    const { id, text, ownText } = replaying;
+    const { id, add, text, originalText } = replaying;
+    // A duplicate's payload is not the one that the job has.
+    const isKnown = text === originalText && (!job || !add || add.decision === 'created');
     const plan = preview.value?.plan;
-    if (id !== null && plan)
-      await send({ type: 'replayJob', id, dataText: text === ownText ? null : text, plan, replaces });
+    if (id !== null && plan) await send({ type: 'replayJob', id, dataText: isKnown ? null : text, plan, replaces });
     replaying.id = null;
   }
 
@@ -45,8 +45,9 @@
   {run}
 >
   <div class="vstack">
-    <p>
-      The add uses the name and options of job <code>{visible(plainId(replaying.id ?? ''))}</code>{#if key}, with key
+    <p hidden={!preview.value}>
+      The add uses {#if job}the name and options of job <code>{visible(plainId(job.id))}</code>{:else}its original name
+        and options{/if}{#if key}, with key
         <code>{visible(key)}</code>{/if}. {held
         ? 'The key is held, so this add will be deduplicated.'
         : 'Deduplication applies as usual.'}

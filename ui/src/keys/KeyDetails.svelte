@@ -130,7 +130,11 @@
       <DrawerActions
         testid="keys"
         {actions}
-        prefer={diagnosis?.fixes.length ? [] : isJobId ? ['owner'] : ['release']}
+        prefer={diagnosis?.fixes.length
+          ? []
+          : isJobId || row.attention.some(({ code }) => code === 'paused')
+            ? ['owner']
+            : ['release']}
         {row}
         can={key.can}
       />

@@ -75,6 +75,12 @@ impl Facts {
             diagnosis.explanation =
                 format!("New jobs with key {text} are not blocked in {queue}. No job holds that key. {caveat}");
         }
+        let pasted = self.text.strip_prefix(&format!("{}:de:", self.queue));
+        if let Some(key) = pasted.filter(|_| diagnosis.kind.is_none() && self.queue.prefix.is_some()) {
+            "This is the key's name in Redis".clone_into(&mut diagnosis.title);
+            diagnosis.certain = false;
+            diagnosis.explanation = format!("Adds do not include the queue in their key. Did you mean {}?", code(key));
+        }
         if diagnosis.kind == Some(BlockKind::JobId) && self.system.is_reserved_job_id(&self.text) {
             diagnosis.explanation += &format!(
                 " Do not use this ID again: {} stores the queue's own data under that name, so the job can make adds or workers fail with a WRONGTYPE error.",

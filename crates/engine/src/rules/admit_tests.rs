@@ -60,7 +60,7 @@ fn run(engine: &mut Engine, command: Command) -> Effects {
 fn push(engine: &mut Engine, words: &str) -> AddRecord {
     let mut effects = run(engine, Command::Push { add: add(words), replay_of: None });
     assert_eq!(effects.adds.len(), 1, "every add is logged once");
-    effects.adds.remove(0)
+    *effects.adds.remove(0)
 }
 
 fn pull(engine: &mut Engine) {

@@ -217,7 +217,7 @@ impl Harness {
     }
 
     /// Compares the decisions so far, and records the engine's identifiers for the new jobs.
-    fn bind(&mut self, adds: &[AddRecord]) -> Result<(), String> {
+    fn bind(&mut self, adds: &[Box<AddRecord>]) -> Result<(), String> {
         let decided = &self.model.decided;
         for (record, decided) in adds.iter().zip(decided) {
             if let Some(created) = decided.created.filter(|created| *created == self.known.len()) {

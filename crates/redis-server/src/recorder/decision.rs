@@ -150,6 +150,7 @@ impl<'a> PendingAdd<'a> {
         record.set("key", request.key);
         record.set("data", Some(request.data));
         record.set("options", Some(request.options));
+        record.set("hasChildren", request.has_children.then_some(&b"1"[..]));
         record.set("job", returned.cloned());
         record.set("replacedJob", replaced_job);
         record.set("existingData", existing_data.filter(|existing| **existing != *request.data));

@@ -16,6 +16,8 @@ pub(super) struct Request<'a> {
     pub(super) data: &'a [u8],
     /// MessagePack or JSON.
     pub(super) options: &'a [u8],
+    /// Whether the job is a flow's parent.
+    pub(super) has_children: bool,
 }
 
 impl<'a> Request<'a> {
@@ -27,7 +29,9 @@ impl<'a> Request<'a> {
         if !keys.iter().any(|key| key.ends_with(b":id")) {
             return None;
         }
-        Request::of_bullmq(args).or_else(|| Request::of_bull(args)).filter(|request| has_counter(keys, request.prefix))
+        Request::of_bullmq(keys, args)
+            .or_else(|| Request::of_bull(args))
+            .filter(|request| has_counter(keys, request.prefix))
     }
 
     /// Recognizes the scripts in `crates/bullmq` that send an add or a replay. Their first key is the counter, or for Bull the prefix.
@@ -42,24 +46,32 @@ impl<'a> Request<'a> {
             key: Some(key).filter(|key| !key.is_empty()),
             data,
             options,
+            has_children: false,
         })
     }
 
     /// The first argument is a MessagePack array that starts with the prefix, the custom ID and the name.
-    fn of_bullmq(args: &[&'a [u8]]) -> Option<Request<'a>> {
+    fn of_bullmq(keys: &[&[u8]], args: &[&'a [u8]]) -> Option<Request<'a>> {
         let &[packed, data, options, ..] = args else { return None };
         let Value::Array(items) = Raw::parse(packed).ok()?.value() else { return None };
         let mut items = items.iter().map(|item| if let Value::Str(text) = item.value() { Some(text) } else { None });
         let (prefix, custom_id, name) = (items.next()??, items.next()??, items.next()?);
         // The position of the key differs between versions. It follows the parent's keys, which can have the same prefix.
-        let key = items.flatten().filter_map(|item| deduplication_key(prefix, item)).last();
-        Some(Request { prefix, custom_id, name, key, data, options })
+        let (mut key, mut has_children) = (None, false);
+        // Only a parent's add names this list: among the script's keys, or in older versions among its arguments.
+        let is_parent_list = |item: &[u8]| item.strip_prefix(prefix) == Some(b"waiting-children");
+        for item in items.flatten() {
+            key = deduplication_key(prefix, item).or(key);
+            has_children |= is_parent_list(item);
+        }
+        has_children |= keys.iter().any(|key| is_parent_list(key));
+        Some(Request { prefix, custom_id, name, key, data, options, has_children })
     }
 
     fn of_bull(args: &[&'a [u8]]) -> Option<Request<'a>> {
         let &[prefix, custom_id, name, data, options, _, _, _, _, b"LPUSH" | b"RPUSH", ..] = args else { return None };
         let key = args.get(BULL_KEY_POSITION).and_then(|key| deduplication_key(prefix, key));
-        Some(Request { prefix, custom_id, name: Some(name), key, data, options })
+        Some(Request { prefix, custom_id, name: Some(name), key, data, options, has_children: false })
     }
 }
 

@@ -53,7 +53,14 @@ pub enum QueueQuery {
     },
     /// Returns a `JobsPreview`. `action` is `retry`, `remove` or `promote`. On the local broker, it can also be `fail`, or
     /// `drain` or `obliterate` for the selection's queue.
-    JobsPreview { action: Action, jobs: JobSelection },
+    JobsPreview {
+        action: Action,
+        jobs: JobSelection,
+        /// For `replay` on a connection, the number of the add to replay. The selection is that add's job.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        add: Option<u64>,
+    },
     /// Returns the `FlowView` of the flow that contains this job.
     Flow { id: String },
     /// Returns a `HistoryView`.

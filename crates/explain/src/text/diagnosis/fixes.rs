@@ -2,6 +2,7 @@
 
 use crate::api::view::{Fix, FixAction};
 use crate::text::diagnosis::Context;
+use crate::text::queue::Obstacle;
 use crate::text::words::code;
 use crate::text::{key as key_text, shell};
 use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, QueueName, System};
@@ -31,7 +32,9 @@ pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
 
 fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
     let effect = if owner.state.is_unfinished() {
-        key_text::release(key, context.discards_deferred)
+        let is_paused = context.obstacle == Some(Obstacle::Paused) && Obstacle::affects(owner);
+        let advice = if is_paused { " It is safer to resume the queue." } else { "" };
+        key_text::release(key, context.discards_deferred) + advice
     } else {
         let deferred = match (key.has_deferred_add, context.discards_deferred) {
             (false, _) => "",
