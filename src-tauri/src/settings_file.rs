@@ -42,11 +42,7 @@ pub fn saver(path: PathBuf) -> SaveSettings {
 /// Replaces the file atomically. Only the current user can read it, because it contains tokens.
 fn save(path: &Path, saved: &SavedSettings) -> io::Result<()> {
     let temporary = path.with_extension("json.new");
-    let mut options = std::fs::OpenOptions::new();
-    options.write(true).create(true).truncate(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let mut file = options.open(&temporary)?;
+    let mut file = onceover_broker::owner_only_options().write(true).create(true).truncate(true).open(&temporary)?;
     file.write_all(&serde_json::to_vec_pretty(saved)?)?;
     file.sync_all()?;
     std::fs::rename(&temporary, path)

@@ -6,7 +6,7 @@ use onceover_backend::{
     Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Plan, Refusal,
     Selection, System,
 };
-use onceover_explain::changes::jobs::{BulkAction, count_with_verb};
+use onceover_explain::changes::jobs::{change_message, count_with_verb};
 use onceover_explain::text::words::{self, visible};
 
 /// Whether a retry includes completed jobs. Running one again repeats its effects, so the user must have asked for that.
@@ -130,12 +130,7 @@ pub async fn apply_one(
 
 /// Summarizes a report, for example "Retried 3 jobs. 1 was skipped."
 pub fn summary(report: &Report<Job>, change: JobChange) -> String {
-    let action = match change {
-        JobChange::Retry => BulkAction::Retry,
-        JobChange::Promote => BulkAction::Promote,
-        JobChange::Remove => BulkAction::Remove,
-    };
-    let mut text = action.message(report.applied.len() as u64);
+    let mut text = change_message(change, report.applied.len() as u64);
     if !report.skipped.is_empty() {
         text += &format!(" {} skipped.", count_with_verb(report.skipped.len() as u64));
     }

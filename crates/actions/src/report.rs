@@ -3,7 +3,6 @@
 use onceover_activity::Ending;
 use onceover_backend::{Error, ErrorKind, Outcome};
 use onceover_explain::text::words::plural;
-use std::fmt;
 
 /// What happened to each target of an action. An error or an unknown outcome stops the action, and the remaining targets are in no
 /// list.
@@ -29,13 +28,16 @@ pub enum SkipReason {
 }
 
 /// Why an action on a single target did not succeed. Each variant displays as complete sentences.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum ActionError {
     /// Nothing was changed.
+    #[error("{0}")]
     Refused(String),
     /// The change may have been applied.
+    #[error("{0}")]
     Unknown(String),
     /// A request to the backend failed.
+    #[error("{0}")]
     Backend(Error),
 }
 
@@ -138,14 +140,3 @@ impl From<Error> for ActionError {
         }
     }
 }
-
-impl fmt::Display for ActionError {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ActionError::Refused(message) | ActionError::Unknown(message) => formatter.write_str(message),
-            ActionError::Backend(error) => error.fmt(formatter),
-        }
-    }
-}
-
-impl std::error::Error for ActionError {}

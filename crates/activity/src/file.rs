@@ -5,6 +5,7 @@
 
 use crate::Entry;
 use crate::lines::{self, BYTES_MAX, Update};
+use onceover_broker::owner_only_options;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -48,9 +49,9 @@ fn open_locked(path: &Path) -> io::Result<(File, PathBuf, File)> {
     #[cfg(unix)]
     std::os::unix::fs::DirBuilderExt::mode(&mut folder, 0o700);
     folder.recursive(true).create(path.parent().unwrap_or(&path))?;
-    let lock = private_file().write(true).open(path.with_added_extension("lock"))?;
+    let lock = owner_only_options().create(true).write(true).open(path.with_added_extension("lock"))?;
     lock.lock()?;
-    let file = private_file().read(true).append(true).open(&path)?;
+    let file = owner_only_options().create(true).read(true).append(true).open(&path)?;
     Ok((lock, path, file))
 }
 
@@ -60,19 +61,10 @@ fn add(path: &Path, mut file: File, entry: Entry, seq: &OnceLock<u64>) -> io::Re
         Update::Replace(text) => {
             drop(file);
             let temporary = path.with_added_extension("new");
-            let mut new = private_file().write(true).truncate(true).open(&temporary)?;
+            let mut new = owner_only_options().create(true).write(true).truncate(true).open(&temporary)?;
             new.write_all(text.as_bytes())?;
             new.sync_all()?;
             fs::rename(temporary, path)
         }
     }
-}
-
-/// Returns options that create a missing file for its owner only.
-fn private_file() -> OpenOptions {
-    let mut options = OpenOptions::new();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.create(true);
-    options
 }

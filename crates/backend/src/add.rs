@@ -1,9 +1,10 @@
 //! Adds and their deduplication decisions.
 
 use crate::{Capability, Content, Key, QueueName};
+use strum::IntoEnumIterator;
 
 /// One call of `queue.add`. Fields that the server does not record are `None`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Add {
     pub queue: QueueName,
     /// When the decision was made.
@@ -57,37 +58,12 @@ impl Add {
     /// Creates an add whose optional fields are all unknown.
     #[must_use]
     pub fn new(queue: QueueName, at: i64, id: String, decision: Decision) -> Add {
-        Add {
-            queue,
-            at,
-            id,
-            decision,
-            count: 1,
-            job: None,
-            key: None,
-            requested_id: None,
-            replaced_job: None,
-            postponed_until: None,
-            schedule: None,
-            name: None,
-            data: None,
-            data_bytes: None,
-            options: None,
-            existing_data: None,
-            client: None,
-            held_key: None,
-            explanation: None,
-            missing_rule_field: None,
-            rounded_field: None,
-            is_payload_discarded: false,
-            fault: None,
-            links: None,
-        }
+        Add { queue, at, id, decision, count: 1, ..Add::default() }
     }
 }
 
 /// What the server did with an add.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, strum::EnumIter)]
 pub enum Decision {
     /// A job was created.
     Created,
@@ -104,6 +80,7 @@ pub enum Decision {
     /// Deferred, replacing an earlier deferred add.
     DeferredUpdated,
     /// No job was created, and the server does not record why.
+    #[default]
     Unknown,
     /// A decision that only this server has, by its own name.
     Other(String),
@@ -127,17 +104,7 @@ impl Decision {
 
     /// Parses the result of [`Decision::as_str`].
     pub fn parse(name: &str) -> Decision {
-        let known = [
-            Decision::Created,
-            Decision::ExistingJobId,
-            Decision::ExistingKey,
-            Decision::Extended,
-            Decision::Replaced,
-            Decision::Deferred,
-            Decision::DeferredUpdated,
-            Decision::Unknown,
-        ];
-        known.into_iter().find(|decision| decision.as_str() == name).unwrap_or_else(|| Decision::Other(name.to_owned()))
+        Decision::iter().find(|decision| decision.as_str() == name).unwrap_or_else(|| Decision::Other(name.to_owned()))
     }
 }
 

@@ -2,52 +2,34 @@
 
 use crate::{JobAction, JobChange, JobLinks, Refusal};
 use std::collections::{HashMap, HashSet};
-use std::fmt;
 use std::mem::discriminant;
 
 /// An effect of a change that goes beyond the job itself. Displays as a sentence.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, strum::Display)]
 pub enum Consequence {
     /// A removal also deletes the add that is deferred until the job finishes.
+    #[strum(to_string = "Removing the job also deletes a deferred add, which has a newer payload and has not run.")]
     DeletesDeferredAdd,
     /// A removal leaves another job waiting for this one.
+    #[strum(to_string = "Removing the job leaves the job that depends on it waiting forever.")]
     LeavesParentWaiting,
     /// A removal ends the series that this job would continue.
+    #[strum(to_string = "The job is the next run of a repeating job, so removing it stops all later runs.")]
     EndsSeries,
     /// A retry queues the job beside another one with the same key.
+    #[strum(to_string = "Job `{other_job}` has the same key, `{key}`, so the work would run twice.")]
     RunsTwice { key: String, other_job: String },
     /// A retry runs the job although one of its children or dependencies has failed.
+    #[strum(to_string = "A child of the job has failed, so the job would run without that child's result.")]
     RunsWithoutChild,
     /// A retry of a completed child takes its result away from an unfinished parent.
+    #[strum(to_string = "The job's parent has not finished, and loses this job's result until it completes again.")]
     WithdrawsResult,
 }
 
 impl Consequence {
     pub fn is_same_kind(&self, other: &Consequence) -> bool {
         discriminant(self) == discriminant(other)
-    }
-}
-
-impl fmt::Display for Consequence {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Consequence::DeletesDeferredAdd => {
-                "Removing the job also deletes a deferred add, which has a newer payload and has not run."
-            }
-            Consequence::LeavesParentWaiting => "Removing the job leaves the job that depends on it waiting forever.",
-            Consequence::EndsSeries => {
-                "The job is the next run of a repeating job, so removing it stops all later runs."
-            }
-            Consequence::RunsTwice { key, other_job } => {
-                return write!(formatter, "Job `{other_job}` has the same key, `{key}`, so the work would run twice.");
-            }
-            Consequence::RunsWithoutChild => {
-                "A child of the job has failed, so the job would run without that child's result."
-            }
-            Consequence::WithdrawsResult => {
-                "The job's parent has not finished, and loses this job's result until it completes again."
-            }
-        })
     }
 }
 

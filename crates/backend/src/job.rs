@@ -4,7 +4,8 @@ use crate::{Content, QueueName};
 use sha1::{Digest, Sha1};
 
 /// The state of a job, in list order. The last two occur only for a key's owner.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr, strum::Display)]
+#[strum(serialize_all = "kebab-case")]
 pub enum JobState {
     Active,
     /// Waiting, with a priority.
@@ -17,6 +18,7 @@ pub enum JobState {
     Failed,
     Completed,
     /// The job does not exist. In a list, only its ID is left, for example after an eviction.
+    #[default]
     Gone,
     /// The ID was reused by a job that does not have this key.
     OtherJob,
@@ -38,18 +40,7 @@ impl JobState {
 
     /// Returns the name used in filters and JSON output.
     pub fn as_str(self) -> &'static str {
-        match self {
-            JobState::Active => "active",
-            JobState::Prioritized => "prioritized",
-            JobState::Waiting => "waiting",
-            JobState::Delayed => "delayed",
-            JobState::WaitingChildren => "waiting-children",
-            JobState::Failed => "failed",
-            JobState::Completed => "completed",
-            JobState::Gone => "gone",
-            JobState::OtherJob => "other-job",
-            JobState::InNoList => "in-no-list",
-        }
+        self.into()
     }
 
     /// Parses the name of a state in [`JobState::LISTED`].
@@ -71,7 +62,7 @@ impl JobState {
 }
 
 /// A row of a job list.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Job {
     pub queue: QueueName,
     /// Unique within the queue.
@@ -163,7 +154,7 @@ pub enum JobField {
 }
 
 /// A job with the fields that lists leave out.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JobDetail {
     pub job: Job,
     /// JSON in the server's own format.

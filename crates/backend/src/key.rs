@@ -7,9 +7,11 @@ use crate::{Job, JobState, QueueName};
 pub const RENEWAL_MIN_MS: i64 = 250;
 
 /// What an add is compared by.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum KeyKind {
     /// A deduplication key.
+    #[default]
     Key,
     /// A job ID. The job with that ID is the owner, and there is nothing to release.
     JobId,
@@ -18,15 +20,12 @@ pub enum KeyKind {
 impl KeyKind {
     /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
-        match self {
-            KeyKind::Key => "key",
-            KeyKind::JobId => "job-id",
-        }
+        self.into()
     }
 }
 
 /// A deduplication key or a job ID that is in use.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Key {
     pub kind: KeyKind,
     pub queue: QueueName,
@@ -85,7 +84,7 @@ impl Duplicates {
 }
 
 /// The job that holds a key.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Owner {
     pub id: String,
     pub state: JobState,
@@ -147,20 +146,7 @@ pub struct Dedup {
 impl Owner {
     /// Creates an owner whose other fields are unknown.
     pub fn new(id: impl Into<String>, state: JobState) -> Owner {
-        Owner {
-            id: id.into(),
-            state,
-            version: String::new(),
-            abandoned: false,
-            added_at: None,
-            runs_at: None,
-            finished_at: None,
-            dedup: None,
-            blocked_by: None,
-            has_unchecked_dependencies: false,
-            has_ignored_fail_option: false,
-            retention: None,
-        }
+        Owner { id: id.into(), state, ..Owner::default() }
     }
 }
 
@@ -177,7 +163,8 @@ impl From<&Job> for Owner {
 }
 
 /// How a key relates to its owner, most urgent first. [`Key::stuck`] says whether that is a problem.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Verdict {
     /// The key has no TTL, and its owner has finished, no longer exists or will never run.
     Stray,
@@ -186,21 +173,17 @@ pub enum Verdict {
     /// The key is free, but an earlier deferred add remains and will become a job.
     LeftOver,
     /// The key has a TTL, and its owner has finished or no longer exists.
+    #[strum(serialize = "window")]
     HeldUntilExpiry,
     /// The owner has yet to finish.
+    #[strum(serialize = "rightful")]
     Held,
 }
 
 impl Verdict {
     /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
-        match self {
-            Verdict::Stray => "stray",
-            Verdict::Retained => "retained",
-            Verdict::LeftOver => "left-over",
-            Verdict::HeldUntilExpiry => "window",
-            Verdict::Held => "rightful",
-        }
+        self.into()
     }
 }
 
@@ -220,36 +203,10 @@ pub enum StuckReason<'a> {
     Blocked(&'a Blocker),
 }
 
-impl StuckReason<'_> {
-    /// Returns the name used in JSON output.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            StuckReason::Stray => "stray",
-            StuckReason::Retained => "retained",
-            StuckReason::Renewed { .. } => "renewed",
-            StuckReason::Blocked(_) => "blocked",
-        }
-    }
-}
-
 impl Key {
     /// Creates a deduplication key that has no TTL and no deferred add.
     pub fn new(queue: QueueName, key: impl Into<String>, owner: Option<Owner>, read_at: i64) -> Key {
-        Key {
-            kind: KeyKind::Key,
-            queue,
-            key: key.into(),
-            owner,
-            ttl_ms: None,
-            is_ttl_minimum: false,
-            renewed_at: None,
-            has_deferred_add: false,
-            deferred_version: None,
-            heals_on_next_add: false,
-            assumption: None,
-            duplicates: None,
-            read_at,
-        }
+        Key { queue, key: key.into(), owner, read_at, ..Key::default() }
     }
 
     /// Creates the row for the job ID that `owner` holds.

@@ -4,37 +4,19 @@ use crate::{
     AddJob, Backend, Dedup, ErrorKind, Guarded, JobAction, JobLinks, JobState, NewJob, Plan, QueueName, ReplayJob,
     ReplaySource, Result, System,
 };
-use std::fmt;
 
 /// Displays as a sentence.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, strum::Display)]
 pub enum Loss {
     /// `replace` deletes the job with this ID, which holds the key.
+    #[strum(to_string = "The add has `replace`, so it deletes job `{0}`, which holds the key.")]
     Owner(String),
     /// `keepLastIfActive` overwrites the deferred add that has this [`Key::deferred_version`](crate::Key::deferred_version).
+    #[strum(to_string = "The add overwrites a deferred add, whose payload has not run.")]
     DeferredAdd(Option<String>),
     /// The new job takes the ID of this finished job.
+    #[strum(to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID.")]
     FinishedJob(String, JobState),
-}
-
-impl fmt::Display for Loss {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Loss::Owner(id) => {
-                write!(formatter, "The add has `replace`, so it deletes job `{id}`, which holds the key.")
-            }
-            Loss::DeferredAdd(_) => {
-                formatter.write_str("The add overwrites a deferred add, whose payload has not run.")
-            }
-            Loss::FinishedJob(id, state) => {
-                write!(
-                    formatter,
-                    "A new job reuses the ID `{id}`, which deletes the {} job with that ID.",
-                    state.as_str()
-                )
-            }
-        }
-    }
 }
 
 impl Plan<ReplayJob> {

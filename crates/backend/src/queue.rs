@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 /// The name of a queue.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct QueueName {
     /// Separates the queues of applications that share a server; `None` if the server has no prefixes.
     pub prefix: Option<String>,
@@ -32,7 +32,7 @@ impl fmt::Display for QueueName {
 }
 
 /// The current state of a queue.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Queue {
     pub name: QueueName,
     /// The number of jobs in each state. A state is missing if its count is unknown.

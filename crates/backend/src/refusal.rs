@@ -1,7 +1,6 @@
 //! The rules for which actions a job allows. They are the same for every backend and every front end.
 
 use crate::{Capabilities, Capability, Consequence, Dedup, Job, JobChange, JobState, Outcome};
-use std::fmt;
 
 pub const FAILED_NOT_EDITABLE: &str =
     "This server cannot edit a failed job. Replay the job with another payload, or pause the queue and retry it first.";
@@ -55,25 +54,41 @@ impl JobLinks {
 }
 
 /// Why a job does not allow an action. Displays as complete sentences.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
+    #[error("The job {}. Only finished jobs can be retried.", .0.predicate())]
     NotFinished(JobState),
+    #[error("The job {}. Only delayed jobs can be promoted.", .0.predicate())]
     NotDelayed(JobState),
+    #[error("The job {}, so a new payload would have no effect.", .0.predicate())]
     NotEditable(JobState),
     /// The job has completed, and the user did not ask to retry completed jobs.
+    #[error("The job has completed. Completed jobs are retried only when they are selected explicitly.")]
     Completed,
     /// The job is listed, but its record does not exist.
+    #[error("The job's record no longer exists. Only its ID can be removed.")]
     Gone,
+    #[error("The job is active and locked by a worker.")]
     Locked,
+    #[error("The job belongs to a flow. Removing it would leave the job that depends on it waiting forever.")]
     Awaited,
+    #[error("The job is the unfinished parent of a flow. Use BullMQ's job.remove(), which also removes its children.")]
     OwnsChildren,
+    #[error(
+        "The job is the next run of a schedule. Promoting it would skip that run, and removing it would stop the schedule."
+    )]
     NextRun,
+    #[error("The job belongs to a BullMQ Pro group. Use BullMQ Pro to change it.")]
     InGroup,
+    #[error("The job belongs to a flow, so it cannot be replayed on its own. Add the flow again.")]
     InFlow,
+    #[error("The job belongs to a schedule, which adds the next job automatically.")]
     Scheduled,
     /// The change has this consequence, and the user did not select the job individually.
+    #[error("{0} To change the job anyway, select it individually.")]
     NotNamed(Consequence),
     /// The backend or the connection lacks the feature, for this reason.
+    #[error("{0}")]
     Unsupported(String),
 }
 
@@ -154,41 +169,6 @@ impl JobState {
             JobState::Completed | JobState::Failed => format!("has {}", self.as_str()),
             state => format!("is {}", state.as_str()),
         }
-    }
-}
-
-impl fmt::Display for Refusal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Refusal::NotFinished(state) => {
-                return write!(formatter, "The job {}. Only finished jobs can be retried.", state.predicate());
-            }
-            Refusal::NotDelayed(state) => {
-                return write!(formatter, "The job {}. Only delayed jobs can be promoted.", state.predicate());
-            }
-            Refusal::NotEditable(state) => {
-                return write!(formatter, "The job {}, so a new payload would have no effect.", state.predicate());
-            }
-            Refusal::NotNamed(consequence) => {
-                return write!(formatter, "{consequence} To change the job anyway, select it individually.");
-            }
-            Refusal::Completed => "The job has completed. Completed jobs are retried only when they are selected explicitly.",
-            Refusal::Gone => "The job's record no longer exists. Only its ID can be removed.",
-            Refusal::Locked => "The job is active and locked by a worker.",
-            Refusal::Awaited => {
-                "The job belongs to a flow. Removing it would leave the job that depends on it waiting forever."
-            }
-            Refusal::OwnsChildren => {
-                "The job is the unfinished parent of a flow. Use BullMQ's job.remove(), which also removes its children."
-            }
-            Refusal::NextRun => {
-                "The job is the next run of a schedule. Promoting it would skip that run, and removing it would stop the schedule."
-            }
-            Refusal::InGroup => "The job belongs to a BullMQ Pro group. Use BullMQ Pro to change it.",
-            Refusal::InFlow => "The job belongs to a flow, so it cannot be replayed on its own. Add the flow again.",
-            Refusal::Scheduled => "The job belongs to a schedule, which adds the next job automatically.",
-            Refusal::Unsupported(reason) => reason,
-        })
     }
 }
 

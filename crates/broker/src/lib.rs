@@ -33,7 +33,10 @@ pub use crate::webhook::body::RaisedAlert;
 pub use broker::{Broker, STACK_BYTES};
 pub use data_file::restore_offline;
 pub use handle::{BrokerHandle, BrokerStatus};
-pub use onceover_store::{DATA_FORMAT, StoreError, alerts as alert_store, check_backup_source, check_backup_target};
+pub use onceover_store::{
+    DATA_FORMAT, StoreError, alerts as alert_store, check_backup_source, check_backup_target, owner_only_options,
+    with_suffix,
+};
 pub use onceover_wire::canonical::{canonical_hash, canonical_json};
 pub use onceover_wire::frame::FRAME_PAYLOAD_BYTES_MAX;
 pub use onceover_wire::request::RejectedAdd;

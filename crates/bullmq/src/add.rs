@@ -10,7 +10,7 @@ use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::{bull, mistyped, queues};
 use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName, System};
-use redis::Pipeline;
+use redis::cmd;
 use serde_json::{Value as Json, json};
 
 /// BullMQ requires a name, so an add without one gets the name that Onceover and bunqueue would give it.
@@ -157,9 +157,7 @@ pub async fn send(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -
 
 /// Returns the ID of a key's owner, or an empty string if the key is free.
 async fn read_owner(conn: &Connection, keyspace: &Keyspace, key: &str) -> Result<String, Error> {
-    let mut command = Pipeline::new();
-    command.cmd("GET").arg(keyspace.dedup_key(key));
-    Ok(conn.query(&command).await?.first().and_then(text).unwrap_or_default())
+    Ok(text(&conn.query_one(cmd("GET").arg(keyspace.dedup_key(key))).await?).unwrap_or_default())
 }
 
 fn script_keys(keyspace: &Keyspace, key: &str, owner: &str) -> Vec<String> {

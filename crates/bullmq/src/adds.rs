@@ -9,7 +9,7 @@ use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::value::{list, number};
 use onceover_backend::{Add, Error, Omission, Page, Pages, async_trait};
-use redis::Pipeline;
+use redis::cmd;
 use std::collections::VecDeque;
 
 /// Maximum number of event pages read for one page of adds.
@@ -126,9 +126,8 @@ async fn read_short_streams(batch: &mut Vec<QueueHistory>) -> Result<Vec<Add>, E
 
 /// Explains why a queue's events no longer exist.
 pub async fn missed_cause(conn: &Connection, keyspace: &Keyspace) -> Result<String, Error> {
-    let mut command = Pipeline::new();
-    command.cmd("HMGET").arg(keyspace.key("meta")).arg("opts.maxLenEvents");
-    let max = conn.query(&command).await?.first().and_then(|values| number(list(values).first()?));
+    let max = conn.query_one(cmd("HMGET").arg(keyspace.key("meta")).arg("opts.maxLenEvents")).await?;
+    let max = list(&max).first().and_then(number);
     let kept = max.map(|max| format!("The queue keeps about {max} events (`opts.maxLenEvents`). ")).unwrap_or_default();
     Ok(format!(
         "Their events were trimmed before they could be read. {kept}To keep more, raise the queue option `streams.events.maxLen`."

@@ -10,7 +10,7 @@ use crate::socket::Socket;
 use crate::topology::Topology;
 use crate::value::{list, text};
 use onceover_backend::{Error, ErrorKind};
-use redis::{ConnectionLike, Pipeline, RedisResult, Value};
+use redis::{Cmd, ConnectionLike, Pipeline, RedisResult, Value, cmd};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -88,9 +88,7 @@ impl Connection {
         if self.is_denied("INFO") {
             return Ok(Headroom::Unknown);
         }
-        let mut command = Pipeline::new();
-        command.cmd("INFO").arg("memory");
-        let response = self.try_query(&command).await?.pop().unwrap_or_default();
+        let response = self.try_query_one(cmd("INFO").arg("memory")).await?;
         if error::is_unavailable(&response) {
             self.deny("INFO");
         }
@@ -179,6 +177,16 @@ impl Connection {
         let mut responses = self.try_query(commands).await?;
         crate::mistyped::skip(self, commands, &mut responses);
         responses.into_iter().map(|response| self.check(response)).collect()
+    }
+
+    /// Like [`Connection::try_query`], for one command.
+    pub async fn try_query_one(&self, command: &Cmd) -> Result<Value, Error> {
+        Ok(self.try_query(Pipeline::new().add_command(command.clone())).await?.pop().unwrap_or_default())
+    }
+
+    /// Like [`Connection::query`], for one command.
+    pub async fn query_one(&self, command: &Cmd) -> Result<Value, Error> {
+        Ok(self.query(Pipeline::new().add_command(command.clone())).await?.pop().unwrap_or_default())
     }
 
     /// Sends commands that modify data, at most once. Individual responses can be errors.

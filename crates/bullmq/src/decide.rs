@@ -19,7 +19,7 @@ const LOOKAHEAD: usize = 64;
 const GENERATED_MAX: u64 = 1 << 53;
 
 /// An add as reconstructed from the event stream.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DecidedAdd {
     /// ID of the stream entry that shows the decision.
     pub id: (u64, u64),
@@ -369,20 +369,7 @@ fn next_finished(rest: &[Entry]) -> Option<&str> {
 }
 
 fn single_add(id: (u64, u64), decision: Decision, job: &str) -> DecidedAdd {
-    DecidedAdd {
-        id,
-        decision,
-        count: 1,
-        job: Some(job.to_owned()),
-        name: None,
-        key: None,
-        number: None,
-        removed: None,
-        postponed_until: None,
-        is_uncertain: false,
-        maybe_deferred_by: None,
-        request: None,
-    }
+    DecidedAdd { id, decision, count: 1, job: Some(job.to_owned()), ..DecidedAdd::default() }
 }
 
 fn gap(id: (u64, u64), count: u64) -> DecidedAdd {

@@ -9,7 +9,7 @@ use crate::owners::{BATCH_SIZE, KeyRef, key_batches, read};
 use crate::value::{list, text};
 use crate::waiting::WaitingJobs;
 use onceover_backend::{Add, Content, Decision, Error, Key};
-use redis::Pipeline;
+use redis::{Pipeline, cmd};
 use std::collections::{BTreeSet, HashMap};
 
 /// An expiry that moves by more than this was extended. Smaller differences come from reading the TTL and the clock
@@ -105,30 +105,17 @@ impl Describer {
                 };
             }
             adds.push(Add {
-                queue: keyspace.queue(),
-                at: add.id.0 as i64,
-                id: self.add_id(add),
-                decision,
                 count: add.count,
                 job: add.job.clone(),
                 key,
-                requested_id: None,
-                data_bytes: None,
                 replaced_job: add.removed.clone(),
                 postponed_until: add.postponed_until,
                 schedule: add.job.as_deref().and_then(schedule),
                 name: add.name.clone().or(job.name).or(request.name),
                 data: job.data.or(request.data),
-                options: None,
-                existing_data: None,
                 client: Some(request.client).filter(|client| !client.is_empty()),
                 held_key: held.cloned(),
-                explanation: None,
-                missing_rule_field: None,
-                rounded_field: None,
-                is_payload_discarded: false,
-                fault: None,
-                links: None,
+                ..Add::new(keyspace.queue(), add.id.0 as i64, self.add_id(add), decision)
             });
         }
         crate::lookup::attach_job_ids(conn, &mut self.waiting, keyspace, &mut adds).await?;
@@ -210,10 +197,8 @@ async fn was_deferred(
     let (Some(finished), Some(key)) = (&add.maybe_deferred_by, job.and_then(|job| job.key.as_ref())) else {
         return Ok(false);
     };
-    let mut command = Pipeline::new();
-    command.cmd("HMGET").arg(keyspace.key(finished)).arg("deid");
-    let responses = conn.query(&command).await?;
-    Ok(responses.first().and_then(|response| list(response).first()).and_then(text).as_ref() == Some(key))
+    let response = conn.query_one(cmd("HMGET").arg(keyspace.key(finished)).arg("deid")).await?;
+    Ok(list(&response).first().and_then(text).as_ref() == Some(key))
 }
 
 /// Returns the job ID of the deferred add for each key that has one.

@@ -8,7 +8,7 @@ use crate::value::{list, number, text};
 use crate::{error, mistyped};
 use onceover_backend::budget::batches;
 use onceover_backend::{Content, Error};
-use redis::{Pipeline, Value};
+use redis::{Pipeline, Value, cmd};
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -129,9 +129,7 @@ pub async fn load(
             conn.current_headroom().await?.check_unsized_read(what, "+hstrlen")?
         }
     }
-    let mut command = Pipeline::new();
-    command.cmd("HMGET").arg(hash).arg(field);
-    Ok(conn.query(&command).await?.first().and_then(|values| text(list(values).first()?)).map(Content::Loaded))
+    Ok(list(&conn.query_one(cmd("HMGET").arg(hash).arg(field)).await?).first().and_then(text).map(Content::Loaded))
 }
 
 /// Reads the short fields, and marks the others as not loaded. Also returns whether this user may read their sizes.

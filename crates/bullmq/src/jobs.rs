@@ -13,7 +13,7 @@ use crate::unreadable::Undecodable;
 use crate::value::{list, text, undecodable};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{
-    Content, Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, RowLinks, async_trait, format_bytes,
+    Content, Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, async_trait, format_bytes,
 };
 use redis::{Pipeline, Value};
 use std::collections::{HashSet, VecDeque};
@@ -262,15 +262,13 @@ pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>,
         key: field("deid").map(str::to_owned),
         // BullMQ creates the field when the first attempt finishes.
         attempts: field("atm").or_else(|| field("attemptsMade")).unwrap_or("0").parse().ok(),
-        counts_only_failures: false,
         added_at: timestamp("timestamp"),
         runs_at,
         started_at: timestamp("processedOn"),
         finished_at: timestamp("finishedOn"),
         error,
         data: data.unwrap_or_default(),
-        truncated_digest: None,
-        links: RowLinks::default(),
+        ..Job::default()
     }
 }
 

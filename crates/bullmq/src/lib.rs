@@ -85,7 +85,7 @@ use onceover_backend::{
     MinuteCount, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, Writer,
     async_trait,
 };
-use redis::Pipeline;
+use redis::cmd;
 use std::sync::{Arc, Mutex};
 
 /// The BullMQ and Bull queues in one Redis database, on a single server, a cluster or a primary that a Sentinel monitors.
@@ -116,9 +116,7 @@ impl BullMq {
 
 /// Returns the server's time in milliseconds.
 async fn now(conn: &Connection) -> Result<i64, Error> {
-    let mut command = Pipeline::new();
-    command.cmd("TIME");
-    Ok(conn.query(&command).await?.first().map_or(0, value::time_ms))
+    Ok(value::time_ms(&conn.query_one(&cmd("TIME")).await?))
 }
 
 #[async_trait]

@@ -10,7 +10,7 @@ use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::value::{list, text};
 use onceover_backend::{Assumption, Error, ErrorKind, JobState, Key};
-use redis::Pipeline;
+use redis::cmd;
 use std::collections::BTreeMap;
 
 /// BullMQ for Node.js has recorded its version since 3.16. A lower number comes from a port to another language.
@@ -25,10 +25,8 @@ pub struct Version(Option<(u64, u64, u64)>);
 
 impl Version {
     pub async fn read(conn: &Connection, keyspace: &Keyspace) -> Result<Version, Error> {
-        let mut command = Pipeline::new();
-        command.cmd("HMGET").arg(keyspace.key("meta")).arg("version");
-        let responses = conn.query(&command).await?;
-        Ok(Version::parse(responses.first().and_then(|response| text(list(response).first()?)).as_deref()))
+        let response = conn.query_one(cmd("HMGET").arg(keyspace.key("meta")).arg("version")).await?;
+        Ok(Version::parse(list(&response).first().and_then(text).as_deref()))
     }
 
     /// Parses the `version` field of a queue's `meta` hash, such as `bullmq:5.81.6`. Other libraries have their own

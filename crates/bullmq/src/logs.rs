@@ -6,7 +6,7 @@ use crate::ranges::{run_script, safe_count};
 use crate::value::{list, number, text};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{Content, Error, ErrorKind, LARGE_BYTES};
-use redis::{Pipeline, Value};
+use redis::{Value, cmd};
 
 const READ_LOG: &str = include_str!("scripts/read_log.lua");
 const LINES_MAX: u64 = 100;
@@ -14,9 +14,7 @@ const LINES_MAX: u64 = 100;
 /// Returns the newest lines, oldest first, and the total number of lines. Unless `load` is set, large lines are reported by their
 /// size, and reading stops after about 1 MB: a first line of unknown size then shows that more can be loaded.
 pub async fn read(conn: &Connection, key: &str, job_version: &str, load: bool) -> Result<(Vec<Content>, u64), Error> {
-    let mut command = Pipeline::new();
-    command.cmd("LLEN").arg(key);
-    let total = conn.query(&command).await?.first().and_then(number).map_or(0, i64::unsigned_abs);
+    let total = number(&conn.query_one(cmd("LLEN").arg(key)).await?).map_or(0, i64::unsigned_abs);
     let version = format!("{job_version}/{total}");
     if let Some(lines) = conn.cache().get(key, "", &version, MUTABLE_MAX_AGE).filter(|_| !load) {
         return Ok((lines, total));
@@ -69,9 +67,7 @@ async fn load_line(conn: &Connection, key: &str, index: u64, bytes: u64) -> Resu
 }
 
 async fn range(conn: &Connection, key: &str, first: u64, last: u64) -> Result<Vec<Content>, Error> {
-    let mut command = Pipeline::new();
-    command.cmd("LRANGE").arg(key).arg(first).arg(last);
-    Ok(conn.query(&command).await?.iter().flat_map(list).map(line).collect())
+    Ok(list(&conn.query_one(cmd("LRANGE").arg(key).arg(first).arg(last)).await?).iter().map(line).collect())
 }
 
 fn line(value: &Value) -> Content {

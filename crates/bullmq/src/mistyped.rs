@@ -8,7 +8,7 @@ use crate::keyspace::Keyspace;
 use crate::redirect::is_named;
 use crate::value::{list, text};
 use onceover_backend::{Error, ErrorKind, Omission, Page, Pages, async_trait};
-use redis::{Arg, Cmd, Pipeline, Value};
+use redis::{Arg, Cmd, Pipeline, Value, cmd};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -150,9 +150,9 @@ async fn check_types(skipped: &Mutex<Skipped>) {
     let mut due = locked(skipped).clone();
     due.retain(|_, (_, checked)| checked.as_ref().is_none_or(|(_, at)| at.elapsed() >= RECHECK_INTERVAL));
     for (key, (conn, checked)) in due {
-        let mut command = Pipeline::new();
-        command.cmd("TYPE").arg(&key);
-        let Some(found) = conn.try_query(&command).await.ok().and_then(|found| text(found.first()?)) else { continue };
+        let Some(found) = conn.try_query_one(cmd("TYPE").arg(&key)).await.ok().and_then(|found| text(&found)) else {
+            continue;
+        };
         // An ignored add with an ID such as `wait` makes a list read that key as a job.
         let name = key.rsplit(':').next().filter(|_| !key.contains(":de:"));
         let is_expected = QUEUE_KEYS.iter().any(|(known, expected, _)| Some(*known) == name && *expected == found);

@@ -10,7 +10,7 @@ use crate::waiting::WaitingJobs;
 use crate::{libraries, mistyped};
 use onceover_backend::budget::batches;
 use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
-use redis::Pipeline;
+use redis::{Pipeline, cmd};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -239,9 +239,7 @@ async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>
 
 /// Tells a deferred add from a job whose ID starts with `dn:`. Only a job has a timestamp.
 async fn is_deferred_add(conn: &Connection, redis_key: &str) -> Result<bool, Error> {
-    let mut command = Pipeline::new();
-    command.cmd("HMGET").arg(redis_key).arg("timestamp");
-    let is_deferred = conn.query(&command).await?.first().map(list) == Some(&[redis::Value::Nil][..]);
+    let is_deferred = list(&conn.query_one(cmd("HMGET").arg(redis_key).arg("timestamp")).await?) == [redis::Value::Nil];
     if !is_deferred {
         mistyped::report(conn, redis_key);
     }

@@ -6,7 +6,7 @@ use crate::keyspace::Keyspace;
 use crate::ranges::run_script;
 use crate::value::{list, number, size, text};
 use onceover_backend::{Error, ErrorKind, LARGE_BYTES};
-use redis::{Pipeline, Value};
+use redis::{Pipeline, Value, cmd};
 use std::collections::{BTreeMap, HashSet};
 
 const CHANGED_STREAMS: &str = include_str!("scripts/changed_streams.lua");
@@ -132,9 +132,7 @@ async fn multi_key(conn: &Connection, name: &'static str, args: &[String]) -> Re
     if conn.is_denied(name) {
         return Ok(None);
     }
-    let mut command = Pipeline::new();
-    command.cmd(name).arg(args);
-    let response = conn.try_query(&command).await?.pop().unwrap_or_default();
+    let response = conn.try_query_one(cmd(name).arg(args)).await?;
     match &response {
         Value::ServerError(error) if error.code() == CROSS_SLOT => conn.deny(CROSS_SLOT),
         // The keys are on two nodes while their slot moves.

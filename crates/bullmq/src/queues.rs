@@ -10,7 +10,7 @@ use crate::servers::Servers;
 use crate::value::text;
 use crate::workers::Workers;
 use onceover_backend::{Error, ErrorKind, Omission, Page, Pages, Queue, async_trait};
-use redis::Pipeline;
+use redis::{Pipeline, cmd};
 
 /// Looks up a queue by its full name, or under the default prefix, without scanning.
 pub async fn find_exact(servers: &Servers, queue: &str) -> Result<Option<(Connection, Keyspace)>, Error> {
@@ -135,9 +135,7 @@ pub async fn explain_empty(servers: &Servers, queue: Option<&str>) -> Result<Str
     if let Some((conn, base)) = &discovery.likely_queue {
         check_access(conn, base).await?;
     }
-    let mut command = Pipeline::new();
-    command.cmd("INFO").arg("keyspace");
-    let response = conn.try_query(&command).await?.first().and_then(text).unwrap_or_default();
+    let response = text(&conn.try_query_one(cmd("INFO").arg("keyspace")).await?).unwrap_or_default();
     let current = format!("db{}", address.database());
     let others: Vec<&str> = response
         .lines()

@@ -6,7 +6,7 @@ use crate::connection::Connection;
 use crate::error;
 use crate::value::number;
 use onceover_backend::{Error, ErrorKind};
-use redis::{Pipeline, ToRedisArgs, Value};
+use redis::{Pipeline, ToRedisArgs, Value, cmd};
 
 /// Commands that run a script. `EVAL_RO` needs Redis 7, and is allowed on keys that a user may only read.
 pub const EVAL_COMMANDS: [&str; 2] = ["EVAL_RO", "EVAL"];
@@ -66,9 +66,7 @@ async fn total_bytes(conn: &Connection, key: &str) -> Result<Option<u64>, Error>
     if conn.is_denied("MEMORY") {
         return Ok(None);
     }
-    let mut command = Pipeline::new();
-    command.cmd("MEMORY").arg("USAGE").arg(key).arg("SAMPLES").arg(0);
-    let response = conn.try_query(&command).await?.pop().unwrap_or_default();
+    let response = conn.try_query_one(cmd("MEMORY").arg("USAGE").arg(key).arg("SAMPLES").arg(0)).await?;
     if error::is_unavailable(&response) {
         conn.deny("MEMORY");
     }

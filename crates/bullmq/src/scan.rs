@@ -8,7 +8,7 @@ use crate::forbidden::ForbiddenQueues;
 use crate::keyspace::{Keyspace, candidate_bases};
 use crate::value::{self, list, number, text};
 use onceover_backend::{Error, ErrorKind};
-use redis::Pipeline;
+use redis::{Pipeline, cmd};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -142,11 +142,9 @@ pub async fn key_count(conn: &Connection) -> Result<Option<u64>, Error> {
     if conn.is_denied("DBSIZE") {
         return Ok(None);
     }
-    let mut command = Pipeline::new();
-    command.cmd("DBSIZE");
-    let responses = conn.try_query(&command).await?;
-    if responses.iter().any(error::is_unavailable) {
+    let response = conn.try_query_one(&cmd("DBSIZE")).await?;
+    if error::is_unavailable(&response) {
         conn.deny("DBSIZE");
     }
-    Ok(responses.first().and_then(number).and_then(|size| u64::try_from(size).ok()))
+    Ok(number(&response).and_then(|size| u64::try_from(size).ok()))
 }

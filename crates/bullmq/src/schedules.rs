@@ -12,7 +12,7 @@ use crate::schedule_state::{self, Chain};
 use crate::value::{list, text};
 use crate::waiting::WaitingJobs;
 use onceover_backend::{Error, Omission, Page, Pages, Schedule, ScheduleState, async_trait};
-use redis::Pipeline;
+use redis::cmd;
 
 /// Pages through schedules queue by queue, ordered by next run within a queue.
 pub struct Schedules(pub Discovery);
@@ -36,10 +36,9 @@ impl Pages<Schedule> for Schedules {
 async fn read(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Schedule>, Error> {
     let (mut rows, mut waiting) = (Vec::new(), WaitingJobs::default());
     for from in (0..).step_by(BATCH_SIZE) {
-        let mut command = Pipeline::new();
-        command.cmd("ZRANGE").arg(keyspace.key("repeat")).arg(from).arg(from + BATCH_SIZE - 1).arg("WITHSCORES");
-        let responses = conn.query(&command).await?;
-        let found: Vec<Option<String>> = responses.first().map_or(&[][..], list).iter().map(text).collect();
+        let (key, last) = (keyspace.key("repeat"), from + BATCH_SIZE - 1);
+        let response = conn.query_one(cmd("ZRANGE").arg(key).arg(from).arg(last).arg("WITHSCORES")).await?;
+        let found: Vec<Option<String>> = list(&response).iter().map(text).collect();
         let found: Vec<(String, String)> =
             found.chunks(2).filter_map(|pair| Some((pair[0].clone()?, pair.get(1)?.clone()?))).collect();
         if found.is_empty() {

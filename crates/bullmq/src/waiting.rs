@@ -5,7 +5,7 @@ use crate::connection::Connection;
 use crate::keyspace::Keyspace;
 use crate::value::list;
 use onceover_backend::Error;
-use redis::{Pipeline, Value};
+use redis::{Value, cmd};
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
@@ -66,9 +66,7 @@ impl WaitingJobs {
     }
 
     async fn read(&self, conn: &Connection, redis_key: &str, from: usize) -> Result<Vec<u64>, Error> {
-        let mut command = Pipeline::new();
-        command.cmd("LRANGE").arg(redis_key).arg(from).arg(from + CHUNK_SIZE - 1);
-        let response = conn.query(&command).await?.pop().unwrap_or_default();
+        let response = conn.query_one(cmd("LRANGE").arg(redis_key).arg(from).arg(from + CHUNK_SIZE - 1)).await?;
         let hash = |job: &Value| match job {
             Value::BulkString(id) => Some(self.hasher.hash_one(&id[..])),
             _ => None,

@@ -8,7 +8,7 @@ use crate::value::text;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use onceover_backend::Error;
-use redis::Pipeline;
+use redis::cmd;
 use std::collections::HashMap;
 
 /// Maximum number of clients for which `CLIENT LIST` is sent, which then takes about 1ms.
@@ -68,9 +68,7 @@ async fn optional(conn: &Connection, name: &'static str, arg: &str) -> Result<Op
     if conn.is_denied(name) {
         return Ok(None);
     }
-    let mut command = Pipeline::new();
-    command.cmd(name).arg(arg);
-    let response = conn.try_query(&command).await?.pop().unwrap_or_default();
+    let response = conn.try_query_one(cmd(name).arg(arg)).await?;
     if error::is_unavailable(&response) {
         conn.deny(name);
     }

@@ -25,14 +25,14 @@ pub fn list(options: &ActivityOptions) -> u8 {
     if shown.is_empty() {
         let is_homeless = options.location == Location::UserFolder(None) && options.database.is_none();
         let empty = if is_homeless { "This user has no home folder. Pass --data." } else { "No changes were found." };
-        note(&log.notice().unwrap_or_else(|| empty.to_owned()));
+        note(log.notice().unwrap_or_else(|| empty.to_owned()));
     } else if options.json {
         shown.iter().for_each(terminal::print_json);
     } else {
         terminal::print_table(["TIME", "SOURCE", "SERVER", "OUTCOME", "CHANGE"], shown.into_iter().map(cells));
     }
     if matching.next().is_some() {
-        note(&format!("Showing the newest {}. Use --limit to list more.", options.limit));
+        note(format!("Showing the newest {}. Use --limit to list more.", options.limit));
     }
     0
 }

@@ -23,7 +23,7 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
     adds::check_payload(&job.data)?;
     let target = backend.add_target(&args.queue).await?;
     backend.check_add(&target.queue, &job).await?;
-    note(&format!("Add to {} on {}", visible(&target.queue.to_string()), backend.title()));
+    note(format!("Add to {} on {}", visible(&target.queue.to_string()), backend.title()));
     note(format!("{} {}", visible(&job.name), excerpt(&job.data.as_str().into(), PROMPT_BYTES_MAX)).trim_start());
     adds::describe_options(&job).inspect(|options| note(options));
     adds::new_queue_warning(backend, &target).await.inspect(|warning| terminal::warn(warning));
@@ -56,8 +56,8 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
     };
     let plan = adds::plan_replay(backend, &job, data.as_deref()).await?;
     let shown = data.as_deref().map(Content::from);
-    note(&format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), backend.title()));
-    note(&format!("{} {}", visible(&job.name), excerpt(shown.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
+    note(format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), backend.title()));
+    note(format!("{} {}", visible(&job.name), excerpt(shown.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
     adds::loss_warnings(&plan.losses).for_each(|warning| terminal::warn(&warning));
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Replay?")) {
         return Ok(FAILURE);

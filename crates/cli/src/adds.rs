@@ -70,7 +70,7 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json
         adds.extend(page.rows);
     }
     if adds.is_empty() {
-        note(&pages.empty_note("No adds found."));
+        note(pages.empty_note("No adds found."));
     }
     // Each queue's adds arrive newest first. Reversing them before the stable sort keeps adds with equal timestamps in order.
     adds.reverse();

@@ -55,12 +55,12 @@ pub async fn change(backend: &Guarded, args: &ChangeOptions) -> Result<u8, Error
     };
     let report = actions::apply(backend, plan, is_reported, print).await;
     for (job, reason) in report.skipped.iter().take(SKIPPED_JOBS_MAX) {
-        note(&format!("Skipped job {}: {}", visible(&job.id), reason.message("job")));
+        note(format!("Skipped job {}: {}", visible(&job.id), reason.message("job")));
     }
     for (job, _) in &report.unknown {
-        note(&format!("Job {} may have been {verb}.", visible(&job.id)));
+        note(format!("Job {} may have been {verb}.", visible(&job.id)));
     }
-    note(&actions::summary(&report, args.change));
+    note(actions::summary(&report, args.change));
     Ok(match (report.has_failed(), report.skipped.is_empty()) {
         (true, _) => FAILURE,
         (false, true) => 0,
@@ -85,23 +85,23 @@ fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs) {
     let queue = jobs.first().map_or_else(|| args.queue.clone(), |job| job.queue.to_string());
     let place = format!("in {} on {}", visible(&queue), backend.title());
     if let [job] = jobs[..] {
-        note(&format!("Job {} ({}) {place}", visible(&job.id), job.state.as_str()));
-        note(&name_and(job, &excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
+        note(format!("Job {} ({}) {place}", visible(&job.id), job.state.as_str()));
+        note(name_and(job, &excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
         return plan
             .targets
             .iter()
             .flat_map(|target| &target.consequences)
             .for_each(|found| terminal::warn(&found.to_string()));
     }
-    note(&format!("{} {} {place}", jobs.len(), describe(args)));
+    note(format!("{} {} {place}", jobs.len(), describe(args)));
     for Target { job, .. } in plan.targets.iter().take(SAMPLE_JOBS) {
         let error = job.error.as_ref().map(|error| excerpt(error, SAMPLE_BYTES_MAX)).unwrap_or_default();
         note(format!("  {} ({}) {}", visible(&job.id), job.state.as_str(), name_and(job, &error)).trim_end());
     }
     if plan.targets.len() > SAMPLE_JOBS {
-        note(&format!("  and {} more", plan.targets.len() - SAMPLE_JOBS));
+        note(format!("  and {} more", plan.targets.len() - SAMPLE_JOBS));
     }
-    actions::notes(plan).iter().for_each(|text| note(text));
+    actions::notes(plan).iter().for_each(note);
 }
 
 /// Joins a job's name and the excerpt of its error or payload. Either can be empty.
@@ -142,14 +142,14 @@ async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Resu
         Some(job) => {
             let can_retry = args.change == JobChange::Retry && job.state == JobState::Completed;
             let hint = if can_retry { " To run it again, add --state completed." } else { "" };
-            note(&format!(
+            note(format!(
                 "The state of job {} is {}, not {}.{hint}",
                 visible(id),
                 job.state.as_str(),
                 state_names(args)
             ));
         }
-        None => note(&actions::not_found(backend, &args.queue, id).await),
+        None => note(actions::not_found(backend, &args.queue, id).await),
     }
     Ok(Vec::new())
 }
@@ -169,7 +169,7 @@ async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<Vec<Job
     }
     match &mut found[..] {
         [] => {
-            note(&pages.empty_note(&format!("No {} found in {}.", describe(args), visible(&args.queue))));
+            note(pages.empty_note(&format!("No {} found in {}.", describe(args), visible(&args.queue))));
             note_unsupported_filter(&args.words);
         }
         // The prompt shows the data of a single job, which the list has skipped.

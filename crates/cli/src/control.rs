@@ -13,7 +13,7 @@ pub async fn set_paused(backend: &Guarded, args: &QueueOptions, is_paused: bool)
     let is_change = queue.is_paused != Some(is_paused) || (!is_paused && queue.stranded > 0);
     if is_change {
         let plan = backend.plan(SetPaused { queue: queue.name.clone(), is_paused });
-        note(&actions::pause_preview(&queue, is_paused));
+        note(actions::pause_preview(&queue, is_paused));
         if !args.yes && !is_confirmed(if is_paused { "Pause the queue?" } else { "Resume the queue?" }) {
             return Ok(FAILURE);
         }
@@ -55,10 +55,10 @@ pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOption
         if plan.targets.is_empty() {
             break;
         }
-        note(&actions::clean_preview(&plan, older_than_ms));
+        note(actions::clean_preview(&plan, older_than_ms));
         if !args.yes && !is_confirmed("Remove the jobs?") {
             if cleaned.removed > 0 {
-                note(&format!("In the earlier steps: {}", actions::clean_summary(state, &cleaned)));
+                note(format!("In the earlier steps: {}", actions::clean_summary(state, &cleaned)));
             }
             return Ok(FAILURE);
         }
@@ -75,14 +75,14 @@ pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOption
         "mayHaveRemovedMore": cleaned.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed),
     });
     print_result(args.json, &row);
-    note(&actions::clean_summary(state, &cleaned));
+    note(actions::clean_summary(state, &cleaned));
     Ok(if cleaned.error.is_some() { FAILURE } else { 0 })
 }
 
 /// Reads the queue, and prints the first line of the preview.
 async fn find(backend: &dyn Backend, args: &QueueOptions) -> Result<Queue, Error> {
     let (queue, warning) = actions::find(backend, &args.queue).await?;
-    note(&format!("Queue {} on {}", queue.name, backend.title()));
+    note(format!("Queue {} on {}", queue.name, backend.title()));
     warning.inspect(|warning| onceover_terminal::warn(warning));
     Ok(queue)
 }

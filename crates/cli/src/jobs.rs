@@ -84,7 +84,7 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
             }
         }
     }
-    too_large.iter().for_each(|reason| note(reason));
+    too_large.iter().for_each(note);
     if !rows.is_empty() {
         terminal::print_table(["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"], rows);
     }
@@ -92,10 +92,10 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
         note(GONE_JOB);
     }
     if found == 0 {
-        note(&pages.empty_note("No jobs found."));
+        note(pages.empty_note("No jobs found."));
         note_unsupported_filter(&words);
     } else if found > limit {
-        note(&format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
+        note(format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
     }
     Ok(pages.finish())
 }
@@ -103,7 +103,7 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
 /// Explains an empty result if the words of `--find` include one of the UI's filters.
 pub fn note_unsupported_filter(words: &str) {
     if let Some(word) = words.split_whitespace().find(|word| is_job_filter(word)) {
-        note(&format!("--find searched for the text `{}`. Filters of this form work only in the UI.", visible(word)));
+        note(format!("--find searched for the text `{}`. Filters of this form work only in the UI.", visible(word)));
     }
 }
 
@@ -133,7 +133,7 @@ pub async fn show(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> R
     let detail = match load(backend, queue, id).await {
         Ok(Some(detail)) => detail,
         Ok(None) => {
-            note(&not_found(backend, queue, id).await);
+            note(not_found(backend, queue, id).await);
             if let Some(hint) = queue_name::check(backend, queue).await.unwrap_or_else(|error| Some(error.message)) {
                 note(&hint);
             }

@@ -80,7 +80,7 @@ pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Er
         }
     }
     if keys.is_empty() {
-        note(&pages.empty_note(&backend.explain_empty(queue.as_deref()).await?));
+        note(pages.empty_note(&backend.explain_empty(queue.as_deref()).await?));
     }
     if !is_streamed {
         let mut rows: Vec<&Key> = keys.iter().filter(|key| is_selected(key)).collect();

@@ -25,7 +25,7 @@ use onceover_activity::Source;
 use onceover_args::client::{Operation, Request};
 use onceover_backend::{Backend, Error, ErrorKind, Guarded};
 use onceover_connect::ServerUrl;
-use onceover_terminal::{self as terminal, is_confirmed, progress};
+use onceover_terminal::{self as terminal, is_confirmed, note, progress};
 use serde::Serialize;
 
 /// The exit code for an error or a declined prompt.
@@ -55,7 +55,7 @@ async fn execute(request: Request) -> Result<u8, Error> {
     let result = tokio::select! {
         biased;
         () = recorder.watch_interrupts() => {
-            note(&format!("Interrupted after changing {}. More may have been changed.", recorder.abandon()));
+            note(format!("Interrupted after changing {}. More may have been changed.", recorder.abandon()));
             return Ok(INTERRUPTED);
         }
         result = dispatch(request, Some(&recorder)) => result,
@@ -88,9 +88,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         Operation::Keys(options) => keys::list(&connect().await?, &options).await,
         Operation::Adds { queue, follow, json } => loop {
             match adds::list(&connect().await?, queue.as_deref(), follow, json).await {
-                Err(error) if follow && error.kind == ErrorKind::ServerChanged => {
-                    note(&format!("{error} Reconnected."))
-                }
+                Err(error) if follow && error.kind == ErrorKind::ServerChanged => note(format!("{error} Reconnected.")),
                 result => break result,
             }
         },
@@ -107,11 +105,6 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         Operation::Rule { action, json } => rule::run(&address, action, json, recorder).await,
         Operation::Mcp { allow_changes } => mcp::serve(address.clone(), address_hint, allow_changes).await,
     }
-}
-
-/// Writes a line to stderr.
-fn note(line: &str) {
-    terminal::note(line);
 }
 
 /// Describes how far a list has been read, for the progress line.

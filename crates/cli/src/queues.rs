@@ -18,7 +18,7 @@ pub async fn list(backend: &dyn Backend, json: bool) -> Result<u8, Error> {
     progress("");
     queues.sort_by(|a, b| a.name.cmp(&b.name));
     if queues.is_empty() {
-        note(&pages.empty_note(&format!("No queues were found on {}.", backend.title())));
+        note(pages.empty_note(&format!("No queues were found on {}.", backend.title())));
     } else if json {
         queues.iter().for_each(|queue| terminal::print_json(&line(queue)));
     } else {

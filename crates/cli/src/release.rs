@@ -29,12 +29,12 @@ pub async fn release(
     };
     let deferred = if args.drop_deferred { DeferredAdd::Discard } else { DeferredAdd::Keep };
     if key.owner.is_none() && deferred == DeferredAdd::Keep {
-        note(&format!("There is no key to release. {} Use --drop-deferred to remove the deferred add.", holder(&key)));
+        note(format!("There is no key to release. {} Use --drop-deferred to remove the deferred add.", holder(&key)));
         return Ok(CHANGED);
     }
-    note(&format!("{} in {} on {}", visible(&args.key), visible(&key.queue.to_string()), backend.title()));
+    note(format!("{} in {} on {}", visible(&args.key), visible(&key.queue.to_string()), backend.title()));
     let plan = actions::plan_release(backend, std::slice::from_ref(&key), deferred);
-    note(&actions::preview(&key, deferred));
+    note(actions::preview(&key, deferred));
     if !args.yes && !is_confirmed("Release the key?") {
         return Ok(FAILURE);
     }

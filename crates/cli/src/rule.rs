@@ -23,17 +23,17 @@ pub async fn run(
             let mut rules = broker.rules().await?;
             rules.retain(|rule| queue.as_ref().is_none_or(|queue| rule["queue"] == **queue));
             if rules.is_empty() {
-                note(&queue.map_or_else(|| "No queue has a rule.".to_owned(), |queue| no_rule(&queue)));
+                note(queue.map_or_else(|| "No queue has a rule.".to_owned(), |queue| no_rule(&queue)));
             }
             rules.iter().for_each(|rule| print(rule, json));
         }
         RuleAction::Set(rule) => print(&broker.set_rule(rule).await?, json),
         RuleAction::Remove(queue) => {
             if !broker.remove_rule(&queue).await? {
-                note(&no_rule(&queue));
+                note(no_rule(&queue));
                 return Ok(CHANGED);
             }
-            note(&format!("Removed the rule for {} and released its keys. Jobs were kept.", visible(&queue)));
+            note(format!("Removed the rule for {} and released its keys. Jobs were kept.", visible(&queue)));
         }
     }
     Ok(0)

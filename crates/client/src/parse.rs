@@ -89,16 +89,13 @@ pub(crate) fn detail(record: &Value) -> Option<JobDetail> {
         options: options.to_string().into(),
         result: json(&record["returnvalue"]).map(Content::from),
         progress: json(&record["progress"]).map(Content::from),
-        worker: None,
         is_locked: record["state"] == "active",
         stalls: record["stallCount"].as_u64(),
         errors: if stack.is_empty() { Vec::new() } else { vec![stack.join("\n").into()] },
-        logs: Vec::new(),
-        logs_total: 0,
         parent: string(&record["parentId"]),
         children: strings(&record["childrenIds"]),
-        has_more_children: false,
         may_fail: ["removeDependencyOnFailure", "ignoreDependencyOnFailure"].iter().any(|name| record[name] == true),
+        ..JobDetail::default()
     })
 }
 

@@ -48,16 +48,7 @@ impl Client {
         let mut counts: BTreeMap<JobState, u64> = JobState::LISTED.into_iter().filter_map(count).collect();
         counts.entry(JobState::Waiting).and_modify(|waiting| *waiting += reported["paused"].as_u64().unwrap_or(0));
         let (is_paused, limits) = (paused["paused"].as_bool(), self.limits(name).await?);
-        Ok(Queue {
-            name: parse::queue(name),
-            counts,
-            is_paused,
-            stranded: 0,
-            chained_schedules: 0,
-            workers,
-            written_by: None,
-            limits,
-        })
+        Ok(Queue { name: parse::queue(name), counts, is_paused, workers, limits, ..Queue::default() })
     }
 
     async fn limits(&self, queue: &str) -> Result<Limits, Error> {

@@ -5,7 +5,8 @@
 
 use crate::guard::Tokens;
 use onceover_broker::common::secret::random_hex;
-use std::fs::{self, File, OpenOptions};
+use onceover_broker::owner_only_options;
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::Path;
 
@@ -62,11 +63,7 @@ fn write(path: &Path, token: &str) -> io::Result<()> {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
     }
-    let mut options = OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    writeln!(options.open(path)?, "{token}")
+    writeln!(owner_only_options().write(true).create_new(true).open(path)?, "{token}")
 }
 
 #[cfg(unix)]

@@ -18,6 +18,7 @@ use onceover_monitoring::alerts::tracker::SharedTracker;
 use onceover_monitoring::alerts::{AlertCauseExt, AlertKindExt};
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
+use strum::VariantArray;
 
 /// A connection's share in its server's alerts.
 #[derive(Debug, Default)]
@@ -188,15 +189,13 @@ fn check(cache: &Cache) -> Check {
             queue: cache.names.display(&queue.name).to_owned(),
             waiting: reported(JobState::Waiting).and(reported(JobState::Prioritized)).map(|_| waiting),
             ready: if queue.is_paused == Some(true) { 0 } else { waiting },
-            ready_since: None,
             // Workers that the server does not report can run short jobs without ever being seen.
             has_worker: queue.workers != Some(0) || count(JobState::Active) > 0,
-            is_worker_silent: false,
             pulled: count(JobState::Completed) + count(JobState::Failed),
             completed: reported(JobState::Completed),
             failed: reported(JobState::Failed),
-            failed_jobs: Vec::new(),
             keys: keys.remove(&queue.name).unwrap_or_default(),
+            ..QueueMetrics::default()
         }
     };
     Check {
@@ -223,7 +222,8 @@ fn limitation(cache: &Cache, cause: AlertCause) -> Option<&'static str> {
 
 fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
     let entry = |title: &str, reason: String| UndetectedAlert { title: title.to_owned(), reason };
-    let causes = AlertCause::ALL.map(|cause| Some(entry(cause.title(), limitation(cache, cause)?.to_owned())));
+    let causes =
+        AlertCause::VARIANTS.iter().map(|&cause| Some(entry(cause.title(), limitation(cache, cause)?.to_owned())));
     let others = [
         cache.missing_keys_note().map(|note| entry(AlertKind::StuckKeys.label(), note)),
         cache.queues.values().any(|queue| queue.chained_schedules > SCHEDULES_MAX).then(|| {
@@ -236,5 +236,5 @@ fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
             "Detected only on the local broker.".to_owned(),
         )),
     ];
-    causes.into_iter().chain(others).flatten().collect()
+    causes.chain(others).flatten().collect()
 }

@@ -7,18 +7,19 @@ use crate::jobs::{backend_query, missing_jobs_note, parse_filter};
 use onceover_actions::jobs::CompletedJobs;
 use onceover_actions::{ActionError, Report, jobs as actions};
 use onceover_activity::{Ending, Outcome};
-use onceover_backend::{Backend, Capability, ChangeJobs, ErrorKind, Job, JobChange, Plan};
+use onceover_backend::{Backend, Capability, ChangeJobs, ErrorKind, Job, Plan};
 use onceover_explain::api::request::{JobSelection, JobsQuery};
 use onceover_explain::api::result::{bad_request, done, refused};
 use onceover_explain::api::view::{
     Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped,
 };
-use onceover_explain::changes::jobs::{BulkAction, selection_kind, too_many_note};
+use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note};
 use onceover_explain::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use onceover_explain::query::plan_store::Subject;
-use onceover_explain::rows::values::{qualified_id, state_view};
+use onceover_explain::rows::job::add_to_counts;
+use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::plan::{joined, notes};
-use onceover_explain::text::words::count;
+use onceover_explain::text::words::{backend_state_view, count};
 use serde_json::Value;
 
 /// A previewed change to jobs.
@@ -107,14 +108,6 @@ fn completed_jobs(selection: &JobSelection) -> CompletedJobs {
     }
 }
 
-fn job_change(action: Action) -> Result<JobChange, ApiError> {
-    Ok(match BulkAction::from_action(action)? {
-        BulkAction::Retry => JobChange::Retry,
-        BulkAction::Remove => JobChange::Remove,
-        BulkAction::Promote => JobChange::Promote,
-    })
-}
-
 /// Fails if a read-only connection blocked the whole action, so that the UI can offer to allow changes.
 pub fn require_write_access<T>(mut report: Report<T>) -> Result<Report<T>, ApiError> {
     let is_untouched = report.applied.is_empty() && report.unknown.is_empty();
@@ -158,19 +151,8 @@ pub async fn preview(
     let planned = plan(connection, action, &selection, matches).await?;
     let targets = &planned.plan.targets;
     let cache = connection.cache();
-    let mut counts = JobCounts { all: jobs.len() as u64, ..JobCounts::default() };
-    for job in &jobs {
-        match state_view(job.state) {
-            JobState::Waiting => counts.waiting += 1,
-            JobState::Prioritized => counts.prioritized += 1,
-            JobState::Delayed => counts.delayed += 1,
-            JobState::Active => counts.active += 1,
-            JobState::WaitingChildren => counts.waiting_children += 1,
-            JobState::Completed => counts.completed += 1,
-            JobState::Failed => counts.failed += 1,
-            JobState::Gone => {}
-        }
-    }
+    let mut counts = JobCounts::default();
+    jobs.iter().for_each(|job| add_to_counts(&mut counts, backend_state_view(job.state), 1));
     let row = |job: &Job| cache.job_row(job, &Value::Null);
     let more = planned.has_more.then(too_many_note);
     Ok(JobsPreview {

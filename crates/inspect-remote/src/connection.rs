@@ -169,7 +169,7 @@ impl Connection {
             QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
             QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
             QueueQuery::JobsPreview { action: Action::Replay, jobs, add } => {
-                replay::preview(self, jobs, add).await?.into()
+                Reply::JobsPreview(replay::preview(self, jobs, add).await?)
             }
             QueueQuery::JobsPreview { action, jobs, .. } => {
                 Reply::JobsPreview(changes::preview(self, action, jobs).await?)

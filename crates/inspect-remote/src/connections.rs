@@ -334,12 +334,6 @@ impl Connections {
         }
     }
 
-    /// Returns the name and environment under which an address is saved.
-    #[must_use]
-    pub fn saved_name(&self, address: &str) -> Option<(String, Environment)> {
-        self.saved(address).ok().flatten().map(|saved| (saved.name, saved.environment))
-    }
-
     fn saved(&self, address: &str) -> Result<Option<Record>, ApiError> {
         if let Some(record) = built_in::find(self.redis_port(), address) {
             return Ok(Some(record));

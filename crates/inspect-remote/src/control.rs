@@ -12,8 +12,7 @@ use onceover_explain::changes::queues as clean;
 use onceover_explain::changes::queues::{leftover_note, pause_message};
 use onceover_explain::query::limits::CLEAN_PREVIEW_TIME_MAX;
 use onceover_explain::query::plan_store::Subject;
-use onceover_explain::rows::values::state_view;
-use onceover_explain::text::words::code;
+use onceover_explain::text::words::{backend_state_view, code};
 
 pub async fn set_paused(connection: &Connection, name: &str, is_paused: bool) -> Outcome {
     connection.backend.check_write(Capability::Pause)?;
@@ -64,7 +63,7 @@ pub async fn clean_preview(connection: &Connection, request: CleanRequest) -> Re
     let states = Cleanup::STATES.map(|listed| {
         let reason = capabilities.reason(cleanup(listed, 0).capability()).map(str::to_owned);
         CleanableState {
-            state: state_view(listed),
+            state: backend_state_view(listed),
             allowed: reason.is_none(),
             reason,
             jobs: queue.counts.get(&listed).copied(),
@@ -91,7 +90,7 @@ fn cleanup(state: JobState, until: i64) -> Cleanup {
 
 fn backend_state(request: &CleanRequest) -> Result<JobState, ApiError> {
     clean::clean_state(request.state)?;
-    let found = Cleanup::STATES.into_iter().find(|listed| state_view(*listed) == request.state);
+    let found = Cleanup::STATES.into_iter().find(|listed| backend_state_view(*listed) == request.state);
     Ok(found.expect("the broker and the backends clean the same states"))
 }
 

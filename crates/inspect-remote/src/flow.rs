@@ -6,8 +6,9 @@ use onceover_backend::{Backend, ErrorKind, JobDetail};
 use onceover_explain::api::view::{ApiError, FlowView, JobState};
 use onceover_explain::query::limits::REMOTE_FLOW_JOBS_MAX;
 use onceover_explain::rows::flow::{Tree, node};
-use onceover_explain::rows::values::{qualified_id, state_view};
+use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::content::text_or_size;
+use onceover_explain::text::words::backend_state_view;
 
 pub async fn view(connection: &Connection, name: &str) -> Result<FlowView, ApiError> {
     let mut root = read(connection, name).await?;
@@ -46,7 +47,7 @@ async fn read_related(connection: &Connection, name: &str) -> Result<Option<JobD
 fn add_node(connection: &Connection, tree: &mut Tree<String>, detail: JobDetail) {
     let (mut cache, job) = (connection.cache(), &detail.job);
     cache.names.register(&job.queue);
-    let (queue, state) = (cache.names.display(&job.queue), state_view(job.state));
+    let (queue, state) = (cache.names.display(&job.queue), backend_state_view(job.state));
     let may_fail = state == JobState::Failed && detail.may_fail;
     let error = job.error.as_ref().map(text_or_size);
     tree.push(node(qualified_id(queue, &job.id), &job.name, queue, state, error.as_deref()), may_fail, detail.children);

@@ -14,12 +14,12 @@ use onceover_explain::api::view::{
 };
 use onceover_explain::query::limits::JOB_ADDS_MAX;
 use onceover_explain::rows::lifecycle::{attempt_outcome, split_at_due, wait_span};
-use onceover_explain::rows::values::{qualified_id, split_qualified_id, state_view};
+use onceover_explain::rows::values::{qualified_id, split_qualified_id};
 use onceover_explain::text::blocker::{FailedJob, describe};
 use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::decision::logged_remote_sentence;
 use onceover_explain::text::queue::job_note;
-use onceover_explain::text::words::{chip_label, count};
+use onceover_explain::text::words::{backend_state_view, chip_label, count};
 use serde_json::{Value, json};
 
 /// The fields that a job's record includes.
@@ -245,7 +245,8 @@ fn lifecycle(detail: &BackendJob, options: &Value, now: i64) -> Vec<LifeSpan> {
         vec![wait_span(from, to)]
     };
     if let Some(from) = job.started_at.filter(|_| has_run) {
-        let (state, text) = attempt_outcome(state_view(job.state), job.error.as_ref().map(text_or_size).as_deref());
+        let (state, text) =
+            attempt_outcome(backend_state_view(job.state), job.error.as_ref().map(text_or_size).as_deref());
         spans.push(LifeSpan { from, to: job.finished_at, state, text, worker: detail.worker.clone() });
     }
     spans
@@ -255,13 +256,7 @@ fn family(job: &BackendJob) -> Family {
     let parent = job.parent.iter().map(|parent| format!("Job `{parent}` is waiting for this job."));
     let children = (!job.children.is_empty()).then(|| format!("This job depends on `{}`.", job.children.join("`, `")));
     let note: Vec<String> = parent.chain(children).collect();
-    Family {
-        parent: None,
-        children: Vec::new(),
-        children_total: 0,
-        waits_for: Vec::new(),
-        note: (!note.is_empty()).then(|| note.join(" ")),
-    }
+    Family { note: (!note.is_empty()).then(|| note.join(" ")), ..Family::default() }
 }
 
 /// Splits each loaded error into its first line and its stack trace, newest attempt first.

@@ -11,10 +11,10 @@ use onceover_explain::api::request::{JobsQuery, JobsSort};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, JobCounts, JobKey, JobRow, JobsPage, SearchMatch};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, REMOTE_SORTED_JOBS_MAX, SEARCH_TIME_MAX};
-use onceover_explain::rows::job::{Field, JobFacts, count_in_state};
-use onceover_explain::rows::values::{Data, Id, Queue as QueueLabel, qualified_id, state_view};
+use onceover_explain::rows::job::{Field, JobFacts, add_to_counts, count_in_state};
+use onceover_explain::rows::values::{Data, Id, Queue as QueueLabel, qualified_id};
 use onceover_explain::text::content::{incomplete_note, text_or_size};
-use onceover_explain::text::words::count;
+use onceover_explain::text::words::{backend_state_view, count};
 use serde_json::Value;
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -142,7 +142,7 @@ fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) ->
 
 /// Converts a query for the backend. Only queue and state are passed on; the filter is applied locally.
 pub fn backend_query(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> BackendQuery {
-    let is_selected = |candidate: &JobState| Some(state_view(*candidate)) == query.state;
+    let is_selected = |candidate: &JobState| Some(backend_state_view(*candidate)) == query.state;
     BackendQuery {
         queue: query.queue.as_ref().map(|queue| connection.cache().names.qualified(queue)),
         states: JobState::LISTED.into_iter().filter(is_selected).collect(),
@@ -159,15 +159,10 @@ impl Cache {
         for cached in
             self.queues.values().filter(|cached| queue.as_ref().is_none_or(|queue| cached.name.to_string() == *queue))
         {
-            let jobs_in = |state| cached.counts.get(&state).copied().unwrap_or_default();
-            counts.waiting += jobs_in(JobState::Waiting);
-            counts.prioritized += jobs_in(JobState::Prioritized);
-            counts.delayed += jobs_in(JobState::Delayed);
-            counts.active += jobs_in(JobState::Active);
-            counts.waiting_children += jobs_in(JobState::WaitingChildren);
-            counts.completed += jobs_in(JobState::Completed);
-            counts.failed += jobs_in(JobState::Failed);
-            counts.all += cached.counts.values().sum::<u64>();
+            cached
+                .counts
+                .iter()
+                .for_each(|(state, jobs)| add_to_counts(&mut counts, backend_state_view(*state), *jobs));
         }
         counts
     }

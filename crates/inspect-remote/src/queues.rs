@@ -9,8 +9,8 @@ use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::{SchedulesQuery, SchedulesSort};
 use onceover_explain::api::view::{
-    Action, ActionStatus, ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueNoteKind, QueueRow, QueuesView,
-    RateLimit, ScheduleRow, SchedulesView,
+    Action, ActionStatus, ApiError, ApiErrorCode, QueueLimits, QueueNoteKind, QueueRow, QueuesView, RateLimit,
+    ScheduleRow, SchedulesView,
 };
 use onceover_explain::payload::Needle;
 use onceover_explain::text::content::incomplete_note;
@@ -63,20 +63,14 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
         failed: jobs_in(JobState::Failed),
         completed: jobs_in(JobState::Completed),
         keys,
-        added: Vec::new(),
-        collapsed: Vec::new(),
-        ended: Vec::new(),
-        oldest_waiting_at: None,
         workers: queue.workers.and_then(|workers| u32::try_from(workers).ok()),
         paused: queue.is_paused == Some(true),
         limits: QueueLimits { concurrency: queue.limits.concurrency, rate, ..QueueLimits::default() },
         note: note.map(str::to_owned),
         note_kind,
         throttle: throttle_sentence(queue, cache.now()),
-        config: QueueConfig::default(),
-        can: Vec::new(),
-        rule: None,
         unknown: unknown_fields(cache, queue),
+        ..QueueRow::default()
     }
 }
 
@@ -185,18 +179,14 @@ fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
         pattern: schedule.pattern.clone(),
         words: every.map_or_else(String::new, |every| describe(&Timing::Every(Millis(every)))),
         zone: schedule.time_zone.clone().unwrap_or_default(),
-        own_zone: false,
         next_run: schedule.next_at.unwrap_or(i64::MAX),
-        executions: 0,
-        limit: None,
         finished: schedule.next_at.is_none() || schedule.state == ScheduleState::Finished,
-        last_at: None,
         last: if matches!(schedule.state, ScheduleState::Stopped(_)) { "stopped".to_owned() } else { String::new() },
-        last_job: None,
         note: match &schedule.state {
             ScheduleState::Running => None,
             ScheduleState::Finished => Some("The schedule has reached its limit or its end date.".to_owned()),
             ScheduleState::Stopped(cause) => Some(format!("The schedule has stopped. {}", stop_cause(cause))),
         },
+        ..ScheduleRow::default()
     }
 }

@@ -14,8 +14,7 @@ use onceover_explain::changes::keys::{
     JOB_ID_NOT_RELEASABLE, ReleaseSummary, check_limit, describe_owners, restore_message, skipped_row,
 };
 use onceover_explain::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
-use onceover_explain::rows::values::state_view;
-use onceover_explain::text::words::{code, count, plural, state_name};
+use onceover_explain::text::words::{backend_state_view, code, count, plural, state_name};
 use std::collections::{BTreeMap, HashSet};
 
 const HOUR_MS: i64 = 3_600_000;
@@ -86,7 +85,7 @@ fn reference(cache: &Cache, key: &Key) -> KeyRef {
 }
 
 fn owner_state(key: &Key) -> onceover_explain::api::view::JobState {
-    state_view(key.owner.as_ref().map_or(JobState::Gone, |owner| owner.state))
+    backend_state_view(key.owner.as_ref().map_or(JobState::Gone, |owner| owner.state))
 }
 
 fn loses_deferred_add(key: &Key) -> bool {
@@ -114,7 +113,7 @@ fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
         None => format!("{subject} with only a deferred add"),
         Some(JobState::OtherJob) => format!("{subject} held by {jobs} that {do_not}"),
         Some(JobState::InNoList) => format!("{subject} held by {jobs} with no state"),
-        Some(listed) => return describe_owners(state_name(state_view(listed)), keys),
+        Some(listed) => return describe_owners(state_name(backend_state_view(listed)), keys),
     };
     let next = match owner {
         None => "Deferred adds will be discarded.".to_owned(),

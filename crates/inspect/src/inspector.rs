@@ -259,7 +259,7 @@ impl Inspector {
             AppRequest::Connections => Reply::Connections(self.connections.view(self.settings.read_only())),
             AppRequest::ParseAddress(typed) => Reply::ParsedAddress(parse_address(&typed.address)?),
             AppRequest::OpenConnection(request) => {
-                self.connections.open(request, self.settings.read_only()).await?.into()
+                Reply::ConnectionOpened(self.connections.open(request, self.settings.read_only()).await?)
             }
             AppRequest::BuildAddress { server } => Reply::ParsedAddress(build_address(&server)?),
             AppRequest::DetectServer { server } => Reply::Detection(editor()?.detect(&server).await),
@@ -298,9 +298,9 @@ impl Inspector {
                 action: action @ (Action::Drain | Action::Obliterate),
                 jobs: JobSelection::Matching { queue: Some(queue), .. },
                 ..
-            } => queue_plan::preview(broker?, &self.plans, action, queue).await?.into(),
+            } => Reply::JobsPreview(queue_plan::preview(broker?, &self.plans, action, queue).await?),
             QueueQuery::JobsPreview { action, jobs, .. } => {
-                jobs::bulk::preview(broker?, &self.plans, action, jobs).await?.into()
+                Reply::JobsPreview(jobs::bulk::preview(broker?, &self.plans, action, jobs).await?)
             }
             QueueQuery::ReadAdd { text, origin } => {
                 Reply::AddRead(onceover_explain::compose::check::parse_command(&text, origin).into())
@@ -352,8 +352,8 @@ impl Inspector {
             QueueAction::EditJobData { id, generation, data_mark, data_text } => {
                 jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
             }
-            QueueAction::PauseQueue { queue } => queue_actions::pause(broker, queue).await,
-            QueueAction::ResumeQueue { queue } => queue_actions::resume(broker, queue).await,
+            QueueAction::PauseQueue { queue } => queue_actions::set_paused(broker, queue, true).await,
+            QueueAction::ResumeQueue { queue } => queue_actions::set_paused(broker, queue, false).await,
             QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new, plan).await,
             QueueAction::CleanQueue(request) => clean::clean(broker, plans, plan, request).await,
             QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, plans, plan, action, jobs).await,

@@ -18,7 +18,7 @@ use onceover_explain::api::view::{ApiError, ApiErrorCode, Why, WhySearch};
 use onceover_explain::query::limits::WHY_LOCAL_QUEUES_MAX;
 use onceover_explain::text::decision::logged_sentence;
 use onceover_explain::text::queue::Obstacle;
-use onceover_explain::text::words::visible;
+use onceover_explain::text::words::{backend_state, visible};
 use std::net::Ipv4Addr;
 
 /// Answers what an add to `queue` with this key or job ID would do now.
@@ -78,7 +78,7 @@ fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {
         key: core.engine.key(queue, text, core.now).map(|entry| local_key::key(core, entry, &mut blockers)),
         job_id: job.map(|job| local_key::job_id(core, job, &mut blockers)),
         cannot_remove: job.and_then(|job| removal_refusal(core, job)).map(|refusal| refusal.to_string()),
-        finished: finished.map(|job| local_key::state(Some(job.state_name(core.now)))),
+        finished: finished.map(|job| backend_state(Some(job.state_name(core.now)))),
         colliding_job: None,
         obstacle: None,
         doubts: Vec::new(),

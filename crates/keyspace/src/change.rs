@@ -10,12 +10,14 @@ pub(crate) const ELEMENT_OVERHEAD: usize = 80;
 /// Links elements to their key, so that a rename changes only one row. IDs ascend.
 pub type KeyId = i64;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::EnumString)]
+#[strum(serialize_all = "lowercase")]
 pub enum Kind {
     String,
     Hash,
     List,
     Set,
+    #[strum(serialize = "zset")]
     SortedSet,
     Stream,
 }
@@ -24,20 +26,12 @@ impl Kind {
     /// Returns the name that `TYPE` reports.
     #[must_use]
     pub fn name(self) -> &'static str {
-        match self {
-            Kind::String => "string",
-            Kind::Hash => "hash",
-            Kind::List => "list",
-            Kind::Set => "set",
-            Kind::SortedSet => "zset",
-            Kind::Stream => "stream",
-        }
+        self.into()
     }
 
     #[must_use]
     pub fn from_name(name: &str) -> Option<Kind> {
-        let kinds = [Kind::String, Kind::Hash, Kind::List, Kind::Set, Kind::SortedSet, Kind::Stream];
-        kinds.into_iter().find(|kind| kind.name() == name)
+        name.parse().ok()
     }
 }
 

@@ -5,16 +5,9 @@ use crate::keyspace::{DATABASES, Entry, Keyspace};
 use crate::types::{Hash, Value};
 
 /// The stored rows contradict each other.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct LoadError(String);
-
-impl std::fmt::Display for LoadError {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for LoadError {}
 
 impl Keyspace {
     /// Loads rows in which each key is followed by its elements, sorted by name.

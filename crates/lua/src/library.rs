@@ -10,16 +10,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 /// The error reply that `redis.call` raises.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{}", (.0).0)]
 pub(crate) struct CommandError(Error);
-
-impl std::fmt::Display for CommandError {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(&self.0.0)
-    }
-}
-
-impl std::error::Error for CommandError {}
 
 pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, limits: Limits) -> Result<()> {
     let (memory, bytes_max) = (MemoryLimit(limits.memory), limits.value_bytes);

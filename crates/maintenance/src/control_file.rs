@@ -3,9 +3,9 @@
 //! Only the broker's account can read the file, so only those who can read the data can run maintenance commands.
 
 use onceover_broker::common::secret::random_hex;
-use onceover_store::{remove, with_suffix};
+use onceover_store::{owner_only_options, remove, with_suffix};
 use serde::{Deserialize, Serialize};
-use std::fs::{self, OpenOptions};
+use std::fs::{self};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
@@ -38,11 +38,8 @@ impl Credentials {
     /// Writes a new file, so that the permissions of an earlier one do not carry over.
     pub(crate) fn write(&self, database: &Path) -> io::Result<()> {
         remove(&path(database))?;
-        let mut options = OpenOptions::new();
-        options.write(true).create_new(true);
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let written = options.open(path(database))?.write_all(&serde_json::to_vec(self)?);
+        let mut file = owner_only_options().write(true).create_new(true).open(path(database))?;
+        let written = file.write_all(&serde_json::to_vec(self)?);
         // On a full disk an empty file would pass for a written one.
         written.or_else(|error| remove(&path(database)).and(Err(error)))
     }

@@ -6,7 +6,7 @@ use onceover_explain::text::words::{code, visible};
 use serde_json::json;
 use std::sync::Arc;
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Payloads {
     labels: Arc<[String]>,
 }

@@ -5,7 +5,7 @@
 
 use crate::rule_set::RuleSetExt;
 use onceover_engine::Engine;
-use onceover_engine::api::effects::{AddFacts, AddRecord, Decision};
+use onceover_engine::api::effects::{AddRecord, Decision};
 use onceover_engine::model::ids::{ConnId, JobId, Origin};
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, JobSpec, Payload};
 use onceover_engine::model::key::DecisionCode;
@@ -72,16 +72,7 @@ pub fn rejection(rules: RuleSet, engine: &Engine, now: Timestamp, add: &Add) -> 
         _ if rules == RuleSet::BullMq => invalid_for_bullmq(add)?.to_owned(),
         _ => return None,
     };
-    let decision = Decision {
-        code: DecisionCode::RejectedInvalid,
-        job: None,
-        generation: None,
-        owner: None,
-        other_queue: None,
-        freed: None,
-        rejection: Some(reason),
-        facts: AddFacts::default(),
-    };
+    let decision = Decision { code: DecisionCode::RejectedInvalid, rejection: Some(reason), ..Decision::default() };
     let origin = Origin::Client { conn: CONN, request: 0 };
     Some(AddRecord { origin, decision, ..engine.dry_run(now, add) })
 }

@@ -3,18 +3,7 @@
 use onceover_engine::model::rule_set::{self as engine, Rules};
 use onceover_explain::api::scenario::{LaneStrategy, RuleSet};
 use onceover_explain::api::view::{RuleSetView, StrategyOption};
-
-/// The strategies to choose from, in display order. `Ttl` is only a file's name for `Plain` with a TTL.
-const STRATEGIES: [LaneStrategy; 8] = [
-    LaneStrategy::None,
-    LaneStrategy::JobId,
-    LaneStrategy::Plain,
-    LaneStrategy::Extend,
-    LaneStrategy::Replace,
-    LaneStrategy::ExtendReplace,
-    LaneStrategy::Hash,
-    LaneStrategy::KeepLast,
-];
+use strum::IntoEnumIterator;
 
 pub(crate) trait RuleSetExt: Sized {
     const ALL: [RuleSet; 4];
@@ -78,7 +67,9 @@ impl RuleSetExt for RuleSet {
                 "Derived from the guide and source of Conveyor 1.5 with a SQL store, and not tested against Conveyor."
             }
         };
-        let strategies = STRATEGIES.into_iter().filter(|strategy| self.missing_option(*strategy).is_none());
+        // `Ttl` is only a file's name for `Plain` with a TTL.
+        let offered = LaneStrategy::iter().filter(|strategy| *strategy != LaneStrategy::Ttl);
+        let strategies = offered.filter(|strategy| self.missing_option(*strategy).is_none());
         RuleSetView {
             id: self,
             label: self.label().to_owned(),

@@ -23,6 +23,7 @@ use onceover_explain::text::{decision, words};
 use std::collections::HashMap;
 use std::sync::Arc;
 
+#[derive(Default)]
 pub struct Timeline {
     lane: u8,
     rules: RuleSet,
@@ -87,22 +88,7 @@ struct Ownership {
 
 impl Timeline {
     pub fn new(lane: u8, rules: RuleSet, payloads: Payloads) -> Timeline {
-        Timeline {
-            lane,
-            rules,
-            payloads,
-            revision: 0,
-            versions: HashMap::new(),
-            jobs: Vec::new(),
-            bands: Vec::new(),
-            identifiers: Vec::new(),
-            adds: Vec::new(),
-            deduplicated: 0,
-            rejected: 0,
-            outcomes: Vec::new(),
-            runs: Vec::new(),
-            lines: Vec::new(),
-        }
+        Timeline { lane, rules, payloads, ..Timeline::default() }
     }
 
     pub fn revision(&self) -> u64 {

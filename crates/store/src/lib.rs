@@ -52,7 +52,7 @@ pub use backup_path::{BackupPathError, check_backup_source, check_backup_target}
 pub use connect::real_path;
 pub use error::{StoreError, program};
 pub use identify::{HEADER_BYTES, MAGIC, file_uri, open_immutable};
-pub use lock_file::with_suffix;
+pub use lock_file::{owner_only_options, with_suffix};
 pub use memory::{MEMORY_PATH, MemoryStore};
 pub use records::HistoryChange;
 pub use schema::NEWEST as DATA_FORMAT;

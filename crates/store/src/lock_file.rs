@@ -103,7 +103,8 @@ pub fn with_suffix(database: &Path, suffix: &str) -> PathBuf {
 }
 
 /// Returns options that create files which only the current user can read, to keep payloads private.
-pub(crate) fn owner_only_options() -> OpenOptions {
+#[must_use]
+pub fn owner_only_options() -> OpenOptions {
     let mut options = OpenOptions::new();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);

@@ -19,7 +19,7 @@ use rusqlite::{CachedStatement, Connection, params};
 use serde::Serialize;
 use std::path::Path;
 
-pub(crate) use job_rows::{state_text, timeline_from_columns};
+pub(crate) use job_rows::timeline_from_columns;
 
 /// The `meta` row that stores the last `Change::Reserve`.
 pub(crate) const RESERVED: &str = "numbers_reserved_below";

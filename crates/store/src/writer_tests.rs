@@ -1,7 +1,6 @@
 //! Tests how rows appear in an SQLite tool, and that a few statements cover all of them.
 
 use super::job_rows::{DELETE_JOB, INSERT_JOB, UPDATE_PAYLOAD};
-use super::state_text;
 use crate::fixtures::{TempDir, full_job, full_key, insert_job, plain_job, plain_key, put_key, update_job};
 use crate::{SqliteStore, Storage};
 use onceover_engine::model::job::{StoredState, TimelineEntry};
@@ -123,6 +122,6 @@ fn state_names_match_the_engine() {
     for state in
         [StoredState::Queued, StoredState::Blocked, StoredState::Active, StoredState::Completed, StoredState::Failed]
     {
-        assert_eq!(serde_json::to_value(state).unwrap(), state_text(state));
+        assert_eq!(serde_json::to_value(state).unwrap(), <&str>::from(state));
     }
 }

@@ -103,7 +103,7 @@ type FileVersion = std::time::SystemTime;
 impl ZoneWatch {
     /// Starts watching from the current settings.
     #[must_use]
-    pub fn new() -> ZoneWatch {
+    pub fn start() -> ZoneWatch {
         let given = std::env::var("TZ").ok().map(|text| PathBuf::from(text.trim().trim_start_matches(':')));
         let own = given.filter(|file| file.is_absolute()).unwrap_or_else(|| PathBuf::from(LOCALTIME));
         // `System::find` would walk the whole folder a second time during startup.
@@ -140,12 +140,6 @@ impl ZoneWatch {
             }
             zones
         })
-    }
-}
-
-impl Default for ZoneWatch {
-    fn default() -> ZoneWatch {
-        ZoneWatch::new()
     }
 }
 

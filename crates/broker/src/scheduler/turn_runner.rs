@@ -67,7 +67,7 @@ impl TurnRunner {
         TurnRunner {
             clock: Clock::after(core.opened_at(), time),
             core: Some(core),
-            zones: ZoneWatch::new(),
+            zones: ZoneWatch::start(),
             outbox: Outbox::default(),
             hints,
             arrived: VecDeque::new(),

@@ -40,12 +40,6 @@ pub struct Range {
     pub offset: Option<usize>,
 }
 
-impl From<Option<usize>> for Range {
-    fn from(limit: Option<usize>) -> Range {
-        Range { limit, offset: None }
-    }
-}
-
 /// A tool's output, or its error message.
 pub type Response = Result<String, String>;
 
@@ -80,11 +74,11 @@ impl Row for Job {
 /// Formats the first matching rows, one per line, and adds a note if the list is incomplete.
 pub async fn list<T: Row>(
     mut pages: Listing<'_, T>,
-    range: impl Into<Range>,
+    range: Range,
     filter: impl Fn(&T) -> bool,
     write: impl Fn(&T) -> String,
 ) -> Response {
-    let Range { limit, offset } = range.into();
+    let Range { limit, offset } = range;
     let (offset, mut skipped) = (offset.unwrap_or(0), 0);
     let (limit, deadline) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + SEARCH_TIME_MAX);
     let (mut lines, mut is_cut, mut timed_out) = (Vec::new(), Vec::new(), false);

@@ -63,7 +63,7 @@ pub struct AddRecord {
 }
 
 /// The decision for an add, with the facts at the time it was made.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Decision {
     pub code: DecisionCode,
     /// The job that represents the add: the new job, the existing one or the active one. `None` if the add was rejected.

@@ -8,17 +8,24 @@ use crate::api::command::{
 impl Command {
     /// Returns whether the command leaves stored data unchanged, as queries, waits and heartbeats do.
     pub fn is_read_only(&self) -> bool {
+        self.is_query()
+            || matches!(
+                self,
+                Command::JobHeartbeat(_)
+                    | Command::JobHeartbeatBulk { .. }
+                    | Command::ExtendLock(_)
+                    | Command::ExtendLocks { .. }
+                    | Command::RegisterWorker(_)
+                    | Command::WorkerHeartbeat { .. }
+                    | Command::UnregisterWorker { .. }
+            )
+    }
+
+    /// Returns whether the command changes nothing. Heartbeats and worker registrations store nothing, but they affect locks and the
+    /// list of workers.
+    pub fn is_query(&self) -> bool {
         match self {
-            Command::Query(_)
-            | Command::WaitJob { .. }
-            | Command::JobHeartbeat(_)
-            | Command::JobHeartbeatBulk { .. }
-            | Command::ExtendLock(_)
-            | Command::ExtendLocks { .. }
-            | Command::RegisterWorker(_)
-            | Command::WorkerHeartbeat { .. }
-            | Command::UnregisterWorker { .. }
-            | Command::ListWorkers => true,
+            Command::Query(_) | Command::WaitJob { .. } | Command::ListWorkers => true,
             Command::Push { .. }
             | Command::PushBulk { .. }
             | Command::PushWithRule { .. }
@@ -26,6 +33,13 @@ impl Command {
             | Command::Ack(_)
             | Command::AckBulk { .. }
             | Command::Fail(_)
+            | Command::JobHeartbeat(_)
+            | Command::JobHeartbeatBulk { .. }
+            | Command::ExtendLock(_)
+            | Command::ExtendLocks { .. }
+            | Command::RegisterWorker(_)
+            | Command::WorkerHeartbeat { .. }
+            | Command::UnregisterWorker { .. }
             | Command::Job(_)
             | Command::Key(_)
             | Command::Queue(_)
@@ -72,13 +86,13 @@ impl Command {
                 | FlowCommand::RemoveUnprocessedChildren(_) => false,
             },
             Command::Group(GroupCommand::TotalJobCount { .. }) => true,
-            Command::Group(GroupCommand::Single { action, .. }) => action.is_read_only(),
+            Command::Group(GroupCommand::Single { action, .. }) => action.is_query(),
         }
     }
 }
 
 impl GroupAction {
-    fn is_read_only(self) -> bool {
+    fn is_query(self) -> bool {
         match self {
             GroupAction::JobsCount
             | GroupAction::ActiveCount

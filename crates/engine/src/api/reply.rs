@@ -42,7 +42,7 @@ pub struct Added {
 }
 
 /// A registered worker.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct WorkerRecord {
     pub worker_id: String,
     pub name: String,

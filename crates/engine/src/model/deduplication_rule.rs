@@ -3,7 +3,6 @@
 use crate::model::job_spec::{Add, DedupRequest, JobSpec};
 use crate::time::Millis;
 use serde::{Deserialize, Serialize};
-use std::fmt;
 use std::sync::Arc;
 
 /// Maximum number of payload fields in a rule.
@@ -38,16 +37,9 @@ pub struct DeduplicationRule {
 }
 
 /// Why a rule is invalid. The message names the field and the cause.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct InvalidRule(String);
-
-impl fmt::Display for InvalidRule {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for InvalidRule {}
 
 impl DeduplicationRule {
     /// Validates the rule, and sorts and deduplicates its fields.

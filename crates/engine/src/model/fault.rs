@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 /// The message of the timeline entry that [`Fault::Redeliver`] adds.
 pub(crate) const REDELIVERY_MESSAGE: &str = "Injected fault: redeliver";
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Fault {
     /// Applies an add twice.
     DuplicateAdd,
@@ -24,11 +25,7 @@ impl Fault {
     /// Returns the name used in the HTTP API.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            Fault::DuplicateAdd => "duplicate-add",
-            Fault::DropResponse => "drop-response",
-            Fault::Redeliver => "redeliver",
-        }
+        self.into()
     }
 }
 

@@ -141,7 +141,7 @@ impl Generation {
 }
 
 /// A queue's internal ID, never reused while the process runs. Outside the engine, queues are identified by name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct QueueId(pub u32);
 
 /// The ID of a deduplication key's entry. IDs ascend and are also the SQLite row ID.

@@ -5,7 +5,8 @@ use crate::time::Timestamp;
 use std::sync::Arc;
 
 /// What an entry of the import log describes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum ImportKind {
     Job,
     Schedule,
@@ -19,12 +20,7 @@ impl ImportKind {
     /// Returns the name that is stored in the database.
     #[must_use]
     pub fn as_str(self) -> &'static str {
-        match self {
-            ImportKind::Job => "job",
-            ImportKind::Schedule => "schedule",
-            ImportKind::Settings => "settings",
-            ImportKind::Rename => "rename",
-        }
+        self.into()
     }
 }
 

@@ -27,8 +27,22 @@ impl From<Option<Payload>> for Blob {
 }
 
 /// The persisted part of a job's state. Waiting, prioritized and delayed are derived on demand.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::IntoStaticStr,
+    strum::EnumString,
+)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum StoredState {
     /// Ready or delayed.
     Queued,
@@ -226,8 +240,9 @@ pub struct AutoRetries {
 }
 
 /// The failure reasons listed in docs/queues.md, "Dead letters".
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr, strum::EnumString)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum FailureReason {
     /// The last attempt failed, stalled or lost its lock, or a failure was unrecoverable.
     MaxAttemptsExceeded,
@@ -244,13 +259,7 @@ pub enum FailureReason {
 impl FailureReason {
     /// Returns the name used in the protocol.
     pub fn as_str(self) -> &'static str {
-        match self {
-            FailureReason::MaxAttemptsExceeded => "max_attempts_exceeded",
-            FailureReason::Timeout => "timeout",
-            FailureReason::Stalled => "stalled",
-            FailureReason::Unknown => "unknown",
-            FailureReason::ExplicitFail => "explicit_fail",
-        }
+        self.into()
     }
 }
 
@@ -276,7 +285,7 @@ pub struct LogLine {
 }
 
 /// One delivery of a job to a worker. Ownership is tracked per delivery, not per job.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Delivery {
     /// A sequence number that ascends within this process.
     pub number: u64,
@@ -321,8 +330,13 @@ impl Job {
 
     /// Returns the state that clients see.
     pub fn state_name(&self, now: Timestamp) -> JobState {
+        self.state_if_due(self.run_at.is_due(now))
+    }
+
+    /// Returns the state that clients see, given whether a queued job counts as due.
+    pub(crate) fn state_if_due(&self, is_due: bool) -> JobState {
         match self.state {
-            StoredState::Queued if !self.run_at.is_due(now) => JobState::Delayed,
+            StoredState::Queued if !is_due => JobState::Delayed,
             StoredState::Queued if self.priority > 0 => JobState::Prioritized,
             StoredState::Queued => JobState::Waiting,
             StoredState::Blocked => JobState::WaitingChildren,
@@ -392,15 +406,7 @@ impl Job {
 
     /// Returns the initial state that the job's options imply.
     pub(crate) fn requested_state(&self) -> JobState {
-        if self.spec.rare.as_ref().is_some_and(|rare| !rare.depends_on.is_empty()) {
-            JobState::WaitingChildren
-        } else if self.spec.delay.0 > 0 {
-            JobState::Delayed
-        } else if self.spec.priority > 0 {
-            JobState::Prioritized
-        } else {
-            JobState::Waiting
-        }
+        self.spec.initial_state()
     }
 
     /// Returns the first timeline entry, which is derived from the job's options where possible instead of being stored.

@@ -4,6 +4,7 @@
 
 use crate::model::add_notes::AddNotes;
 use crate::model::ids::JobId;
+use crate::model::job_state::JobState;
 use crate::model::schedule::Timing;
 use crate::time::calendar::Zones;
 use crate::time::{Millis, Timestamp};
@@ -97,6 +98,20 @@ impl JobSpec {
             || (self.remove_on_complete && !other.remove_on_complete)
             || (self.remove_on_fail && !other.remove_on_fail)
             || (requested != none && requested != rare(other))
+    }
+
+    /// Returns the initial state that the options imply.
+    #[must_use]
+    pub fn initial_state(&self) -> JobState {
+        if self.rare.as_ref().is_some_and(|rare| !rare.depends_on.is_empty()) {
+            JobState::WaitingChildren
+        } else if self.delay.0 > 0 {
+            JobState::Delayed
+        } else if self.priority > 0 {
+            JobState::Prioritized
+        } else {
+            JobState::Waiting
+        }
     }
 }
 

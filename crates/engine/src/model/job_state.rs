@@ -3,9 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 /// Selects the jobs that `Clean` removes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum CleanState {
     /// Waiting, prioritized and delayed jobs. Used if the request specifies no state.
+    #[strum(serialize = "all")]
     AnyPending,
     Waiting,
     Prioritized,
@@ -14,6 +16,7 @@ pub enum CleanState {
     /// Dead letters.
     Failed,
     /// An unknown state, or one that `Clean` never removes. Matches no jobs.
+    #[strum(serialize = "none")]
     Nothing,
 }
 
@@ -26,8 +29,22 @@ pub enum ListState {
 }
 
 /// The states that clients see. A job in any of the first five is unfinished.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::IntoStaticStr,
+    strum::EnumString,
+)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum JobState {
     /// Ready, with a priority of 0 or less.
     Waiting,
@@ -47,28 +64,11 @@ pub enum JobState {
 impl JobState {
     /// Returns the name used in the protocol.
     pub fn as_str(self) -> &'static str {
-        match self {
-            JobState::Waiting => "waiting",
-            JobState::Prioritized => "prioritized",
-            JobState::Delayed => "delayed",
-            JobState::WaitingChildren => "waiting-children",
-            JobState::Active => "active",
-            JobState::Completed => "completed",
-            JobState::Failed => "failed",
-        }
+        self.into()
     }
 
     pub fn parse(text: &str) -> Option<JobState> {
-        Some(match text {
-            "waiting" => JobState::Waiting,
-            "prioritized" => JobState::Prioritized,
-            "delayed" => JobState::Delayed,
-            "waiting-children" => JobState::WaitingChildren,
-            "active" => JobState::Active,
-            "completed" => JobState::Completed,
-            "failed" => JobState::Failed,
-            _ => return None,
-        })
+        text.parse().ok()
     }
 
     /// Returns whether a job in this state is unfinished.

@@ -6,6 +6,7 @@ use crate::model::job_spec::DedupRequest;
 use crate::model::job_state::JobState;
 use crate::time::{Millis, Timestamp};
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 /// The `dedupWindow` setting, which controls whether a key with a TTL outlives its owner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -208,10 +209,11 @@ pub struct LastAdd {
 }
 
 /// The possible decisions for an add (docs/ui.md, "Adds").
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, VariantArray)]
 pub enum DecisionCode {
     /// Created a job. Its key was not held.
     #[serde(rename = "created")]
+    #[default]
     Created,
     /// Created a job. Its key was released recently.
     #[serde(rename = "created.freed")]
@@ -282,28 +284,7 @@ pub enum Outcome {
 }
 
 impl DecisionCode {
-    pub const ALL: [DecisionCode; 20] = [
-        DecisionCode::Created,
-        DecisionCode::CreatedFreed,
-        DecisionCode::CreatedTwin,
-        DecisionCode::CreatedAgain,
-        DecisionCode::CreatedMarked,
-        DecisionCode::ExistingKey,
-        DecisionCode::ExistingJobId,
-        DecisionCode::ExistingElsewhere,
-        DecisionCode::ExistingHash,
-        DecisionCode::Extended,
-        DecisionCode::ExtendedNoTtl,
-        DecisionCode::Replaced,
-        DecisionCode::Moved,
-        DecisionCode::NextHeld,
-        DecisionCode::NextUpdated,
-        DecisionCode::RejectedExtend,
-        DecisionCode::RejectedDependents,
-        DecisionCode::RejectedInvalid,
-        DecisionCode::RejectedLimit,
-        DecisionCode::RejectedStorage,
-    ];
+    pub const ALL: [DecisionCode; Self::VARIANTS.len()] = *Self::VARIANTS.as_array().expect("the lengths are equal");
 
     /// Returns the name used in the add log, in filters and in the database.
     pub fn as_str(self) -> &'static str {

@@ -204,19 +204,12 @@ impl Snapshot {
 }
 
 /// An invalid or inconsistent row.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+#[error("{message}")]
 pub struct RestoreError {
     /// Identifies the row and the problem.
     pub message: String,
 }
-
-impl std::fmt::Display for RestoreError {
-    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for RestoreError {}
 
 /// The outcome of a dependency, from the dependent job's point of view.
 #[derive(Clone, Debug, PartialEq)]

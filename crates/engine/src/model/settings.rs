@@ -137,12 +137,14 @@ pub struct GroupOptions {
     pub limits: GroupLimits,
 }
 
-/// Returns the settings of a queue that has not been configured.
-pub fn default_settings() -> QueueSettings {
-    let stall =
-        StallConfig { enabled: true, stall_interval: Millis(30_000), max_stalls: 3, grace_period: Millis(5_000) };
-    let (limits, dlq) = (Limits::default(), DlqConfig::default());
-    QueueSettings { paused: false, stall, limits, dlq, rule: None, position: 0 }
+impl Default for QueueSettings {
+    /// Returns the settings of a queue that has not been configured.
+    fn default() -> QueueSettings {
+        let stall =
+            StallConfig { enabled: true, stall_interval: Millis(30_000), max_stalls: 3, grace_period: Millis(5_000) };
+        let (limits, dlq) = (Limits::default(), DlqConfig::default());
+        QueueSettings { paused: false, stall, limits, dlq, rule: None, position: 0 }
+    }
 }
 
 /// A rate limit of `max` jobs per `duration`.

@@ -3,11 +3,12 @@
 use crate::time::Timestamp;
 use std::fmt;
 use std::sync::Arc;
+use strum::VariantArray;
 
 pub const WEBHOOKS_MAX: usize = 100;
 
 /// An event that can trigger a webhook.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 pub enum WebhookEvent {
     /// `job.pushed`
     Pushed,
@@ -25,14 +26,7 @@ pub enum WebhookEvent {
 
 impl WebhookEvent {
     /// All events, in the order in which error messages list them.
-    pub const ALL: [WebhookEvent; 6] = [
-        WebhookEvent::Pushed,
-        WebhookEvent::Started,
-        WebhookEvent::Completed,
-        WebhookEvent::Failed,
-        WebhookEvent::Progress,
-        WebhookEvent::Alert,
-    ];
+    pub const ALL: [WebhookEvent; Self::VARIANTS.len()] = *Self::VARIANTS.as_array().expect("the lengths are equal");
 
     /// Returns the name used in the protocol.
     pub fn as_str(self) -> &'static str {
@@ -52,23 +46,31 @@ impl WebhookEvent {
 }
 
 /// The class of a URL's host or an IP address, which determines whether a webhook may call it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 pub enum AddressClass {
     /// A public address, or a host name that has yet to be resolved.
+    #[strum(to_string = "public address")]
     Public,
     /// `localhost`, 127.0.0.1, ::1.
+    #[strum(to_string = "localhost")]
     Localhost,
     /// The rest of 127/8, and such addresses embedded in IPv6.
+    #[strum(to_string = "loopback IP")]
     Loopback,
     /// 10/8, 172.16/12, 192.168/16, and other addresses that are not publicly routed.
+    #[strum(to_string = "private IP")]
     Private,
     /// fc00::/7.
+    #[strum(to_string = "private (ULA) IP")]
     UniqueLocal,
     /// 169.254/16 and fe80::/10. Cloud hosts serve their account credentials in this range.
+    #[strum(to_string = "link-local IP")]
     LinkLocal,
     /// 0/8, ::.
+    #[strum(to_string = "unspecified IP")]
     Unspecified,
     /// `*.internal`.
+    #[strum(to_string = "cloud metadata endpoints")]
     Metadata,
 }
 
@@ -83,21 +85,6 @@ impl AddressClass {
             }
             AddressClass::LinkLocal | AddressClass::Unspecified | AddressClass::Metadata => false,
         }
-    }
-}
-
-impl fmt::Display for AddressClass {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(match self {
-            AddressClass::Public => "public address",
-            AddressClass::Localhost => "localhost",
-            AddressClass::Loopback => "loopback IP",
-            AddressClass::Private => "private IP",
-            AddressClass::UniqueLocal => "private (ULA) IP",
-            AddressClass::LinkLocal => "link-local IP",
-            AddressClass::Unspecified => "unspecified IP",
-            AddressClass::Metadata => "cloud metadata endpoints",
-        })
     }
 }
 

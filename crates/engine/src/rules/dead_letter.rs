@@ -11,7 +11,7 @@ use crate::model::ids::{Generation, JobId, QueueId};
 use crate::model::job::{AutoRetries, FailureReason, StoredState};
 use crate::model::key::FreedBy;
 use crate::model::limits::RESPONSE_RECORDS_MAX;
-use crate::model::settings::{DlqConfig, default_settings};
+use crate::model::settings::{DlqConfig, QueueSettings};
 use crate::state::Engine;
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, VecDeque};
@@ -31,7 +31,7 @@ impl Engine {
             DeadLetterCommand::Stats { queue } => self.dlq_stats(queue),
             DeadLetterCommand::Remove { queue, id } => self.remove_dlq_job(now, &queue, &id),
             DeadLetterCommand::Config { queue } => {
-                let config = self.queues.find(&queue).map_or(default_settings().dlq, |queue| queue.settings.dlq);
+                let config = self.queues.find(&queue).map_or(QueueSettings::default().dlq, |queue| queue.settings.dlq);
                 Reply::DlqConfig(self.dlq_config(config))
             }
             DeadLetterCommand::Configure { queue, patch } => self.set_dlq_config(now, &queue, patch),
@@ -105,7 +105,7 @@ impl Engine {
     /// Handles SetDlqConfig. Existing timestamps are kept, but a retry runs only while the queue has automatic retries enabled. A patch
     /// that changes nothing does not create the queue.
     fn set_dlq_config(&mut self, now: Timestamp, name: &Arc<str>, patch: DlqPatch) -> Reply {
-        let old = self.queues.find(name).map_or(default_settings().dlq, |queue| queue.settings.dlq);
+        let old = self.queues.find(name).map_or(QueueSettings::default().dlq, |queue| queue.settings.dlq);
         let mut new = patch.apply(old);
         // A limit equal to the broker's default is not stored.
         let of_broker = self.dlq_config(DlqConfig { max_entries: None, ..new }).max_entries;

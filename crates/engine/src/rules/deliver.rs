@@ -104,16 +104,8 @@ impl Engine {
         job.last_heartbeat = now;
         // Copy the job before attaching its delivery. The token is returned separately.
         let record = JobRecord { job: job.clone(), state: JobState::Active };
-        job.delivery = Some(Box::new(Delivery {
-            number,
-            conn,
-            conn_lost_at: None,
-            lock,
-            detached,
-            stall_candidate: false,
-            skipped: Millis(0),
-            list: None,
-        }));
+        job.delivery =
+            Some(Box::new(Delivery { number, conn, lock, detached, skipped: Millis(0), ..Delivery::default() }));
         if let Some(rare) = job.extra.rare.as_deref_mut() {
             // From now on, only this delivery's result is accepted.
             rare.late_token = None;

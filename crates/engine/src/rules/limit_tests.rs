@@ -283,7 +283,7 @@ fn the_rate_is_exact_over_a_minute() {
 
 #[test]
 fn settings_without_limits_are_the_default() {
-    let QueueSettings { limits, .. } = crate::model::settings::default_settings();
+    let QueueSettings { limits, .. } = QueueSettings::default();
     assert_eq!(limits, Limits::default());
 }
 

@@ -5,7 +5,6 @@ use crate::api::effects::Effects;
 use crate::api::notice::Field;
 use crate::api::reply::{Reply, WorkerRecord};
 use crate::model::job::{Job, StoredState};
-use crate::model::job_state::CleanState;
 use crate::state::Engine;
 use crate::time::Timestamp;
 use std::sync::Arc;
@@ -196,7 +195,7 @@ fn notify_bulk(at: Timestamp, change: &ChunkedCommand, count: u64, effects: &mut
         ChunkedCommand::Obliterate { queue } => effects.notify(at, "queue:obliterated", [("queue", queue.into())]),
         ChunkedCommand::Drain { queue } => effects.notify(at, "queue:drained", [("queue", queue.into()), jobs]),
         ChunkedCommand::Clean { queue, state, .. } => {
-            let fields = [("queue", queue.into()), ("state", clean_state(*state).into()), jobs];
+            let fields = [("queue", queue.into()), ("state", <&str>::from(state).into()), jobs];
             effects.notify(at, "queue:cleaned", fields);
         }
         ChunkedCommand::RetryDlq { queue, id: Some(id), filter: None, .. } => {
@@ -205,18 +204,6 @@ fn notify_bulk(at: Timestamp, change: &ChunkedCommand, count: u64, effects: &mut
         ChunkedCommand::RetryDlq { queue, .. } => effects.notify(at, "dlq:retry-all", [("queue", queue.into()), jobs]),
         ChunkedCommand::PurgeDlq { queue } => effects.notify(at, "dlq:purged", [("queue", queue.into()), jobs]),
         ChunkedCommand::PromoteJobs { .. } | ChunkedCommand::RetryCompleted { .. } => {}
-    }
-}
-
-fn clean_state(state: CleanState) -> &'static str {
-    match state {
-        CleanState::AnyPending => "all",
-        CleanState::Waiting => "waiting",
-        CleanState::Prioritized => "prioritized",
-        CleanState::Delayed => "delayed",
-        CleanState::Completed => "completed",
-        CleanState::Failed => "failed",
-        CleanState::Nothing => "none",
     }
 }
 

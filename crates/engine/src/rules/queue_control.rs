@@ -9,7 +9,7 @@ use crate::model::ids::{EntryId, Generation, JobId, QueueId};
 use crate::model::job::{Job, StoredState};
 use crate::model::job_state::JobState;
 use crate::model::key::FreedBy;
-use crate::model::settings::{StallConfig, default_settings};
+use crate::model::settings::{QueueSettings, StallConfig};
 use crate::state::Engine;
 use crate::time::Timestamp;
 use std::collections::VecDeque;
@@ -94,7 +94,7 @@ impl Engine {
 
     /// Returns a queue's stall configuration, or the defaults if the queue does not exist.
     pub(crate) fn stall_of(&self, name: &str) -> StallConfig {
-        self.queues.find(name).map_or(default_settings().stall, |queue| queue.settings.stall)
+        self.queues.find(name).map_or(QueueSettings::default().stall, |queue| queue.settings.stall)
     }
 
     /// Handles RemoveDeduplicationKey. The key's owner is not removed.

@@ -32,17 +32,11 @@ impl Engine {
         let worker = self.workers.by_id.entry(id.clone()).or_insert_with(|| WorkerRecord {
             worker_id: id,
             name: info.name,
-            queues: Vec::new(),
             concurrency: 1,
-            hostname: String::new(),
-            pid: 0,
             registered_at: info.started_at.unwrap_or(now),
             last_seen: now,
-            active_jobs: 0,
-            processed: 0,
-            failed: 0,
-            full_since: None,
             conn,
+            ..WorkerRecord::default()
         });
         worker.queues = info.queues;
         worker.concurrency = info.concurrency;

@@ -9,7 +9,7 @@ use crate::model::job::{Job, StoredState};
 use crate::model::job_spec::JobSpec;
 use crate::model::job_state::JobState;
 use crate::model::limits::SHARED_SPECS_MAX;
-use crate::model::settings::{Affinity, GroupLimits, GroupOptions, QueueSettings, default_settings};
+use crate::model::settings::{Affinity, GroupLimits, GroupOptions, QueueSettings};
 use crate::state::groups::{Group, Groups};
 use crate::state::limiter::{Availability, RateLimiter};
 use crate::state::parked::ParkedPulls;
@@ -19,7 +19,7 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Queue {
     pub(crate) id: QueueId,
     pub(crate) name: Arc<str>,
@@ -56,28 +56,7 @@ pub(crate) struct Queue {
 
 impl Queue {
     fn new(id: QueueId, name: Arc<str>) -> Queue {
-        Queue {
-            id,
-            name,
-            registered: false,
-            settings: default_settings(),
-            limiter: RateLimiter::default(),
-            ready: Ready::default(),
-            groups: Groups::default(),
-            priorities: BTreeMap::new(),
-            delayed: RankedSet::default(),
-            active: RankedSet::default(),
-            blocked: RankedSet::default(),
-            completed: RankedSet::default(),
-            failed: RankedSet::default(),
-            by_age: Default::default(),
-            parked: ParkedPulls::default(),
-            polled_at: None,
-            keys: RankedSet::default(),
-            totals: Totals::default(),
-            emptying_commands: 0,
-            specs: VecDeque::new(),
-        }
+        Queue { id, name, ..Queue::default() }
     }
 
     /// Interns a spec among the recently used ones. Most jobs in a queue differ only in payload and identity, so a million of them can
@@ -109,7 +88,8 @@ impl Queue {
             StoredState::Failed => self.failed.insert((finished_at(job), job.generation)),
         };
         assert!(is_new, "a job is in exactly one set: {}", job.id);
-        self.by_age[listed_as(job) as usize].insert((job.created_at, job.generation));
+        // A delayed job that is due stays listed as delayed until the next tick.
+        self.by_age[job.state_if_due(job.ready) as usize].insert((job.created_at, job.generation));
         if job.state == StoredState::Queued {
             *self.priorities.entry(job.priority).or_default() += 1;
         }
@@ -133,7 +113,8 @@ impl Queue {
             StoredState::Failed => self.failed.remove(&(finished_at(job), job.generation)),
         };
         assert!(was_there, "a job is in the set of its state: {}", job.id);
-        let was_listed = self.by_age[listed_as(job) as usize].remove(&(job.created_at, job.generation));
+        let was_listed = // A delayed job that is due stays listed as delayed until the next tick.
+ self.by_age[job.state_if_due(job.ready) as usize].remove(&(job.created_at, job.generation));
         assert!(was_listed, "a job is listed by its age: {}", job.id);
         if job.state == StoredState::Queued {
             decrement(&mut self.priorities, &job.priority);
@@ -224,20 +205,7 @@ impl Queue {
             && self.keys.is_empty()
             && self.groups.is_empty()
             && self.emptying_commands == 0
-            && self.settings == QueueSettings { position: self.settings.position, ..default_settings() }
-    }
-}
-
-/// Returns the state under which a job is listed. A delayed job that is due stays listed as delayed until the next tick.
-fn listed_as(job: &Job) -> JobState {
-    match job.state {
-        StoredState::Queued if !job.ready => JobState::Delayed,
-        StoredState::Queued if job.priority > 0 => JobState::Prioritized,
-        StoredState::Queued => JobState::Waiting,
-        StoredState::Blocked => JobState::WaitingChildren,
-        StoredState::Active => JobState::Active,
-        StoredState::Completed => JobState::Completed,
-        StoredState::Failed => JobState::Failed,
+            && self.settings == QueueSettings { position: self.settings.position, ..QueueSettings::default() }
     }
 }
 
@@ -308,7 +276,7 @@ impl Queues {
     /// Removes a queue from the list, and resets its settings and totals.
     pub(crate) fn reset(&mut self, id: QueueId) {
         let queue = self.get_mut(id);
-        queue.settings = default_settings();
+        queue.settings = QueueSettings::default();
         queue.totals = Totals::default();
         if std::mem::take(&mut queue.registered) {
             let name = Arc::clone(&queue.name);

@@ -67,7 +67,6 @@ pub struct NewAdd {
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct BackoffOptions {
-    #[serde(default)]
     pub kind: Option<BackoffKind>,
     pub delay_ms: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -91,28 +90,20 @@ pub struct RepeatOptions {
     /// The interval from completion to the next run. If absent, `pattern` applies.
     pub every_ms: Option<u64>,
     /// A cron expression.
-    #[serde(default)]
     pub pattern: Option<String>,
-    #[serde(default)]
     pub tz: Option<String>,
     /// Whether the first run starts immediately. Defaults to true for an interval and false for a pattern.
-    #[serde(default)]
     pub immediately: Option<bool>,
     /// In milliseconds since the epoch, like `endDate`.
-    #[serde(default)]
     pub start_date: Option<i64>,
-    #[serde(default)]
     pub end_date: Option<i64>,
     /// Maximum number of repetitions.
-    #[serde(default)]
     pub limit: Option<u64>,
     /// The zero-based number of this occurrence.
     #[serde(default)]
     pub count: u64,
     /// Shifts later runs. A negative value makes them earlier.
-    #[serde(default)]
     pub offset_ms: Option<i64>,
     /// The client's name for the series.
-    #[serde(default)]
     pub job_id: Option<String>,
 }

@@ -2,10 +2,7 @@
 //!
 //! An expected rejection is an `ActionResult` with `ok: false`. `ApiError` is for requests that could not be processed.
 
-use crate::api::view::{
-    ActionResult, AlertSummary, ApiError, ApiErrorCode, BrokerState, DedupWindow, NavCounts, Overview, RedisPortView,
-    RefusalCode,
-};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, Overview, RefusalCode};
 use onceover_backend::ErrorKind;
 
 /// The result of an action, or the error that prevented it from running.
@@ -20,21 +17,9 @@ pub fn add_not_found(seq: u64) -> ApiError {
     not_found(format!("Add #{seq} is no longer in the add log."))
 }
 
-/// Returns the result for a successful action.
+/// Returns the result for a successful action. Its revision is set when the response is sent.
 pub fn done(message: String) -> ActionResult {
-    ActionResult {
-        ok: true,
-        message,
-        code: None,
-        detail: None,
-        job_id: None,
-        seq: None,
-        undo: None,
-        left_alone: Vec::new(),
-        ending: None,
-        // Set when the response is sent.
-        revision: 0,
-    }
+    ActionResult { ok: true, message, ..ActionResult::default() }
 }
 
 /// Returns the result for a rejected action.
@@ -50,35 +35,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Returns an overview with placeholder values.
 pub fn placeholder() -> Overview {
-    Overview {
-        revision: 0,
-        now: 0,
-        stale_at: None,
-        version: VERSION.to_owned(),
-        broker: BrokerState::Stopped,
-        host: String::new(),
-        port: 0,
-        http_url: None,
-        redis: RedisPortView::default(),
-        data_file: None,
-        data_bytes: 0,
-        clock_offset_ms: None,
-        storage_trouble: None,
-        started_at: 0,
-        counts: NavCounts::default(),
-        adds_per_s: 0.0,
-        connections: 0,
-        workers: 0,
-        dedup_window: DedupWindow::Ttl,
-        ever_connected: false,
-        last_client: None,
-        first_add_seq: None,
-        read_only: false,
-        notices: Vec::new(),
-        alarms: Vec::new(),
-        alerts: AlertSummary::default(),
-        place: None,
-    }
+    Overview { version: VERSION.to_owned(), ..Overview::default() }
 }
 
 impl From<onceover_backend::Error> for ApiError {

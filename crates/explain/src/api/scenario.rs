@@ -59,7 +59,6 @@ pub struct ComparedAdd {
 pub struct LaneSpec {
     pub strategy: LaneStrategy,
     /// Up to 3,600,000. Allowed only for strategies that have a key.
-    #[serde(default)]
     pub ttl_ms: Option<u32>,
     /// Up to 3,600,000.
     #[serde(default)]
@@ -84,7 +83,7 @@ pub enum RuleSet {
     Conveyor,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::EnumIter)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum LaneStrategy {
@@ -127,7 +126,6 @@ pub struct ScriptStep {
     pub at_ms: u32,
     pub act: ScriptAction,
     /// Shown next to the step in the log.
-    #[serde(default)]
     pub note: Option<String>,
 }
 
@@ -141,16 +139,13 @@ pub enum ScriptAction {
         /// The payload version, starting at 1.
         v: u32,
         /// Overrides the scenario's key or job ID.
-        #[serde(default)]
         key: Option<String>,
         /// Overrides the scenario's queue.
-        #[serde(default)]
         queue: Option<String>,
     },
     Work {
         what: WorkerAction,
         /// The zero-based lane, or absent for all lanes.
-        #[serde(default)]
         lane: Option<u8>,
     },
 }

@@ -5,42 +5,34 @@ use crate::api::result::bad_request;
 use crate::api::view::{Action, ApiError};
 use crate::query::limits::BULK_JOBS_MAX;
 use crate::text::words::{count, plural};
+use onceover_backend::JobChange;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BulkAction {
-    Retry,
-    Remove,
-    Promote,
+pub fn job_change(action: Action) -> Result<JobChange, ApiError> {
+    match action {
+        Action::Retry => Ok(JobChange::Retry),
+        Action::Remove => Ok(JobChange::Remove),
+        Action::Promote => Ok(JobChange::Promote),
+        Action::Release
+        | Action::Window
+        | Action::Replay
+        | Action::Pause
+        | Action::Resume
+        | Action::Edit
+        | Action::Fail
+        | Action::Return
+        | Action::Drain
+        | Action::Clean
+        | Action::Obliterate => Err(bad_request("action: must be retry, remove or promote")),
+    }
 }
 
-impl BulkAction {
-    pub fn from_action(action: Action) -> Result<BulkAction, ApiError> {
-        match action {
-            Action::Retry => Ok(BulkAction::Retry),
-            Action::Remove => Ok(BulkAction::Remove),
-            Action::Promote => Ok(BulkAction::Promote),
-            Action::Release
-            | Action::Window
-            | Action::Replay
-            | Action::Pause
-            | Action::Resume
-            | Action::Edit
-            | Action::Fail
-            | Action::Return
-            | Action::Drain
-            | Action::Clean
-            | Action::Obliterate => Err(bad_request("action: must be retry, remove or promote")),
-        }
-    }
-
-    /// Formats the result message, such as "Retried 3 jobs."
-    pub fn message(self, jobs: u64) -> String {
-        let jobs = plural(jobs, "job");
-        match self {
-            BulkAction::Retry => format!("Retried {jobs}."),
-            BulkAction::Remove => format!("Removed {jobs}."),
-            BulkAction::Promote => format!("Promoted {jobs}."),
-        }
+/// Formats the result message, such as "Retried 3 jobs."
+pub fn change_message(change: JobChange, jobs: u64) -> String {
+    let jobs = plural(jobs, "job");
+    match change {
+        JobChange::Retry => format!("Retried {jobs}."),
+        JobChange::Remove => format!("Removed {jobs}."),
+        JobChange::Promote => format!("Promoted {jobs}."),
     }
 }
 

@@ -67,11 +67,7 @@ pub fn invalid(revision: u64, now: i64, Invalid { field, message: why }: Invalid
         warn: true,
         field,
         why,
-        facts: Vec::new(),
-        data_bytes: None,
-        notes: Vec::new(),
-        uncertain: None,
-        blocking_key: None,
+        ..DryRun::default()
     }
 }
 

@@ -114,20 +114,14 @@ impl<C: Fn() -> Option<String>> AddFacts<'_, C> {
             id_text,
             decision: self.decision,
             chip: words::chip(self.decision),
-            warn: false,
             job_id: self.job.map(|id| id.to_string()),
             why,
             short,
-            lost: None,
-            facts: Vec::new(),
             data_preview: self.data.map_or_else(String::new, Data::preview),
             size_bytes: self.data_bytes.unwrap_or(0),
             took_us: self.latency_us.unwrap_or(0),
             replay_of: self.replay_of,
-            bulk: None,
-            fault: None,
-            cut: false,
-            group: None,
+            ..AddRow::default()
         }
     }
 

@@ -3,28 +3,11 @@
 use crate::api::view::{KeyAlert, KeyAlertCode, Severity};
 use crate::text::key::holder;
 use onceover_backend::{JobState, Key, KeyKind, Owner, StuckReason};
-
-/// All alert codes, most severe first.
-const CODES: [KeyAlertCode; 13] = [
-    KeyAlertCode::OwnerMissing,
-    KeyAlertCode::OwnerEnded,
-    KeyAlertCode::Retained,
-    KeyAlertCode::Renewed,
-    KeyAlertCode::Blocked,
-    KeyAlertCode::WorkerGone,
-    KeyAlertCode::LeaseLost,
-    KeyAlertCode::Twin,
-    KeyAlertCode::NoWorker,
-    KeyAlertCode::Starving,
-    KeyAlertCode::Paused,
-    KeyAlertCode::LongHold,
-    KeyAlertCode::DataLost,
-];
+use strum::VariantArray;
 
 /// Returns the position of `code` in order of severity. Lower is more severe.
 pub fn severity_index(code: KeyAlertCode) -> u32 {
-    let index = CODES.iter().position(|other| *other == code);
-    index.expect("CODES lists every code") as u32
+    code as u32
 }
 
 /// A bit set of alert codes.
@@ -58,7 +41,7 @@ impl AlertCodes {
 
     /// Iterates over the codes, most severe first.
     pub fn iter(self) -> impl Iterator<Item = KeyAlertCode> {
-        CODES.into_iter().enumerate().filter(move |(index, _)| self.bits >> index & 1 == 1).map(|(_, code)| code)
+        KeyAlertCode::VARIANTS.iter().copied().filter(move |code| self.bits >> severity_index(*code) & 1 == 1)
     }
 
     /// Returns the highest severity in the set, from 1 (info) to 3 (error), or 0 if the set is empty.
@@ -85,25 +68,6 @@ pub fn severity(code: KeyAlertCode) -> Severity {
         | KeyAlertCode::NoWorker
         | KeyAlertCode::Starving => Severity::Warn,
         KeyAlertCode::Paused | KeyAlertCode::LongHold | KeyAlertCode::DataLost => Severity::Info,
-    }
-}
-
-/// Returns the name of `code` as it appears in filters and JSON.
-pub fn code_name(code: KeyAlertCode) -> &'static str {
-    match code {
-        KeyAlertCode::OwnerMissing => "owner_missing",
-        KeyAlertCode::OwnerEnded => "owner_ended",
-        KeyAlertCode::Retained => "retained",
-        KeyAlertCode::Renewed => "renewed",
-        KeyAlertCode::Blocked => "blocked",
-        KeyAlertCode::WorkerGone => "worker_gone",
-        KeyAlertCode::LeaseLost => "lease_lost",
-        KeyAlertCode::Twin => "twin",
-        KeyAlertCode::NoWorker => "no_worker",
-        KeyAlertCode::Paused => "paused",
-        KeyAlertCode::Starving => "starving",
-        KeyAlertCode::LongHold => "long_hold",
-        KeyAlertCode::DataLost => "data_lost",
     }
 }
 

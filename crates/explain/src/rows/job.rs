@@ -6,7 +6,8 @@ use crate::payload::{self, Needle};
 use crate::query::filter::{Fields, Filter, Kind, Row};
 use crate::query::filter_choices;
 use crate::rows::excerpt::excerpt_around;
-use crate::rows::values::{Data, Id, Predicate, Queue, any_has_word, state_view};
+use crate::rows::values::{Data, Id, Predicate, Queue, any_has_word};
+use crate::text::words::backend_state_view;
 use onceover_backend::JobState as BackendState;
 
 /// The fields that a job filter can use.
@@ -63,6 +64,21 @@ pub fn parse_filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
     })
 }
 
+/// Counts `jobs` more jobs in the total and in `state`. Jobs that are gone count only in the total.
+pub fn add_to_counts(counts: &mut JobCounts, state: JobState, jobs: u64) {
+    counts.all += jobs;
+    *match state {
+        JobState::Waiting => &mut counts.waiting,
+        JobState::Prioritized => &mut counts.prioritized,
+        JobState::Delayed => &mut counts.delayed,
+        JobState::Active => &mut counts.active,
+        JobState::WaitingChildren => &mut counts.waiting_children,
+        JobState::Completed => &mut counts.completed,
+        JobState::Failed => &mut counts.failed,
+        JobState::Gone => return,
+    } += jobs;
+}
+
 pub fn count_in_state(counts: &JobCounts, state: JobState) -> u64 {
     match state {
         JobState::Waiting => counts.waiting,
@@ -105,21 +121,17 @@ impl JobFacts<'_> {
             custom_id: true,
             name: self.name.to_owned(),
             queue: self.queue.display.to_owned(),
-            state: state_view(self.state),
+            state: backend_state_view(self.state),
             key,
             attempts_made: u32::try_from(self.started_attempts.unwrap_or(0)).unwrap_or(u32::MAX),
             attempts_unknown: self.started_attempts.is_none(),
-            attempts_max: None,
             created_at: self.added_at,
             run_at: self.runs_at.filter(|_| self.state == BackendState::Delayed),
             started_at: self.started_at,
             finished_at: self.finished_at,
             error: self.error.and_then(|error| error.lines().next()).map(str::to_owned),
-            stalls: 0,
-            holder: None,
             reason: self.reason.map(str::to_owned),
-            found: None,
-            large_bytes: None,
+            ..JobRow::default()
         }
     }
 

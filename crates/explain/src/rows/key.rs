@@ -7,8 +7,9 @@ use crate::query::filter::{Fields, Filter, Kind, Row, literal_values};
 use crate::query::filter_choices;
 use crate::query::limits::PAGE_ROWS_MAX;
 use crate::query::paging::{Page, Rank, SortKey};
-use crate::rows::alert_codes::{AlertCodes, code_name};
-use crate::rows::values::{Id, Predicate, Queue, any_has_word, state_view};
+use crate::rows::alert_codes::AlertCodes;
+use crate::rows::values::{Id, Predicate, Queue, any_has_word};
+use crate::text::words::backend_state_view;
 use onceover_backend::JobState;
 use onceover_engine::time::Millis;
 
@@ -133,21 +134,18 @@ impl<'a, O: Fn() -> (JobState, Option<Strategy>)> KeyFacts<'a, O> {
             key: self.key.to_owned(),
             kind: self.kind,
             owner_id: self.owner_id.map_or_else(String::new, |id| id.to_string()),
-            owner_state: state_view(state),
+            owner_state: backend_state_view(state),
             generation,
             registered_at: self.held_since,
             ttl_ms: self.ttl_ms,
             expires_at: self.expires_at,
             strategy,
             collapsed: self.deduplicated,
-            data_differs: 0,
             extended: self.extended,
             replaced: self.replaced,
-            last_decision: None,
             stuck: self.alerts.is_stuck(),
             attention,
-            holder: None,
-            missing_owner: None,
+            ..KeyRow::default()
         }
     }
 }
@@ -162,7 +160,7 @@ impl<O: Fn() -> (JobState, Option<Strategy>)> Row<Field> for KeyFacts<'_, O> {
             Field::Strategy => (self.owner)()
                 .1
                 .is_some_and(|strategy| is(strategy_name(strategy)) || (strategy == Strategy::Plain && is("plain"))),
-            Field::Alert => self.alerts.iter().any(|code| is(code_name(code))),
+            Field::Alert => self.alerts.iter().any(|code| is(code.into())),
             Field::TimeLeft | Field::Age | Field::Deduplicated | Field::Extended | Field::Replaced => false,
         }
     }
@@ -206,9 +204,7 @@ pub fn urgency(alerts: AlertCodes, expires_at: Option<i64>, deduplicated: u64) -
 
 /// Ranks active owners first, then pending ones in the order in which they will run, then finished ones.
 fn state_rank(state: JobState) -> i64 {
-    use JobState::{Active, Completed, Delayed, Failed, Prioritized, Waiting, WaitingChildren};
-    let order = [Active, Prioritized, Waiting, Delayed, WaitingChildren, Failed, Completed];
-    order.iter().position(|other| *other == state).unwrap_or(order.len()) as i64
+    JobState::LISTED.iter().position(|other| *other == state).unwrap_or(JobState::LISTED.len()) as i64
 }
 
 fn strategy_name(strategy: Strategy) -> &'static str {

@@ -1,11 +1,11 @@
 //! The values that keys, jobs and adds have in common, in the forms that the local broker and connections store them.
 
-use crate::api::view::{JobState, Text};
+use crate::api::view::Text;
 use crate::payload::{self, Needle};
 use crate::query::limits::{PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
 use crate::text::content::text_or_size;
 use crate::text::visible;
-use onceover_backend::{Content, JobState as BackendState};
+use onceover_backend::Content;
 use onceover_engine::model::ids::JobId;
 use std::cell::Cell;
 use std::fmt;
@@ -131,18 +131,4 @@ pub fn qualified_id(queue: &str, id: &str) -> String {
 pub fn split_qualified_id(name: &str) -> Option<(String, &str)> {
     let (queue, id) = name.split_once('/')?;
     Some((queue.replace("%2F", "/").replace("%25", "%"), id))
-}
-
-/// Converts a backend's job state to the API's. An owner that is not a valid job for the key counts as gone.
-pub fn state_view(state: BackendState) -> JobState {
-    match state {
-        BackendState::Active => JobState::Active,
-        BackendState::Prioritized => JobState::Prioritized,
-        BackendState::Waiting => JobState::Waiting,
-        BackendState::Delayed => JobState::Delayed,
-        BackendState::WaitingChildren => JobState::WaitingChildren,
-        BackendState::Failed => JobState::Failed,
-        BackendState::Completed => JobState::Completed,
-        BackendState::Gone | BackendState::OtherJob | BackendState::InNoList => JobState::Gone,
-    }
 }

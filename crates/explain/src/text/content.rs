@@ -20,11 +20,6 @@ pub fn text_or_size(value: &Content) -> Cow<'_, str> {
     }
 }
 
-/// Explains that a search left out rows, such as jobs, whose large values it did not read. Returns `None` if there are none.
-pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
-    (rows > 0).then(|| omission_note(&Omission::Unsearched(rows), noun))
-}
-
 /// Explains in one paragraph why a list of rows, such as jobs, is incomplete. Returns `None` if it is complete.
 pub fn incomplete_note(omissions: &[Omission], noun: &str) -> Option<String> {
     let mut notes: Vec<String> = Vec::new();

@@ -3,6 +3,7 @@
 pub use onceover_backend::join_list;
 
 use crate::api::view::{Chip, JobState, Strategy};
+use onceover_backend::JobState as BackendState;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::DedupRequest;
 use onceover_engine::model::job_state::JobState as EngineJobState;
@@ -215,15 +216,34 @@ pub fn jobs_in_state(state: Option<EngineJobState>) -> String {
 
 /// Converts an engine state to the API's. `None` becomes `Gone`.
 pub fn state_view(state: Option<EngineJobState>) -> JobState {
+    backend_state_view(backend_state(state))
+}
+
+/// Converts a backend's job state to the API's. An owner that is not a valid job for the key counts as gone.
+pub fn backend_state_view(state: BackendState) -> JobState {
     match state {
-        None => JobState::Gone,
-        Some(EngineJobState::Waiting) => JobState::Waiting,
-        Some(EngineJobState::Prioritized) => JobState::Prioritized,
-        Some(EngineJobState::Delayed) => JobState::Delayed,
-        Some(EngineJobState::WaitingChildren) => JobState::WaitingChildren,
-        Some(EngineJobState::Active) => JobState::Active,
-        Some(EngineJobState::Completed) => JobState::Completed,
-        Some(EngineJobState::Failed) => JobState::Failed,
+        BackendState::Active => JobState::Active,
+        BackendState::Prioritized => JobState::Prioritized,
+        BackendState::Waiting => JobState::Waiting,
+        BackendState::Delayed => JobState::Delayed,
+        BackendState::WaitingChildren => JobState::WaitingChildren,
+        BackendState::Failed => JobState::Failed,
+        BackendState::Completed => JobState::Completed,
+        BackendState::Gone | BackendState::OtherJob | BackendState::InNoList => JobState::Gone,
+    }
+}
+
+/// Converts an engine state to a backend's. `None` becomes `Gone`.
+pub fn backend_state(state: Option<EngineJobState>) -> BackendState {
+    match state {
+        Some(EngineJobState::Active) => BackendState::Active,
+        Some(EngineJobState::Prioritized) => BackendState::Prioritized,
+        Some(EngineJobState::Waiting) => BackendState::Waiting,
+        Some(EngineJobState::Delayed) => BackendState::Delayed,
+        Some(EngineJobState::WaitingChildren) => BackendState::WaitingChildren,
+        Some(EngineJobState::Failed) => BackendState::Failed,
+        Some(EngineJobState::Completed) => BackendState::Completed,
+        None => BackendState::Gone,
     }
 }
 
@@ -286,19 +306,6 @@ pub fn chip(decision: DecisionCode) -> Chip {
     }
 }
 
-/// Returns the name of a decision group in filters.
-pub fn chip_word(chip: Chip) -> &'static str {
-    match chip {
-        Chip::Created => "created",
-        Chip::Returned => "returned",
-        Chip::Extended => "extended",
-        Chip::Replaced => "replaced",
-        Chip::Moved => "moved",
-        Chip::Held => "held",
-        Chip::Rejected => "rejected",
-    }
-}
-
 /// Returns the values that a `decision:` filter accepts for this code.
 pub fn decision_names(decision: DecisionCode) -> impl Iterator<Item = &'static str> {
     let (code, group) = (decision.as_str(), chip(decision));
@@ -309,7 +316,7 @@ pub fn decision_names(decision: DecisionCode) -> impl Iterator<Item = &'static s
         Chip::Created | Chip::Extended | Chip::Replaced | Chip::Rejected => None,
     };
     let head = code.split_once('.').map(|(head, _)| head);
-    [Some(code), Some(chip_word(group)), alias, head].into_iter().flatten()
+    [Some(code), Some(group.into()), alias, head].into_iter().flatten()
 }
 
 /// Names a decision for display.
@@ -318,7 +325,7 @@ pub fn chip_label(chip: Chip) -> &'static str {
         Chip::Returned => "deduplicated",
         Chip::Moved => "key transferred",
         Chip::Held => "deferred",
-        Chip::Created | Chip::Extended | Chip::Replaced | Chip::Rejected => chip_word(chip),
+        Chip::Created | Chip::Extended | Chip::Replaced | Chip::Rejected => chip.into(),
     }
 }
 

@@ -229,11 +229,10 @@ impl Call {
         self
     }
 
-    fn with(mut self, name: &str, write: impl FnOnce(&mut BytesMut)) -> Call {
+    fn with(self, name: &str, write: impl FnOnce(&mut BytesMut)) -> Call {
         let mut value = BytesMut::new();
         write(&mut value);
-        self.fields.push((name.to_owned(), value.to_vec()));
-        self
+        self.raw(name, value.to_vec())
     }
 
     /// Encodes the command as a MessagePack map.
@@ -344,11 +343,8 @@ fn write_renamed(out: &mut BytesMut, add: Map<'_>, name: &str, field: &str) {
 /// Converts a response frame to JSON.
 fn parse_response(frame: &[u8]) -> JsonResponse {
     let body = &frame[FRAME_HEADER_BYTES..];
-    let ok = match Raw::parse(body).map(Raw::value) {
-        Ok(Value::Map(map)) => map.get("ok").is_some_and(|ok| ok.value() == Value::Bool(true)),
-        Ok(_) | Err(_) => false,
-    };
-    JsonResponse { ok, json: to_json(body) }
+    let ok = Raw::parse(body).ok().and_then(as_map).and_then(|map| map.get("ok"));
+    JsonResponse { ok: ok.is_some_and(|ok| ok.value() == Value::Bool(true)), json: to_json(body) }
 }
 
 /// Describes a decision with the same wording as the add log.

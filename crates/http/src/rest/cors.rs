@@ -14,18 +14,9 @@ impl Default for Cors {
 }
 
 /// The policy would let any website use a broker that has no tokens.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("CORS_ALLOW_ORIGIN contains * or null, which allows any website. Set AUTH_TOKENS, or list specific origins.")]
 pub struct CorsError;
-
-impl std::fmt::Display for CorsError {
-    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.write_str(
-            "CORS_ALLOW_ORIGIN contains * or null, which allows any website. Set AUTH_TOKENS, or list specific origins.",
-        )
-    }
-}
-
-impl std::error::Error for CorsError {}
 
 impl Cors {
     /// Reads `CORS_ALLOW_ORIGIN`, a comma-separated list or `*`, through `lookup`. `is_open` means that the broker has no

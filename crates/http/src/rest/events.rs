@@ -295,22 +295,14 @@ impl Subscriber {
     }
 }
 
-pub async fn all(State(rest): State<Arc<Rest>>, Extension(access): Extension<Access>, headers: HeaderMap) -> Response {
-    open(&rest, None, access, &headers)
-}
-
-/// Streams all events except the job events of other queues.
-pub async fn for_queue(
+/// Opens an event stream. If the path names a queue, the stream omits the job events of other queues.
+pub async fn open(
     State(rest): State<Arc<Rest>>,
     Extension(access): Extension<Access>,
     params: RawPathParams,
     headers: HeaderMap,
 ) -> Response {
     let queue = params.iter().find(|(name, _)| *name == "queue").map(|(_, queue)| queue.to_owned());
-    open(&rest, queue, access, &headers)
-}
-
-fn open(rest: &Rest, queue: Option<String>, access: Access, headers: &HeaderMap) -> Response {
     let Some(stream) = rest.broker.event_feed().stream(STREAMS_MAX) else {
         return respond(StatusCode::SERVICE_UNAVAILABLE, &JsonResponse::error("Too many event streams (max 1000)"));
     };

@@ -66,18 +66,8 @@ const EVENTS: &[(&str, &str)] = &[
     ("config", "stall-changed dlq-changed"),
 ];
 
-pub async fn all(
-    State(rest): State<Arc<Rest>>,
-    connection: Option<Extension<Connection>>,
-    Extension(access): Extension<Access>,
-    headers: HeaderMap,
-    upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Response {
-    open(&rest, None, connection, (access, &headers), upgrade)
-}
-
-/// Opens a WebSocket that omits the job events of other queues.
-pub async fn for_queue(
+/// Opens a WebSocket. If the path names a queue, the socket omits the job events of other queues.
+pub async fn open(
     State(rest): State<Arc<Rest>>,
     params: RawPathParams,
     connection: Option<Extension<Connection>>,
@@ -86,16 +76,6 @@ pub async fn for_queue(
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
     let queue = params.iter().find(|(name, _)| *name == "queue").map(|(_, queue)| queue.to_owned());
-    open(&rest, queue, connection, (access, &headers), upgrade)
-}
-
-fn open(
-    rest: &Arc<Rest>,
-    queue: Option<String>,
-    connection: Option<Extension<Connection>>,
-    (access, headers): (Access, &HeaderMap),
-    upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Response {
     let refuse = |status, text: &str| respond(status, &JsonResponse::error(text));
     let (upgrade, Extension(connection)) = match (upgrade, connection) {
         (Ok(upgrade), Some(connection)) => (upgrade, connection),
@@ -110,7 +90,7 @@ fn open(
     let broker = if access == Access::ReadOnly {
         None
     } else {
-        match rest.broker.connect_tunneled(connection.ends, &rest.client_token(headers)) {
+        match rest.broker.connect_tunneled(connection.ends, &rest.client_token(&headers)) {
             Some(broker) => Some(broker),
             None => return refuse(StatusCode::SERVICE_UNAVAILABLE, "Too many connections"),
         }

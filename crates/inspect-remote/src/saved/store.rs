@@ -4,9 +4,10 @@
 
 use crate::connection::locked;
 use crate::saved::record::Record;
+use onceover_broker::owner_only_options;
 use onceover_explain::api::view::{ApiError, ApiErrorCode};
 use serde::{Deserialize, Serialize};
-use std::fs::{self, File, OpenOptions, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -149,10 +150,7 @@ fn lock(path: &Path) -> io::Result<File> {
 }
 
 fn create_private(path: &Path) -> io::Result<File> {
-    let mut options = OpenOptions::new();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.write(true).create(true).truncate(true).open(path)
+    owner_only_options().write(true).create(true).truncate(true).open(path)
 }
 
 fn set_aside(path: &Path) -> io::Result<PathBuf> {

@@ -13,7 +13,8 @@ use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
-use onceover_explain::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError, ApiErrorCode};
+use onceover_explain::api::result::bad_request;
+use onceover_explain::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
 use onceover_explain::rows::add::{Field, build_filter};
@@ -63,8 +64,7 @@ impl Cursor {
 
 /// Parses a query's filter and cursor, and caps its page size.
 pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
-    let message = "after: invalid cursor for this list".to_owned();
-    let invalid = || ApiError::new(ApiErrorCode::BadRequest, message);
+    let invalid = || bad_request("after: invalid cursor for this list");
     let after = query.after.as_deref().map(|after| Cursor::parse(after).ok_or_else(invalid)).transpose()?;
     Ok(ParsedQuery {
         filter: build_filter(query)?,
@@ -97,6 +97,7 @@ pub struct Search {
 }
 
 /// The results collected on the core thread so far.
+#[derive(Default)]
 struct Results {
     revision: u64,
     now: Timestamp,
@@ -172,7 +173,7 @@ impl Search {
             }
             results.scanned += 1;
             if self.accepts(core, entry, &budget) {
-                results.record_entry(&self.query, entry);
+                results.record(&self.query, entry, None);
             }
         }
     }
@@ -189,7 +190,7 @@ impl Search {
             let Some(entry) = core.add_log.get(group.newest) else { continue };
             results.scanned += group.count;
             if self.accepts(core, entry, &budget) {
-                results.record_group(&self.query, *group, entry);
+                results.record(&self.query, entry, Some(*group));
             }
         }
     }
@@ -204,7 +205,7 @@ impl Search {
             }
             results.scanned += 1;
             if self.accepts(core, entry, &budget) {
-                results.record_entry(&self.query, entry);
+                results.record(&self.query, entry, None);
             }
         }
     }
@@ -270,13 +271,7 @@ impl Results {
         Results {
             revision: core.revision,
             now: core.now,
-            entries: Vec::new(),
-            owner_data: Vec::new(),
-            groups: Vec::new(),
-            last: None,
-            next: None,
             newest_seq: core.add_log.newest_seq(),
-            newer: 0,
             matched: query.after.map_or(0, |after| after.matched),
             scanned: query.after.map_or(0, |after| after.scanned),
             has_gaps: core.add_log.has_gaps(),
@@ -288,6 +283,7 @@ impl Results {
                 replays: marked(Category::Replay),
                 may_run_twice: marked(Category::MayRunTwice),
             },
+            ..Results::default()
         }
     }
 
@@ -314,26 +310,15 @@ impl Results {
         self.next = last.map(|last| Cursor { seq: last.seq, matched: self.matched, scanned: self.scanned });
     }
 
-    /// Records a group whose newest entry matches. Groups must arrive newest first.
-    fn record_group(&mut self, query: &ParsedQuery, group: Group, entry: &AddEntry) {
+    /// Counts a match, and adds it to the page if there is room. The position of a group is that of its oldest add.
+    fn record(&mut self, query: &ParsedQuery, entry: &AddEntry, group: Option<Group>) {
+        let seq = group.map_or(entry.seq, |group| group.oldest);
         self.matched += 1;
-        self.newer += u64::from(query.since.is_some_and(|since| group.oldest > since));
+        self.newer += u64::from(query.since.is_some_and(|since| seq > since));
         if self.entries.len() < query.limit {
             self.entries.push(entry.clone());
-            self.groups.push(AddGroup { first_seq: group.oldest, count: group.count });
-            self.last = Some(Cursor { seq: group.oldest, matched: self.matched, scanned: self.scanned });
-        } else if self.next.is_none() {
-            self.next = self.last;
-        }
-    }
-
-    /// Records a matching entry. Entries must arrive newest first.
-    fn record_entry(&mut self, query: &ParsedQuery, entry: &AddEntry) {
-        self.matched += 1;
-        self.newer += u64::from(query.since.is_some_and(|since| entry.seq > since));
-        if self.entries.len() < query.limit {
-            self.entries.push(entry.clone());
-            self.last = Some(Cursor { seq: entry.seq, matched: self.matched, scanned: self.scanned });
+            self.groups.extend(group.map(|group| AddGroup { first_seq: group.oldest, count: group.count }));
+            self.last = Some(Cursor { seq, matched: self.matched, scanned: self.scanned });
         } else if self.next.is_none() {
             self.next = self.last;
         }

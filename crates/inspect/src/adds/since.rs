@@ -4,7 +4,6 @@ use onceover_broker::CoreView;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::FreedBy;
-use onceover_explain::text::decision::initial_state;
 use onceover_explain::text::words::short_id;
 
 /// Returns `None` if nothing has changed.
@@ -16,7 +15,7 @@ fn job_change(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {
     let decision = &record.decision;
     let then = match decision.owner.as_ref().filter(|owner| Some(owner.generation) == decision.generation) {
         Some(owner) => owner.state,
-        None => Some(initial_state(&record.add.spec)),
+        None => Some(record.add.spec.initial_state()),
     };
     let now = core.engine.job_by_generation(decision.generation?).map(|job| job.state_name(core.now));
     (now != then).then(|| match now {

@@ -1,5 +1,6 @@
 //! Backups and restores that the UI requests, including backups that replace a file.
 
+use onceover_broker::with_suffix;
 use onceover_broker::{BrokerHandle, Progress, check_backup_source, check_backup_target};
 use onceover_explain::text::words::code;
 use std::fs::{self, File};
@@ -63,12 +64,6 @@ fn belongs_to_database(path: &Path, live: &Path) -> bool {
     let name = path.to_string_lossy();
     let mut owners = COMPANION_SUFFIXES.iter().filter_map(|suffix| name.strip_suffix(suffix));
     is_database(path) || owners.any(|owner| is_database(Path::new(owner)))
-}
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    name.into()
 }
 
 /// Makes a rename durable. Windows cannot open a folder as a file.

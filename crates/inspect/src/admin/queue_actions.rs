@@ -1,40 +1,23 @@
 //! Actions on an entire queue, executed with the same commands that clients use.
 
-use crate::query::core_access::{CommandResult, act, read_core};
+use crate::query::core_access::{apply_command, execute, read_core};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
 use onceover_engine::time::Millis;
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{ActionResult, ApiError, ApiErrorCode, ConfigureQueue, RefusalCode};
+use onceover_explain::api::result::{Outcome, bad_request, done, refused};
+use onceover_explain::api::view::{ActionResult, ApiError, ConfigureQueue, RefusalCode};
 use onceover_explain::changes::queues::pause_message;
 use onceover_explain::text::words::code;
 use std::sync::Arc;
 
-pub async fn pause(broker: &BrokerHandle, queue: String) -> Outcome {
-    let message = pause_message(&queue, true);
-    run_on_queue(broker, queue, message, |queue| Command::Queue(QueueCommand::Pause { queue })).await
-}
-
-pub async fn resume(broker: &BrokerHandle, queue: String) -> Outcome {
-    let message = pause_message(&queue, false);
-    run_on_queue(broker, queue, message, |queue| Command::Queue(QueueCommand::Resume { queue })).await
-}
-
-async fn run_on_queue(
-    broker: &BrokerHandle,
-    queue: String,
-    message: String,
-    command: fn(Arc<str>) -> Command,
-) -> Outcome {
-    let name: Arc<str> = Arc::from(queue);
-    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
+pub async fn set_paused(broker: &BrokerHandle, queue: String, is_paused: bool) -> Outcome {
+    let message = pause_message(&queue, is_paused);
+    let queue: Arc<str> = Arc::from(queue);
+    if let Some(refusal) = refuse_if_missing(broker, &queue).await? {
         return Ok(refusal);
     }
-    let result = match act(broker, command(name)).await? {
-        CommandResult::Applied => done(message),
-        CommandResult::Rejected(text) => refused(RefusalCode::NotPossible, text),
-    };
-    Ok(result)
+    let command = if is_paused { QueueCommand::Pause { queue } } else { QueueCommand::Resume { queue } };
+    apply_command(broker, Command::Queue(command), message).await
 }
 
 /// Returns a refusal if the queue does not exist. Clients may pause a future queue, but the UI acts only on existing
@@ -54,8 +37,7 @@ pub(crate) async fn refuse_if_missing(
 pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcome {
     let ConfigureQueue { queue, config } = request;
     if config.dead_max == 0 {
-        let message = "config.deadMax: must be at least 1".to_owned();
-        return Err(ApiError::new(ApiErrorCode::BadRequest, message));
+        return Err(bad_request("config.deadMax: must be at least 1"));
     }
     let name: Arc<str> = Arc::from(queue);
     if let Some(refusal) = refuse_if_missing(broker, &name).await? {
@@ -69,7 +51,7 @@ pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcom
         grace_period: Some(ms(config.stall_grace_ms)),
     };
     let stall_result =
-        act(broker, Command::Queue(QueueCommand::SetStallConfig { queue: Arc::clone(&name), patch })).await?;
+        execute(broker, Command::Queue(QueueCommand::SetStallConfig { queue: Arc::clone(&name), patch })).await?;
     let patch = DlqPatch {
         auto_retry: Some(config.auto_retry),
         auto_retry_interval: Some(ms(config.auto_retry_interval_ms)),
@@ -78,12 +60,9 @@ pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcom
         max_entries: Some(config.dead_max),
     };
     let dead_letter_result =
-        act(broker, Command::DeadLetter(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
-    let result = match (stall_result, dead_letter_result) {
-        (CommandResult::Applied, CommandResult::Applied) => done(format!("Saved the settings for {}.", code(&name))),
-        (CommandResult::Rejected(text), _) | (_, CommandResult::Rejected(text)) => {
-            refused(RefusalCode::NotPossible, text)
-        }
-    };
-    Ok(result)
+        execute(broker, Command::DeadLetter(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
+    Ok(match stall_result.and(dead_letter_result) {
+        Ok(_) => done(format!("Saved the settings for {}.", code(&name))),
+        Err(text) => refused(RefusalCode::NotPossible, text),
+    })
 }

@@ -1,7 +1,7 @@
 //! Reads and changes queue and group limits, using the same commands that clients use.
 
 use crate::admin::queue_actions::refuse_if_missing;
-use crate::query::core_access::{CommandResult, act, read_core};
+use crate::query::core_access::{apply_command, execute, read_core};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, GroupAction, GroupCommand, LimitCommand};
 use onceover_engine::api::view::GroupView;
@@ -99,7 +99,7 @@ pub async fn change(broker: &BrokerHandle, change: LimitChange) -> Outcome {
         None => LimitCommand::ClearConcurrency { queue: queue() },
     };
     for command in [rate_command, concurrency_command] {
-        if let CommandResult::Rejected(text) = act(broker, Command::Limit(command)).await? {
+        if let Err(text) = execute(broker, Command::Limit(command)).await? {
             return Ok(refused(RefusalCode::NotPossible, text));
         }
     }
@@ -133,11 +133,7 @@ pub async fn pause_group(broker: &BrokerHandle, request: GroupPause) -> Outcome 
         false => format!("Resumed group {}.", code(&group)),
     };
     let command = Command::Group(GroupCommand::Single { queue: name, group: Arc::from(group), action });
-    let result = match act(broker, command).await? {
-        CommandResult::Applied => done(message),
-        CommandResult::Rejected(text) => refused(RefusalCode::NotPossible, text),
-    };
-    Ok(result)
+    apply_command(broker, command, message).await
 }
 
 #[cfg(test)]

@@ -14,8 +14,9 @@ use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
 use onceover_explain::changes::queues::leftover_note;
 use onceover_explain::query::plan_store::Subject;
+use onceover_explain::rows::job::add_to_counts;
 use onceover_explain::text::plan::{Reasons, joined};
-use onceover_explain::text::words::{code, plural};
+use onceover_explain::text::words::{code, plural, state_view};
 use std::sync::Arc;
 
 /// A plan that is being collected, with the figures for its preview.
@@ -78,7 +79,7 @@ impl Scan {
             return ScanAction::Skip;
         }
         consequences.iter().for_each(|found| self.consequences.add(found, || job.id.to_string()));
-        plan::count(&mut self.counts, job.state_name(core.now));
+        add_to_counts(&mut self.counts, state_view(Some(job.state_name(core.now))), 1);
         self.keys += u64::from(core.engine.holds_key(job));
         self.plan.jobs.push(plan::planned(core, job, is_obliteration));
         ScanAction::Skip

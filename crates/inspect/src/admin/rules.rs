@@ -1,6 +1,6 @@
 //! Reads and changes deduplication rules, using the same commands that clients use.
 
-use crate::query::core_access::{CommandResult, act, read_core};
+use crate::query::core_access::{execute, read_core};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, RuleCommand};
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
@@ -53,7 +53,7 @@ pub async fn change(broker: &BrokerHandle, request: SetRule) -> Outcome {
         (Some(_), _) => format!("The {} rule is now enforced.", code(&queue)),
     };
     let command = rule.map_or(RuleCommand::Remove { queue: name }, |rule| RuleCommand::Set(Arc::new(rule)));
-    if let CommandResult::Rejected(text) = act(broker, Command::Rule(command)).await? {
+    if let Err(text) = execute(broker, Command::Rule(command)).await? {
         return Ok(refused(RefusalCode::NotPossible, text));
     }
     let dry_run = previous.as_ref().is_some_and(|previous| previous.dry_run);

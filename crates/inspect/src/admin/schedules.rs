@@ -1,13 +1,13 @@
 //! The schedule list and its actions.
 
-use crate::query::core_access::{act_with_reply, read_core};
+use crate::query::core_access::{execute, read_core};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::api::reply::{Reply, ScheduleReply};
 use onceover_engine::model::schedule::{RunOutcome, Schedule, Timing};
 use onceover_explain::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{ApiError, ApiErrorCode, RefusalCode, ScheduleRow, SchedulesView};
+use onceover_explain::api::result::{Outcome, bad_request, done, refused};
+use onceover_explain::api::view::{ApiError, RefusalCode, ScheduleRow, SchedulesView};
 use onceover_explain::payload::Needle;
 use onceover_explain::text::schedule::describe;
 use onceover_explain::text::words::code;
@@ -31,8 +31,12 @@ fn sort_key(schedule: &Schedule, sort: SchedulesSort) -> SortKey {
 
 /// Returns a page of matching schedules. Fails if the filter is too long or the cursor is invalid.
 pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<SchedulesView, ApiError> {
-    let after: Option<SortKey> =
-        query.after.as_deref().map(serde_json::from_str).transpose().map_err(|_| bad_cursor())?;
+    let after: Option<SortKey> = query
+        .after
+        .as_deref()
+        .map(serde_json::from_str)
+        .transpose()
+        .map_err(|_| bad_request("after: invalid cursor for this list"))?;
     let SchedulesQuery { filter, sort, reverse, after: _, limit } = query;
     let (needle, limit) = (Needle::new(&filter)?, (limit as usize).min(ROWS_MAX));
     let found = read_core(broker, move |core| {
@@ -65,9 +69,7 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
                 total,
                 hidden: all - total,
                 zone_rules: core.engine.config().zones.rules.to_string(),
-                rows: Vec::new(),
-                next: None,
-                note: None,
+                ..SchedulesView::default()
             },
             next,
             local_zone,
@@ -79,10 +81,6 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
     let rows = rows.iter().map(|schedule| row(schedule, &local_zone)).collect();
     let next = next.and_then(|key| serde_json::to_string(&key).ok());
     Ok(SchedulesView { rows, next, ..view })
-}
-
-fn bad_cursor() -> ApiError {
-    ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list")
 }
 
 fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
@@ -129,7 +127,7 @@ pub async fn act(broker: &BrokerHandle, request: ScheduleAct) -> Outcome {
         ScheduleVerb::Run => ScheduleCommand::RunNow { name },
         ScheduleVerb::Delete => ScheduleCommand::Delete { name },
     };
-    let result = match act_with_reply(broker, Command::Schedule(command)).await? {
+    let result = match execute(broker, Command::Schedule(command)).await? {
         Ok(Reply::Schedule(ScheduleReply::One(schedule))) => {
             done(match schedule.last.as_ref().map(|last| last.outcome) {
                 Some(RunOutcome::Deduplicated) => {

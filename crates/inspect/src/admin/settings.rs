@@ -4,15 +4,16 @@
 //! for the next start.
 
 use crate::admin::http::{self, HttpHost};
+use crate::admin::listen;
 use crate::admin::transfer::{self, MovePlans};
 use crate::admin::{backup, ephemeral, redis_port};
-use crate::query::core_access::{act, read_core};
+use crate::query::core_access::{execute, read_core};
 use onceover_broker::common::config::parse_path;
-use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataLocation, Progress};
+use onceover_broker::{BrokerHandle, DataError, DataLocation, Progress};
 use onceover_engine::api::command::{ChunkedCommand, Command};
-use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::result::{Outcome, bad_request, done, refused};
 use onceover_explain::api::view::{
-    ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
+    ActionResult, ApiError, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
 };
 use onceover_explain::text::words::{capitalize, code, plural};
 use onceover_migrate::{Import, Move};
@@ -151,7 +152,7 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
         (core.revision, core.now.0, core.store_bytes, window)
     };
     let (revision, now, data_bytes, dedup_window) = read_core(broker, read).await?;
-    let addr = address(broker);
+    let addr = listen::configured_addr(broker);
     let saved = settings.saved();
     let tokens = broker.auth_tokens();
     Ok(SettingsView {
@@ -181,14 +182,6 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
         kept: settings.is_persistent(),
         pinned: settings.0.pinned.clone(),
     })
-}
-
-/// Returns the address that the broker listens on or is trying to listen on.
-fn address(broker: &BrokerHandle) -> Option<SocketAddr> {
-    match broker.status() {
-        BrokerStatus::Listening { addr } | BrokerStatus::NotListening { requested: addr, .. } => Some(addr),
-        BrokerStatus::Failed { .. } | BrokerStatus::Stopped => None,
-    }
 }
 
 /// Changes one setting or runs a maintenance action. The error for an invalid value starts with the field's name.
@@ -253,10 +246,6 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPor
     };
     broker.notify_external_change();
     read_core(broker, |_| result).await
-}
-
-fn bad_request(message: &str) -> ApiError {
-    ApiError::new(ApiErrorCode::BadRequest, message)
 }
 
 fn set_tokens(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, tokens: Vec<String>) -> ActionResult {
@@ -355,7 +344,7 @@ async fn clear_workspace(broker: &BrokerHandle) -> Result<ActionResult, ApiError
     let queues = read_core(broker, names).await?;
     let number = queues.len() as u64;
     for queue in queues {
-        act(broker, Command::Chunked(ChunkedCommand::Obliterate { queue })).await?;
+        let _ = execute(broker, Command::Chunked(ChunkedCommand::Obliterate { queue })).await?;
     }
     Ok(done(format!("Cleared the database: removed {}, including all jobs and keys.", plural(number, "queue"))))
 }

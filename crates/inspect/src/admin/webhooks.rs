@@ -1,6 +1,6 @@
 //! The webhook list and its actions. A new webhook is encoded as a client request, so that it gets the same validation.
 
-use crate::query::core_access::{act_with_reply, read_core};
+use crate::query::core_access::{execute, read_core};
 use bytes::BytesMut;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, WebhookCommand};
@@ -57,7 +57,7 @@ pub async fn add(broker: &BrokerHandle, new: NewWebhook) -> Outcome {
             refused(RefusalCode::Rejected, "The webhook URL must start with http:// or https://.".to_owned())
         }
         Err(error) => refused(RefusalCode::Rejected, error.text),
-        Ok(Request::Engine(command)) => match act_with_reply(broker, command).await? {
+        Ok(Request::Engine(command)) => match execute(broker, command).await? {
             Ok(_) => done("Added the webhook.".to_owned()),
             Err(text) => refused(RefusalCode::Rejected, text),
         },
@@ -74,7 +74,7 @@ pub async fn act(broker: &BrokerHandle, action: WebhookAct) -> Outcome {
         WebhookVerb::Disable => (WebhookCommand::SetEnabled { id, enabled: false }, "Disabled the webhook."),
         WebhookVerb::Remove => (WebhookCommand::Remove { id }, "Removed the webhook."),
     };
-    let result = match act_with_reply(broker, Command::Webhook(command)).await? {
+    let result = match execute(broker, Command::Webhook(command)).await? {
         Ok(_) => done(text.to_owned()),
         Err(_) => refused(RefusalCode::Gone, "This webhook no longer exists.".to_owned()),
     };

@@ -4,7 +4,7 @@ use crate::compose;
 use crate::jobs::allowed::refusal;
 use crate::jobs::bulk;
 use crate::jobs::plan::LocalPlans;
-use crate::query::core_access::{CommandResult, act, read_core};
+use crate::query::core_access::{execute, read_core};
 use crate::query::data::job_data;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
@@ -90,14 +90,12 @@ pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, version
         expected_fingerprint: fingerprint,
         data,
     });
-    let result = match act(broker, command).await? {
-        CommandResult::Applied => ActionResult {
+    let result = match execute(broker, command).await? {
+        Ok(_) => ActionResult {
             job_id: Some(id.to_owned()),
             ..done(format!("Updated the payload of job {}. No new job was added.", short_id(&job)))
         },
-        CommandResult::Rejected(text) => {
-            read_core(broker, move |core| edit_refused(core, &job, generation, &text)).await?
-        }
+        Err(text) => read_core(broker, move |core| edit_refused(core, &job, generation, &text)).await?,
     };
     Ok(result)
 }
@@ -148,9 +146,9 @@ pub fn job_gone(id: &JobId) -> ActionResult {
 }
 
 async fn run_command(broker: &BrokerHandle, command: Command, id: JobId, message: String, action: Action) -> Outcome {
-    let result = match act(broker, command).await? {
-        CommandResult::Applied => ActionResult { job_id: Some(id.to_string()), ..done(message) },
-        CommandResult::Rejected(text) => {
+    let result = match execute(broker, command).await? {
+        Ok(_) => ActionResult { job_id: Some(id.to_string()), ..done(message) },
+        Err(text) => {
             let explain = move |core: &CoreView<'_>| match core.engine.job_by_id(&id) {
                 None => job_gone(&id),
                 Some(job) => {

@@ -3,12 +3,11 @@
 use crate::jobs::detail::creating_add;
 use crate::query::data::{can_replay, full_payload};
 use crate::query::key_alerts::KeyInspector;
-use crate::query::local_key;
 use onceover_backend::{FAILED_NOT_EDITABLE, JobAction, JobChange, JobLinks, JobState};
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 use onceover_explain::api::view::{Action, ActionStatus};
-use onceover_explain::text::words::{code, short_id};
+use onceover_explain::text::words::{backend_state, code, short_id};
 
 /// Returns the status of every job action.
 pub fn statuses(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
@@ -22,7 +21,7 @@ pub fn statuses(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
 
 /// Returns why the job does not allow the action, or `None` if it does.
 pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String> {
-    let state = local_key::state(Some(job.state_name(core.now)));
+    let state = backend_state(Some(job.state_name(core.now)));
     let links = JobLinks { is_locked: job.delivery.is_some(), ..JobLinks::default() };
     let shared = |action: JobAction| action.job_refusal(state, &links).map(|refusal| refusal.to_string());
     let only = |jobs: &str| Some(format!("The job {}. Only {jobs}.", state.predicate()));

@@ -3,7 +3,7 @@
 
 use crate::jobs::actions::job_gone;
 use crate::jobs::allowed::refusal;
-use crate::jobs::plan::{self, Applied, LocalPlan, LocalPlans, links, planned};
+use crate::jobs::plan::{Applied, LocalPlan, LocalPlans, links, planned};
 use crate::jobs::row::{self, MatchAll, ParsedQuery};
 use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
@@ -16,11 +16,13 @@ use onceover_engine::model::job::Job;
 use onceover_explain::api::request::{JobSelection, JobsQuery};
 use onceover_explain::api::result::{Outcome, bad_request, done, refused};
 use onceover_explain::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode, Skipped};
-use onceover_explain::changes::jobs::{BulkAction, count_with_verb, selection_kind, too_many_note};
+use onceover_explain::changes::jobs::{change_message, count_with_verb, job_change, selection_kind, too_many_note};
 use onceover_explain::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use onceover_explain::query::plan_store::Subject;
+use onceover_explain::rows::job::add_to_counts;
 use onceover_explain::text::plan::{joined, notes};
 use onceover_explain::text::words::count;
+use onceover_explain::text::words::state_view;
 
 /// The parsed form of a request's job selection.
 pub enum Selection {
@@ -68,10 +70,10 @@ pub async fn plan(
     // A forced failure is like an edit in that it has no consequences that a plan tracks.
     let (change, kind) = match action {
         Action::Fail => (PlannedChange::Fail, JobAction::Edit),
-        _ => match BulkAction::from_action(action)? {
-            BulkAction::Retry => (PlannedChange::Retry, JobAction::Change(JobChange::Retry)),
-            BulkAction::Remove => (PlannedChange::Remove, JobAction::Change(JobChange::Remove)),
-            BulkAction::Promote => (PlannedChange::Promote, JobAction::Change(JobChange::Promote)),
+        _ => match job_change(action)? {
+            JobChange::Retry => (PlannedChange::Retry, JobAction::Change(JobChange::Retry)),
+            JobChange::Remove => (PlannedChange::Remove, JobAction::Change(JobChange::Remove)),
+            JobChange::Promote => (PlannedChange::Promote, JobAction::Change(JobChange::Promote)),
         },
     };
     let selection = selection_kind(&jobs);
@@ -101,7 +103,7 @@ pub async fn plan(
             ids.iter().filter(|id| core.engine.job_by_id(id).is_none()).map(|id| (id.clone(), job_gone(id).message));
         plan.skipped = skipped.iter().map(|(job, refusal)| (job.id.clone(), refusal.to_string())).chain(gone).collect();
         let (inspector, mut counts) = (KeyInspector::new(core), JobCounts::default());
-        found.iter().for_each(|job| plan::count(&mut counts, job.state_name(core.now)));
+        found.iter().for_each(|job| add_to_counts(&mut counts, state_view(Some(job.state_name(core.now))), 1));
         let preview = JobsPreview {
             revision: core.revision,
             now: core.now.0,
@@ -137,14 +139,14 @@ pub async fn apply(
     action: Action,
     jobs: JobSelection,
 ) -> Outcome {
-    let bulk_action = BulkAction::from_action(action)?;
+    let change = job_change(action)?;
     let plan = match plans.take(plan_id, &Subject::Jobs(action, jobs.clone()))? {
         Some(plan) => plan,
         None => plan(broker, action, jobs).await?.0,
     };
     let Applied { changed, stale, stale_ids, error } = plan.apply(broker).await?;
     if let Some(error) = error {
-        let message = format!("{} The action then stopped with an error: {error}", bulk_action.message(changed));
+        let message = format!("{} The action then stopped with an error: {error}", change_message(change, changed));
         return Ok(ActionResult {
             ending: Some(Ending::of_items(changed, true, false)),
             ..refused(RefusalCode::NotPossible, message)
@@ -152,8 +154,8 @@ pub async fn apply(
     }
     let skipped_count = stale + plan.skipped.len() as u64;
     let message = match skipped_count {
-        0 => bulk_action.message(changed),
-        _ => format!("{} {} skipped.", bulk_action.message(changed), count_with_verb(skipped_count)),
+        0 => change_message(change, changed),
+        _ => format!("{} {} skipped.", change_message(change, changed), count_with_verb(skipped_count)),
     };
     let result =
         if changed == 0 && skipped_count > 0 { refused(RefusalCode::NotPossible, message) } else { done(message) };

@@ -1,14 +1,13 @@
 //! Plans for the jobs of the local broker. The engine compares each job with the plan in the same step that changes it.
 
-use crate::query::core_access::act_with_reply;
+use crate::query::core_access::execute;
 use onceover_backend::{Consequence, JobLinks};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJob};
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Job, StoredState};
-use onceover_engine::model::job_state::JobState;
-use onceover_explain::api::view::{ApiError, JobCounts};
+use onceover_explain::api::view::ApiError;
 use onceover_explain::query::limits::BULK_BATCH_SIZE;
 use onceover_explain::query::plan_store::PlanStore;
 
@@ -55,7 +54,7 @@ impl LocalPlan {
         let batches = self.jobs.chunks(BULK_BATCH_SIZE).chain(self.jobs.is_empty().then_some(&[][..]));
         for (index, jobs) in batches.enumerate() {
             let command = JobCommand::ApplyPlan { change: self.change.clone(), jobs: jobs.to_vec() };
-            let changed = match act_with_reply(broker, Command::Job(command)).await {
+            let changed = match execute(broker, Command::Job(command)).await {
                 Ok(Ok(Reply::Cleaned(ids))) => ids,
                 Ok(Ok(_)) => Vec::new(),
                 Ok(Err(text)) => return Ok(Applied { error: Some(text), ..applied }),
@@ -90,18 +89,4 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         failed_children: failed.collect(),
         ..JobLinks::default()
     }
-}
-
-/// Adds a job to the counts of a preview.
-pub fn count(counts: &mut JobCounts, state: JobState) {
-    counts.all += 1;
-    *match state {
-        JobState::Waiting => &mut counts.waiting,
-        JobState::Prioritized => &mut counts.prioritized,
-        JobState::Delayed => &mut counts.delayed,
-        JobState::Active => &mut counts.active,
-        JobState::WaitingChildren => &mut counts.waiting_children,
-        JobState::Completed => &mut counts.completed,
-        JobState::Failed => &mut counts.failed,
-    } += 1;
 }

@@ -2,7 +2,6 @@
 
 use crate::query::core_access::run_search;
 use crate::query::key_alerts::KeyInspector;
-use crate::query::local_key;
 use crate::query::worker::worker;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::reply;
@@ -11,13 +10,14 @@ use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job, StoredState};
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{JobsQuery, JobsSort};
-use onceover_explain::api::view::{ApiError, ApiErrorCode, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
+use onceover_explain::api::result::bad_request;
+use onceover_explain::api::view::{ApiError, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::job_errors::{finish_time, last_error_message};
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
 use onceover_explain::rows::job::{Field, JobFacts, count_in_state, parse_filter};
 use onceover_explain::rows::values::{Data, Id, Queue};
-use onceover_explain::text::words::{self, count};
+use onceover_explain::text::words::{self, backend_state, count};
 use std::cell::Cell;
 use std::sync::Arc;
 
@@ -37,7 +37,6 @@ pub struct ParsedQuery {
 
 /// Validates a query's state, cursor and filter.
 pub fn parse_query(query: &JobsQuery) -> Result<ParsedQuery, ApiError> {
-    let bad_request = |message: &str| ApiError::new(ApiErrorCode::BadRequest, message);
     if query.state == Some(JobState::Gone) {
         return Err(bad_request("state: gone applies only to key owners, not to jobs"));
     }
@@ -92,10 +91,7 @@ impl Search {
 
     #[must_use]
     pub fn step(mut self, core: &CoreView<'_>) -> Search {
-        let mut page = match self.result.take() {
-            Some(page) => page,
-            None => empty_page(core, &self.query),
-        };
+        let mut page = self.result.take().unwrap_or_else(|| empty_page(core, &self.query));
         let found = self.query.scan(core, &self.query.page);
         let ParsedQuery { page: remaining, scanned, filter, .. } = &mut self.query;
         *scanned += found.scanned as u64;
@@ -143,15 +139,11 @@ fn empty_page(core: &CoreView<'_>, query: &ParsedQuery) -> JobsPage {
     JobsPage {
         revision: core.revision,
         now: core.now.0,
-        rows: Vec::new(),
-        next: None,
         total,
         counted,
         hidden: total_count(core.engine.counts(None)).saturating_sub(total),
         counts,
-        note: None,
-        counts_unknown: false,
-        unsorted: None,
+        ..JobsPage::default()
     }
 }
 
@@ -224,7 +216,7 @@ fn facts<'a>(job: &'a Job, now: Timestamp, budget: Option<&'a Cell<usize>>) -> J
         id: Id::Local(&job.id),
         queue: Queue::named(&job.spec.queue),
         name: &job.spec.name,
-        state: local_key::state(Some(job.state_name(now))),
+        state: backend_state(Some(job.state_name(now))),
         key: job.dedup_key.as_deref(),
         error: last_error_message(job),
         is_error_partial: false,

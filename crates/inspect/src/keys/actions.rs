@@ -1,7 +1,7 @@
 //! Actions on a single key. Each command carries the owner or generation that the user saw, so a key that has changed
 //! since is not affected. Bulk actions are in `bulk.rs`.
 
-use crate::query::core_access::{CommandResult, act, read_core};
+use crate::query::core_access::{execute, read_core};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, KeyCommand, TtlChange};
 use onceover_engine::model::ids::{Generation, JobId};
@@ -63,8 +63,8 @@ pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
     if read_core(broker, move |core| has_other_state(&seen, core)).await? {
         return Ok(refused(RefusalCode::Changed, OWNER_STATE_CHANGED.to_owned()));
     }
-    let result = match act(broker, release_command(&key)).await? {
-        CommandResult::Applied => {
+    let result = match execute(broker, release_command(&key)).await? {
+        Ok(_) => {
             let message = format!("Released {}.", code(&key.key));
             let job_id = Some(key.owner_id.clone());
             ActionResult {
@@ -73,7 +73,7 @@ pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
                 ..done(message)
             }
         }
-        CommandResult::Rejected(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
+        Err(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
     };
     Ok(result)
 }
@@ -96,15 +96,15 @@ pub fn change_refused(core: &CoreView<'_>, key: &KeyRef, text: String) -> Action
 
 pub async fn restore(broker: &BrokerHandle, key: KeyRef) -> Outcome {
     let key = validate(key)?;
-    let result = match act(broker, restore_command(&key)).await? {
-        CommandResult::Applied => {
+    let result = match execute(broker, restore_command(&key)).await? {
+        Ok(_) => {
             let owner = short_id(&JobId::parse(&key.owner_id));
             ActionResult {
                 job_id: Some(key.owner_id),
                 ..done(format!("Key {} is held by job {owner} again.", code(&key.key)))
             }
         }
-        CommandResult::Rejected(text) => read_core(broker, move |core| restore_refused(core, &key, &text)).await?,
+        Err(text) => read_core(broker, move |core| restore_refused(core, &key, &text)).await?,
     };
     Ok(result)
 }
@@ -154,15 +154,15 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
         ttl,
         until,
     };
-    let result = match act(broker, Command::Key(KeyCommand::SetKeyTtl(change))).await? {
-        CommandResult::Applied => {
+    let result = match execute(broker, Command::Key(KeyCommand::SetKeyTtl(change))).await? {
+        Ok(_) => {
             let undo = previous.map(|(ttl, until)| {
                 Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(ttl_request(&key, ttl, until))))
             });
             let job_id = Some(key.owner_id.clone());
             ActionResult { job_id, undo, ..done(ttl_message(&key.key, ttl, until, now)) }
         }
-        CommandResult::Rejected(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
+        Err(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
     };
     Ok(result)
 }

@@ -16,6 +16,7 @@ use onceover_explain::query::paging::Rank;
 use onceover_explain::rows::alert_codes::{AlertCodes, stuck_alert};
 use onceover_explain::rows::key::{KeyFacts, ParsedQuery};
 use onceover_explain::rows::values::{Id, Queue};
+use onceover_explain::text::words::backend_state;
 
 /// Returns a page of job IDs, with `counts` for the chips. Scans only the newest IDs, starting at the cursor if the
 /// order is newest first.
@@ -75,7 +76,7 @@ fn facts<'a>(
     if job.state == StoredState::Blocked {
         alerts.insert_stuck(&local_key::job_id(core, job, blockers));
     }
-    let state = local_key::state(Some(job.state_name(core.now)));
+    let state = backend_state(Some(job.state_name(core.now)));
     KeyFacts {
         id: job.generation.0,
         kind: KeyKind::JobId,

@@ -3,7 +3,6 @@
 //! `search.rs` builds pages, `job_ids.rs` lists custom job IDs, and `detail.rs` returns a single key.
 
 use crate::query::key_alerts::KeyInspector;
-use crate::query::local_key;
 use onceover_backend::JobState;
 use onceover_broker::CoreView;
 use onceover_engine::model::ids::ConnId;
@@ -15,6 +14,7 @@ use onceover_explain::rows::alert_codes::AlertCodes;
 use onceover_explain::rows::key::KeyFacts;
 use onceover_explain::rows::values::{Id, Queue};
 use onceover_explain::text::words;
+use onceover_explain::text::words::backend_state;
 
 /// A key that deduplicates more adds per minute than this counts as hot.
 const HOT_PER_MINUTE: i64 = 60;
@@ -66,7 +66,7 @@ pub fn facts<'a>(
         owner_id: Some(Id::Local(&entry.owner_id)),
         owner: || {
             let job = core.engine.job_by_generation(entry.owner);
-            (local_key::state(job.map(|job| job.state_name(core.now))), job.map(|job| words::strategy(&job.spec.dedup)))
+            (backend_state(job.map(|job| job.state_name(core.now))), job.map(|job| words::strategy(&job.spec.dedup)))
         },
         held_since: Some(entry.registered_at.0),
         ttl_ms: entry.ttl().map(|ttl| ttl.0),

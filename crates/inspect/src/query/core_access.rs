@@ -4,7 +4,8 @@ use onceover_backend::Instant;
 use onceover_broker::{BrokerDown, BrokerHandle, BrokerStatus, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
-use onceover_explain::api::view::{ApiError, ApiErrorCode};
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{ApiError, ApiErrorCode, RefusalCode};
 use onceover_explain::query::limits::SEARCH_TIME_MAX;
 
 /// Converts the error for a query or command that got no response from the core.
@@ -14,23 +15,8 @@ pub fn broker_error(broker: &BrokerHandle, error: &BrokerDown) -> ApiError {
     ApiError::new(code, error.to_string())
 }
 
-/// Whether the engine applied a command.
-pub enum CommandResult {
-    Applied,
-    /// Contains the reason.
-    Rejected(String),
-}
-
-/// Runs a command and discards its reply.
-pub async fn act(broker: &BrokerHandle, command: Command) -> Result<CommandResult, ApiError> {
-    Ok(match act_with_reply(broker, command).await? {
-        Ok(_) => CommandResult::Applied,
-        Err(text) => CommandResult::Rejected(text),
-    })
-}
-
 /// Runs a command and returns its reply, or the reason it was rejected.
-pub async fn act_with_reply(broker: &BrokerHandle, command: Command) -> Result<Result<Reply, String>, ApiError> {
+pub async fn execute(broker: &BrokerHandle, command: Command) -> Result<Result<Reply, String>, ApiError> {
     check_reply(broker, broker.execute(command).await)
 }
 
@@ -66,4 +52,9 @@ pub async fn run_search<S: Send + 'static>(
             return Ok(search);
         }
     }
+}
+
+/// Executes a command. Reports `message` if the broker applies the command, and the broker's reason otherwise.
+pub async fn apply_command(broker: &BrokerHandle, command: Command, message: String) -> Outcome {
+    Ok(execute(broker, command).await?.map_or_else(|text| refused(RefusalCode::NotPossible, text), |_| done(message)))
 }

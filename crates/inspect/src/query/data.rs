@@ -3,7 +3,6 @@
 use onceover_broker::CoreView;
 use onceover_broker::observe::add_log::{AddEntry, LoggedAdd};
 use onceover_engine::model::ids::Generation;
-use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
 use onceover_explain::api::view::{Action, ActionStatus};
 use onceover_explain::text::words;
@@ -21,11 +20,7 @@ pub fn full_payload(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
 
 /// Returns a job's payload from memory or disk. An unreadable payload is treated as absent.
 pub fn job_data(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
-    match &core.engine.job_by_generation(job)?.data {
-        Blob::Absent => None,
-        Blob::InMemory(data) => Some(data.clone()),
-        Blob::OnDisk => core.payload(job).ok().flatten(),
-    }
+    core.payload_of(core.engine.job_by_generation(job)?).ok().flatten()
 }
 
 /// Returns whether the add can be replayed and, if not, the reason.

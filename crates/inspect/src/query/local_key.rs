@@ -1,12 +1,12 @@
 //! Describes the local broker's keys and job IDs as a backend would, so that [`Key::stuck`] applies to them too.
 
-use onceover_backend::{Blocker, Duplicates, JobState, Key, Owner, QueueName};
+use onceover_backend::{Blocker, Duplicates, Key, Owner, QueueName};
 use onceover_broker::CoreView;
 use onceover_engine::api::reply::BlockerRecord;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::job::Job;
-use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::model::key::KeyEntry;
+use onceover_explain::text::words::backend_state;
 
 /// Describes a held key. Use one `cache` for all keys of a request.
 pub fn key(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> Key {
@@ -15,7 +15,7 @@ pub fn key(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> K
         added_at: Some(record.registered_at.0),
         finished_at: record.finished_at.map(|at| at.0),
         blocked_by: record.blocked_by.as_deref().map(blocker),
-        ..Owner::new(record.job_id.to_string(), state(record.state))
+        ..Owner::new(record.job_id.to_string(), backend_state(record.state))
     };
     Key {
         ttl_ms: record.expires_at.map(|end| u64::try_from(end.since(core.now).0).unwrap_or(0)),
@@ -38,29 +38,16 @@ pub fn job_id(core: &CoreView<'_>, job: &Job, cache: &mut BlockerCache) -> Key {
     let owner = Owner {
         added_at: Some(job.created_at.0),
         blocked_by: core.engine.blocker(job, cache).as_ref().map(blocker),
-        ..Owner::new(job.id.to_string(), state(Some(job.state_name(core.now))))
+        ..Owner::new(job.id.to_string(), backend_state(Some(job.state_name(core.now))))
     };
     Key::job_id(queue(&job.spec.queue), owner, core.now.0)
 }
 
 pub fn blocker(record: &BlockerRecord) -> Blocker {
     let id = record.job_id.to_string();
-    Blocker { queue: queue(&record.queue), id, state: state(record.state), depth: record.depth }
+    Blocker { queue: queue(&record.queue), id, state: backend_state(record.state), depth: record.depth }
 }
 
 pub fn queue(name: &str) -> QueueName {
     QueueName { prefix: None, name: name.to_owned() }
-}
-
-pub fn state(state: Option<EngineState>) -> JobState {
-    match state {
-        Some(EngineState::Active) => JobState::Active,
-        Some(EngineState::Prioritized) => JobState::Prioritized,
-        Some(EngineState::Waiting) => JobState::Waiting,
-        Some(EngineState::Delayed) => JobState::Delayed,
-        Some(EngineState::WaitingChildren) => JobState::WaitingChildren,
-        Some(EngineState::Failed) => JobState::Failed,
-        Some(EngineState::Completed) => JobState::Completed,
-        None => JobState::Gone,
-    }
 }

@@ -36,6 +36,7 @@ pub struct LoggedAdd {
 }
 
 /// The logged adds of one queue that a rule could apply to.
+#[derive(Default)]
 pub struct Sample {
     queue: String,
     /// Whether to include adds that have an explicit key or job ID.
@@ -111,21 +112,7 @@ impl Sample {
 
 /// Copies a queue's adds, newest first, up to [`DATA_BYTES_MAX`].
 pub async fn sample(broker: &BrokerHandle, queue: String, include_explicit: bool) -> Result<Sample, ApiError> {
-    let (now, window) = (Timestamp::default(), DedupWindow::default());
-    let (with_explicit_key, truncated, jobs, bytes) = (0, 0, 0, 0);
-    let cursor = Some(u64::MAX);
-    let empty = Sample {
-        queue,
-        include_explicit,
-        now,
-        window,
-        adds: Vec::new(),
-        with_explicit_key,
-        truncated,
-        jobs,
-        bytes,
-        cursor,
-    };
+    let empty = Sample { queue, include_explicit, cursor: Some(u64::MAX), ..Sample::default() };
     let is_done = |sample: &Sample| sample.is_complete() || sample.bytes > DATA_BYTES_MAX;
     run_search(broker, empty, Sample::step, is_done).await
 }

@@ -276,8 +276,5 @@ fn failed_attempt(record: Record<'_>, now: Timestamp) -> FailedAttempt {
 }
 
 fn failure_reason(record: Record<'_>) -> FailureReason {
-    use FailureReason::{ExplicitFail, MaxAttemptsExceeded, Stalled, Timeout, Unknown};
-    let stored = record.text("reason");
-    let known = [MaxAttemptsExceeded, Timeout, Stalled, ExplicitFail];
-    known.into_iter().find(|reason| Some(reason.as_str()) == stored.as_deref()).unwrap_or(Unknown)
+    record.text("reason").and_then(|text| text.parse().ok()).unwrap_or(FailureReason::Unknown)
 }

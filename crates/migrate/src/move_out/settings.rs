@@ -6,7 +6,7 @@ use super::server::{MAX_REQUESTS, Response};
 use crate::Error;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::GroupView;
-use onceover_engine::model::settings::{DlqConfig, QueueSettings, StallConfig, default_settings};
+use onceover_engine::model::settings::{DlqConfig, QueueSettings, StallConfig};
 use onceover_engine::time::Timestamp;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -168,7 +168,7 @@ fn limit(local: Value) -> Kind {
 }
 
 fn queue_settings(queue: &str, settings: &QueueSettings) -> Vec<Setting> {
-    let (owner, defaults) = (Owner { queue, group: None }, default_settings());
+    let (owner, defaults) = (Owner { queue, group: None }, QueueSettings::default());
     let rate = settings.limits.rate.map(|rate| {
         let kind = limit(json!({ "max": rate.max, "duration": rate.duration }));
         let write = ("RateLimit", json!({ "limit": rate.max, "duration": rate.duration }));

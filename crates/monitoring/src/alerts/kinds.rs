@@ -6,14 +6,13 @@ use onceover_engine::time::Millis;
 use onceover_explain::api::view::{
     AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity,
 };
-use onceover_explain::rows::alert_codes::code_name;
 use onceover_explain::text::words::{code, count, period, plural, spelled_duration, visible};
+use strum::VariantArray;
 
 pub trait AlertKindExt: Copy {
-    const ALL: [AlertKind; 12];
     /// Returns the name in the alert file.
     fn as_str(self) -> &'static str;
-    fn parse(name: &str) -> Option<AlertKind>;
+
     /// Returns `None` for codes that describe intended behavior, or that the queue's own alert covers.
     fn of_key(code: KeyAlertCode) -> Option<AlertKind>;
     fn key_codes(self) -> &'static [KeyAlertCode];
@@ -26,44 +25,12 @@ pub trait AlertKindExt: Copy {
 }
 
 impl AlertKindExt for AlertKind {
-    const ALL: [AlertKind; 12] = [
-        AlertKind::NoWorker,
-        AlertKind::StuckKeys,
-        AlertKind::StuckJobIds,
-        AlertKind::BlockedKeys,
-        AlertKind::StoppedSchedules,
-        AlertKind::FailuresRise,
-        AlertKind::RenewedKeys,
-        AlertKind::LongWait,
-        AlertKind::PostponedJobs,
-        AlertKind::WorkerGone,
-        AlertKind::LeaseLost,
-        AlertKind::Twin,
-    ];
-
     fn as_str(self) -> &'static str {
-        match self {
-            AlertKind::NoWorker => "no_worker",
-            AlertKind::StuckKeys => "stuck_keys",
-            AlertKind::StuckJobIds => "stuck_job_ids",
-            AlertKind::BlockedKeys => "blocked_keys",
-            AlertKind::StoppedSchedules => "stopped_schedules",
-            AlertKind::FailuresRise => "failures_rise",
-            AlertKind::RenewedKeys => "renewed_keys",
-            AlertKind::LongWait => "long_wait",
-            AlertKind::PostponedJobs => "postponed_jobs",
-            AlertKind::WorkerGone => "worker_gone",
-            AlertKind::LeaseLost => "lease_lost",
-            AlertKind::Twin => "twin",
-        }
-    }
-
-    fn parse(name: &str) -> Option<AlertKind> {
-        AlertKind::ALL.into_iter().find(|kind| kind.as_str() == name)
+        self.into()
     }
 
     fn of_key(code: KeyAlertCode) -> Option<AlertKind> {
-        AlertKind::ALL.into_iter().find(|kind| kind.key_codes().contains(&code))
+        AlertKind::VARIANTS.iter().copied().find(|kind| kind.key_codes().contains(&code))
     }
 
     fn key_codes(self) -> &'static [KeyAlertCode] {
@@ -226,7 +193,7 @@ impl Problem {
             | AlertKind::LeaseLost
             | AlertKind::Twin => (AlertFixAction::ViewKeys, if is_one { "View key" } else { "View keys" }),
         };
-        let codes: Vec<&str> = self.kind.key_codes().iter().map(|code| code_name(*code)).collect();
+        let codes: Vec<&str> = self.kind.key_codes().iter().map(Into::into).collect();
         let queue = self.queue.replace('\\', "\\\\").replace('"', "\\\"");
         let filter = (!codes.is_empty()).then(|| format!("queue:=\"{queue}\" alert:{}", codes.join(",")));
         AlertFix { action, label: label.to_owned(), filter, key: self.key.clone().filter(|_| is_one) }
@@ -235,7 +202,7 @@ impl Problem {
 
 /// Returns `None` for a kind that only another version of Onceover knows.
 pub(super) fn past_alert(alert: LoggedAlert, is_active: bool) -> Option<PastAlert> {
-    let kind = AlertKind::parse(&alert.kind)?;
+    let kind = alert.kind.parse::<AlertKind>().ok()?;
     Some(PastAlert {
         kind,
         severity: kind.severity(),

@@ -81,7 +81,7 @@ impl AlertLog {
 
     /// Lets the unresolved ones among these alerts continue.
     pub fn allow_resuming(&mut self, alerts: impl Iterator<Item = LoggedAlert>) {
-        let with_id = |alert: LoggedAlert| Some(((AlertKind::parse(&alert.kind)?, alert.queue.clone()), alert));
+        let with_id = |alert: LoggedAlert| Some(((alert.kind.parse::<AlertKind>().ok()?, alert.queue.clone()), alert));
         self.resumable = alerts.filter(|alert| !alert.is_resolved).filter_map(with_id).collect();
     }
 
@@ -102,7 +102,8 @@ impl AlertLog {
                 None => alerts.push(unsaved.clone()),
             }
         }
-        let active = |alert: &LoggedAlert| self.active.get(&(AlertKind::parse(&alert.kind)?, alert.queue.clone()));
+        let active =
+            |alert: &LoggedAlert| self.active.get(&(alert.kind.parse::<AlertKind>().ok()?, alert.queue.clone()));
         alerts.retain(|alert| !active(alert).is_some_and(|open| open.record.overlaps(alert)));
         alerts.sort_by_key(|alert| Reverse(alert.ended_at));
         alerts

@@ -24,7 +24,7 @@ impl Mutes {
         let (queues, causes): (Vec<_>, Vec<_>) = stored.into_iter().partition(|mute| mute.scope == MuteScope::Queue);
         Mutes {
             queues: queues.into_iter().map(|mute| (mute.name, mute.until)).collect(),
-            causes: causes.iter().filter_map(|mute| AlertCause::parse(&mute.name)).collect(),
+            causes: causes.iter().filter_map(|mute| mute.name.parse().ok()).collect(),
         }
     }
 

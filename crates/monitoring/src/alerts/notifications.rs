@@ -15,33 +15,20 @@ const COOLDOWN: i64 = 15 * MINUTE;
 pub type AlertsByCause = BTreeMap<AlertCause, Vec<AlertedQueue>>;
 
 pub trait AlertCauseExt: Copy {
-    const ALL: [AlertCause; 5];
     /// Returns the name used in webhooks and in the database.
     fn as_str(self) -> &'static str;
     fn title(self) -> &'static str;
-    fn parse(name: &str) -> Option<AlertCause>;
+
     fn main_kind(self) -> AlertKind;
 }
 
 impl AlertCauseExt for AlertCause {
-    const ALL: [AlertCause; 5] = [
-        AlertCause::StuckKeys,
-        AlertCause::NoWorker,
-        AlertCause::FailuresRise,
-        AlertCause::LongWait,
-        AlertCause::PostponedJobs,
-    ];
-
     fn as_str(self) -> &'static str {
         self.main_kind().as_str()
     }
 
     fn title(self) -> &'static str {
         self.main_kind().label()
-    }
-
-    fn parse(name: &str) -> Option<AlertCause> {
-        AlertCause::ALL.into_iter().find(|cause| cause.as_str() == name)
     }
 
     fn main_kind(self) -> AlertKind {

@@ -17,6 +17,7 @@ use onceover_explain::api::view::{
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use strum::VariantArray;
 
 /// Checks that are further apart than this have missed what happened in between.
 const PAUSE_MIN: i64 = 30_000;
@@ -34,7 +35,7 @@ const LISTED_MAX: usize = 200;
 const QUEUES_LISTED_MAX: usize = 10;
 
 /// A tracker's methods may wait for the disk, so never lock it on the core thread.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct SharedTracker(Arc<Mutex<Tracker>>);
 
 impl SharedTracker {
@@ -52,13 +53,7 @@ impl SharedTracker {
     }
 }
 
-impl Default for SharedTracker {
-    fn default() -> SharedTracker {
-        SharedTracker::new(Tracker::remote(AlertFile::in_memory()))
-    }
-}
-
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Tracker {
     file: AlertFile,
     /// The local broker counts its finished jobs itself, and keeps its muted causes in its database.
@@ -88,28 +83,11 @@ pub struct Changes {
 
 impl Tracker {
     pub fn local(file: AlertFile) -> Tracker {
-        Tracker::new(file, true)
+        Tracker { file, is_local: true, ..Tracker::default() }
     }
 
     pub fn remote(file: AlertFile) -> Tracker {
-        Tracker::new(file, false)
-    }
-
-    fn new(file: AlertFile, is_local: bool) -> Tracker {
-        Tracker {
-            file,
-            is_local,
-            monitor: Monitor::default(),
-            log: AlertLog::default(),
-            sampler: Sampler::default(),
-            mutes: Mutes::default(),
-            notifications: Notifications::default(),
-            summary: AlertSummary::default(),
-            checked_at: None,
-            saved_at: 0,
-            save_error: None,
-            read_error: None,
-        }
+        Tracker { file, ..Tracker::default() }
     }
 
     /// Processes a check, and saves if an alert started or ended or a save is due.
@@ -199,7 +177,7 @@ impl Tracker {
             let (title, muted) = (cause.title().to_owned(), self.mutes.causes.contains(&cause));
             Alert { cause, title, muted, queues: listed.to_vec(), more: more.len() as u64, unknown: None }
         };
-        AlertCause::ALL.map(alert).into()
+        AlertCause::VARIANTS.iter().copied().map(alert).collect()
     }
 
     pub fn view(&mut self, revision: u64, now: i64) -> AlertsView {
@@ -286,7 +264,7 @@ impl Tracker {
 
     /// Takes the local broker's muted causes from its database. Returns whether they have changed.
     pub fn set_muted_causes(&mut self, names: &[String]) -> bool {
-        let causes: BTreeSet<_> = names.iter().filter_map(|name| AlertCause::parse(name)).collect();
+        let causes: BTreeSet<_> = names.iter().filter_map(|name| name.parse().ok()).collect();
         std::mem::replace(&mut self.mutes.causes, causes) != self.mutes.causes
     }
 

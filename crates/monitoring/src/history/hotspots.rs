@@ -38,6 +38,7 @@ pub struct FinishedJob<'a> {
 type ByQueue<T> = BTreeMap<String, BTreeMap<String, T>>;
 
 /// Accumulates jobs and deduplicated adds into a [`HotspotsView`].
+#[derive(Default)]
 pub struct Hotspots {
     pub query: HotspotsQuery,
     jobs: u64,
@@ -49,14 +50,7 @@ pub struct Hotspots {
 
 impl Hotspots {
     pub fn new(query: HotspotsQuery) -> Hotspots {
-        Hotspots {
-            query,
-            jobs: 0,
-            adds: 0,
-            errors: BTreeMap::new(),
-            run_times: ByQueue::new(),
-            deduplicated: BTreeMap::new(),
-        }
+        Hotspots { query, ..Hotspots::default() }
     }
 
     pub fn record_job(&mut self, job: &FinishedJob<'_>) {

@@ -131,7 +131,7 @@ enum Cause {
 }
 
 /// One server's part of an alert file.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct AlertFile {
     /// `None` if nothing may be written to disk.
     path: Option<PathBuf>,
@@ -145,7 +145,7 @@ pub struct AlertFile {
 impl AlertFile {
     #[must_use]
     pub fn in_memory() -> AlertFile {
-        AlertFile { path: None, memory: None, server: String::new(), creates_folder: false, damaged_copy: None }
+        AlertFile::default()
     }
 
     /// Returns the part for the local broker, in the folder of its database.

@@ -1,7 +1,6 @@
 //! Typed access to the columns of a row. Errors name the column.
 
 use super::{NameInterner, SpecCache};
-use crate::writer::state_text;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::StoredState;
 use onceover_engine::model::job_spec::JobSpec;
@@ -11,9 +10,6 @@ use rusqlite::Row;
 use rusqlite::types::{FromSql, ValueRef};
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
-
-const STATES: [StoredState; 5] =
-    [StoredState::Queued, StoredState::Blocked, StoredState::Active, StoredState::Completed, StoredState::Failed];
 
 /// A row that is read from left to right, because looking up a column by name costs more than reading it.
 pub(super) struct RowReader<'row, 'stmt> {
@@ -86,8 +82,7 @@ impl<'row> RowReader<'row, '_> {
     /// Returns `None` if the column is NULL.
     pub(super) fn state(&mut self) -> Result<Option<StoredState>, String> {
         let Some(text) = self.text_or_null("state")? else { return Ok(None) };
-        let known = STATES.into_iter().find(|state| state_text(*state) == text);
-        known.map(Some).ok_or_else(|| format!("column state: unknown state '{text}'"))
+        text.parse().map(Some).map_err(|_| format!("column state: unknown state '{text}'"))
     }
 
     /// Parses JSON text. NULL is read as JSON `null`.

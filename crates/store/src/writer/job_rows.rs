@@ -236,7 +236,7 @@ impl Writer<'_> {
 
     fn put_state(&mut self, generation: Generation, state: &State<'_>) -> Result<(), StoreError> {
         let extra = state.extra_to_store().map(|extra| json(&mut self.scratch.second, extra));
-        let (key, name) = (row_id(generation.0), state_text(state.state));
+        let (key, name) = (row_id(generation.0), <&str>::from(state.state));
         let (started_at, completed_at) = (state.started_at.map(|at| at.0), state.completed_at.map(|at| at.0));
         let (heartbeat, progress) = (state.last_heartbeat.0, state.progress);
         if state.is_plain() && extra.is_none() && started_at == Some(heartbeat) {
@@ -316,14 +316,4 @@ fn payload(blob: &Blob) -> Option<&[u8]> {
 /// Reinterprets the 64 bits as signed, because SQLite has no unsigned integers.
 fn signed(fingerprint: u64) -> i64 {
     fingerprint.cast_signed()
-}
-
-pub(crate) fn state_text(state: StoredState) -> &'static str {
-    match state {
-        StoredState::Queued => "queued",
-        StoredState::Blocked => "blocked",
-        StoredState::Active => "active",
-        StoredState::Completed => "completed",
-        StoredState::Failed => "failed",
-    }
 }

@@ -50,14 +50,9 @@ struct Search {
 }
 
 /// Why a pattern is invalid. `Display` produces the message for clients, without its prefix.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct InvalidPattern(String);
-
-impl fmt::Display for InvalidPattern {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.0)
-    }
-}
 
 impl Pattern {
     /// Parses a cron expression. Without a `zone`, the broker's time zone applies. The zone name is validated separately, by

@@ -22,7 +22,7 @@ pub struct HistoryQuery {
 }
 
 /// Requests the most common errors, slowest job names and most duplicated keys in a time range.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct HotspotsQuery {

@@ -150,7 +150,6 @@ pub enum JobSelection {
         queue: Option<String>,
         state: Option<JobState>,
         filter: String,
-        #[serde(default)]
         exactly: Option<ExactMatch>,
     },
 }

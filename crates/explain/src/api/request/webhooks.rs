@@ -11,10 +11,8 @@ pub struct NewWebhook {
     /// `job.pushed`, `job.started`, `job.completed`, `job.failed`, `job.progress`, `alarm.raised`.
     pub events: Vec<String>,
     /// Absent for all queues.
-    #[serde(default)]
     pub queue: Option<String>,
     /// If set, deliveries are signed with it.
-    #[serde(default)]
     pub secret: Option<String>,
 }
 

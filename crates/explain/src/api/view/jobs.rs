@@ -7,7 +7,7 @@ use crate::api::request::JobPart;
 
 /// A page of jobs. Processing order is by state and then by queue: active, ready (next to run first), delayed (soonest first),
 /// waiting for children, failed and completed (newest first).
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct JobsPage {
@@ -61,7 +61,7 @@ pub struct SearchMatch {
     pub after: String,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct JobRow {
@@ -203,7 +203,7 @@ pub struct NotLoaded {
 }
 
 /// A job's parent and dependencies.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct Family {

@@ -51,7 +51,7 @@ pub struct KeyCounts {
     pub job_ids: u64,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct KeyRow {
@@ -89,10 +89,11 @@ pub struct KeyRow {
     pub missing_owner: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum KeyKind {
+    #[default]
     Dedup,
     /// A custom job ID.
     JobId,
@@ -141,9 +142,10 @@ pub struct KeyAlert {
 }
 
 /// The cause of a key alert, most severe first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr, strum::VariantArray)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum KeyAlertCode {
     OwnerMissing,
     /// The owner has finished without releasing the key.
@@ -161,9 +163,9 @@ pub enum KeyAlertCode {
     /// Several unfinished jobs have this key.
     Twin,
     NoWorker,
-    Paused,
     /// The key has had many adds with `replace` or `extend`, and its owner has not started.
     Starving,
+    Paused,
     /// The key has no TTL and has been held for a long time.
     LongHold,
     /// Duplicates had different payloads, which were discarded.

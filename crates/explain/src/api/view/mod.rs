@@ -121,18 +121,6 @@ pub enum Reply {
     Poll(PollResult),
 }
 
-impl From<JobsPreview> for Reply {
-    fn from(preview: JobsPreview) -> Reply {
-        Reply::JobsPreview(preview)
-    }
-}
-
-impl From<ConnectionOpened> for Reply {
-    fn from(opened: ConnectionOpened) -> Reply {
-        Reply::ConnectionOpened(opened)
-    }
-}
-
 impl From<ActionResult> for Reply {
     fn from(result: ActionResult) -> Reply {
         Reply::Action(Box::new(result))
@@ -192,7 +180,7 @@ pub enum ApiErrorCode {
 }
 
 /// The result of an action. An expected refusal has `ok: false` and is not an [`ApiError`].
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ActionResult {
@@ -289,7 +277,7 @@ pub struct Changed {
 }
 
 /// The protocol's job states.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
 pub enum JobState {
@@ -301,14 +289,17 @@ pub enum JobState {
     Completed,
     Failed,
     /// The job no longer exists. Used only for the owner of a key.
+    #[default]
     Gone,
 }
 
 /// The category of a decision, which determines its label and color.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
+#[strum(serialize_all = "lowercase")]
 pub enum Chip {
+    #[default]
     Created,
     /// Deduplicated.
     Returned,

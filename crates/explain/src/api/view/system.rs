@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{ActionStatus, ConnectionView};
 
 /// The broker's state and the counts in the navigation.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct Overview {
@@ -81,7 +81,7 @@ pub struct Notice {
     pub text: String,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "state", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum BrokerState {
@@ -104,6 +104,7 @@ pub enum BrokerState {
         message: String,
         remedy: String,
     },
+    #[default]
     Stopped,
 }
 
@@ -126,11 +127,12 @@ pub struct NavCounts {
 }
 
 /// When a key with a TTL is released.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum DedupWindow {
     /// When the TTL expires, regardless of the owner's state.
+    #[default]
     Ttl,
     /// When the TTL expires or the owner finishes, whichever comes first.
     #[serde(alias = "until-done")]
@@ -147,7 +149,7 @@ pub struct QueuesView {
     pub rows: Vec<QueueRow>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct QueueRow {

@@ -1,7 +1,7 @@
 //! The steps, warnings and key states behind a decision of the local broker.
 
 use crate::api::view::{Fact, FactKind, KeySnapshot};
-use crate::text::decision::local::{Describer, initial_state};
+use crate::text::decision::local::Describer;
 use crate::text::notes;
 use crate::text::words::{self, Tense, code, short_id, visible};
 use onceover_engine::api::effects::AddRecord;
@@ -261,7 +261,7 @@ pub fn key_states(record: &AddRecord) -> (Option<KeySnapshot>, Option<KeySnapsho
     let after = record.key_after.as_ref().map(|entry| {
         let new = record.decision.generation == Some(entry.owner) && !words::is_deduplicated(record.decision.code);
         let state =
-            if new { Some(initial_state(&record.add.spec)) } else { owner_of(entry).and_then(|owner| owner.state) };
+            if new { Some(record.add.spec.initial_state()) } else { owner_of(entry).and_then(|owner| owner.state) };
         face(entry, state)
     });
     (before, after)

@@ -11,7 +11,6 @@ use crate::text::words::{
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_engine::model::ids::JobId;
-use onceover_engine::model::job_spec::JobSpec;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, FreedBy, ObservedKey, ObservedRelease};
 use onceover_engine::time::Millis;
@@ -48,19 +47,6 @@ pub fn short_sentence(record: &AddRecord) -> String {
 /// Describes for a row an add that was rejected with this error message.
 pub fn short_rejection(message: &str) -> String {
     format!("Rejected: {}", visible(&words::elide_middle(message).unwrap_or_else(|| message.to_owned())))
-}
-
-/// Returns the state in which an admitted job starts.
-pub fn initial_state(spec: &JobSpec) -> JobState {
-    if spec.rare.as_ref().is_some_and(|rare| !rare.depends_on.is_empty()) {
-        JobState::WaitingChildren
-    } else if spec.delay.0 > 0 {
-        JobState::Delayed
-    } else if spec.priority > 0 {
-        JobState::Prioritized
-    } else {
-        JobState::Waiting
-    }
 }
 
 /// Formats the facts of one decision at one length.
@@ -303,7 +289,7 @@ impl<'a> Describer<'a> {
                 "Key transferred: {key} will belong to the new job. Job {owner} is active and will keep running."
             );
         }
-        let job = format!("{} ({})", self.new_job(), initial_state(&self.record.add.spec).as_str());
+        let job = format!("{} ({})", self.new_job(), self.record.add.spec.initial_state().as_str());
         if self.is_logged {
             return format!(
                 "Key transferred{} to {job}. Job {owner} was active and kept running.",

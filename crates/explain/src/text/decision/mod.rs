@@ -9,8 +9,8 @@ mod phrases;
 mod remote;
 
 pub use details::{facts, key_states, predicted_facts, steps, warns};
-pub use local::{initial_state, prediction, short_rejection, short_sentence};
 pub use local::{logged_sentence, sentence};
+pub use local::{prediction, short_rejection, short_sentence};
 pub use remote::logged_remote_sentence;
 pub use remote::{add_result_sentence, remote_sentence};
 

@@ -68,17 +68,10 @@ pub fn shorten(diagnosis: &mut Diagnosis, key: &Key, names: Option<[&str; 2]>) {
 /// Describes a text that is in use neither as a key nor as a job ID.
 pub fn unused(text: &str, context: Context<'_>) -> Diagnosis {
     Diagnosis {
-        blocked: false,
-        stuck: false,
         certain: true,
-        kind: None,
-        owner: None,
-        owner_state: None,
-        ttl_ms: None,
         title: cause::NOT_BLOCKED.to_owned(),
         explanation: cause::explain_unused(text, context),
-        fixes: Vec::new(),
-        prevention: Vec::new(),
+        ..Diagnosis::default()
     }
 }
 

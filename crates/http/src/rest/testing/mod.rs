@@ -112,10 +112,8 @@ impl Fields {
         if rest.connections.redis_port().url().is_some() && (1..=REDIS_QUEUE_BYTES_MAX).contains(&name.len()) {
             return Ok(Some(name.into()));
         }
-        match decode(&Call::new("Count").text("queue", name).frame()).result {
-            Ok(_) => Ok(Some(name.into())),
-            Err(error) => Err(invalid(&error.text)),
-        }
+        decode(&Call::new("Count").text("queue", name).frame()).result.map_err(|error| invalid(&error.text))?;
+        Ok(Some(name.into()))
     }
 }
 
