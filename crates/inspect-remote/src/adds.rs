@@ -32,8 +32,7 @@ const SHORT_OPTIONS: [(&str, &str); 6] = [
 
 /// Returns a page of adds, newest first.
 pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
-    let unreported = [("latency", Field::Latency), ("replay", Field::Replay), ("run", Field::Run)];
-    let filter = build_filter(query)?.refuse_unreported(&unreported)?;
+    let filter = build_filter(query)?.refuse_unreported(&[Field::Latency, Field::Replay, Field::Run])?;
     let bad = |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);

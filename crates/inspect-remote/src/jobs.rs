@@ -96,8 +96,7 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
 
 /// Parses a filter, and rejects the fields that remote job lists lack.
 pub fn parse_filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
-    onceover_explain::rows::job::parse_filter(query)?
-        .refuse_unreported(&[("priority", Field::Priority), ("reason", Field::Reason)])
+    onceover_explain::rows::job::parse_filter(query)?.refuse_unreported(&[Field::Priority, Field::Reason])
 }
 
 /// Explains which jobs a search left out. `unsearched` counts those that the filter could not decide.

@@ -5,7 +5,7 @@
 use onceover_broker::common::secret::random_hex;
 use onceover_store::{owner_only_options, remove, with_suffix};
 use serde::{Deserialize, Serialize};
-use std::fs::{self};
+use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 

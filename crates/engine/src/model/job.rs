@@ -404,14 +404,9 @@ impl Job {
         self.spec.rare.as_ref()?.schedule.as_ref()
     }
 
-    /// Returns the initial state that the job's options imply.
-    pub(crate) fn requested_state(&self) -> JobState {
-        self.spec.initial_state()
-    }
-
     /// Returns the first timeline entry, which is derived from the job's options where possible instead of being stored.
     pub fn creation_entry(&self) -> TimelineEntry {
-        let state = self.rare().and_then(|rare| rare.initial_state).unwrap_or_else(|| self.requested_state());
+        let state = self.rare().and_then(|rare| rare.initial_state).unwrap_or_else(|| self.spec.initial_state());
         TimelineEntry::new(state, self.created_at)
     }
 

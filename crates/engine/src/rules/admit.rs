@@ -265,7 +265,7 @@ impl Engine {
             job.rare_mut().unresolved = waits_for;
         }
         let admitted = job.state_name(now);
-        if admitted != job.requested_state() {
+        if admitted != job.spec.initial_state() {
             job.rare_mut().initial_state = Some(admitted);
         }
         self.dirty.job_created(generation);

@@ -70,6 +70,8 @@ pub struct Filter<F> {
 #[derive(Clone, Debug)]
 struct Term<F> {
     negated: bool,
+    /// The field's name as it was typed, which can be an alias. Empty for other terms.
+    name: &'static str,
     condition: Condition<F>,
 }
 
@@ -101,7 +103,7 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
     #[must_use]
     pub fn with_exact(mut self, field: F, text: &str) -> Filter<F> {
         let condition = Condition::Text { field, any: vec![Pattern::Exact(text.to_owned())] };
-        self.terms.insert(0, Term { negated: false, condition });
+        self.terms.insert(0, Term { negated: false, name: "", condition });
         self
     }
 
@@ -114,10 +116,9 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
     }
 
     /// Fails if the filter uses one of these fields, which a remote server does not report.
-    pub fn refuse_unreported(self, unreported: &[(&str, F)]) -> Result<Filter<F>, ApiError> {
-        let is_used = |field: F| self.terms.iter().any(|term| term.condition.field() == Some(field));
-        match unreported.iter().find(|(_, field)| is_used(*field)) {
-            Some((name, _)) => Err(bad_term(name, "this field is available only on the local broker.")),
+    pub fn refuse_unreported(self, unreported: &[F]) -> Result<Filter<F>, ApiError> {
+        match self.terms.iter().find(|term| term.condition.field().is_some_and(|field| unreported.contains(&field))) {
+            Some(term) => Err(bad_term(term.name, "this field is available only on the local broker.")),
             None => Ok(self),
         }
     }
@@ -229,12 +230,12 @@ pub fn literal_values<F>(text: &str, fields: Fields<F>, name: Option<&str>) -> V
 fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
     let negated = token.is_negated();
     let start = usize::from(negated);
-    let word = || Ok(Term { negated, condition: Condition::Word(parse_word(token, start)?) });
+    let word = || Ok(Term { negated, name: "", condition: Condition::Word(parse_word(token, start)?) });
     let Some((name, values)) = token.field(start) else { return word() };
     if name.starts_with("data.") {
         return Err(bad_term(&name, "to search by payload field, write it as in JSON, for example \"user\": 42."));
     }
-    let Some((_, kind, field)) = fields.iter().find(|(field_name, _, _)| *field_name == name) else {
+    let Some((typed_name, kind, field)) = fields.iter().find(|(field_name, _, _)| *field_name == name) else {
         return word();
     };
     let values = values.split(|character| *character == (',', false));
@@ -257,7 +258,7 @@ fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<T
             Condition::Text { field, any: any.collect::<Result<_, _>>()? }
         }
     };
-    Ok(Term { negated, condition })
+    Ok(Term { negated, name: typed_name, condition })
 }
 
 fn parse_word(token: &Token, start: usize) -> Result<Needle, ApiError> {

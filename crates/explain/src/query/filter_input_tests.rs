@@ -111,7 +111,7 @@ fn an_unknown_choice_lists_the_valid_ones() {
 
 #[test]
 fn a_field_that_a_server_does_not_report_is_refused() {
-    let parse = |text| Filter::parse(text, FIELDS).unwrap().refuse_unreported(&[("queue", "mails")]);
+    let parse = |text| Filter::parse(text, FIELDS).unwrap().refuse_unreported(&["mails"]);
     assert_eq!(parse("-queue:a").unwrap_err().message, "queue: this field is available only on the local broker.");
     assert!(parse("queue name:a").is_ok());
 }

@@ -17,7 +17,6 @@ use onceover_engine::api::command::Command;
 use onceover_engine::model::add_notes::LongInteger;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, Group, JobSpec, Payload, RareOptions, series_key};
-use onceover_engine::time::Millis;
 use std::sync::Arc;
 
 const NIL: &[u8] = &[0xc0];
@@ -47,8 +46,7 @@ const PLAIN: SlotSet = SlotSet::of(&[
 ]);
 
 pub fn push(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
-    let before = ctx.spec.clone();
-    let add = queue_text(fields, before.as_deref()).and_then(|queue| add(fields, queue, "jobId", &unknown::PUSH, ctx));
+    let add = names::queue_text(fields).and_then(|queue| add(fields, queue, "jobId", &unknown::PUSH, ctx));
     match add {
         Ok(add) => engine(Command::Push { add, replay_of: None }),
         Err(error) => Err(with_add(error, fields, fields, "jobId")),
@@ -60,8 +58,7 @@ pub fn push_bulk(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request
 }
 
 fn batch(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
-    let before = ctx.spec.clone();
-    let queue = queue_text(fields, before.as_deref())?;
+    let queue = names::queue_text(fields)?;
     let jobs = fields.required_list("jobs")?;
     if jobs.len() > ctx.batch_max {
         ctx.deferred = true;
@@ -122,9 +119,8 @@ pub fn add(
     let backoff = backoff(fields, &mut nested)?;
     let ttl = fields.millis(&n::JOB_TTL)?;
     let depends_on = fields.job_ids("dependsOn")?;
-    let before = ctx.spec.clone();
-    let (known_name, mut long) = (before.as_deref().map(|before| &*before.name), Vec::new());
-    let (name, data) = name_and_data(fields, "name", known_name, &mut long, ctx)?;
+    let mut long = Vec::new();
+    let (name, data) = name_and_data(fields, "name", &mut long, ctx)?;
     let custom_id = fields.ident(id_field)?.map(|text| JobId::parse(&text));
     let max_size = group_max_size(fields)?;
     let group = group.map(|group| Group { max_size, ..group });
@@ -138,7 +134,9 @@ pub fn add(
         rare_options = (options != RareOptions::default()).then(|| Box::new(options));
     }
     let (dedup_key, dedup) = dedup(fields, data.as_deref(), &long, series.as_deref(), &mut nested)?;
-    let options = Options {
+    let spec = JobSpec {
+        queue: shared_text(queue, ctx.spec.as_ref().map(|before| &before.queue)),
+        name: shared_text(name, ctx.spec.as_ref().map(|before| &before.name)),
         dedup,
         priority,
         delay,
@@ -148,10 +146,12 @@ pub fn add(
         remove_on_complete: fields.has_option("removeOnComplete")?,
         remove_on_fail: fields.has_option("removeOnFail")?,
         durable: fields.has_option("durable")?,
+        rare: rare_options,
     };
-    let spec = match rare_options {
-        None => options.cached_spec(queue, name, ctx),
-        Some(rare) => Arc::new(JobSpec { rare: Some(rare), ..options.into_spec(Arc::from(queue), Arc::from(name)) }),
+    let spec = match &ctx.spec {
+        Some(before) if **before == spec => Arc::clone(before),
+        _ if spec.rare.is_some() => Arc::new(spec),
+        _ => Arc::clone(ctx.spec.insert(Arc::new(spec))),
     };
     let mut notes = match &data {
         Some(data) if !long.is_empty() => Some(Arc::new(long_integer::notes(data, long))),
@@ -163,70 +163,9 @@ pub fn add(
     Ok(Add { spec, custom_id, dedup_key, data, notes })
 }
 
-/// An add's options, excluding the queue, the name and the rare options.
-#[derive(PartialEq)]
-struct Options {
-    dedup: DedupRequest,
-    priority: i32,
-    delay: Millis,
-    max_attempts: u32,
-    backoff: Backoff,
-    lifo: bool,
-    remove_on_complete: bool,
-    remove_on_fail: bool,
-    durable: bool,
-}
-
-impl Options {
-    /// Reuses the previous add's spec if it is identical, which is the common case. Otherwise builds a new spec and caches it.
-    fn cached_spec(self, queue: &str, name: &str, ctx: &mut DecodeContext) -> Arc<JobSpec> {
-        let before = ctx.spec.as_ref();
-        if let Some(before) = before
-            && *before.queue == *queue
-            && *before.name == *name
-            && self == Options::of(before)
-        {
-            return Arc::clone(before);
-        }
-        let known = before.map(|before| &before.queue).filter(|known| ***known == *queue);
-        let queue = known.map_or_else(|| Arc::from(queue), Arc::clone);
-        let spec = Arc::new(self.into_spec(queue, Arc::from(name)));
-        ctx.spec = Some(Arc::clone(&spec));
-        spec
-    }
-
-    fn of(spec: &JobSpec) -> Options {
-        Options {
-            dedup: spec.dedup.clone(),
-            priority: spec.priority,
-            delay: spec.delay,
-            max_attempts: spec.max_attempts,
-            backoff: spec.backoff,
-            lifo: spec.lifo,
-            remove_on_complete: spec.remove_on_complete,
-            remove_on_fail: spec.remove_on_fail,
-            durable: spec.durable,
-        }
-    }
-
-    fn into_spec(self, queue: Arc<str>, name: Arc<str>) -> JobSpec {
-        let Options { dedup, priority, delay, max_attempts, backoff, .. } = self;
-        let Options { lifo, remove_on_complete, remove_on_fail, durable, .. } = self;
-        JobSpec {
-            queue,
-            name,
-            dedup,
-            priority,
-            delay,
-            max_attempts,
-            backoff,
-            lifo,
-            remove_on_complete,
-            remove_on_fail,
-            durable,
-            rare: None,
-        }
-    }
+/// Returns the previous add's text if it is the same, as it usually is.
+fn shared_text(text: &str, before: Option<&Arc<str>>) -> Arc<str> {
+    before.filter(|before| ***before == *text).map_or_else(|| Arc::from(text), Arc::clone)
 }
 
 /// Reads the rarely used options, except those with a fixed position in the validation order.
@@ -253,34 +192,18 @@ fn rare(fields: &Fields<'_>) -> Result<RareOptions> {
     })
 }
 
-/// Returns `known` if the field equals it, so that the field need not be validated again.
-fn matching_text<'a>(field: Option<Raw<'_>>, known: Option<&'a str>) -> Option<&'a str> {
-    let (field, known) = field.zip(known)?;
-    matches!(field.value(), Value::Str(text) if text == known.as_bytes()).then_some(known)
-}
-
-/// Reads the queue name, skipping validation if it matches the previous add.
-fn queue_text<'a>(fields: &Fields<'a>, before: Option<&'a JobSpec>) -> Result<&'a str> {
-    match matching_text(fields.raw("queue"), before.map(|before| &*before.queue)) {
-        Some(queue) => Ok(queue),
-        None => names::queue_text(fields),
-    }
-}
-
-/// Reads the job name from `field`, and the payload. Extracts the name from the payload if an older client put it there. `known` is an
-/// already validated name. Appends the payload's long integers to `long`.
+/// Reads the job name from `field`, and the payload. Extracts the name from the payload if an older client put it there. Appends the
+/// payload's long integers to `long`.
 pub fn name_and_data<'a>(
     fields: &Fields<'a>,
     field: &str,
-    known: Option<&'a str>,
     long: &mut Vec<LongInteger>,
     ctx: &mut DecodeContext,
 ) -> Result<(&'a str, Option<Payload>)> {
     let data = fields.raw("data");
     let payload = |raw: Raw<'_>| names::add_payload(raw, long);
     if let Some(name) = fields.raw(field) {
-        let known = matching_text(Some(name), known).map(Ok);
-        return Ok((known.unwrap_or_else(|| names::job_name(name.value()))?, data.map(payload)));
+        return Ok((names::job_name(name.value())?, data.map(payload)));
     }
     if let Some(Value::Map(map)) = data.map(Raw::value)
         && let Some((name, data)) = envelope::extract_name(map)

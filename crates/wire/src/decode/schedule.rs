@@ -23,7 +23,7 @@ pub fn save(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
         names::check_payload(raw)?;
     }
     let mut long = Vec::new();
-    let (job_name, data) = add::name_and_data(fields, "jobName", None, &mut long, ctx)?;
+    let (job_name, data) = add::name_and_data(fields, "jobName", &mut long, ctx)?;
     let timezone = fields.non_empty_text("timezone")?;
     let (timing, also_every) = timing(fields, timezone)?;
     let limit = fields.integer(&n::SCHEDULE_LIMIT)?;
