@@ -146,6 +146,7 @@ impl<'a> PendingAdd<'a> {
         };
         let mut record = Record::new(request.prefix, decision);
         record.allows_faults = error.is_none() && matches!(reply, Reply::Bulk(_));
+        record.is_owner_gone = matches!(decision, "extended" | "existing.key") && existing_data.is_none();
         record.set("name", request.name);
         record.set("key", request.key);
         record.set("data", Some(request.data));

@@ -3,7 +3,7 @@
 use onceover_keyspace::{Bytes, Reply};
 use onceover_wire::json::to_json;
 use onceover_wire::msgpack::{Raw, Value};
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 
 const RECORDS_MAX: usize = 20_000;
 const LOG_BYTES_MAX: usize = 64 << 20;
@@ -11,6 +11,9 @@ const LOG_BYTES_MAX: usize = 64 << 20;
 const PAGE_BYTES: usize = 1 << 20;
 /// A longer field is recorded as its length.
 const FIELD_BYTES_MAX: usize = 256 << 10;
+
+/// A database, a queue and a deduplication key.
+type KeyName = (u8, Bytes, Bytes);
 
 /// One add. `crates/bullmq/src/add_log.rs` reads its fields.
 pub(crate) struct Record {
@@ -21,13 +24,28 @@ pub(crate) struct Record {
     bytes: usize,
     /// A library's client sent the add and it was not rejected, so faults apply to it.
     pub(super) allows_faults: bool,
+    /// The add is a duplicate of a job that has been removed, so only the log can have that job's payload.
+    pub(super) is_owner_gone: bool,
 }
 
 impl Record {
     /// `prefix` ends with a colon.
     pub(super) fn new(prefix: &[u8], decision: &'static str) -> Record {
         let queue = Bytes::from(&prefix[..prefix.len() - 1]);
-        Record { bytes: queue.len(), queue, decision, fields: Vec::with_capacity(9), allows_faults: false }
+        let fields = Vec::with_capacity(9);
+        Record { bytes: queue.len(), queue, decision, fields, allows_faults: false, is_owner_gone: false }
+    }
+
+    /// Returns a field unless it was too long to keep.
+    fn get(&self, name: &str) -> Option<&Bytes> {
+        match self.fields.iter().find(|(found, _)| *found == name)? {
+            (_, Reply::Bulk(value)) => Some(value),
+            _ => None,
+        }
+    }
+
+    fn key_name(&self, db: u8) -> Option<KeyName> {
+        Some((db, Bytes::clone(&self.queue), Bytes::clone(self.get("key")?)))
     }
 
     /// Returns the queue if a fault may be injected into this add.
@@ -96,23 +114,44 @@ pub(crate) struct AddLog {
     last_number: i64,
     /// The number of the last entry that was dropped for lack of room.
     dropped: i64,
+    /// For each key, the number of the newest entry that created a job with it.
+    creators: HashMap<KeyName, i64>,
 }
 
 impl AddLog {
-    pub(crate) fn push(&mut self, db: u8, at: i64, record: Record) {
+    pub(crate) fn push(&mut self, db: u8, at: i64, mut record: Record) {
         self.last_number += 1;
+        if record.is_owner_gone {
+            let existing = self.owner_data(db, &record).filter(|existing| record.get("data") != Some(existing));
+            record.set("existingData", existing);
+        } else if matches!(record.decision, "created" | "replaced") {
+            self.creators.extend(record.key_name(db).map(|key| (key, self.last_number)));
+        }
         self.bytes += record.bytes;
         self.entries.push_back(Entry { number: self.last_number, db, at, record });
         while (self.entries.len() > RECORDS_MAX || self.bytes > LOG_BYTES_MAX)
             && let Some(oldest) = self.entries.pop_front()
         {
             (self.bytes, self.dropped) = (self.bytes - oldest.record.bytes, oldest.number);
+            if let Some(key) = oldest.record.key_name(oldest.db)
+                && self.creators.get(&key) == Some(&oldest.number)
+            {
+                self.creators.remove(&key);
+            }
         }
+    }
+
+    /// Returns the payload with which the job that a duplicate returned was added.
+    fn owner_data(&self, db: u8, duplicate: &Record) -> Option<Bytes> {
+        let number = self.creators.get(&duplicate.key_name(db)?)?;
+        let creator = &self.entries[self.entries.binary_search_by_key(number, |entry| entry.number).ok()?].record;
+        creator.get("data").filter(|_| creator.get("job") == duplicate.get("job")).cloned()
     }
 
     /// Forgets the adds of one database, or of all. After a flush, their job IDs would name other jobs.
     pub(crate) fn flush(&mut self, db: Option<u8>) {
         self.entries.retain(|entry| db.is_some_and(|db| entry.db != db));
+        self.creators.retain(|(key_db, ..), _| db.is_some_and(|db| *key_db != db));
         self.bytes = self.entries.iter().map(|entry| entry.record.bytes).sum();
     }
 
