@@ -65,6 +65,13 @@ def test_a_replay_has_the_name_and_options_of_the_add_and_needs_no_job(server, a
         same((name, data, json.loads(options)), (b"receipt", b'{"v":2}', {"attempts": 5, "de": {"id": "user:42"}}))
 
 
+def test_the_add_that_created_a_custom_job_id_shows_it(server, app):
+    with Program(SimpleNamespace(url=server.redis_url)) as program:
+        program.ask("send", "bullmq6", "bull", "mail", options={"jobId": "invoice-7"})
+    app.page.get_by_role("button", name="Show adds").click()
+    app.see("adds.row", key="invoice-7")
+
+
 def test_a_replay_that_deletes_a_job_needs_its_button(server, app):
     with Program(SimpleNamespace(url=server.redis_url)) as program:
         options = {"deduplication": {"id": "user:42", "replace": True}, "delay": 3_600_000}

@@ -50,7 +50,7 @@ pub struct Add {
     pub is_payload_discarded: bool,
     /// The fault that a test injected into this add.
     pub fault: Option<String>,
-    /// The links of the requested job. [`Backend::load_add`](crate::Backend::load_add) sets them if the whole request was recorded.
+    /// The links of the requested job, if the server recorded the whole request.
     pub links: Option<Box<crate::JobLinks>>,
 }
 

@@ -1,7 +1,7 @@
 //! What an add or a replay would delete. Its plan names these losses, and is not applied if there is another one.
 
 use crate::{
-    AddJob, Backend, Dedup, ErrorKind, Guarded, JobAction, JobLinks, JobState, NewJob, Plan, QueueName, ReplayJob,
+    AddJob, Backend, Dedup, ErrorKind, Guarded, JobAction, JobState, NewJob, Plan, QueueName, Refusal, ReplayJob,
     ReplaySource, Result, System,
 };
 
@@ -67,8 +67,8 @@ impl Guarded {
                 (action.refusal(&capabilities, job, &links), links.has_custom_id.then_some(&*job.id), links.dedup)
             }
             ReplaySource::Add(add) => {
-                let links: JobLinks = add.links.as_deref().cloned().unwrap_or_default();
-                (action.job_refusal(JobState::Waiting, &links), add.requested_id.as_deref(), links.dedup)
+                let links = add.links.as_deref().ok_or(Refusal::NotRecorded)?;
+                (action.job_refusal(JobState::Waiting, links), add.requested_id.as_deref(), links.dedup)
             }
         };
         refusal.map_or(Ok((id, dedup)), |refusal| Err(refusal.into()))

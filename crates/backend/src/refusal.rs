@@ -84,6 +84,8 @@ pub enum Refusal {
     InFlow,
     #[error("The job belongs to a schedule, which adds the next job automatically.")]
     Scheduled,
+    #[error("The server did not record this add's name and options, so it cannot be replayed.")]
+    NotRecorded,
     /// The change has this consequence, and the user did not select the job individually.
     #[error("{0} To change the job anyway, select it individually.")]
     NotNamed(Consequence),

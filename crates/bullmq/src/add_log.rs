@@ -119,22 +119,7 @@ impl Pages<Add> for LoggedAdds {
 pub async fn load(servers: &Servers, add: &Add) -> Result<Option<Add>, Error> {
     let Some(number) = position(add) else { return Ok(None) };
     let mut adds = fetch(&servers.any().await?, None, "AFTER", number - 1, 1).await?.adds;
-    Ok(adds.pop().filter(|found| found.id == add.id).map(with_requested_options))
-}
-
-/// Completes an add's links and custom job ID from its options.
-fn with_requested_options(mut add: Add) -> Add {
-    let text = add.options.as_ref().and_then(Content::text).unwrap_or_default();
-    let options = text.parse::<Json>().unwrap_or_default();
-    add.requested_id = options["jobId"].as_str().map(str::to_owned);
-    add.links = add.links.filter(|_| options.is_object()).map(|mut links| {
-        links.is_in_flow |= !options["parent"].is_null();
-        links.is_scheduled = add.schedule.is_some() || !options["repeat"].is_null();
-        links.is_in_group = !options["group"].is_null();
-        links.dedup = parse_dedup(text).unwrap_or_default();
-        links
-    });
-    add
+    Ok(adds.pop().filter(|found| found.id == add.id))
 }
 
 async fn fetch(
@@ -179,6 +164,20 @@ impl Record<'_> {
         self.content(name)?.text().map(str::to_owned)
     }
 
+    /// Returns the custom job ID and the links that the add requested, unless its options were too large to record.
+    fn request(&self, is_scheduled: bool) -> Option<(Option<String>, Option<Box<JobLinks>>)> {
+        let text = self.text("options")?;
+        let options = text.parse::<Json>().ok().filter(Json::is_object)?;
+        let links = self.text("name").map(|_| JobLinks {
+            is_in_flow: self.field("hasChildren").is_some() || !options["parent"].is_null(),
+            is_scheduled: is_scheduled || !options["repeat"].is_null(),
+            is_in_group: !options["group"].is_null(),
+            dedup: parse_dedup(&text).unwrap_or_default(),
+            ..JobLinks::default()
+        });
+        Some((options["jobId"].as_str().map(str::to_owned), links.map(Box::new)))
+    }
+
     fn parse(&self, conn: &Connection) -> Option<Add> {
         let (id, at) = (text(self.field("number")?)?, number(self.field("at")?)?);
         let (queue, decision) =
@@ -189,8 +188,10 @@ impl Record<'_> {
             Decision::Unknown => Some("Unknown: the script's writes match none of the known decisions.".to_owned()),
             _ => self.text("error").map(|error| rejection(&error)),
         };
+        let schedule = job.as_deref().and_then(schedule);
+        let (requested_id, links) = self.request(schedule.is_some()).unwrap_or_default();
         Some(Add {
-            schedule: job.as_deref().and_then(schedule),
+            schedule,
             job,
             key: self.text("key"),
             replaced_job: self.text("replacedJob"),
@@ -202,9 +203,8 @@ impl Record<'_> {
             client: Some(self.text("clientName").map_or(address.clone(), |name| format!("{name} ({address})"))),
             explanation,
             fault: self.text("fault"),
-            links: self
-                .text("name")
-                .map(|_| Box::new(JobLinks { is_in_flow: self.field("hasChildren").is_some(), ..JobLinks::default() })),
+            requested_id,
+            links,
             ..Add::new(queue.queue(), at, id, decision)
         })
     }

@@ -88,7 +88,7 @@ impl Log {
 
 /// Drops what only the drawer shows, which reads the add again.
 fn truncate_payload(add: &mut Add) {
-    (add.options, add.existing_data) = (None, None);
+    (add.options, add.existing_data, add.links) = (None, None, None);
     if let Some(data) = add.data.as_mut() {
         data.truncate(REMOTE_ADD_BYTES_MAX);
     }
