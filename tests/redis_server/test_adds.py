@@ -42,7 +42,9 @@ def test_every_decision_of_bullmq(server, library):
     with server.client() as client:
         same(client.info("unsupported_commands"), "")
         same([record["job"] for record in records(client, "AFTER", 0, 100)[2] if "hasChildren" in record], [b"parent"])
-    contains(onceoverd("why", server.redis_url, "--queue", "everyDecision", "bull:everyDecision:de:simple")[1], "Did you mean", "simple")
+    for pasted, meant in (("de:simple", "simple"), ("custom", "custom")):
+        answer = rows("why", server.redis_url, "--queue", "everyDecision", f"bull:everyDecision:{pasted}")[0]
+        contains(answer["explanation"], f"Did you mean `{meant}`?")
 
 
 def test_adds_of_bull(server):
@@ -82,6 +84,36 @@ def test_payloads_that_differ_only_in_their_order_are_equal(server):
     duplicate = rows("adds", server.redis_url)[1]
     same((duplicate["decision"], "existingData" in duplicate), ("existing.job_id", False))
     contains(onceoverd("why", server.redis_url, "--queue", "mail", "once")[1], "Blocked by an unfinished job")
+
+
+@pytest.mark.parametrize("library", ["bullmq5", "bullmq6"])
+def test_a_duplicate_of_a_removed_job_is_compared_with_its_add(server, library):
+    options = {"deduplication": {"id": "user:42", "ttl": 600_000}, "removeOnComplete": True}
+    with Program(SimpleNamespace(url=server.redis_url)) as program, server.client() as client:
+        def send(data, queue="mail"):
+            return program.ask("send", library, "bull", queue, data=data, options=options)
+
+        job = send("first")
+        send("other queue", "sms")
+        program.ask("take", library, "bull", "mail")
+        program.ask("complete", library, "bull", "mail", id=job)
+        same(client("EXISTS", f"bull:mail:{job}"), 0)
+        send("first")
+        send("second")
+        # No add in the log created this owner.
+        client("SET", "bull:mail:de:user:42", "99", "KEEPTTL")
+        send("third")
+    same([summary(add) for add in rows("adds", server.redis_url, "--queue", "mail")], [
+        "first created 1 user:42 -", "first existing.key 1 user:42 -", "second existing.key 1 user:42 first", "third existing.key 99 user:42 -",
+    ])
+
+
+def test_a_command_without_an_address_points_to_the_redis_port(server):
+    hint, local = "pass their address, such as redis://", ["--port", str(server.port)]
+    contains(onceoverd("adds", *local)[2], hint)
+    assert hint not in onceoverd("adds", server.redis_url)[2]
+    assert hint not in onceoverd("add", "mail", "--data", "1", "--yes", *local)[2]
+    assert hint not in onceoverd("adds", *local)[2]
 
 
 def test_the_add_log_is_bounded_and_does_not_guess(server):

@@ -44,6 +44,8 @@ pub struct Request {
     pub address: ServerUrl,
     /// What to suggest if the server is unreachable, because ADDRESS may have been meant as a name.
     pub address_hint: Option<&'static str>,
+    /// Whether ADDRESS was omitted, so that the command goes to the local broker.
+    pub is_default_address: bool,
     pub operation: Operation,
 }
 

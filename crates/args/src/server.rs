@@ -77,7 +77,8 @@ impl ServerArgs {
 
     pub fn request(&self, operation: Operation, env: Env) -> Result<Request> {
         let address_hint = self.address.as_deref().is_some_and(could_be_name).then(|| address_hint(&operation));
-        Ok(Request { address: self.tls.apply(self.select(address_hint, env)?, env)?, address_hint, operation })
+        let address = self.tls.apply(self.select(address_hint, env)?, env)?;
+        Ok(Request { address, address_hint, is_default_address: self.address.is_none(), operation })
     }
 
     fn select(&self, hint: Option<&str>, env: Env) -> Result<ServerUrl> {

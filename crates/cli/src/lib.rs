@@ -35,6 +35,8 @@ const CHANGED: u8 = 3;
 /// The exit code with which a shell reports Ctrl-C.
 const INTERRUPTED: u8 = 130;
 
+const NO_QUEUES: &str = "The broker has no queues of its own. For BullMQ queues, including those on its Redis port, pass their address, such as redis://127.0.0.1:6379.";
+
 /// Runs a command and returns its exit code.
 #[must_use]
 pub fn run(request: Request) -> u8 {
@@ -79,9 +81,13 @@ async fn open(address: &ServerUrl, hint: Option<&str>) -> Result<Guarded, Error>
 }
 
 async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, Error> {
-    let Request { address, address_hint, operation } = request;
+    let Request { address, address_hint, is_default_address, operation } = request;
+    let reads_default_broker = is_default_address && recorder.is_none();
     let connect = async || {
         let backend = open(&address, address_hint).await?;
+        if reads_default_broker && backend.known_queues().await.is_ok_and(|queues| queues.is_empty()) {
+            note(NO_QUEUES);
+        }
         Ok::<_, Error>(recorder.map(|recorder| recorder.writable(&backend)).unwrap_or(backend))
     };
     match operation {

@@ -75,11 +75,11 @@ impl Facts {
             diagnosis.explanation =
                 format!("New jobs with key {text} are not blocked in {queue}. No job holds that key. {caveat}");
         }
-        let pasted = self.text.strip_prefix(&format!("{}:de:", self.queue));
-        if let Some(key) = pasted.filter(|_| diagnosis.kind.is_none() && self.queue.prefix.is_some()) {
-            "This is the key's name in Redis".clone_into(&mut diagnosis.title);
+        if let Some(name) = self.name_within_queue().filter(|_| diagnosis.kind.is_none()) {
+            "This looks like a name in Redis".clone_into(&mut diagnosis.title);
             diagnosis.certain = false;
-            diagnosis.explanation = format!("Adds do not include the queue in their key. Did you mean {}?", code(key));
+            diagnosis.explanation +=
+                &format!(" Redis puts the queue before a key or job ID, but adds do not. Did you mean {}?", code(name));
         }
         if diagnosis.kind == Some(BlockKind::JobId) && self.system.is_reserved_job_id(&self.text) {
             diagnosis.explanation += &format!(
@@ -106,6 +106,12 @@ impl Facts {
             recent_adds_note: self.recent.note,
         };
         Answer { why, adds: self.recent.rows.unwrap_or_default() }
+    }
+
+    /// Returns the key or job ID if the text has the form of its name in Redis, such as `bull:mail:de:KEY` or `bull:mail:ID`.
+    fn name_within_queue(&self) -> Option<&str> {
+        let name = self.queue.prefix.as_ref().and(self.text.strip_prefix(&format!("{}:", self.queue)))?;
+        Some(name.strip_prefix("de:").unwrap_or(name)).filter(|name| !name.is_empty())
     }
 
     /// Returns whether the answer depends on the queue's [`Obstacle`], which takes another read.
