@@ -5,7 +5,8 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from kit.assertions import same
+from attach.servers import rows
+from kit.assertions import contains, same, until
 from kit.connections import connect
 
 KEY = {"deduplication": {"id": "order-42"}}
@@ -89,6 +90,48 @@ def test_an_old_add_says_what_has_changed(stage, redis, call):
     stage.click("adds.row", decision="existing.key")
     expect(stage.at("adds.why")).to_contain_text("Job 1 held order-42.")
     expect(stage.at("adds.since")).to_have_text("The job has completed. The key is no longer held.")
+
+
+def test_an_add_says_when_its_key_expires(stage, redis, call):
+    for _ in range(2):
+        call("send", options={"deduplication": {"id": "order-42", "ttl": 3 * 86_400_000}})
+    show(stage, redis, "adds")
+    stage.click("adds.row", decision="existing.key")
+    expect(stage.at("adds.since")).to_have_text(re.compile(r"The job is now waiting\. The key is still held\. The key expires in [23]d"))
+
+
+def test_a_duplicate_is_not_replayed_under_the_name_of_another_job(stage, redis, call):
+    call("send", name="welcome", options=KEY)
+    connect(stage, redis.url, environment="staging")
+    for testid in ("nav.adds", "adds.closely.ask", "adds.closely.dialog.confirm"):
+        stage.click(testid)
+    until("the capture has started", lambda: "cmd=monitor" in redis("CLIENT", "LIST"))
+    call("send", name="receipt", options=KEY)
+    stage.click("adds.row", decision="existing.key")
+    stage.at("adds.drawer").get_by_role("button", name="More actions").click()
+    stage.click("adds.unavailable")
+    expect(stage.at("adds.unavailable.remoteReplay")).to_contain_text("the job has another name")
+
+
+def test_a_key_in_a_paused_queue_suggests_resuming(stage, redis, call):
+    call("send", options=KEY)
+    call("pause")
+    show(stage, redis, "keys")
+    stage.click("keys.row")
+    stage.see("keys.owner")
+    expect(stage.at("keys.release")).to_have_count(0)
+    contains(rows("why", redis.url, "--queue", "mail", "order-42")[0]["fixes"][0]["effect"], "It is safer to resume the queue.")
+
+
+def test_a_restart_is_reported_with_the_name_of_its_server(stage, redis, call):
+    call("send", options=KEY)
+    show(stage, redis, "keys")
+    stage.see("keys.row")
+    redis.stop()
+    redis.start()
+    expect(stage.at("toast")).to_contain_text("restarted or replaced")
+    stage.click("footer.home")
+    expect(stage.at("toast.target")).to_contain_text(str(redis.port))
 
 
 def test_stuck_keys_have_one_count_and_keep_their_order(stage, redis, call):

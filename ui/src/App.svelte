@@ -31,7 +31,16 @@
   import { guardTextDirection } from './lib/bidi';
   import { live } from './lib/live.svelte';
   import { colorOf, here, nameOf, places } from './lib/places.svelte';
-  import { go, parsePlace, route, setParams, startRoute, SCREENS, type Screen } from './lib/route.svelte';
+  import {
+    currentTarget,
+    go,
+    parsePlace,
+    route,
+    setParams,
+    startRoute,
+    SCREENS,
+    type Screen,
+  } from './lib/route.svelte';
   import { settings } from './lib/settings.svelte';
   import { beginChord, endChord, inChord, isTyping, singleKey } from './lib/shortcuts';
   import { toasts } from './lib/toasts.svelte';
@@ -68,7 +77,8 @@
   const at = $derived(route.place.at);
   const server = $derived(`${live.serverChanges} ${at}`);
   $effect(() => {
-    if (live.serverChanges) untrack(() => toasts.error(live.overview?.place?.warnings[0] ?? 'The server has changed.'));
+    if (!live.serverChanges) return;
+    untrack(() => toasts.error(live.overview?.place?.warnings[0] ?? 'The server has changed.', null, currentTarget()));
   });
   const View = $derived(VIEWS[route.place.screen]);
   const load = $derived(LAZY_VIEWS[route.place.screen]);

@@ -4,7 +4,6 @@ use crate::cache::{Cache, KeyName, name_of_add, with_current_ttl};
 use crate::connection::Connection;
 use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, StuckReason};
 use onceover_engine::model::key::DecisionCode;
-use onceover_engine::time::Millis;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::{
@@ -16,7 +15,7 @@ use onceover_explain::rows::add::{AddFacts, Field, build_filter};
 use onceover_explain::rows::values::{Data, Id, Queue, payload_text};
 use onceover_explain::text::content::{text_or_size, undecided_note};
 use onceover_explain::text::decision::logged_remote_sentence;
-use onceover_explain::text::key::stuck_cause;
+use onceover_explain::text::key::{expiry, stuck_cause};
 use onceover_explain::text::words::{self, chip, is_deduplicated};
 use serde_json::Value;
 
@@ -150,10 +149,9 @@ async fn current_state(connection: &Connection, add: &Add, state: JobState) -> R
         add.decision != Decision::ExistingJobId && connection.backend.capabilities().reason(Capability::Keys).is_none();
     let Some(key) = add.key.as_ref().filter(|_| has_key) else { return Ok(Some(job)) };
     let held = connection.backend.key(&add.queue.to_string(), key).await?;
-    let remaining = held.as_ref().and_then(|key| i64::try_from(key.ttl_ms?).ok()).map(|ms| words::duration(Millis(ms)));
-    let key = match held.and_then(|key| key.owner) {
-        Some(owner) if owner.id == *id => match remaining {
-            Some(remaining) => format!("The key is still held, and expires in {remaining}."),
+    let key = match held.as_ref().and_then(|key| key.owner.as_ref()) {
+        Some(owner) if owner.id == *id => match held.as_ref().and_then(expiry) {
+            Some(expiry) => format!("The key is still held. {expiry}"),
             None => "The key is still held.".to_owned(),
         },
         Some(owner) => format!("The key is now held by job {}.", words::code(&owner.id)),

@@ -129,6 +129,15 @@ fn owner_notes(key: &Key, owner: &Owner) -> String {
     notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note).collect()
 }
 
+/// Says when the key expires. Returns `None` if it has no TTL.
+pub fn expiry(key: &Key) -> Option<String> {
+    key.ttl_ms.map(|ttl| match (key.is_ttl_minimum, remaining_time(millis(ttl))) {
+        (true, _) if ttl == 0 => "Its TTL was extended, and the server does not report until when.".to_owned(),
+        (true, time) => format!("The key expires in {time}, or later if its TTL was extended."),
+        (false, time) => format!("The key expires in {time}."),
+    })
+}
+
 /// Formats the key's remaining TTL. Returns an empty string if the key has no owner.
 pub fn time_left(key: &Key) -> String {
     match (key.verdict(), key.ttl_ms) {

@@ -1,9 +1,9 @@
 //! Words what an add with a key or job ID would do now, and why.
 
 use crate::text::diagnosis::Context;
-use crate::text::key::{assumption, millis};
+use crate::text::key::{assumption, expiry, millis};
 use crate::text::queue::Obstacle;
-use crate::text::words::{ago, code, duration, plural, remaining_time};
+use crate::text::words::{ago, code, duration, plural};
 use onceover_backend::{Assumption, Blocker, JobState, Key, KeyKind, Owner, Retention, StuckReason, System};
 use onceover_engine::time::Millis;
 
@@ -42,7 +42,9 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
     };
     if key.heals_on_next_add {
         let (status, assumption) = (status(key, owner), assumption(key).unwrap_or_default());
-        return format!("{jobs} are probably accepted in {queue}. {status}, but still holds the key. {assumption}");
+        return format!(
+            "{jobs} are accepted in {queue} only from a library that frees the key. {status}, but still holds it. {assumption}"
+        );
     }
     let cause = match key.kind {
         KeyKind::Key => key_cause(key, owner),
@@ -102,12 +104,7 @@ fn condition(state: JobState) -> String {
 fn key_cause(key: &Key, owner: &Owner) -> String {
     let status = status(key, owner);
     let owner_status = format!("The key's owner, job {}, {}", code(&owner.id), predicate(key, owner));
-    let expiry = key.ttl_ms.map(|ttl| match (key.is_ttl_minimum, remaining_time(millis(ttl))) {
-        (true, _) if ttl == 0 => "Its TTL was extended, and the server does not report until when.".to_owned(),
-        (true, time) => format!("The key expires in {time}, or later if its TTL was extended."),
-        (false, time) => format!("The key expires in {time}."),
-    });
-    match (key.stuck(), expiry) {
+    match (key.stuck(), expiry(key)) {
         (Some(StuckReason::Renewed { for_ms }), _) => format!(
             "{owner_status}, but adds with `extend` have kept resetting the key's TTL for {}. The key will not expire while they continue.",
             duration(millis(for_ms))
