@@ -105,6 +105,7 @@ pub fn with_suffix(database: &Path, suffix: &str) -> PathBuf {
 /// Returns options that create files which only the current user can read, to keep payloads private.
 #[must_use]
 pub fn owner_only_options() -> OpenOptions {
+    #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has a file mode"))]
     let mut options = OpenOptions::new();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);

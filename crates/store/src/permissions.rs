@@ -1,12 +1,12 @@
 //! Keeps the database files private, because they contain payloads and webhook secrets. New files are created private, but a restored copy
 //! may have other permissions.
 
-use crate::lock_file::with_suffix;
 use std::path::Path;
 
 /// Removes group and other permissions. Returns a warning if any were removed.
 #[cfg(unix)]
 pub(crate) fn restrict(file: &Path) -> Option<String> {
+    use crate::lock_file::with_suffix;
     use std::fs::{Permissions, set_permissions};
     use std::os::unix::fs::PermissionsExt;
     let mut were_open = false;

@@ -3,6 +3,8 @@
 //! On Linux, `/proc` maps the two addresses to a socket inode, and the inode to a process. The process stays unknown on other platforms,
 //! for remote clients, and for other users' processes.
 
+#![cfg_attr(not(target_os = "linux"), expect(dead_code, unused_imports, reason = "only Linux has the lookup"))]
+
 use crate::common::client::{Client, Process};
 use std::net::SocketAddr;
 use std::sync::Arc;
