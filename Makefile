@@ -130,7 +130,7 @@ package-npm: setup-headless ui/dist/index.html ## Build only the npm tarball, in
 	@scripts/setup npm
 	@scripts/package-npm
 
-check-install: setup-test-all ## Install the last commit with `cargo install --git`, and start it
+check-install: setup-test-all ## Install the last commit with `cargo install --git`, and run it
 	@$(PYTHON) -m pytest --quiet --timeout 0 tests/install/from_repository.py
 
 check-elsewhere: setup-test ## Compile for Windows and macOS, and test the Windows broker under Wine

@@ -1,17 +1,13 @@
 """The example programs in README.md, docs/clients.md and the Start screen run as written."""
 import os
-import re
 import shlex
-import subprocess
 import sys
-from pathlib import Path
 
 import pytest
-from readme import BUN, runs, runs_start_program, runs_typescript, rust_package, with_modules
+from readme import BUN, runs, runs_first_bullmq_job, runs_start_program, runs_typescript, rust_package, with_modules
 
 from kit.assertions import contains, same
 from kit.broker import ROOT, TARGET
-from redis_server.client import RedisBroker, redis_port
 
 START_SCRIPTS = {"typescript": ("start.ts", BUN), "python": ("start.py", sys.executable), "node": ("start.mjs", "node"), "http": ("start.sh", "sh")}
 
@@ -23,13 +19,7 @@ def test_first_job(tmp_path):
 
 def test_first_bullmq_job(tmp_path):
     """the BullMQ program of README.md"""
-    installed = Path(ROOT, "tests/attach/npm/node_modules")
-    (tmp_path / "node_modules").mkdir()
-    (tmp_path / "node_modules/bullmq").symlink_to(installed / "bullmq6")
-    [program] = re.findall(r"^```mjs\n(.*?)^```", Path(ROOT, "README.md").read_text(), re.MULTILINE | re.DOTALL)
-    with RedisBroker() as broker:
-        (tmp_path / "first.mjs").write_text(program.replace("6379", str(redis_port(broker))))
-        same(subprocess.check_output(["node", "first.mjs"], cwd=tmp_path, text=True), "true\n")
+    runs_first_bullmq_job(tmp_path)
 
 
 def test_typescript(tmp_path):

@@ -1,4 +1,4 @@
-"""Installs the last commit with `cargo install --git`, and starts the app.
+"""Installs the last commit with `cargo install --git`, and runs both programs.
 
 This compiles all our crates again, so pytest collects the file only when it is named, as `make check-install` does. The build reuses
 the compiled dependencies in the target folder, but nothing that was built from our source.
@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from install.steps import call, shown_in_window
+from install.steps import call, runs_readme_programs, shown_in_window
 from kit.assertions import contains
 from kit.broker import ROOT, TARGET
 
@@ -29,9 +29,11 @@ def libraries():
 @pytest.mark.timeout(3600)
 @pytest.mark.usefixtures("npm_registry")
 def test_from_repository(tmp_path, monkeypatch):
-    """cargo install builds the app and its UI from a Git URL alone"""
-    call("cargo", *PLAIN, "install", "--quiet", "--debug", "--locked", "--git", f"file://{ROOT}", "--root", tmp_path, "onceover",
-         env={**os.environ, "CARGO_TARGET_DIR": libraries()})
+    """cargo install builds both programs and their UI from a Git URL alone"""
+    env = {**os.environ, "CARGO_TARGET_DIR": libraries()}
+    for package in ("onceover", "onceover-headless"):
+        call("cargo", *PLAIN, "install", "--quiet", "--debug", "--locked", "--git", f"file://{ROOT}", "--root", tmp_path, package, env=env)
+    runs_readme_programs(tmp_path / "bin" / "onceoverd", tmp_path, monkeypatch)
     program = os.path.join(tmp_path, "bin", "onceover")
     commit = call("git", "rev-parse", "--short=7", "HEAD").strip()
     contains(call(program, "--version"), f"commit {commit}")

@@ -9,7 +9,7 @@ import os
 import pytest
 from playwright.sync_api import expect
 
-from install.steps import call, shown_in_window
+from install.steps import call, runs_readme_programs, shown_in_window
 from kit.assertions import contains
 from kit.broker import TARGET, VERSION, Broker
 from kit.page import Page
@@ -47,6 +47,7 @@ def test_from_package(browser, tmp_path, monkeypatch):
     call("dpkg-deb", "--extract", package, tmp_path)
     programs = os.path.join(tmp_path, "usr", "bin")
     shown_in_browser(os.path.join(programs, "onceoverd"), browser, monkeypatch)
+    runs_readme_programs(os.path.join(programs, "onceoverd"), tmp_path, monkeypatch)
     shown_in_window(os.path.join(programs, "onceover"), tmp_path, monkeypatch)
     for name in ("onceover", "onceoverd"):
         with gzip.open(os.path.join(tmp_path, "usr", "share", "man", "man1", f"{name}.1.gz"), "rt") as manual:
