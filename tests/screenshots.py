@@ -19,8 +19,8 @@ from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage
 from kit.traffic import traffic
 
 FOLDER = os.path.join(TARGET, "screenshots")
-SHOWN = {"showcase-1280x800-dark": "adds", "keys-open-1280x800-dark": "keys", "playground-1280x800-light": "playground", "attach-1280x800-dark": "attach",
-         "night-1280x800-dark": "history"}
+SHOWN = {"showcase-1280x800-dark": "adds", "showcase-key-1280x800-dark": "keys", "showcase-playground-1280x800-light": "playground",
+         "attach-1280x800-dark": "attach", "night-1280x800-dark": "history"}
 
 
 def shoot(stage, name, scene):
@@ -48,13 +48,13 @@ def main():
     with Broker() as full, Broker() as empty, Broker() as store, clock.broker(-night.SECONDS) as past, Redis() as redis, sync_playwright() as playwright:
         clients = traffic(full)
         night.fill(past, clock)
-        showcase.fill(store)
         program = Program(redis)
         shop.fill(redis, program)
         elsewhere = {name: lambda stage, scene=scene: scene(stage, redis) for name, scene in shop.SCENES.items()}
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-        for broker, scenes in ((full, SCENES), (empty, EMPTY), (empty, elsewhere), (past, {"night": SCENES["history"]}),
-                               (store, {"showcase": showcase.show})):
+        # The showcase comes first, before its queues get alerts for having no workers.
+        showcase.fill(store)
+        for broker, scenes in ((store, showcase.SCENES), (full, SCENES), (empty, EMPTY), (empty, elsewhere), (past, {"night": SCENES["history"]})):
             for size in SIZES:
                 for theme in THEMES:
                     stage = Stage(browser, broker, size, theme)

@@ -1,5 +1,5 @@
-"""The traffic for the README's screenshot: an online shop with a discarded payload, an extend and a replace."""
-from .scenes import newest
+"""The traffic for the manual's screenshots: an online shop with a discarded payload, an extend and a replace."""
+from .scenes import newest, plain
 
 
 def fill(broker):
@@ -13,7 +13,7 @@ def fill(broker):
             add("emails", "receipt", f"receipt:ord_{number}", data)
 
         def charge(number):
-            add("payments", "charge", f"charge:ord_{number}", {"order": f"ord_{number}"})
+            add("payments", "charge", f"charge:ord_{number}", {"order": f"ord_{number}"}, ttl=(number - 8837) * 240_000)
 
         for number in range(8838, 8842):
             charge(number)
@@ -29,6 +29,14 @@ def fill(broker):
         order(8843)
 
 
-def show(stage):
+def show_add(stage):
     stage.go(f"adds?open={newest(stage.broker, 'key:receipt:ord_8841')}")
     stage.see("adds.diff")
+
+
+def show_key(stage):
+    stage.go("keys?open=crm/contact%253Acus_4417")
+    stage.see("keys.holds")
+
+
+SCENES = {"showcase": show_add, "showcase-key": show_key, "showcase-playground": plain("playground", "playground.explanation")}
