@@ -73,3 +73,10 @@ def test_read_only():
     with Broker(args=["--read-only"]) as broker, broker.connect() as wire:
         wire.call("PUSH", queue="orders", name="ship", data=1, uniqueKey="k")
         same(why(broker, "orders", "k")["blocked"], True)
+
+
+def test_an_add_whose_job_id_was_not_used(broker):
+    with broker.connect() as wire:
+        for job_id in ("used", "unused"):
+            wire.call("PUSH", queue="both", data={}, jobId=job_id, uniqueKey="user:42")
+    same([add["decision"] for add in why(broker, "both", "unused")["recentAdds"]], ["existing.key"])

@@ -108,6 +108,14 @@ def test_a_duplicate_of_a_removed_job_is_compared_with_its_add(server, library):
     ])
 
 
+def test_why_lists_an_add_whose_job_id_was_not_used(server):
+    with Program(SimpleNamespace(url=server.redis_url)) as program:
+        for job_id in ("first", "second"):
+            program.ask("send", "bullmq6", "bull", "mail", options={"jobId": job_id, "deduplication": {"id": "user:42"}})
+    [answer] = rows("why", server.redis_url, "--queue", "mail", "second")
+    same([add["decision"] for add in answer["recentAdds"]], ["existing.key"])
+
+
 def test_a_command_without_an_address_points_to_the_redis_port(server):
     hint, local = "pass their address, such as redis://", ["--port", str(server.port)]
     contains(onceoverd("adds", *local)[2], hint)

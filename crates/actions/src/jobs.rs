@@ -1,7 +1,7 @@
 //! Retries, promotes and removes jobs.
 
 use crate::report::stop_note;
-use crate::{ActionError, Report, queue_name};
+use crate::{ActionError, Report, queue_name, redis_name};
 use onceover_backend::{
     Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Plan, Refusal,
     Selection, System,
@@ -35,7 +35,10 @@ pub async fn not_found(backend: &dyn Backend, queue: &str, id: &str) -> String {
             "{message} This looks like a shortened ID. To get the full ID, search the queue for these digits, for example with \
              `onceoverd jobs --find {digits}`."
         ),
-        None => queue_name::with_other_prefixes(backend, queue, message).await,
+        None => {
+            let message = redis_name::with_suggestion(backend, queue, id, message).await;
+            queue_name::with_other_prefixes(backend, queue, message).await
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Releases and restores deduplication keys.
 
-use crate::{ActionError, Report, SkipReason, queue_name};
+use crate::{ActionError, Report, SkipReason, queue_name, redis_name};
 use onceover_backend::{
     Backend, Capabilities, Capability, Error, Guarded, JobAction, JobChange, Key, KeyKind, Plan, ReleaseKeys,
     RestoreKeys, Verdict,
@@ -45,6 +45,7 @@ pub async fn find(
         let not_held = format!("Key {} is not held in {}.", visible(name), visible(queue));
         // The key is free either way, so a failed lookup only shortens the message.
         let Ok(Some(job_id)) = backend.job_id(queue, name).await else {
+            let not_held = redis_name::with_suggestion(backend, queue, name, not_held).await;
             return Err(ActionError::Refused(queue_name::with_other_prefixes(backend, queue, not_held).await));
         };
         let (holder, fix) = (key::holder(&job_id), removal_advice(backend, address, &job_id).await);

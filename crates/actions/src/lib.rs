@@ -8,6 +8,7 @@ pub mod jobs;
 pub mod keys;
 pub mod queue_name;
 pub mod queues;
+mod redis_name;
 mod report;
 pub mod why;
 

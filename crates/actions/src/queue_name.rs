@@ -31,7 +31,9 @@ pub fn unlisted(queue: &str, server: &str, known: &[QueueName]) -> Result<String
     let missing = format!("Queue {} was not found on {server}.", code(queue));
     match suggestion(queue, known) {
         Some(suggestion) => Err(Error::new(ErrorKind::InvalidInput, format!("{missing} {suggestion}"))),
-        None => Ok(format!("{missing} The name is misspelled, or the queue has no jobs.")),
+        None => Ok(format!(
+            "{missing} The name is misspelled, or the queue has no jobs. For a BullMQ queue, use its Redis address."
+        )),
     }
 }
 

@@ -93,6 +93,9 @@ pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Er
     }
     if !terminal::is_closed() && !json && !keys.is_empty() {
         terminal::note_wrapped(format!("{}: {}", backend.title(), summary(&keys)));
+        if keys.iter().any(|key| key.heals_on_next_add && !is_selected(key)) {
+            note("To list the keys that may be stuck, run the command without --stuck or --stray.");
+        }
     }
     let unchecked = keys.iter().filter_map(unchecked_note).inspect(|text| terminal::warn(text)).count();
     let assumptions: BTreeSet<String> = keys

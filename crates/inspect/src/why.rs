@@ -116,7 +116,8 @@ fn recent_adds(core: &CoreView<'_>, queue: &str, text: &str) -> RecentAdds {
         let job = decision.and_then(|decision| decision.job.as_ref()).map(ToString::to_string);
         let replacement = decision.filter(|decision| decision.code == DecisionCode::Replaced);
         let replaced = replacement.and_then(|decision| decision.owner.as_ref()).map(|owner| owner.id.to_string());
-        let is_wanted = is_relevant(text, entry.key(), job.as_deref(), replaced.as_deref(), code);
+        let is_wanted = entry.custom_id().as_deref() == Some(text)
+            || is_relevant(text, entry.key(), job.as_deref(), replaced.as_deref(), code);
         if !recent.record(is_wanted.then(|| Add { job, ..logged_add(entry, queue, code) })) {
             break;
         }

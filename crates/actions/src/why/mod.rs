@@ -8,6 +8,7 @@ pub mod server;
 
 pub use server::ask;
 
+use crate::redis_name;
 use crate::why::recent::RecentAdds;
 use onceover_backend::{Add, Decision, JobState, Key, QueueName, System};
 use onceover_explain::api::view::{BlockKind, Diagnosis, Why, WhySearch};
@@ -75,11 +76,10 @@ impl Facts {
             diagnosis.explanation =
                 format!("New jobs with key {text} are not blocked in {queue}. No job holds that key. {caveat}");
         }
-        if let Some(name) = self.name_within_queue().filter(|_| diagnosis.kind.is_none()) {
+        if let Some(suggestion) = redis_name::suggestion(&self.queue, &self.text).filter(|_| diagnosis.kind.is_none()) {
             "This looks like a name in Redis".clone_into(&mut diagnosis.title);
             diagnosis.certain = false;
-            diagnosis.explanation +=
-                &format!(" Redis puts the queue before a key or job ID, but adds do not. Did you mean {}?", code(name));
+            diagnosis.explanation = format!("{suggestion} No job holds the whole text as a key or job ID.");
         }
         if diagnosis.kind == Some(BlockKind::JobId) && self.system.is_reserved_job_id(&self.text) {
             diagnosis.explanation += &format!(
@@ -106,12 +106,6 @@ impl Facts {
             recent_adds_note: self.recent.note,
         };
         Answer { why, adds: self.recent.rows.unwrap_or_default() }
-    }
-
-    /// Returns the key or job ID if the text has the form of its name in Redis, such as `bull:mail:de:KEY` or `bull:mail:ID`.
-    fn name_within_queue(&self) -> Option<&str> {
-        let name = self.queue.prefix.as_ref().and(self.text.strip_prefix(&format!("{}:", self.queue)))?;
-        Some(name.strip_prefix("de:").unwrap_or(name)).filter(|name| !name.is_empty())
     }
 
     /// Returns whether the answer depends on the queue's [`Obstacle`], which takes another read.

@@ -1,9 +1,9 @@
 //! Gathers the facts for an answer from a backend.
 
 use crate::keys::removal_refusal;
-use crate::queue_name;
 use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
+use crate::{queue_name, redis_name};
 use onceover_backend::{
     AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobState, QueueName, QueuePolicy, System,
 };
@@ -40,11 +40,13 @@ pub async fn predict(backend: &dyn Backend, queue: &str, text: &str) -> Result<W
     Ok(read_checked(backend, queue, text).await?.answer(None).why)
 }
 
-/// Looks for a key or job ID in the first of `queues`.
+/// Looks for a key or job ID in the first of `queues`, and in the queue that the text names if it is a name in Redis.
 pub async fn search(backend: &dyn Backend, queues: &[QueueName], text: &str) -> Result<WhySearch, Error> {
     let (mut found, checked) = (Vec::new(), queues.len().min(WHY_QUEUES_MAX));
-    for queue in &queues[..checked] {
-        match read(backend, &queue.to_string(), text).await {
+    let named = queues.iter().filter_map(|queue| Some((queue, redis_name::parse(queue, text)?)));
+    let lookups: Vec<_> = named.chain(queues[..checked].iter().map(|queue| (queue, text.to_owned()))).collect();
+    for (queue, text) in lookups {
+        match read(backend, &queue.to_string(), &text).await {
             Ok(facts) => found.push(Facts { job_id: facts.job_id.filter(|id| is_held_in(id, queue)), ..facts }),
             // The queue was deleted after it was listed.
             Err(error) if error.kind == ErrorKind::InvalidInput => {}
@@ -125,7 +127,8 @@ async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) -> RecentAd
         };
         for add in rows {
             let (job, replaced) = (add.job.as_deref(), add.replaced_job.as_deref());
-            let is_wanted = is_relevant(text, add.key.as_deref(), job, replaced, add.decision.as_str());
+            let is_wanted = add.requested_id.as_deref() == Some(text)
+                || is_relevant(text, add.key.as_deref(), job, replaced, add.decision.as_str());
             if !recent.record(is_wanted.then_some(add)) {
                 return recent;
             }
