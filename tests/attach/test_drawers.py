@@ -5,7 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from attach.servers import rows
+from attach.servers import onceoverd, rows
 from kit.assertions import contains, same, until
 from kit.connections import connect
 
@@ -41,6 +41,42 @@ def test_release_and_replay(stage, redis, call):
     stage.click("keys.release.confirm")
     expect(stage.at("jobs.row")).to_have_count(2)
     same(redis("GET", "bull:mail:de:order-42"), "2")
+
+
+def test_a_replay_that_was_shown_as_a_duplicate_creates_no_job(stage, redis, call):
+    call("send", options=KEY)
+    open_replay(stage, redis)
+    call("release", key="order-42")
+    stage.click("jobs.replay.dialog.confirm")
+    expect(stage.at("jobs.replay.prediction")).to_contain_text(re.compile(r"Nothing was added.*This add will create a job", re.S))
+    expect(stage.at("replay.release")).to_have_count(0)
+    # The second click of a double click.
+    stage.at("jobs.replay.dialog.confirm").dispatch_event("click", {"detail": 2})
+    stage.settle()
+    same(redis("LLEN", "bull:mail:wait"), 1)
+    stage.click("jobs.replay.dialog.confirm")
+    expect(stage.at("jobs.row")).to_have_count(2)
+
+
+@pytest.mark.parametrize(("library", "job_id"), [("bullmq5", "invoice-7"), ("bull4", 7)])
+def test_a_replay_is_deduplicated_by_its_job_id_as_predicted(stage, redis, bullmq, library, job_id):
+    bullmq.ask("send", library, "bull", "mail", options={"jobId": job_id})
+    open_replay(stage, redis)
+    stage.click("jobs.replay.dialog.confirm")
+    expect(stage.at("toast", kind="done")).to_contain_text("Deduplicated")
+    same(redis("LLEN", "bull:mail:wait"), 1)
+
+
+def test_names_from_redis_cli_lead_to_their_key(stage, redis, call):
+    call("send", options=KEY)
+    call("send", options={"jobId": "invoice-7"})
+    for command, name, meant in (("release", '"bull:mail:de:order-42"', "order-42"), ("remove", "bull:mail:invoice-7", "invoice-7")):
+        code, _, error = onceoverd(command, redis.url, "--queue", "mail", name, "--yes")
+        same(code, 3)
+        contains(error, f"Did you mean `{meant}`?")
+    show(stage, redis, "keys")
+    stage.at("keys.filter").fill("bull:mail:de:order-42")
+    expect(stage.at("keys.why")).to_contain_text("New jobs with key order-42 are blocked")
 
 
 def test_replace_the_job(stage, redis, call):

@@ -126,8 +126,12 @@ pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) ->
 /// # Errors
 /// The job has changed, or the add failed or may have been applied.
 pub async fn replay(backend: &Guarded, plan: Plan<ReplayJob>) -> Result<AddReport, ActionError> {
-    let changed =
-        "Nothing was added. The job was edited or removed after it was loaded, or the holder of its key changed.";
+    let changed = match plan.source {
+        ReplaySource::Job(_) => {
+            "Nothing was added. The job was edited or removed after it was loaded, or the holder of its key changed."
+        }
+        ReplaySource::Add(_) => "Nothing was added. The job that holds the key changed after the preview.",
+    };
     let losses = plan.losses.clone();
     Ok(AddReport::new(backend.replay(plan).await?.ok_or_else(|| ActionError::Refused(changed.to_owned()))?, &losses))
 }

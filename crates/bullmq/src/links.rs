@@ -29,8 +29,8 @@ pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Res
         let conn = servers.for_queue(&keyspace).await?;
         if flavor::of(&conn, &keyspace).await? == Flavor::Bull {
             for batch in same_queue.chunks(BATCH_SIZE) {
-                let found = batch.iter().zip(read_batch(&conn, &keyspace, batch, actions).await?);
-                links.extend(found.map(|(job, links)| bull::complete_links(job, links)));
+                let found = read_batch(&conn, &keyspace, batch, actions).await?;
+                links.extend(batch.iter().zip(found).map(|(job, links)| bull::complete_links(job, links)));
             }
             continue;
         }
@@ -40,10 +40,7 @@ pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Res
             unsupported.extend(reason.map(|reason| (JobAction::Replay, reason)));
         }
         for batch in same_queue.chunks(BATCH_SIZE) {
-            let mut found = read_batch(&conn, &keyspace, batch, actions).await?;
-            if actions.contains(&JobAction::Replay) {
-                read_add_options(&conn, &keyspace, batch, &mut found).await?;
-            }
+            let found = read_batch(&conn, &keyspace, batch, actions).await?;
             links.extend(found.into_iter().map(|links| JobLinks { unsupported: unsupported.clone(), ..links }));
         }
     }
@@ -108,24 +105,32 @@ async fn read_batch(
     if is_retry || actions.iter().any(|action| action.is_removal()) {
         read_key_consequences(conn, keyspace, jobs, &mut links).await?;
     }
+    if actions.contains(&JobAction::Replay) {
+        read_add_options(conn, keyspace, jobs, &mut links).await?;
+    }
     Ok(links)
 }
 
-/// Reads the options that decide what a replay can delete.
+/// Reads the options that decide whether a replay is a duplicate, and what it can delete.
 async fn read_add_options(
     conn: &Connection,
     keyspace: &Keyspace,
     jobs: &[Job],
     links: &mut [JobLinks],
 ) -> Result<(), Error> {
-    let keyed: Vec<_> = jobs.iter().zip(links).filter(|(job, _)| job.key.is_some()).collect();
-    let hashes: Vec<String> = keyed.iter().map(|(job, _)| keyspace.key(&job.id)).collect();
+    let hashes: Vec<String> = jobs.iter().map(|job| keyspace.key(&job.id)).collect();
     let records = fields::read(conn, &hashes, Selection { values: &["opts"], ..Selection::default() }).await?;
-    for (((_, links), mut record), hash) in keyed.into_iter().zip(records).zip(&hashes) {
-        record.load(conn, hash, "opts", "the job's options").await?;
+    for (((job, links), mut record), hash) in jobs.iter().zip(links).zip(records).zip(&hashes) {
+        // Large options are loaded only if a key lets the replay delete something.
+        if job.key.is_some() {
+            record.load(conn, hash, "opts", "the job's options").await?;
+        }
         let options = record.text("opts").unwrap_or_default();
         links.dedup = parse_dedup(options).unwrap_or_default();
-        links.has_custom_id = options.parse::<serde_json::Value>().is_ok_and(|options| !options["jobId"].is_null());
+        links.has_custom_id = match options.parse::<serde_json::Value>() {
+            Ok(options) => !options["jobId"].is_null(),
+            Err(_) => !job.id.bytes().all(|byte| byte.is_ascii_digit()),
+        };
     }
     Ok(())
 }

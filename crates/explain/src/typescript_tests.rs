@@ -110,6 +110,7 @@ const TYPES: &[Exported] = &types![
     JobSelection,
     JobsPage,
     JobsPreview,
+    ReplayPrediction,
     JobsQuery,
     JobsSort,
     KeyCounts,

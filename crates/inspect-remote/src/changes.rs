@@ -156,7 +156,7 @@ pub async fn preview(
     let row = |job: &Job| cache.job_row(job, &Value::Null);
     let more = planned.has_more.then(too_many_note);
     Ok(JobsPreview {
-        blocking_key: None,
+        prediction: None,
         revision: cache.revision,
         now: cache.now(),
         total: jobs.len() as u64,

@@ -49,7 +49,7 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
         Ok(prepared) => prepared,
         Err(invalid) => return Ok(base(invalid)),
     };
-    let (decision, why) = predict(&connection.backend, &target, &job).await?;
+    let (decision, why) = predict(&connection.backend, &target.queue.to_string(), &job).await?;
     let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&target.queue.to_string()));
     let code = decision.unwrap_or(DecisionCode::Created);
     Ok(DryRun {
@@ -85,20 +85,19 @@ async fn prepare(connection: &Connection, add: &NewAdd) -> Result<Result<(AddTar
 }
 
 /// Returns the decision, unless the server's facts leave it open, and its explanation.
-async fn predict(
+pub async fn predict(
     backend: &dyn Backend,
-    target: &AddTarget,
+    queue: &str,
     job: &NewJob,
 ) -> Result<(Option<DecisionCode>, String), Error> {
-    let queue = target.queue.to_string();
     if let Some(id) = &job.id
-        && let Some(held) = if_queue_exists(backend.job_id(&queue, id).await)?.flatten().filter(Key::blocks_adds)
+        && let Some(held) = if_queue_exists(backend.job_id(queue, id).await)?.flatten().filter(Key::blocks_adds)
     {
         return Ok((Some(DecisionCode::ExistingJobId), format!("This add will be deduplicated. {}", holder(&held))));
     }
-    let policy = if_queue_exists(backend.policy(&queue).await)?;
+    let policy = if_queue_exists(backend.policy(queue).await)?;
     if let Some(key) = &job.key
-        && let Some(held) = if_queue_exists(backend.key(&queue, key).await)?.flatten().filter(Key::blocks_adds)
+        && let Some(held) = if_queue_exists(backend.key(queue, key).await)?.flatten().filter(Key::blocks_adds)
     {
         return Ok(predict_duplicate(job, &held, policy.map_or(backend.system(), |policy| policy.system)));
     }

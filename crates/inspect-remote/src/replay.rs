@@ -1,20 +1,22 @@
 //! Previews and replays an add on a connection.
 
 use crate::changes::failed_change;
-use crate::compose::blocking_key;
+use crate::compose::{blocking_key, predict};
 use crate::connection::Connection;
 use crate::job::read;
 use onceover_actions::adds;
 use onceover_activity::Ending;
-use onceover_backend::{self as backend, Backend, Capability, JobState, Key, NewJob, Plan, ReplaySource, System};
+use onceover_backend::{self as backend, Backend, Capability, JobState, Key, NewJob, Plan, ReplaySource};
+use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::request::{JobSelection, ReplayJob};
 use onceover_explain::api::result::{add_not_found, bad_request, done, refused};
 use onceover_explain::api::view::{
-    Action, ActionResult, ApiError, ApiErrorCode, BlockingKey, JobCounts, JobsPreview, RefusalCode,
+    Action, ActionResult, ApiError, ApiErrorCode, JobCounts, JobsPreview, RefusalCode, ReplayPrediction,
 };
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::plan::joined;
+use onceover_explain::text::words::is_deduplicated;
 use serde_json::Value;
 
 /// Plans the replay of one job, or of the add number `seq`. The note says what it would delete, and the sample is the job whose name and
@@ -32,10 +34,10 @@ pub async fn preview(
         Some(seq) => plan_add(connection, seq, id).await?,
         None => connection.backend.plan_replay(ReplaySource::Job(Box::new(read(connection, id).await?.job))).await?,
     };
-    let blocking_key = find_blocking_key(connection, &plan.source).await?;
+    let prediction = Some(predict_replay(connection, &plan.source).await?);
     let cache = connection.cache();
     Ok(JobsPreview {
-        blocking_key,
+        prediction,
         revision: cache.revision,
         now: cache.now(),
         total: 1,
@@ -66,21 +68,26 @@ async fn plan_add(connection: &Connection, seq: u64, id: &str) -> Result<Plan<ba
     Ok(backend.plan_replay(ReplaySource::Job(Box::new(job))).await?)
 }
 
-/// Returns the add's key if it would deduplicate the replay.
-async fn find_blocking_key(connection: &Connection, source: &ReplaySource) -> Result<Option<BlockingKey>, ApiError> {
+async fn predict_replay(connection: &Connection, source: &ReplaySource) -> Result<ReplayPrediction, ApiError> {
     let (backend, queue) = (&connection.backend, source.queue().to_string());
-    let Some(key) = source.key() else { return Ok(None) };
-    let Some(held) = backend.key(&queue, key).await?.filter(Key::blocks_adds) else { return Ok(None) };
-    let ((id, dedup), system) = (backend.replay_options(source).await?, backend.policy(&queue).await?.system);
-    if let Some(id) = id
-        && let Some(existing) = backend.job(&queue, id).await?
-        && (existing.job.state.is_unfinished() || matches!(system, System::BullMq | System::Bull))
-    {
-        return Ok(None);
+    let (id, dedup) = backend.replay_options(source).await?;
+    let (id, key) = (id.map(str::to_owned), source.key().map(str::to_owned));
+    let add = NewJob { id, key, replace: dedup.replace, extend: dedup.extend, ..NewJob::default() };
+    let (decision, why) = predict(backend, &queue, &add).await?;
+    let held = match &add.key {
+        Some(key) if decision != Some(DecisionCode::ExistingJobId) => backend.key(&queue, key).await?,
+        _ => None,
+    };
+    let held = held.filter(Key::blocks_adds);
+    if dedup.keep_last && held.iter().flat_map(|key| &key.owner).any(|owner| owner.state == JobState::Active) {
+        let why = "This add will be deferred until the job that holds the key finishes.".to_owned();
+        return Ok(ReplayPrediction { why, is_duplicate: false, blocking_key: None });
     }
-    let is_deferred = dedup.keep_last && held.owner.as_ref().is_some_and(|owner| owner.state == JobState::Active);
-    let add = NewJob { replace: dedup.replace, extend: dedup.extend, ..NewJob::default() };
-    Ok(blocking_key(connection, &add, &held, system).filter(|_| !is_deferred))
+    let blocking_key = match held {
+        Some(held) => blocking_key(connection, &add, &held, backend.policy(&queue).await?.system),
+        None => None,
+    };
+    Ok(ReplayPrediction { why, is_duplicate: decision.is_some_and(is_deduplicated), blocking_key })
 }
 
 /// Applies the plan of a preview, or without one plans first. The request can have another payload.

@@ -1,7 +1,6 @@
 <!-- @component The drawer of an add: the decision and its reason, what was discarded, and the request and response. -->
 <script lang="ts">
   import { Tabs } from 'bits-ui';
-  import { untrack } from 'svelte';
   import type { AddDetail } from '../bindings/AddDetail';
   import type { AddRow } from '../bindings/AddRow';
   import type { JobsPreview } from '../bindings/JobsPreview';
@@ -20,7 +19,7 @@
   import { joinKey } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import { settings } from '../lib/settings.svelte';
-  import { toasts } from '../lib/toasts.svelte';
+  import { afterToast } from '../lib/toasts.svelte';
   import { CHIPS } from '../lib/words';
   import { ADD_ACTIONS, addName, hasKey } from './addActions';
   import AddFacts from './AddFacts.svelte';
@@ -45,12 +44,7 @@
   );
   // The decision is final, but the payloads that replay and the diff need can be evicted.
   followPulse(1000, () => void detail.load(fetchAdd, false));
-  // A new toast means that an action may have changed the add's job or key.
-  let toastsSeen = toasts.shown;
-  $effect(() => {
-    if (toasts.shown !== toastsSeen) untrack(() => void detail.load(fetchAdd, false));
-    toastsSeen = toasts.shown;
-  });
+  afterToast(() => void detail.load(fetchAdd, false));
 
   /** On a connection, only a preview shows whether the add can be replayed. */
   const preview = new Detail<JobsPreview>();

@@ -9,26 +9,63 @@
   import { Detail } from '../lib/detail.svelte';
   import { visible } from '../lib/format';
   import { plainId } from '../lib/route.svelte';
+  import { afterToast, toasts } from '../lib/toasts.svelte';
   import { previewReplay, replaying } from './remoteReplay';
 
   const preview = new Detail<JobsPreview>();
   const warning = $derived(preview.error ?? preview.value?.note);
-  const held = $derived(preview.value?.blockingKey);
+  /** A newer preview. Only its prediction is used, so that the plan remains the one whose warning was shown. */
+  const latest = new Detail<JobsPreview>();
+  const prediction = $derived(preview.value && (latest.value ?? preview.value).prediction);
+  /** Whether the last confirmation sent nothing, because the add was no longer a duplicate. */
+  let isOutdated = $state(false);
+  /** Skips the closing that follows a confirmation, so that an edited payload is not lost. */
+  let staysOpen = false;
   /** The job that supplies the name and options, if the server did not record the add's own. */
   const job = $derived(preview.value?.sample[0]);
   const key = $derived(job ? job.key?.key : replaying.add?.idKind === 'key' && replaying.add.idText);
 
   $effect(() => {
     const { id, add } = replaying;
+    latest.value = null;
+    isOutdated = staysOpen = false;
     if (id !== null) void preview.load(() => previewReplay(id, add?.seq), true);
   });
 
-  async function run(send: Perform, replaces?: string): Promise<void> {
+  async function predictAgain(): Promise<void> {
+    const { id, add } = replaying;
+    if (id !== null) await latest.load(() => previewReplay(id, add?.seq), false);
+  }
+  afterToast(() => void predictAgain());
+
+  /** Sends the replay, unless it was shown as a duplicate and may now create a job. */
+  async function confirm(send: Perform): Promise<void> {
+    const wasDuplicate = prediction?.isDuplicate;
+    if (wasDuplicate) {
+      await predictAgain();
+      if (latest.error) throw new Error(`Nothing was added. ${latest.error}`);
+    }
+    isOutdated = !!wasDuplicate && !prediction?.isDuplicate;
+    staysOpen = isOutdated;
+    if (!isOutdated) await run(send, undefined, wasDuplicate);
+  }
+
+  function close(): void {
+    if (!staysOpen) replaying.id = null;
+    staysOpen = false;
+  }
+
+  async function run(send: Perform, replaces?: string, isDuplicate = false): Promise<void> {
     const { id, add, text, originalText } = replaying;
     // A duplicate's payload is not the one that the job has.
     const isKnown = text === originalText && (!job || !add || add.decision === 'created');
     const plan = preview.value?.plan;
-    if (id !== null && plan) await send({ type: 'replayJob', id, dataText: isKnown ? null : text, plan, replaces });
+    if (id !== null && plan) {
+      const dataText = isKnown ? null : text;
+      const result = await send({ type: 'replayJob', id, dataText, plan, replaces }, isDuplicate && 'notPossible');
+      // A predicted duplicate is not an error.
+      if (isDuplicate && result?.code === 'notPossible') toasts[result.jobId ? 'done' : 'error'](result.message);
+    }
     replaying.id = null;
   }
 
@@ -36,24 +73,28 @@
 </script>
 
 <ConfirmDialog
-  bind:open={() => replaying.id !== null, (open) => !open && (replaying.id = null)}
+  bind:open={() => replaying.id !== null, (open) => !open && close()}
   title="Edit and replay"
   verb="Replay"
   danger={!!warning}
   off={preview.value ? null : (preview.error ?? 'Loading…')}
   testid="jobs.replay.dialog"
-  {run}
+  run={confirm}
 >
   <div class="vstack">
     <p hidden={!preview.value}>
       The add uses {#if job}the name and options of job <code>{visible(plainId(job.id))}</code>{:else}its original name
         and options{/if}{#if key}, with key
-        <code>{visible(key)}</code>{/if}. {held
-        ? 'The key is held, so this add will be deduplicated.'
-        : 'Deduplication applies as usual.'}
+        <code>{visible(key)}</code>{/if}.
     </p>
+    {#if prediction}
+      <p class:warn={isOutdated} role="status" data-testid="jobs.replay.prediction">
+        {#if isOutdated}Nothing was added, because the prediction has changed.{/if}
+        <Sentence text={prediction.why} />
+      </p>
+    {/if}
     <JsonEditor bind:value={replaying.text} label="Payload" testid="jobs.replay.data" />
     {#if warning}<p class="warn" data-testid="jobs.replay.warning"><Sentence text={warning} /></p>{/if}
-    {#if held}<UnblockButtons {held} replay={run} />{/if}
+    {#if prediction?.blockingKey}<UnblockButtons held={prediction.blockingKey} replay={run} />{/if}
   </div>
 </ConfirmDialog>

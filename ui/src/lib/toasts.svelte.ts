@@ -1,4 +1,5 @@
 // What happened and what next, at the bottom right: three at most, equal ones merged, errors until closed.
+import { untrack } from 'svelte';
 import type { Target } from './route.svelte';
 
 export interface ToastOffer {
@@ -98,3 +99,12 @@ class Toasts {
 }
 
 export const toasts = new Toasts();
+
+/** Calls `reload` after each new toast, because an action may have changed what the calling component shows. */
+export function afterToast(reload: () => void): void {
+  let seen = untrack(() => toasts.shown);
+  $effect(() => {
+    if (toasts.shown !== seen) untrack(reload);
+    seen = toasts.shown;
+  });
+}

@@ -107,7 +107,7 @@ pub async fn preview(
 ) -> Result<JobsPreview, ApiError> {
     let Scan { plan, counts, keys, .. } = scan(broker, action, &Arc::from(&*queue)).await?;
     Ok(JobsPreview {
-        blocking_key: None,
+        prediction: None,
         revision: broker.revision(),
         now: broker.now().0,
         total: counts.all + plan.kept,

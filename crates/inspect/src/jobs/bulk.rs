@@ -114,7 +114,7 @@ pub async fn plan(
             sample: found.iter().take(SAMPLE_ROWS).map(|job| row::row(core, &inspector, job)).collect(),
             note: joined(has_more.then(too_many_note).into_iter().chain(plan.notes.clone())),
             plan: String::new(),
-            blocking_key: None,
+            prediction: None,
         };
         (plan, preview)
     };

@@ -290,5 +290,16 @@ pub struct JobsPreview {
     /// Set only for a replay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
+    pub prediction: Option<ReplayPrediction>,
+}
+
+/// What a replay would do now.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct ReplayPrediction {
+    pub why: String,
+    /// Whether the replay would certainly create no job.
+    pub is_duplicate: bool,
     pub blocking_key: Option<BlockingKey>,
 }

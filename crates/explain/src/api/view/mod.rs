@@ -46,7 +46,7 @@ pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
     BlockingJob, Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine,
-    NotLoaded, Relative, SearchMatch, TimeEntry, TimelineEntry,
+    NotLoaded, Relative, ReplayPrediction, SearchMatch, TimeEntry, TimelineEntry,
 };
 pub use keys::{
     KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow, KeyWorker,
