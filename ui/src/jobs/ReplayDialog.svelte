@@ -15,8 +15,8 @@
   const preview = new Detail<JobsPreview>();
   const warning = $derived(preview.error ?? preview.value?.note);
   /** A newer preview. Only its prediction is used, so that the plan remains the one whose warning was shown. */
-  const latest = new Detail<JobsPreview>();
-  const prediction = $derived(preview.value && (latest.value ?? preview.value).prediction);
+  let latest = $state.raw<JobsPreview | null>(null);
+  const prediction = $derived(preview.value && (latest ?? preview.value).prediction);
   /** Whether the last confirmation sent nothing, because the add was no longer a duplicate. */
   let isOutdated = $state(false);
   /** Skips the closing that follows a confirmation, so that an edited payload is not lost. */
@@ -27,25 +27,24 @@
 
   $effect(() => {
     const { id, add } = replaying;
-    latest.value = null;
+    latest = null;
     isOutdated = staysOpen = false;
     if (id !== null) void preview.load(() => previewReplay(id, add?.seq), true);
   });
 
   async function predictAgain(): Promise<void> {
     const { id, add } = replaying;
-    if (id !== null) await latest.load(() => previewReplay(id, add?.seq), false);
+    const found = id === null ? null : await previewReplay(id, add?.seq);
+    if (id === replaying.id && add === replaying.add) latest = found;
   }
-  afterToast(() => void predictAgain());
+  // If this fails, the confirmation checks again and reports the error.
+  afterToast(() => void predictAgain().catch(() => {}));
 
   /** Sends the replay, unless it was shown as a duplicate and may now create a job. */
   async function confirm(send: Perform): Promise<void> {
-    const wasDuplicate = prediction?.isDuplicate;
-    if (wasDuplicate) {
-      await predictAgain();
-      if (latest.error) throw new Error(`Nothing was added. ${latest.error}`);
-    }
-    isOutdated = !!wasDuplicate && !prediction?.isDuplicate;
+    const wasDuplicate = prediction?.isDuplicate ?? false;
+    if (wasDuplicate) await predictAgain();
+    isOutdated = wasDuplicate && !prediction?.isDuplicate;
     staysOpen = isOutdated;
     if (!isOutdated) await run(send, undefined, wasDuplicate);
   }
