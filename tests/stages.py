@@ -96,7 +96,7 @@ EXTENDED = [
     Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", files("window", "desktop")),
     Stage("ends", "Quitting by any method does not cost an active job an attempt", files("window", "ends")),
     Stage("storage", "Full disks, backups, and deleted, moved, unrecognized or externally modified databases",
-          files("faults", "storage full_disk locked data_file")),
+          files("faults", "storage full_disk locked data_file formats")),
     Stage("time", "System clock jumps", files("faults", "time")),
     Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", files("faults", "alerts")),
     Stage("maintenance", "Backup, restore, reset and move act on the selected broker and stop when their caller exits", ["maintenance"]),

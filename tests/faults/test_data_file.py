@@ -1,5 +1,4 @@
 """Backups, and what people do to the data file between two runs: nothing acknowledged is lost, and nothing is mixed up."""
-import json
 import os
 import shutil
 import sqlite3
@@ -7,7 +6,6 @@ import stat
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 
 import pytest
 
@@ -270,50 +268,6 @@ def test_free_space():
         until("it is small again", lambda: os.path.getsize(folder.file) < 3_000_000, PATIENCE_S)
         expect_only(broker, ids)
         expect_after_kill(broker, ids)
-
-
-@contextmanager
-def opened(number):
-    """A broker on a file that an earlier program wrote: everything that was in it is there."""
-    here = os.path.dirname(os.path.abspath(__file__))
-    # The later files began as that of format 13.
-    with open(os.path.join(here, "format-13.json"), encoding="utf-8") as file:
-        answers = json.load(file)
-    with Folder() as folder:
-        shutil.copyfile(os.path.join(here, f"format-{number}.sqlite"), folder.file)
-        os.chmod(folder.file, 0o600)
-        with Broker(data=folder.data) as broker, broker.connect() as wire:
-            for known in answers:
-                answer = wire.call(**known["ask"])
-                for name in known["at"]:
-                    answer = answer[name]
-                same((known["ask"], answer), (known["ask"], known["answer"]))
-            same([schedule["name"] for schedule in wire.call("CronList")["crons"]], ["newsletter"])
-            same([webhook["url"] for webhook in wire.call("ListWebhooks")["data"]["webhooks"]], ["http://127.0.0.1:1/hook"])
-            # The long payload stands in pieces.
-            long = next(known["ask"]["id"] for known in answers if known.get("name") == "long")
-            same(wire.call("GetJob", id=long)["job"]["data"], {"long": "0123456789abcdef" * 25_000})
-            same(broker.rpc({"type": "overview"})["notices"], [])
-            yield broker, wire
-
-
-@pytest.mark.parametrize("number", range(13, 18))
-def test_released_formats(number):
-    """data files of formats 13 to 17, written before, open whole"""
-    with opened(number) as (broker, wire):
-        if number == 14:
-            (key,) = wire.call("ListDeduplicationKeys", queue="logged")["data"]["keys"]
-            same((key["key"], key["hits"]), ("note-1", 1))
-            same([row["decision"] for row in broker.rpc({"type": "adds", "limit": 9})["rows"]], ["existing.key", "created"])
-            same(wire.call("ListDeduplicationRules")["data"]["rules"], [])
-        if number == 15:
-            same([rule["same"] for rule in wire.call("ListDeduplicationRules")["data"]["rules"]], [["invoice"]])
-            wire.call("PUSH", queue="ruled", name="n", data={"invoice": 1})
-            same(broker.rpc({"type": "history", "period": "day", "queue": "ruled"})["total"]["absorbed"], 1)
-        if number == 16:
-            same(wire.call("GetState", id=wire.call("PUSH", queue="pay", name="n", data={}, dependsOn=["paid-1"])["id"])["state"], "waiting")
-        if number == 17:
-            same(wire.call("GetJob", id="from-bunqueue")["job"]["data"], {"n": 1})
 
 
 def test_rules_outlive_the_broker():

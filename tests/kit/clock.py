@@ -21,7 +21,7 @@ class Clock:
         with open(self.file, mode) as file:
             file.write(struct.pack("=q", seconds))
 
-    def broker(self, ahead=0):
+    def broker(self, ahead=0, **options):
         """A broker whose clock is ahead by so many seconds at first."""
         self.set(ahead)
-        return Broker(env={"LD_PRELOAD": self.library, "CLOCK_FILE": self.file})
+        return Broker(env={"LD_PRELOAD": self.library, "CLOCK_FILE": self.file}, **options)

@@ -1,0 +1,72 @@
+"""Data files that earlier releases wrote open whole.
+
+The files age: their failed job expires after a week, and their schedule becomes due. The broker's clock is therefore set to a fixed date.
+"""
+import json
+import shutil
+import time
+from contextlib import contextmanager
+from datetime import datetime, timedelta
+from pathlib import Path
+
+import pytest
+
+from faults.jobs import Folder
+from kit.assertions import same, until
+
+HERE = Path(__file__).parent
+FORMATS = range(13, 18)
+# Shortly after the newest file was written, and less than a week after the oldest.
+WRITTEN = datetime.fromisoformat("2026-12-26T13:00:00Z")
+# What the release of format 13 responded. The later files began as its file.
+RESPONSES = json.loads((HERE / "format-13.json").read_text(encoding="utf-8"))
+IDS = {known["name"]: known["ask"]["id"] for known in RESPONSES if "name" in known}
+
+
+@contextmanager
+def opened(clock, number, date):
+    """Starts a broker on a copy of the file of this format, with its clock set to `date`."""
+    with Folder() as folder:
+        shutil.copyfile(HERE / f"format-{number}.sqlite", folder.file)
+        Path(folder.file).chmod(0o600)
+        with clock.broker(round(date.timestamp() - time.time()), data=folder.data) as broker, broker.connect() as wire:
+            yield broker, wire
+
+
+def expect_responses(wire, responses):
+    for known in responses:
+        response = wire.call(**known["ask"])
+        for name in known["at"]:
+            response = response[name]
+        same((known["ask"], response), (known["ask"], known["answer"]))
+    same([schedule["name"] for schedule in wire.call("CronList")["crons"]], ["newsletter"])
+    same([webhook["url"] for webhook in wire.call("ListWebhooks")["data"]["webhooks"]], ["http://127.0.0.1:1/hook"])
+    # This payload is stored in chunks.
+    same(wire.call("GetJob", id=IDS["long"])["job"]["data"], {"long": "0123456789abcdef" * 25_000})
+
+
+@pytest.mark.parametrize("number", FORMATS)
+def test_released_formats(clock, number):
+    with opened(clock, number, WRITTEN) as (broker, wire):
+        expect_responses(wire, RESPONSES)
+        same(broker.rpc({"type": "overview"})["notices"], [])
+        if number == 14:
+            (key,) = wire.call("ListDeduplicationKeys", queue="logged")["data"]["keys"]
+            same((key["key"], key["hits"]), ("note-1", 1))
+            same([row["decision"] for row in broker.rpc({"type": "adds", "limit": 9})["rows"]], ["existing.key", "created"])
+            same(wire.call("ListDeduplicationRules")["data"]["rules"], [])
+        if number == 15:
+            same([rule["same"] for rule in wire.call("ListDeduplicationRules")["data"]["rules"]], [["invoice"]])
+            wire.call("PUSH", queue="ruled", name="n", data={"invoice": 1})
+            same(broker.rpc({"type": "history", "period": "day", "queue": "ruled"})["total"]["absorbed"], 1)
+        if number == 16:
+            same(wire.call("GetState", id=wire.call("PUSH", queue="pay", name="n", data={}, dependsOn=["paid-1"])["id"])["state"], "waiting")
+        if number == 17:
+            same(wire.call("GetJob", id="from-bunqueue")["job"]["data"], {"n": 1})
+
+
+@pytest.mark.parametrize("number", FORMATS)
+def test_a_year_later_only_the_failed_job_has_expired(clock, number):
+    with opened(clock, number, WRITTEN + timedelta(days=365)) as (_, wire):
+        until("the failed job has expired", lambda: wire.call("GetState", id=IDS["dead"])["state"] == "unknown")
+        expect_responses(wire, [known for known in RESPONSES if known["ask"].get("id") != IDS["dead"]])
