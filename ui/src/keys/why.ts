@@ -33,7 +33,7 @@ export function questionOf(filter: string, fields: string[]): Question | null {
   for (const [, field, quoted, plain = ''] of filter.matchAll(TERM)) {
     const isOtherField = !field && fields.some((name) => plain.startsWith(`${name}:`));
     if (isOtherField || /^-|[*,]/.test(plain)) return null;
-    (field === 'queue' ? queues : keys).push(quoted?.replace(/\\(.)/g, '$1') ?? plain);
+    (field === 'queue' ? queues : keys).push(quoted?.replace(/\\(["\\])/g, '$1') ?? plain);
   }
   const [key] = keys;
   return key && keys.length === 1 && queues.length <= 1 ? { key, queue: queues[0] ?? null } : null;

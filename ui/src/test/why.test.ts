@@ -68,6 +68,7 @@ const FIELDS = ['queue', 'key', 'state'];
 it('a filter for one text asks what an add with it would do', () => {
   expect(questionOf('order:42', FIELDS)).toEqual({ key: 'order:42', queue: null });
   expect(questionOf('queue:=mail key:"a \\"b\\""', FIELDS)).toEqual({ key: 'a "b"', queue: 'mail' });
+  expect(questionOf('"C:\\temp\\\\"', FIELDS)).toEqual({ key: 'C:\\temp\\', queue: null });
 });
 
 it('other filters ask nothing', () => {
