@@ -58,6 +58,25 @@ def test_a_replay_that_was_shown_as_a_duplicate_creates_no_job(stage, redis, cal
     expect(stage.at("jobs.row")).to_have_count(2)
 
 
+def test_an_add_is_checked_again_after_changes_are_allowed(stage, redis, call):
+    call("send", options=KEY)
+    show(stage, redis, "jobs")
+    stage.see("jobs.row")
+    stage.page.keyboard.press("n")
+    stage.at("composer.queue").fill("mail")
+    stage.at("composer.dedup.key").fill("order-42")
+    expect(stage.at("composer.ifSent")).to_have_attribute("data-decision", "existing.key")
+    stage.click("composer.send")
+    allow = stage.at("allow.confirm")
+    expect(allow).to_be_visible()
+    call("release", key="order-42")
+    allow.click()
+    expect(stage.at("composer.ifSent")).to_contain_text(re.compile(r"Nothing was added.*This add will create a job", re.S))
+    same(redis("LLEN", "bull:mail:wait"), 1)
+    stage.click("composer.send")
+    expect(stage.at("jobs.row")).to_have_count(2)
+
+
 @pytest.mark.parametrize(("library", "job_id"), [("bullmq5", "invoice-7"), ("bull4", 7)])
 def test_a_replay_is_deduplicated_by_its_job_id_as_predicted(stage, redis, bullmq, library, job_id):
     bullmq.ask("send", library, "bull", "mail", options={"jobId": job_id})
@@ -77,6 +96,9 @@ def test_names_from_redis_cli_lead_to_their_key(stage, redis, call):
     show(stage, redis, "keys")
     stage.at("keys.filter").fill("bull:mail:de:order-42")
     expect(stage.at("keys.why")).to_contain_text("New jobs with key order-42 are blocked")
+    call("send", options={"deduplication": {"id": "café 7"}})
+    stage.at("keys.filter").fill(r'"bull:mail:de:caf\xc3\xa9 7"')
+    expect(stage.at("keys.why")).to_contain_text("New jobs with key café 7 are blocked")
 
 
 def test_replace_the_job(stage, redis, call):

@@ -2,7 +2,8 @@
 import pytest
 from playwright.sync_api import expect
 
-from kit.assertions import same
+from browser.waits import expect_connected, requests_held
+from kit.assertions import same, until
 
 HOUR = 3_600_000
 
@@ -55,3 +56,63 @@ def test_whole_queue(page, action, verb, result):
     page.at(f"queues.{action}.dialog.confirm").click()
     expect(page.page.get_by_text(result)).to_be_visible()
     same(states(page, [seen, later]), ["unknown", "waiting"])
+
+
+def hold(page, key):
+    """Sends the events that a keyboard repeats while `key` is held down, and then releases it."""
+    for _ in range(3):
+        page.page.keyboard.down(key)
+    page.page.keyboard.up(key)
+
+
+def sent_requests(page):
+    types = []
+    page.page.on("request", lambda request: request.url.endswith("/rpc") and types.append(request.post_data_json["type"]))
+    return types
+
+
+def test_an_add_that_was_shown_as_a_duplicate_creates_no_job(page):
+    page.add("mail", "user:42")
+    page.show("adds")
+    expect_connected(page.page)
+    page.at("adds.row").click()
+    page.at("adds.replay").click()
+    prediction, send, sent = page.at("composer.ifSent"), page.at("composer.send"), sent_requests(page)
+    expect(page.at("composer.data").get_by_test_id("editor")).to_be_visible()
+    expect(prediction).to_have_attribute("data-decision", "existing.key")
+    with requests_held(page.page, "dryRun") as predictions:
+        refresh = until("the prediction is refreshed", predictions.take)
+        page.wire.call("RemoveDeduplicationKey", queue="mail", deduplicationId="user:42")
+        page.page.keyboard.down("Control")
+        page.page.keyboard.down("Enter")
+        until("the add is checked", predictions.take).fallback()
+        expect(prediction).to_contain_text("Nothing was added")
+        refresh.fallback()
+    expect(prediction).to_contain_text("This add will create a job.")
+    hold(page, "Enter")
+    page.page.keyboard.up("Control")
+    send.dispatch_event("click", {"detail": 2})
+    expect(prediction).to_contain_text("Nothing was added")
+    assert "sendAdd" not in sent
+    send.click()
+    expect(page.at("composer")).to_have_count(0)
+    same(page.wire.call("Count", queue="mail")["count"], 2)
+
+
+def test_a_held_enter_key_does_not_confirm_a_dialog(page):
+    owner = page.add("mail", "user:42")["id"]
+    page.show("keys")
+    expect_connected(page.page)
+    page.at("keys.row").click()
+    page.at("keys.release").focus()
+    sent = sent_requests(page)
+    page.page.keyboard.down("Enter")
+    confirm = page.at("keys.release.confirm")
+    expect(confirm).to_have_attribute("aria-disabled", "false")
+    expect(page.page.locator(".modal-box .footer:focus-within")).to_be_visible()
+    hold(page, "Enter")
+    expect(confirm).to_have_attribute("aria-busy", "false")
+    assert "releaseKey" not in sent
+    same(page.owner("mail", "user:42"), owner)
+    confirm.press("Enter")
+    expect(page.at("keys.gone")).to_be_visible()

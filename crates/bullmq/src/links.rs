@@ -129,6 +129,7 @@ async fn read_add_options(
         links.dedup = parse_dedup(options).unwrap_or_default();
         links.has_custom_id = match options.parse::<serde_json::Value>() {
             Ok(options) => !options["jobId"].is_null(),
+            // The options are too large to read. The IDs that the libraries generate are numbers.
             Err(_) => !job.id.bytes().all(|byte| byte.is_ascii_digit()),
         };
     }

@@ -71,11 +71,6 @@
     open = false;
   }
 
-  /** The first click may have opened or changed the dialog, so the second one confirms nothing that the user has read. */
-  function ignoreDoubleClick(event: MouseEvent): void {
-    if (event.detail > 1) event.preventDefault();
-  }
-
   /** `Ctrl+Enter` sends the **Add job** dialog, so it must not cancel this one. It never confirms a dangerous action. */
   function keydown(event: KeyboardEvent): void {
     if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
@@ -135,7 +130,6 @@
       aria-busy={busy}
       title={blocked ?? undefined}
       bind:this={confirm}
-      onclick={ignoreDoubleClick}
       data-testid="{testid}.confirm"
       >{allows ? `Allow changes and ${verb[0]?.toLowerCase()}${verb.slice(1)}` : verb}</button
     >

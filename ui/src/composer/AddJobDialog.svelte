@@ -1,6 +1,7 @@
 <!-- @component Writes an add, predicts its decision and sends it. The draft is kept when the dialog closes. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { NewAdd } from '../bindings/NewAdd';
   import ActionButton from '../components/ActionButton.svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import ConnectionLabel from '../components/ConnectionLabel.svelte';
@@ -9,7 +10,7 @@
   import Modal from '../controls/Modal.svelte';
   import Segmented from '../controls/Segmented.svelte';
   import UnblockButtons from '../keys/UnblockButtons.svelte';
-  import { perform, type Perform } from '../lib/actions';
+  import { perform, said, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { supports } from '../lib/capabilities';
   import { composer, type ComposerTab } from '../lib/composer.svelte';
@@ -38,6 +39,7 @@
   let isSending = false;
   let sendButton = $state<HTMLElement>();
   let body = $state<HTMLElement>();
+  let prediction = $state<{ confirm: (add: NewAdd) => Promise<boolean> }>();
 
   /** Where no job can be added, the dialog only generates code. */
   const canSend = $derived(supports('addJobs') && !live.readOnly);
@@ -69,12 +71,15 @@
       const started = await perform({ type: 'startRun', add, times, gapMs, connections }, true);
       if (started?.ok) composer.follow(true);
       else if (started) composer.problems.run = started.message;
-    } else await sendOnce(perform);
+    } else await said(sendAsPredicted(add));
     isSending = false;
   }
 
-  async function sendOnce(request: Perform, plan?: string): Promise<void> {
-    const add = $state.snapshot(composer.draft);
+  async function sendAsPredicted(add: NewAdd): Promise<void> {
+    if (await prediction?.confirm(add)) await sendOnce(perform, undefined, add);
+  }
+
+  async function sendOnce(request: Perform, plan?: string, add = $state.snapshot(composer.draft)): Promise<void> {
     if ((await request({ type: 'sendAdd', ...add, ...(plan && { replace: true, plan }) }))?.ok) composer.open = false;
   }
 
@@ -83,7 +88,7 @@
     if (!(event.target instanceof Node) || !body?.closest('[role="dialog"]')?.contains(event.target)) return;
     event.preventDefault();
     event.stopPropagation();
-    void submit();
+    if (!event.repeat) void submit();
   }
 </script>
 
@@ -107,7 +112,7 @@
   </div>
   <div class="vstack pinned">
     {#if canSend}
-      <Prediction />
+      <Prediction bind:this={prediction} />
       {#if origin !== null && !isSeries && !problem && composer.dry?.blockingKey}
         <UnblockButtons held={composer.dry.blockingKey} replay={sendOnce} />
       {/if}

@@ -2,12 +2,14 @@
 <script lang="ts">
   import type { Chip } from '../bindings/Chip';
   import type { DryRun } from '../bindings/DryRun';
+  import type { NewAdd } from '../bindings/NewAdd';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { composer } from '../lib/composer.svelte';
   import { decisionReason } from '../lib/decisionReason';
   import { capitalized } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
+  import { mayChange } from '../lib/places.svelte';
   import { route } from '../lib/route.svelte';
   import { CHIPS } from '../lib/words';
 
@@ -29,6 +31,8 @@
   let error = $state('');
   /** Whether the draft has changed since the displayed prediction was requested. */
   let isStale = $state(true);
+  /** Whether the draft was not sent, because it was no longer a duplicate. */
+  let wasWithheld = $state(false);
   let changes = 0;
   let isBusy = false;
   let isMounted = true;
@@ -36,6 +40,8 @@
 
   const problem = $derived(Object.values(composer.problems)[0]);
   const dry = $derived(composer.draft.queue === '' ? null : composer.dry);
+
+  const isDuplicate = ({ chip, uncertain }: DryRun) => !uncertain && (chip === 'returned' || chip === 'extended');
 
   /** A remote prediction starts with its own headline. A local one is worded like an entry in the add log. */
   function explain({ why, chip }: DryRun): { headline: string; reason: string } {
@@ -74,10 +80,24 @@
     schedule(isStale ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
   }
 
+  /** Returns whether `add`, a copy of the draft, may be sent. It may not if it is shown as a duplicate and is no longer one. */
+  export async function confirm(add: NewAdd): Promise<boolean> {
+    wasWithheld = false;
+    if (isStale || !isCertain || !dry || !isDuplicate(dry)) return true;
+    // The request for permission can stay open for any time, so it comes before the check.
+    if (!(await mayChange())) return false;
+    const latest = await ask({ type: 'dryRun', ...add });
+    if (!isMounted) return false;
+    composer.dry = latest;
+    wasWithheld = !isDuplicate(latest);
+    return !wasWithheld;
+  }
+
   $effect(() => {
     void [composer.edition, ...Object.values(composer.draft)];
     changes += 1;
     isStale = true;
+    wasWithheld = false;
     schedule(DEBOUNCE_MS);
   });
   $effect(() => () => {
@@ -103,6 +123,7 @@
 >
   <Icon name={problem ? 'warn' : (word?.icon ?? 'info')} size={16} />
   <div class="grow">
+    {#if wasWithheld}<p class="warn" role="alert">Nothing was added, because the prediction has changed.</p>{/if}
     {#if problem}
       <p class="bad" role="alert" data-testid="composer.problem">{problem}</p>
     {:else if error}

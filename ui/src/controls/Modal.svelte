@@ -20,6 +20,13 @@
     footer?: Snippet;
   }
   let { open = $bindable(), title, testid, width = 480, height, focus, onclose, children, footer }: Props = $props();
+
+  /** The first click or key press may have opened or changed the dialog, so its repetition confirms nothing that the user has read. */
+  function ignoreRepetition(event: MouseEvent | KeyboardEvent): void {
+    if (!('key' in event ? event.repeat && event.key === 'Enter' : event.detail > 1)) return;
+    event.preventDefault();
+    event.stopPropagation();
+  }
 </script>
 
 <Dialog.Root bind:open onOpenChange={(isOpen) => isOpen || onclose?.()}>
@@ -43,7 +50,11 @@
           {#if typeof title === 'string'}{title}{:else}{@render title()}{/if}
         </Dialog.Title>
         <div class="body vstack" class:stretched={height}>{@render children()}</div>
-        {#if footer}<div class="footer hstack">{@render footer()}</div>{/if}
+        {#if footer}
+          <div class="footer hstack" onclickcapture={ignoreRepetition} onkeydowncapture={ignoreRepetition}>
+            {@render footer()}
+          </div>
+        {/if}
         <Dialog.Close class="btn ghost icon modal-close" aria-label="Close" data-testid="{testid}.close"
           ><Icon name="close" size={16} /></Dialog.Close
         >
