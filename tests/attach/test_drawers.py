@@ -96,9 +96,10 @@ def test_names_from_redis_cli_lead_to_their_key(stage, redis, call):
     show(stage, redis, "keys")
     stage.at("keys.filter").fill("bull:mail:de:order-42")
     expect(stage.at("keys.why")).to_contain_text("New jobs with key order-42 are blocked")
-    call("send", options={"deduplication": {"id": "café 7"}})
-    stage.at("keys.filter").fill(r'"bull:mail:de:caf\xc3\xa9 7"')
-    expect(stage.at("keys.why")).to_contain_text("New jobs with key café 7 are blocked")
+    for key, pasted in (("café 7", r'"bull:mail:de:caf\xc3\xa9 7"'), ("a\tb", r' 2) "bull:mail:de:a\tb"'), ("c\\td", r'"bull:mail:de:c\\td"')):
+        job = call("send", options={"deduplication": {"id": key}})
+        stage.at("keys.filter").fill(pasted)
+        expect(stage.at("keys.why").filter(has_text=f"job {job} ")).to_have_attribute("data-blocked", "true")
 
 
 def test_replace_the_job(stage, redis, call):

@@ -12,6 +12,13 @@ pub fn parse(queue: &QueueName, text: &str) -> Option<String> {
     Some(name.strip_prefix("de:").unwrap_or(name).to_owned()).filter(|name| !name.is_empty())
 }
 
+/// Like [`parse`], for text whose quotes a filter may have removed. `\t` can then be a tab or two characters, so this returns both.
+pub fn readings(queue: &QueueName, text: &str) -> impl Iterator<Item = String> + use<> {
+    let plain = parse(queue, text);
+    let quoted = parse(queue, &format!("\"{text}\"")).filter(|name| plain.as_ref() != Some(name));
+    plain.into_iter().chain(quoted)
+}
+
 /// Suggests the key or job ID that `text` probably stands for.
 pub fn suggestion(queue: &QueueName, text: &str) -> Option<String> {
     parse(queue, text).map(|name| format!("Did you mean {}? Only its name in Redis includes the queue.", code(&name)))

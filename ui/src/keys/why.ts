@@ -12,6 +12,8 @@ export interface Question {
 const JOB_ID_SUFFIX = '/id';
 /** A filter term: an optional `field:` or `field:=`, then a quoted or plain value. */
 const TERM = /(?:(queue|key):=?)?(?:"((?:[^"\\]|\\.)*)"|(\S+))/g;
+/** `redis-cli` numbers the names that it lists. */
+const LINE_NUMBER = /^(\s*\d+\))+\s+(?=")/;
 
 /** Names a row in the URL. A key and a job ID in one queue can have the same text. */
 export const rowId = (queue: string, key: string, isJobId: boolean) =>
@@ -30,7 +32,7 @@ export function rowsOf(why: Why): { diagnosis: Diagnosis; id: string }[] {
 /** Returns the question that a filter asks, if it names exactly one text and at most one queue. `fields` are the filter's field names. */
 export function questionOf(filter: string, fields: string[]): Question | null {
   const [keys, queues]: [string[], string[]] = [[], []];
-  for (const [, field, quoted, plain = ''] of filter.matchAll(TERM)) {
+  for (const [, field, quoted, plain = ''] of filter.replace(LINE_NUMBER, '').matchAll(TERM)) {
     const isOtherField = !field && fields.some((name) => plain.startsWith(`${name}:`));
     if (isOtherField || /^-|[*,]/.test(plain)) return null;
     (field === 'queue' ? queues : keys).push(quoted?.replace(/\\(["\\])/g, '$1') ?? plain);

@@ -43,7 +43,7 @@ pub async fn predict(backend: &dyn Backend, queue: &str, text: &str) -> Result<W
 /// Looks for a key or job ID in the first of `queues`, and in the queue that the text names if it is a name in Redis.
 pub async fn search(backend: &dyn Backend, queues: &[QueueName], text: &str) -> Result<WhySearch, Error> {
     let (mut found, checked) = (Vec::new(), queues.len().min(WHY_QUEUES_MAX));
-    let named = queues.iter().filter_map(|queue| Some((queue, redis_name::parse(queue, text)?)));
+    let named = queues.iter().flat_map(|queue| redis_name::readings(queue, text).map(move |name| (queue, name)));
     let lookups: Vec<_> = named.chain(queues[..checked].iter().map(|queue| (queue, text.to_owned()))).collect();
     for (queue, text) in lookups {
         match read(backend, &queue.to_string(), &text).await {
