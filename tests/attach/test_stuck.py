@@ -109,6 +109,7 @@ def test_healing_version(redis, bullmq, package, heals):
     redis("DEL", queue.prefix + queue.add(deduplication={"id": "order"}))
     same([(row["verdict"], row["stuck"]) for row in queue.rows("--stray").values()], [("stray", not heals)])
     same((list(queue.rows("--stuck")), queue.check()[0]), ([], 1) if heals else (["order"], 3))
+    same("run the command without --stuck" in onceoverd("keys", redis.url, "--queue", queue.name, "--stuck")[2], heals)
     same(queue("add", key="order")["created"], heals)
 
 

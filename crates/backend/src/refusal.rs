@@ -34,7 +34,7 @@ pub struct JobLinks {
     pub is_next_run: bool,
     /// The job belongs to a group whose order and limits the backend cannot maintain.
     pub is_in_group: bool,
-    /// The job was added with a custom ID. Read only for a replay, like `dedup`.
+    /// The job was added with a custom ID. Like `dedup`, it is reliable only if a replay is the only action requested.
     pub has_custom_id: bool,
     /// The deduplication options that a replay sends.
     pub dedup: Dedup,

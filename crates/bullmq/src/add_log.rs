@@ -166,13 +166,12 @@ impl Record<'_> {
 
     /// Returns the custom job ID and the links that the add requested, unless its options were too large to record.
     fn request(&self, is_scheduled: bool) -> Option<(Option<String>, Option<Box<JobLinks>>)> {
-        let text = self.text("options")?;
-        let options = text.parse::<Json>().ok().filter(Json::is_object)?;
+        let options = self.text("options")?.parse::<Json>().ok().filter(Json::is_object)?;
         let links = self.text("name").map(|_| JobLinks {
             is_in_flow: self.field("hasChildren").is_some() || !options["parent"].is_null(),
             is_scheduled: is_scheduled || !options["repeat"].is_null(),
             is_in_group: !options["group"].is_null(),
-            dedup: parse_dedup(&text).unwrap_or_default(),
+            dedup: parse_dedup(&options).unwrap_or_default(),
             ..JobLinks::default()
         });
         Some((options["jobId"].as_str().map(str::to_owned), links.map(Box::new)))

@@ -105,7 +105,8 @@ async fn read_batch(
     if is_retry || actions.iter().any(|action| action.is_removal()) {
         read_key_consequences(conn, keyspace, jobs, &mut links).await?;
     }
-    if actions.contains(&JobAction::Replay) {
+    // The options can be large, and a list of the actions that a job allows does not need them.
+    if actions == [JobAction::Replay] {
         read_add_options(conn, keyspace, jobs, &mut links).await?;
     }
     Ok(links)
@@ -120,18 +121,11 @@ async fn read_add_options(
 ) -> Result<(), Error> {
     let hashes: Vec<String> = jobs.iter().map(|job| keyspace.key(&job.id)).collect();
     let records = fields::read(conn, &hashes, Selection { values: &["opts"], ..Selection::default() }).await?;
-    for (((job, links), mut record), hash) in jobs.iter().zip(links).zip(records).zip(&hashes) {
-        // Large options are loaded only if a key lets the replay delete something.
-        if job.key.is_some() {
-            record.load(conn, hash, "opts", "the job's options").await?;
-        }
-        let options = record.text("opts").unwrap_or_default();
-        links.dedup = parse_dedup(options).unwrap_or_default();
-        links.has_custom_id = match options.parse::<serde_json::Value>() {
-            Ok(options) => !options["jobId"].is_null(),
-            // The options are too large to read. The IDs that the libraries generate are numbers.
-            Err(_) => !job.id.bytes().all(|byte| byte.is_ascii_digit()),
-        };
+    for ((links, mut record), hash) in links.iter_mut().zip(records).zip(&hashes) {
+        record.load(conn, hash, "opts", "the job's options").await?;
+        let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
+        links.dedup = parse_dedup(&options).unwrap_or_default();
+        links.has_custom_id = !options["jobId"].is_null();
     }
     Ok(())
 }

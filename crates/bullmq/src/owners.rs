@@ -192,7 +192,7 @@ async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> 
         records => records?,
     };
     for (owner, record) in owners.into_iter().zip(records) {
-        owner.dedup = record.text("opts").and_then(parse_dedup);
+        owner.dedup = record.text("opts").and_then(|text| parse_dedup(&text.parse().ok()?));
     }
     Ok(())
 }
@@ -252,8 +252,7 @@ pub fn job_version(added: Option<&str>, finished: Option<&str>) -> String {
 }
 
 /// Extracts the deduplication options from a job's options.
-pub fn parse_dedup(options: &str) -> Option<Dedup> {
-    let options: serde_json::Value = serde_json::from_str(options).ok()?;
+pub fn parse_dedup(options: &serde_json::Value) -> Option<Dedup> {
     // `debounce` is Bull's name for them.
     let dedup = options.get("de").or_else(|| options.get("debounce"))?;
     let flag = |name: &str| dedup[name] == true;

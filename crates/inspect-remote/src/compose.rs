@@ -49,7 +49,7 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
         Ok(prepared) => prepared,
         Err(invalid) => return Ok(base(invalid)),
     };
-    let (decision, why) = predict(&connection.backend, &target.queue.to_string(), &job).await?;
+    let Prediction { decision, why, .. } = predict(&connection.backend, &target.queue.to_string(), &job).await?;
     let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&target.queue.to_string()));
     let code = decision.unwrap_or(DecisionCode::Created);
     Ok(DryRun {
@@ -84,22 +84,29 @@ async fn prepare(connection: &Connection, add: &NewAdd) -> Result<Result<(AddTar
     }
 }
 
-/// Returns the decision, unless the server's facts leave it open, and its explanation.
-pub async fn predict(
-    backend: &dyn Backend,
-    queue: &str,
-    job: &NewJob,
-) -> Result<(Option<DecisionCode>, String), Error> {
+pub struct Prediction {
+    /// `None` if the server's facts leave the decision open.
+    pub decision: Option<DecisionCode>,
+    pub why: String,
+    /// The held key on which the decision rests, and the system whose rules apply to it.
+    pub held: Option<(Key, System)>,
+}
+
+pub async fn predict(backend: &dyn Backend, queue: &str, job: &NewJob) -> Result<Prediction, Error> {
+    let without_key = |decision, why| Ok(Prediction { decision, why, held: None });
     if let Some(id) = &job.id
         && let Some(held) = if_queue_exists(backend.job_id(queue, id).await)?.flatten().filter(Key::blocks_adds)
     {
-        return Ok((Some(DecisionCode::ExistingJobId), format!("This add will be deduplicated. {}", holder(&held))));
+        let why = format!("This add will be deduplicated. {}", holder(&held));
+        return without_key(Some(DecisionCode::ExistingJobId), why);
     }
     let policy = if_queue_exists(backend.policy(queue).await)?;
     if let Some(key) = &job.key
         && let Some(held) = if_queue_exists(backend.key(queue, key).await)?.flatten().filter(Key::blocks_adds)
     {
-        return Ok(predict_duplicate(job, &held, policy.map_or(backend.system(), |policy| policy.system)));
+        let system = policy.map_or(backend.system(), |policy| policy.system);
+        let (decision, why) = predict_duplicate(job, &held, system);
+        return Ok(Prediction { decision, why, held: Some((held, system)) });
     }
     let rule = policy.and_then(|policy| serde_json::from_str::<DeduplicationRule>(&policy.rule?).ok());
     let reason = match (&job.key, &job.id, rule.filter(|rule| !rule.dry_run)) {
@@ -107,10 +114,10 @@ pub async fn predict(
         (None, Some(_), _) => "The job ID is not in use.",
         (None, None, None) => "The add has no key or job ID, so deduplication does not apply.",
         (None, None, Some(rule)) => {
-            return Ok((None, format!("The decision depends on the queue's rule. {}", rule::sentence(&rule))));
+            return without_key(None, format!("The decision depends on the queue's rule. {}", rule::sentence(&rule)));
         }
     };
-    Ok((Some(DecisionCode::Created), format!("This add will create a job. {reason}")))
+    without_key(Some(DecisionCode::Created), format!("This add will create a job. {reason}"))
 }
 
 /// Returns the key if it would deduplicate the add.

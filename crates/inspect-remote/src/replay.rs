@@ -1,13 +1,12 @@
 //! Previews and replays an add on a connection.
 
 use crate::changes::failed_change;
-use crate::compose::{blocking_key, predict};
+use crate::compose::{Prediction, blocking_key, predict};
 use crate::connection::Connection;
 use crate::job::read;
 use onceover_actions::adds;
 use onceover_activity::Ending;
-use onceover_backend::{self as backend, Backend, Capability, JobState, Key, NewJob, Plan, ReplaySource};
-use onceover_engine::model::key::DecisionCode;
+use onceover_backend::{self as backend, Backend, Capability, JobState, NewJob, Plan, ReplaySource};
 use onceover_explain::api::request::{JobSelection, ReplayJob};
 use onceover_explain::api::result::{add_not_found, bad_request, done, refused};
 use onceover_explain::api::view::{
@@ -73,20 +72,12 @@ async fn predict_replay(connection: &Connection, source: &ReplaySource) -> Resul
     let (id, dedup) = backend.replay_options(source).await?;
     let (id, key) = (id.map(str::to_owned), source.key().map(str::to_owned));
     let add = NewJob { id, key, replace: dedup.replace, extend: dedup.extend, ..NewJob::default() };
-    let (decision, why) = predict(backend, &queue, &add).await?;
-    let held = match &add.key {
-        Some(key) if decision != Some(DecisionCode::ExistingJobId) => backend.key(&queue, key).await?,
-        _ => None,
-    };
-    let held = held.filter(Key::blocks_adds);
-    if dedup.keep_last && held.iter().flat_map(|key| &key.owner).any(|owner| owner.state == JobState::Active) {
+    let Prediction { decision, why, held } = predict(backend, &queue, &add).await?;
+    if dedup.keep_last && held.iter().flat_map(|(key, _)| &key.owner).any(|owner| owner.state == JobState::Active) {
         let why = "This add will be deferred until the job that holds the key finishes.".to_owned();
         return Ok(ReplayPrediction { why, is_duplicate: false, blocking_key: None });
     }
-    let blocking_key = match held {
-        Some(held) => blocking_key(connection, &add, &held, backend.policy(&queue).await?.system),
-        None => None,
-    };
+    let blocking_key = held.and_then(|(key, system)| blocking_key(connection, &add, &key, system));
     Ok(ReplayPrediction { why, is_duplicate: decision.is_some_and(is_deduplicated), blocking_key })
 }
 

@@ -31,6 +31,18 @@ fn each_verdict_has_a_description() {
 }
 
 #[test]
+fn a_minimum_ttl_is_not_stated_as_the_expiry() {
+    let rows = [
+        (41_000, "at least 41s", "The key expires in 41s, or later if its TTL was extended."),
+        (0, "unknown", "Its TTL was extended, and the server does not report until when."),
+    ];
+    for (ttl_ms, time, sentence) in rows {
+        let key = Key { is_ttl_minimum: true, ..key(JobState::Waiting, Some(ttl_ms)) };
+        assert_eq!((time_left(&key).as_str(), expiry(&key).as_deref()), (time, Some(sentence)));
+    }
+}
+
+#[test]
 fn notes_follow_the_owner() {
     let mut active = key(JobState::Active, None);
     active.has_deferred_add = true;
