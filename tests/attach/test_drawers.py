@@ -58,6 +58,22 @@ def test_a_replay_that_was_shown_as_a_duplicate_creates_no_job(stage, redis, cal
     expect(stage.at("jobs.row")).to_have_count(2)
 
 
+def test_an_invalid_payload_stays_in_the_dialog_and_releases_no_key(stage, redis, call):
+    call("send", options=KEY)
+    open_replay(stage, redis)
+    editor = stage.at("jobs.replay.data").get_by_role("textbox")
+    editor.fill('{"to": "ann",}')
+    expect(stage.at("jobs.replay.invalid")).to_contain_text("The payload is not valid JSON")
+    expect(stage.at("jobs.replay.dialog.confirm")).to_have_attribute("aria-disabled", "true")
+    expect(stage.at("replay.release")).to_have_count(0)
+    editor.fill('{"to": "ann"}')
+    stage.click("replay.release")
+    stage.click("keys.release.confirm")
+    expect(stage.at("jobs.row")).to_have_count(2)
+    expect(stage.at("jobs.replay.dialog")).to_have_count(0)
+    same(json.loads(redis("HGET", "bull:mail:2", "data")), {"to": "ann"})
+
+
 def test_an_add_is_checked_again_after_changes_are_allowed(stage, redis, call):
     call("send", options=KEY)
     show(stage, redis, "jobs")
@@ -77,9 +93,9 @@ def test_an_add_is_checked_again_after_changes_are_allowed(stage, redis, call):
     expect(stage.at("jobs.row")).to_have_count(2)
 
 
-@pytest.mark.parametrize(("library", "job_id"), [("bullmq5", "invoice-7"), ("bull4", 7)])
-def test_a_replay_is_deduplicated_by_its_job_id_as_predicted(stage, redis, bullmq, library, job_id):
-    bullmq.ask("send", library, "bull", "mail", options={"jobId": job_id})
+@pytest.mark.parametrize(("library", "job_id", "note_bytes"), [("bullmq5", "invoice-7", 0), ("bull4", 7, 0), ("bull4", 7, 100_000)])
+def test_a_replay_is_deduplicated_by_its_job_id_as_predicted(stage, redis, bullmq, library, job_id, note_bytes):
+    bullmq.ask("send", library, "bull", "mail", options={"jobId": job_id, "note": "x" * note_bytes})
     open_replay(stage, redis)
     stage.click("jobs.replay.dialog.confirm")
     expect(stage.at("toast", kind="done")).to_contain_text("Deduplicated")
@@ -96,7 +112,11 @@ def test_names_from_redis_cli_lead_to_their_key(stage, redis, call):
     show(stage, redis, "keys")
     stage.at("keys.filter").fill("bull:mail:de:order-42")
     expect(stage.at("keys.why")).to_contain_text("New jobs with key order-42 are blocked")
-    for key, pasted in (("café 7", r'"bull:mail:de:caf\xc3\xa9 7"'), ("a\tb", r' 2) "bull:mail:de:a\tb"'), ("c\\td", r'"bull:mail:de:c\\td"')):
+    expect(stage.page.get_by_text("No matching keys")).to_have_count(0)
+    stage.at("keys.filter").fill("mail order-43")
+    expect(stage.page.get_by_text("No matching keys")).to_be_visible()
+    for key, pasted in (("order 43", "bull:mail:de:order 43"), ("café 7", r'"bull:mail:de:caf\xc3\xa9 7"'),
+                        ("a\tb", r' 2) "bull:mail:de:a\tb"'), ("c\\td", r'"bull:mail:de:c\\td"')):
         job = call("send", options={"deduplication": {"id": key}})
         stage.at("keys.filter").fill(pasted)
         expect(stage.at("keys.why").filter(has_text=f"job {job} ")).to_have_attribute("data-blocked", "true")

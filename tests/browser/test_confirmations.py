@@ -116,3 +116,25 @@ def test_a_held_enter_key_does_not_confirm_a_dialog(page):
     same(page.owner("mail", "user:42"), owner)
     confirm.press("Enter")
     expect(page.at("keys.gone")).to_be_visible()
+
+
+def test_a_double_click_opens_a_dialog_and_does_nothing_else(page):
+    owner = page.add("mail", "user:42")["id"]
+    page.show("keys")
+    expect_connected(page.page)
+    page.at("keys.row").click()
+    page.at("keys.release").click()
+    dialog, mouse = page.at("keys.release.dialog"), page.page.mouse
+    expect(page.page.locator(".modal-box .footer:focus-within")).to_be_visible()
+    close = page.at("keys.release.dialog.close").bounding_box()
+    # The second click can land on the overlay or on a control.
+    for x, y in ((5, 5), (close["x"] + 5, close["y"] + 5)):
+        mouse.move(x, y)
+        mouse.down(click_count=2)
+        mouse.up(click_count=2)
+        # The dialog handles a click on the overlay in a timer, which runs before this one.
+        page.page.evaluate("new Promise((done) => setTimeout(done, 50))")
+        expect(page.page.locator(".modal-box .footer:focus-within")).to_be_visible()
+    mouse.click(5, 5)
+    expect(dialog).to_have_count(0)
+    same(page.owner("mail", "user:42"), owner)

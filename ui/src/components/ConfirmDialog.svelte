@@ -28,6 +28,8 @@
     ready?: boolean;
     /** Whether the question is about the permission itself. */
     permission?: boolean;
+    /** Whether `run` closes the dialog, so that it can also leave it open. */
+    closesItself?: boolean;
     /** Why the verb cannot be pressed. */
     off?: string | null;
     /** Sends the request through `send`, which is bound to the server that the title names. */
@@ -44,6 +46,7 @@
     danger = true,
     ready = false,
     permission = false,
+    closesItself = false,
     off = null,
     run,
     children,
@@ -68,7 +71,7 @@
     busy = true;
     await runConfirmed(target, run, allows);
     busy = false;
-    open = false;
+    if (!closesItself) open = false;
   }
 
   /** `Ctrl+Enter` sends the **Add job** dialog, so it must not cancel this one. It never confirms a dangerous action. */

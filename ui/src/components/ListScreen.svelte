@@ -85,6 +85,8 @@
     emptyTitle: string;
     /** Whether the screen explains an empty quick filter itself. */
     explainsTabs?: boolean;
+    /** Whether the notes show what the filter names, so that an empty table must not say that nothing matches. */
+    isFoundInNotes?: boolean;
     /** Shown when nothing is there and nothing is hidden. */
     nothing: Snippet;
     drawer: Snippet<[open: string, close: () => void]>;
@@ -354,7 +356,7 @@
       {#snippet empty()}
         {#if filterError}<InvalidFilter testid="{screen}.filter" {filter} error={filterError} />
         {:else if !p.pager.ready}{p.label} are unavailable. Reconnecting…
-        {:else}
+        {:else if !p.isFoundInNotes}
           <Empty
             what={p.what}
             icon={p.icon}

@@ -26,3 +26,13 @@ export function formatJson(text: string): string | null {
   });
   return out;
 }
+
+/** Returns why a payload is not valid JSON, or null if it is. */
+export function payloadError(text: string): string | null {
+  try {
+    JSON.parse(text);
+    return null;
+  } catch (reason) {
+    return `The payload is not valid JSON: ${reason instanceof Error ? reason.message : String(reason)}`;
+  }
+}

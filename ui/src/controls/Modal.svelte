@@ -27,7 +27,19 @@
     event.preventDefault();
     event.stopPropagation();
   }
+
+  /** The number of the latest click in its series, and whether the dialog was open at the first. */
+  let [clicks, wasOpen] = [0, false];
+
+  /** Ignores the second half of a double click that opened the dialog, whatever is now under the pointer. */
+  function ignoreOpeningClicks(event: MouseEvent): void {
+    if (event.type === 'mousedown') clicks = event.detail;
+    if (event.type === 'mousedown' && clicks <= 1) wasOpen = open;
+    else if (open && !wasOpen) ignoreRepetition(event);
+  }
 </script>
+
+<svelte:window onmousedowncapture={ignoreOpeningClicks} onclickcapture={ignoreOpeningClicks} />
 
 <Dialog.Root bind:open onOpenChange={(isOpen) => isOpen || onclose?.()}>
   <!-- Mounted on opening, so that the dialog that was opened last is on top. -->
@@ -40,6 +52,7 @@
         class="popup modal-box"
         style="width: min({width}px, 100vw - 32px); height: {height ? `${height}px` : 'auto'}"
         data-testid={testid}
+        onInteractOutside={(event) => clicks > 1 && event.preventDefault()}
         onOpenAutoFocus={(event) => {
           if (!focus) return;
           event.preventDefault();

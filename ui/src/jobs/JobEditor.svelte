@@ -5,7 +5,7 @@
   import type { JobDetail } from '../bindings/JobDetail';
   import Diff from '../components/Diff.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
-  import { formatJson } from '../composer/formatJson';
+  import { formatJson, payloadError } from '../composer/formatJson';
   import { perform } from '../lib/actions';
   import { ask, live } from '../lib/live.svelte';
 
@@ -21,15 +21,7 @@
 
   const can = $derived(job.can.find((one) => one.action === 'edit'));
   const changed = $derived(before !== null && text !== before);
-  const problem = $derived.by(() => {
-    if (text.trim() === '') return null;
-    try {
-      JSON.parse(text);
-      return null;
-    } catch (reason) {
-      return reason instanceof Error ? reason.message : String(reason);
-    }
-  });
+  const problem = $derived(text.trim() === '' ? null : payloadError(text));
   const stale = $derived(job.dataMark !== seen.dataMark || job.generation !== seen.generation);
 
   let editor = $state<HTMLElement>();

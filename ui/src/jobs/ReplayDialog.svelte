@@ -4,6 +4,7 @@
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import { payloadError } from '../composer/formatJson';
   import UnblockButtons from '../keys/UnblockButtons.svelte';
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
@@ -19,16 +20,20 @@
   const prediction = $derived(preview.value && (latest ?? preview.value).prediction);
   /** Whether the last confirmation sent nothing, because the add was no longer a duplicate. */
   let isOutdated = $state(false);
-  /** Skips the closing that follows a confirmation, so that an edited payload is not lost. */
-  let staysOpen = false;
   /** The job that supplies the name and options, if the server did not record the add's own. */
   const job = $derived(preview.value?.sample[0]);
   const key = $derived(job ? job.key?.key : replaying.add?.idKind === 'key' && replaying.add.idText);
+  /** The payload to send, or null for the one that the server has. A duplicate's payload is not the one that the job has. */
+  const dataText = $derived.by(() => {
+    const { add, text, originalText } = replaying;
+    return text === originalText && (!job || !add || add.decision === 'created') ? null : text;
+  });
+  const invalid = $derived(dataText === null ? null : payloadError(dataText));
 
   $effect(() => {
     const { id, add } = replaying;
     latest = null;
-    isOutdated = staysOpen = false;
+    isOutdated = false;
     if (id !== null) void preview.load(() => previewReplay(id, add?.seq), true);
   });
 
@@ -45,22 +50,12 @@
     const wasDuplicate = prediction?.isDuplicate ?? false;
     if (wasDuplicate) await predictAgain();
     isOutdated = wasDuplicate && !prediction?.isDuplicate;
-    staysOpen = isOutdated;
     if (!isOutdated) await run(send, undefined, wasDuplicate);
   }
 
-  function close(): void {
-    if (!staysOpen) replaying.id = null;
-    staysOpen = false;
-  }
-
   async function run(send: Perform, replaces?: string, isDuplicate = false): Promise<void> {
-    const { id, add, text, originalText } = replaying;
-    // A duplicate's payload is not the one that the job has.
-    const isKnown = text === originalText && (!job || !add || add.decision === 'created');
-    const plan = preview.value?.plan;
+    const [id, plan] = [replaying.id, preview.value?.plan];
     if (id !== null && plan) {
-      const dataText = isKnown ? null : text;
       const result = await send({ type: 'replayJob', id, dataText, plan, replaces }, isDuplicate && 'notPossible');
       // A predicted duplicate is not an error.
       if (isDuplicate && result?.code === 'notPossible') toasts[result.jobId ? 'done' : 'error'](result.message);
@@ -72,11 +67,12 @@
 </script>
 
 <ConfirmDialog
-  bind:open={() => replaying.id !== null, (open) => !open && close()}
+  bind:open={() => replaying.id !== null, (open) => open || (replaying.id = null)}
   title="Edit and replay"
   verb="Replay"
   danger={!!warning}
-  off={preview.value ? null : (preview.error ?? 'Loading…')}
+  closesItself
+  off={preview.value ? invalid : (preview.error ?? 'Loading…')}
   testid="jobs.replay.dialog"
   run={confirm}
 >
@@ -93,7 +89,8 @@
       </p>
     {/if}
     <JsonEditor bind:value={replaying.text} label="Payload" testid="jobs.replay.data" />
+    {#if invalid}<p class="bad" role="status" data-testid="jobs.replay.invalid">{invalid}</p>{/if}
     {#if warning}<p class="warn" data-testid="jobs.replay.warning"><Sentence text={warning} /></p>{/if}
-    {#if prediction?.blockingKey}<UnblockButtons held={prediction.blockingKey} replay={run} />{/if}
+    {#if prediction?.blockingKey && !invalid}<UnblockButtons held={prediction.blockingKey} replay={run} />{/if}
   </div>
 </ConfirmDialog>

@@ -32,8 +32,6 @@
   let refusal = $state<string | null>(null);
   let gone = $state(false);
   let alsoReturn = $state(false);
-  /** Keeps the dialog open after a release that was refused because the key had changed. */
-  let staysOpen = false;
 
   const isSameOwner = (a: ReleasePreview, b: ReleasePreview) =>
     a.generation === b.generation && a.ownerId === b.ownerId;
@@ -83,17 +81,15 @@
       !!replay || 'changed',
     );
     if (result?.ok && alsoReturn) await send({ type: 'returnJob', id: ownerId });
-    if (result?.ok) return replay?.(send);
-    if (!result || (!replay && result.code !== 'changed')) return;
-    refusal = result.message;
-    await renew();
-    staysOpen = true;
+    if (result?.ok) await replay?.(send);
+    else if (result && (replay || result.code === 'changed')) {
+      refusal = result.message;
+      return renew();
+    }
+    close();
   }
 
-  function close(): void {
-    if (!staysOpen && open) onclose();
-    staysOpen = false;
-  }
+  const close = () => open && onclose();
 </script>
 
 <ConfirmDialog
@@ -103,6 +99,7 @@
   testid="keys.release"
   boxTestid="keys.release.dialog"
   ready={!preview.risky}
+  closesItself
   {off}
   run={release}
 >

@@ -23,14 +23,20 @@
   const question = $derived(questionOf(filter, FIELD_NAMES));
   let response = $state.raw<({ filter: string } & WhySearch) | null>(null);
   const result = $derived(response?.filter === filter ? response : null);
+  /** Whether to say that nothing was found. */
+  const showsMisses = $derived(isListEmpty && !question?.isPhrase);
   const rows = $derived(
-    (result?.answers ?? []).flatMap(rowsOf).filter(({ diagnosis }) => isListEmpty || diagnosis.kind !== null),
+    (result?.answers ?? []).flatMap(rowsOf).filter(({ diagnosis }) => showsMisses || diagnosis.kind !== null),
   );
+
+  export function hasFound(): boolean {
+    return rows.some(({ diagnosis }) => diagnosis.kind !== null);
+  }
 
   async function load() {
     const asked = filter;
     if (!question) return;
-    const found = await ask({ type: 'why', ...question }).catch((reason: Error) => ({
+    const found = await ask({ type: 'why', key: question.key, queue: question.queue }).catch((reason: Error) => ({
       answers: [],
       note: reason.message,
     }));
@@ -65,7 +71,7 @@
     {/if}
   </div>
 {/each}
-{#if result?.note && (isListEmpty || rows.length > 0)}
+{#if result?.note && (showsMisses || rows.length > 0)}
   <p class="callout tone-gray t2" data-testid="keys.why.note"><Sentence text={result.note} /></p>
 {/if}
 

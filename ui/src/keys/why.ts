@@ -7,6 +7,8 @@ export interface Question {
   key: string;
   /** Null asks about every queue. */
   queue: string | null;
+  /** Set for several unquoted words, which can be one key with spaces or separate search terms. */
+  isPhrase?: true;
 }
 
 const JOB_ID_SUFFIX = '/id';
@@ -38,5 +40,6 @@ export function questionOf(filter: string, fields: string[]): Question | null {
     (field === 'queue' ? queues : keys).push(quoted?.replace(/\\(["\\])/g, '$1') ?? plain);
   }
   const [key] = keys;
+  if (keys.length > 1 && keys.join(' ') === filter.trim()) return { key: keys.join(' '), queue: null, isPhrase: true };
   return key && keys.length === 1 && queues.length <= 1 ? { key, queue: queues[0] ?? null } : null;
 }

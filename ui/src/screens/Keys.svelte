@@ -101,6 +101,7 @@
   const isGrouped = $derived(!params.sort && !params.rev);
 
   let clearSelection = $state(0);
+  let answers = $state<{ hasFound: () => boolean }>();
 
   const pager: Pager<KeyRow, KeysPage> = new Pager<KeyRow, KeysPage>((after) =>
     ask({
@@ -149,6 +150,7 @@
   icon="keys"
   emptyTitle={chip === 'jobIds' ? 'No job IDs' : 'No keys'}
   explainsTabs={chip === 'jobIds'}
+  isFoundInNotes={answers?.hasFound() ?? false}
   fields={KEYS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
@@ -182,7 +184,7 @@
   {#snippet primary()}{/snippet}
   {#snippet notes()}
     <StuckKeys />
-    <WhyAnswers filter={params.q ?? ''} isListEmpty={pager.rows.length === 0} />
+    <WhyAnswers bind:this={answers} filter={params.q ?? ''} isListEmpty={pager.rows.length === 0} />
   {/snippet}
   {#snippet mark(row)}
     {@const { icon, tone } = markOf(row)}

@@ -71,8 +71,22 @@ it('a filter for one text asks what an add with it would do', () => {
   expect(questionOf('"C:\\temp\\\\"', FIELDS)).toEqual({ key: 'C:\\temp\\', queue: null });
 });
 
+it('unquoted words may be one key', () => {
+  expect(questionOf(' order 42 ', FIELDS)).toEqual({ key: 'order 42', queue: null, isPhrase: true });
+});
+
 it('other filters ask nothing', () => {
-  for (const filter of ['', 'a b', 'key:user-*', 'state:failed', '-a', 'queue:mail', 'queue:a,b k', 'key:']) {
+  for (const filter of [
+    '',
+    'key:a b',
+    '"a" b',
+    'key:user-*',
+    'state:failed',
+    '-a',
+    'queue:mail',
+    'queue:a,b k',
+    'key:',
+  ]) {
     expect(questionOf(filter, FIELDS), filter).toBeNull();
   }
 });
