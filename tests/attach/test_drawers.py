@@ -115,7 +115,8 @@ def test_names_from_redis_cli_lead_to_their_key(stage, redis, call):
     expect(stage.page.get_by_text("No matching keys")).to_have_count(0)
     stage.at("keys.filter").fill("mail order-43")
     expect(stage.page.get_by_text("No matching keys")).to_be_visible()
-    for key, pasted in (("order 43", "bull:mail:de:order 43"), ("café 7", r'"bull:mail:de:caf\xc3\xa9 7"'),
+    unquoted = [(key, f"bull:mail:de:{key}") for key in ("order 43", 'say "hi"', '{"a":1,"b":2}')]
+    for key, pasted in (*unquoted, ("café 7", r'"bull:mail:de:caf\xc3\xa9 7"'),
                         ("a\tb", r' 2) "bull:mail:de:a\tb"'), ("c\\td", r'"bull:mail:de:c\\td"')):
         job = call("send", options={"deduplication": {"id": key}})
         stage.at("keys.filter").fill(pasted)

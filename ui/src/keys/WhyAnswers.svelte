@@ -24,7 +24,7 @@
   let response = $state.raw<({ filter: string } & WhySearch) | null>(null);
   const result = $derived(response?.filter === filter ? response : null);
   /** Whether to say that nothing was found. */
-  const showsMisses = $derived(isListEmpty && !question?.isPhrase);
+  const showsMisses = $derived(isListEmpty && !question?.isAmbiguous);
   const rows = $derived(
     (result?.answers ?? []).flatMap(rowsOf).filter(({ diagnosis }) => showsMisses || diagnosis.kind !== null),
   );

@@ -7,8 +7,8 @@ export interface Question {
   key: string;
   /** Null asks about every queue. */
   queue: string | null;
-  /** Set for several unquoted words, which can be one key with spaces or separate search terms. */
-  isPhrase?: true;
+  /** Set if the text has several terms or filter syntax, so that it can be either a pasted key or a search. */
+  isAmbiguous?: true;
 }
 
 const JOB_ID_SUFFIX = '/id';
@@ -31,15 +31,17 @@ export function rowsOf(why: Why): { diagnosis: Diagnosis; id: string }[] {
   }));
 }
 
-/** Returns the question that a filter asks, if it names exactly one text and at most one queue. `fields` are the filter's field names. */
+/** Returns the question that a filter asks, if it can name one text and at most one queue. `fields` are the filter's field names. */
 export function questionOf(filter: string, fields: string[]): Question | null {
   const [keys, queues]: [string[], string[]] = [[], []];
+  let [hasField, hasPattern] = [false, false];
   for (const [, field, quoted, plain = ''] of filter.replace(LINE_NUMBER, '').matchAll(TERM)) {
-    const isOtherField = !field && fields.some((name) => plain.startsWith(`${name}:`));
-    if (isOtherField || /^-|[*,]/.test(plain)) return null;
+    if (!field && fields.some((name) => plain.replace(/^-/, '').startsWith(`${name}:`))) return null;
+    hasField ||= field !== undefined;
+    hasPattern ||= /^-|[*,]/.test(plain);
     (field === 'queue' ? queues : keys).push(quoted?.replace(/\\(["\\])/g, '$1') ?? plain);
   }
   const [key] = keys;
-  if (keys.length > 1 && keys.join(' ') === filter.trim()) return { key: keys.join(' '), queue: null, isPhrase: true };
-  return key && keys.length === 1 && queues.length <= 1 ? { key, queue: queues[0] ?? null } : null;
+  if (hasPattern || keys.length > 1) return hasField ? null : { key: filter.trim(), queue: null, isAmbiguous: true };
+  return key && queues.length <= 1 ? { key, queue: queues[0] ?? null } : null;
 }

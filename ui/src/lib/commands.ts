@@ -7,7 +7,7 @@ import type { Tone } from '../controls/tone';
 import { copyText } from './actions';
 import { address } from './broker';
 import { SCREEN_LABELS, SCREEN_LETTERS, supports, whyNoScreen, whyUnsupported } from './capabilities';
-import { composer, openComposer } from './composer.svelte';
+import { openComposer } from './composer.svelte';
 import type { TimesMode } from './format';
 import { live } from './live.svelte';
 import { colorOf, goHome, here, isLookingOnly, lookOnly, mayChange, knownConnections, places } from './places.svelte';
@@ -77,13 +77,11 @@ function screenCommands(): PaletteCommand[] {
 
 function jobCommands(): PaletteCommand[] {
   const reason = live.readOnly ? 'This link is read-only.' : whyUnsupported('addJobs');
-  // A replay's draft refers to the local add log, so it cannot be continued on another connection.
-  const writeCode = (): void => openComposer(composer.draft.origin === null ? undefined : {});
   const needsCode = !supports('addJobs') && connectedSystem() !== null;
   return [
     command('failed', 'Failed jobs', () => go('jobs', { state: 'failed' })),
     command('add', 'Add job', () => openComposer(), { hint: 'N', reason }),
-    ...(needsCode ? [command('code', 'Generate code to add a job', writeCode)] : []),
+    ...(needsCode ? [command('code', 'Generate code to add a job', () => openComposer())] : []),
   ];
 }
 

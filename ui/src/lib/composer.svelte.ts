@@ -124,11 +124,12 @@ onSwitch(() => {
 });
 
 /**
- * Opens the composer. Without a draft the one that was left there is continued, otherwise `draft` takes its place.
+ * Opens the composer. Without `draft`, it continues the previous draft, unless that was a replay.
  * `origin` is the logged add it was made from, whose payload stands when the draft has no `dataText` of its own.
  */
 export function openComposer(draft?: Partial<NewAdd>, origin: number | null = null): void {
   if (draft) composer.set({ ...blankAdd(), dataText: origin === null ? '' : null, ...draft, origin });
+  else if (composer.draft.origin !== null) composer.set(blankAdd());
   composer.tab = 'form';
   composer.ready = false;
   composer.open = true;

@@ -134,6 +134,17 @@ it('takes a logged add with its payload, and points back to it', async () => {
   expect(screen.getByRole('heading', { name: 'Edit and replay' })).toBeTruthy();
 });
 
+it('Add job does not reopen an earlier replay', async () => {
+  const user = await opened();
+  await openLogged(812);
+  await screen.findByRole('heading', { name: 'Edit and replay' });
+  await user.click(screen.getByTestId('composer.close'));
+  await waitFor(() => expect(screen.queryByTestId('composer')).toBeNull());
+  openComposer();
+  await screen.findByRole('heading', { name: 'Add job' });
+  expect(screen.getByTestId<HTMLInputElement>('composer.queue').value).toBe('');
+});
+
 it('asks before more than a hundred, then follows the run and can stop it', async () => {
   const user = await opened();
   await user.type(screen.getByTestId('composer.queue'), 'mail');

@@ -71,24 +71,15 @@ it('a filter for one text asks what an add with it would do', () => {
   expect(questionOf('"C:\\temp\\\\"', FIELDS)).toEqual({ key: 'C:\\temp\\', queue: null });
 });
 
-it('unquoted words may be one key', () => {
-  expect(questionOf(' order 42 ', FIELDS)).toEqual({ key: 'order 42', queue: null, isPhrase: true });
+it('text with filter syntax may be one key', () => {
+  for (const key of ['order 42', 'say "hi"', '{"a":1,"b":2}', '-a', 'a*']) {
+    expect(questionOf(` ${key} `, FIELDS)).toEqual({ key, queue: null, isAmbiguous: true });
+  }
 });
 
 it('other filters ask nothing', () => {
-  for (const filter of [
-    '',
-    'key:a b',
-    '"a" b',
-    'key:user-*',
-    'state:failed',
-    '-a',
-    'queue:mail',
-    'queue:a,b k',
-    'key:',
-  ]) {
-    expect(questionOf(filter, FIELDS), filter).toBeNull();
-  }
+  const withFields = ['key:a b', 'key:user-*', 'state:failed', '-state:failed', 'queue:mail', 'queue:a,b k', 'key:'];
+  for (const filter of ['', ...withFields]) expect(questionOf(filter, FIELDS), filter).toBeNull();
 });
 
 it('a key and a job ID with the same text are different rows', () => {
