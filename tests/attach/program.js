@@ -104,6 +104,8 @@ const ACTIONS = {
     const { Worker } = require(`./npm/node_modules/${bullmq}`);
     const run = async job => (job.name === 'bad' ? Promise.reject(new Error('no stock')) : 'done');
     const worker = new Worker(queue.name, run, { ...queue.worker.opts, autorun: true });
+    // BullMQ 5 emits "Connection is closed" if a worker is closed while it connects, which an empty queue would allow.
+    await worker.waitUntilReady();
     while (await queue.getJobCountByTypes('wait', 'active', 'prioritized')) await new Promise(done => setTimeout(done, 20));
     await worker.close();
   },
