@@ -74,6 +74,42 @@ def test_an_invalid_payload_stays_in_the_dialog_and_releases_no_key(stage, redis
     same(json.loads(redis("HGET", "bull:mail:2", "data")), {"to": "ann"})
 
 
+@pytest.mark.parametrize("releases", [False, True])
+def test_a_refused_replay_keeps_its_payload_and_can_be_sent_again(stage, redis, call, releases):
+    call("send", options=KEY)
+    open_replay(stage, redis)
+    editor = stage.at("jobs.replay.data").get_by_role("textbox")
+    editor.fill('{"to": "ann"}')
+    # Redis now refuses adds, but still releases keys.
+    redis("CONFIG", "SET", "maxmemory", 1)
+    for testid in ("replay.release", "keys.release.confirm") if releases else ("jobs.replay.dialog.confirm",):
+        stage.click(testid)
+    expect(stage.at("toast", kind="error")).to_contain_text("memory")
+    expect(stage.at("keys.release.dialog")).to_have_count(0)
+    # This corner of the toast is outside the dialog.
+    stage.at("toast").click(position={"x": 8, "y": 8})
+    stage.click("toast.close")
+    expect(stage.at("jobs.replay.prediction")).to_contain_text("will create a job" if releases else "will be deduplicated")
+    redis("CONFIG", "SET", "maxmemory", 0)
+    expect(stage.at("jobs.replay.dialog.confirm")).to_have_attribute("aria-disabled", "false")
+    stage.click("jobs.replay.dialog.confirm")
+    expect(stage.at("toast", kind="done")).to_be_visible()
+    expect(stage.at("jobs.replay.dialog")).to_have_count(0)
+    payloads = [json.loads(redis("HGET", f"bull:mail:{job}", "data")) for job in redis("LRANGE", "bull:mail:wait", 0, -1)]
+    same(payloads, [{"to": "ann"}] * releases + [{"order": 42}])
+
+
+def test_a_replay_says_that_its_job_was_removed(stage, redis, call):
+    job = call("send", options=KEY)
+    open_replay(stage, redis)
+    call("remove", id=job)
+    stage.click("jobs.replay.dialog.confirm")
+    expect(stage.at("jobs.replay.warning")).to_contain_text("no longer exists")
+    expect(stage.at("jobs.replay.prediction")).to_have_count(0)
+    expect(stage.at("jobs.replay.dialog.confirm")).to_have_attribute("aria-disabled", "true")
+    same(redis("LLEN", "bull:mail:wait"), 0)
+
+
 def test_an_add_is_checked_again_after_changes_are_allowed(stage, redis, call):
     call("send", options=KEY)
     show(stage, redis, "jobs")

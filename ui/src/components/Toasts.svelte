@@ -29,7 +29,7 @@
         <Sentence text={toast.text} />{#if toast.count > 1}<span class="t3 num">&nbsp;×{toast.count}</span>{/if}
       </span>
       {#if toast.offer}
-        <button class="btn" type="button" data-testid="toast.offer" onclick={() => toasts.take(toast.id)}>
+        <button class="btn offer" type="button" data-testid="toast.offer" onclick={() => toasts.take(toast.id)}>
           {toast.offer.label}
           {#if toast.undo}<span class="num left" aria-hidden="true">{Math.ceil(toast.leftMs / 1000)}</span>{/if}
         </button>

@@ -37,6 +37,12 @@
     if (event.type === 'mousedown' && clicks <= 1) wasOpen = open;
     else if (open && !wasOpen) ignoreRepetition(event);
   }
+
+  /** Keeps the dialog open after a double click, and when the user selects or closes a toast. A toast's offer leads elsewhere. */
+  function keepOpen(event: PointerEvent): void {
+    const isOnToast = event.target instanceof Element && event.target.matches('.toast, .toast :not(.offer, .offer *)');
+    if (clicks > 1 || isOnToast) event.preventDefault();
+  }
 </script>
 
 <svelte:window onmousedowncapture={ignoreOpeningClicks} onclickcapture={ignoreOpeningClicks} />
@@ -52,7 +58,7 @@
         class="popup modal-box"
         style="width: min({width}px, 100vw - 32px); height: {height ? `${height}px` : 'auto'}"
         data-testid={testid}
-        onInteractOutside={(event) => clicks > 1 && event.preventDefault()}
+        onInteractOutside={keepOpen}
         onOpenAutoFocus={(event) => {
           if (!focus) return;
           event.preventDefault();

@@ -11,13 +11,15 @@
   import { visible } from '../lib/format';
   import { plainId } from '../lib/route.svelte';
   import { afterToast, toasts } from '../lib/toasts.svelte';
+  import { HostError } from '../platform';
   import { previewReplay, replaying } from './remoteReplay';
 
   const preview = new Detail<JobsPreview>();
-  const warning = $derived(preview.error ?? preview.value?.note);
+  const missing = $derived(preview.gone ? 'The job or add to replay no longer exists.' : null);
+  const warning = $derived(missing ?? preview.error ?? preview.value?.note);
   /** A newer preview. Only its prediction is used, so that the plan remains the one whose warning was shown. */
   let latest = $state.raw<JobsPreview | null>(null);
-  const prediction = $derived(preview.value && (latest ?? preview.value).prediction);
+  const prediction = $derived(preview.value && !missing ? (latest ?? preview.value).prediction : null);
   /** Whether the last confirmation sent nothing, because the add was no longer a duplicate. */
   let isOutdated = $state(false);
   /** The job that supplies the name and options, if the server did not record the add's own. */
@@ -37,30 +39,47 @@
     if (id !== null) void preview.load(() => previewReplay(id, add?.seq), true);
   });
 
+  /** Returns false if the dialog was closed, or opened for another replay, during a request. */
+  const isStillShown = (shown: JobsPreview | null): boolean => replaying.id !== null && preview.value === shown;
+
   async function predictAgain(): Promise<void> {
-    const { id, add } = replaying;
-    const found = id === null ? null : await previewReplay(id, add?.seq);
-    if (id === replaying.id && add === replaying.add) latest = found;
+    const [{ id, add }, shown] = [replaying, preview.value];
+    if (id === null) return;
+    try {
+      const found = await previewReplay(id, add?.seq);
+      if (isStillShown(shown)) latest = found;
+    } catch (reason) {
+      if (!(reason instanceof HostError && reason.code === 'notFound')) throw reason;
+      if (isStillShown(shown)) preview.gone = true;
+    }
   }
   // If this fails, the confirmation checks again and reports the error.
   afterToast(() => void predictAgain().catch(() => {}));
 
   /** Sends the replay, unless it was shown as a duplicate and may now create a job. */
   async function confirm(send: Perform): Promise<void> {
-    const wasDuplicate = prediction?.isDuplicate ?? false;
+    const [shown, wasDuplicate] = [preview.value, prediction?.isDuplicate ?? false];
     if (wasDuplicate) await predictAgain();
+    if (!isStillShown(shown) || missing) return;
     isOutdated = wasDuplicate && !prediction?.isDuplicate;
     if (!isOutdated) await run(send, undefined, wasDuplicate);
   }
 
+  /** Sends the replay, and closes the dialog if the server decided the add. After any other outcome, the edited payload stays. */
   async function run(send: Perform, replaces?: string, isDuplicate = false): Promise<void> {
-    const [id, plan] = [replaying.id, preview.value?.plan];
-    if (id !== null && plan) {
-      const result = await send({ type: 'replayJob', id, dataText, plan, replaces }, isDuplicate && 'notPossible');
-      // A predicted duplicate is not an error.
-      if (isDuplicate && result?.code === 'notPossible') toasts[result.jobId ? 'done' : 'error'](result.message);
+    const [{ id, add }, shown] = [replaying, preview.value];
+    if (id === null || !shown) return;
+    const { plan } = shown;
+    const result = await send({ type: 'replayJob', id, dataText, plan, replaces }, isDuplicate && 'notPossible');
+    // A predicted duplicate is not an error.
+    if (isDuplicate && result?.code === 'notPossible') toasts[result.jobId ? 'done' : 'error'](result.message);
+    if (!isStillShown(shown)) return;
+    if (result?.jobId) replaying.id = null;
+    else {
+      // A plan can be sent only once.
+      await preview.load(() => previewReplay(id, add?.seq), false);
+      latest = null;
     }
-    replaying.id = null;
   }
 
   $effect(() => () => (replaying.id = null));
@@ -72,7 +91,7 @@
   verb="Replay"
   danger={!!warning}
   closesItself
-  off={preview.value ? invalid : (preview.error ?? 'Loading…')}
+  off={missing ?? (preview.value ? invalid : (preview.error ?? 'Loading…'))}
   testid="jobs.replay.dialog"
   run={confirm}
 >
