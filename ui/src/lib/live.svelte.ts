@@ -57,6 +57,8 @@ class Live {
   /** The time of the last pulse, and the newest revision that was known then. */
   private pulsed = { at: 0, revision: 0 };
   private busy = false;
+  /** Counts the finished actions. An overview that was requested before the latest one may not show its effect. */
+  private actions = 0;
   /** Where the window looked last. */
   private at: string | undefined;
   /** The place that is being read for this window. */
@@ -190,6 +192,12 @@ class Live {
     this.step();
   }
 
+  /** Refreshes the screen after an action, and discards any overview that is still in flight. */
+  refreshAfterAction(): void {
+    this.actions += 1;
+    this.refreshAll();
+  }
+
   /** Looks at what has changed in `ms`, or earlier, but not too soon after the last time. */
   private stepIn(ms: number): void {
     const pause = Math.max(this.stepMs, document.hidden ? HIDDEN_STEP_MS : 0);
@@ -228,11 +236,11 @@ class Live {
   private async loadOverview(): Promise<void> {
     if (this.busy) return;
     this.busy = true;
-    const [asked, at] = [this.newest, route.place.at];
+    const [asked, at, actions] = [this.newest, route.place.at, this.actions];
     try {
       const before = this.overview;
       const now = await ask({ type: 'overview' }, at ?? LOCAL);
-      if (at !== route.place.at) {
+      if (at !== route.place.at || actions !== this.actions) {
         this.busy = false;
         return void this.loadOverview();
       }
@@ -299,7 +307,7 @@ export const SWITCHED = 'Canceled because you switched to another connection.';
 export async function act<R extends ActionRequest>(request: R, target = currentTarget()): Promise<ReplyTo<R['type']>> {
   const epoch = target === currentTarget() ? live.overview?.place?.epoch : undefined;
   const result = await ask(epoch === undefined ? request : { ...request, epoch }, target);
-  live.refreshAll();
+  live.refreshAfterAction();
   return result;
 }
 

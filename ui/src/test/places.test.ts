@@ -6,7 +6,7 @@ import type { SavedConnection } from '../bindings/SavedConnection';
 import type { ServerFields } from '../bindings/ServerFields';
 import { startConnections } from '../connections/open.svelte';
 import { live } from '../lib/live.svelte';
-import { places } from '../lib/places.svelte';
+import { allowChanges, isLookingOnly, lookOnly, places } from '../lib/places.svelte';
 import { route } from '../lib/route.svelte';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
@@ -165,6 +165,33 @@ it('asks before the first change, in the same question, and leads back', async (
   await user.click(screen.getByTestId('footer.home'));
   await waitFor(() => expect(screen.getByTestId('header.address').textContent).toBe('127.0.0.1:6789'));
   expect(host.sent('allowChanges').at(-1)).toMatchObject({ at: ADDRESS, allowed: false });
+});
+
+it('ignores an overview that was read before a change of permission and arrives after it', async () => {
+  await connect();
+  const rpc = host.rpc.bind(host);
+  const held: (() => void)[] = [];
+  host.rpc = (request) => {
+    const response = rpc(request);
+    return request.type === 'overview' ? new Promise((resolve) => held.push(() => resolve(response))) : response;
+  };
+  const deliver = async () => {
+    held.shift()!();
+    await new Promise((resolve) => setTimeout(resolve));
+  };
+  for (const change of [allowChanges, lookOnly]) {
+    await waitFor(() => {
+      live.refreshAll();
+      expect(held).toHaveLength(1);
+    });
+    await change();
+    await deliver();
+    expect(isLookingOnly()).toBe(change === lookOnly);
+    // The outdated overview is requested again.
+    await deliver();
+    expect(isLookingOnly()).toBe(change === lookOnly);
+  }
+  host.rpc = rpc;
 });
 
 it('keeps what was seen while nobody answers there', async () => {
