@@ -7,7 +7,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test setup-test-all run dev headless test test-all test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
+.PHONY: help setup setup-headless setup-test setup-test-all run dev headless test lint test-all test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -23,7 +23,7 @@ setup-test-all: ## Install what `make test-all` needs (also a virtual display, P
 
 # The compiler is faster when its allocator, jemalloc, asks for huge pages.
 ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
-run headless dev test test-all test-programs: export MALLOC_CONF ?= thp:always,metadata_thp:always
+run headless dev test lint test-all test-programs: export MALLOC_CONF ?= thp:always,metadata_thp:always
 endif
 
 # The build is unoptimized, which takes less than half as long. Use `make build` for production and benchmarks.
@@ -41,11 +41,14 @@ headless: setup-headless ui/dist/index.html ## Build and start the broker withou
 dev: setup ## Start the desktop app with hot reload for the front end
 	$(TAURI) dev --features tauri/devtools
 
-test: setup-test ## Run the lints and the main tests; STAGES="unit kill" selects stages, STAGES=list describes them
+test: setup-test ## Run the main tests; STAGES="unit kill" selects stages, STAGES=list describes them
 	@$(PYTHON) tests/run.py $(or $(STAGES),main)
 
-test-all: setup-test ## Run every test, including soak, packaging and the desktop app
-	@$(PYTHON) tests/run.py $(or $(STAGES),main extended)
+lint: setup-test ## Check formatting, lints and types
+	@$(PYTHON) tests/run.py $(or $(STAGES),lint)
+
+test-all: setup-test ## Run the lints and every test, including soak, packaging and the desktop app
+	@$(PYTHON) tests/run.py $(or $(STAGES),main lint extended)
 
 # pytest makes this target before the first test that needs an executable.
 test-programs: ui/dist/index.html

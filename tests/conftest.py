@@ -10,12 +10,22 @@ import pytest
 
 from attach.servers import Program, Redis
 from kit.broker import ROOT, TARGET, Broker
+from stages import stage_of
 
 # With this variable, Node parses all CA certificates at every start, which takes three times as long as the start itself.
 NODE_CERTIFICATES = os.environ.pop("NODE_EXTRA_CA_CERTS", None)
 # Node 22 and newer, including the copy that Playwright starts, keep compiled scripts here.
 os.environ["NODE_COMPILE_CACHE"] = os.path.join(TARGET, "node-cache")
 FAILED = pytest.StashKey[bool]()
+
+
+def pytest_addoption(parser):
+    parser.addoption("--stages", help="run only the tests of these stages, separated by commas")
+
+
+def pytest_collection_modifyitems(config, items):
+    if names := config.getoption("stages"):
+        items[:] = [item for item in items if stage_of(item.nodeid.removeprefix("tests/")) in names.split(",")]
 
 
 @pytest.hookimpl(wrapper=True)

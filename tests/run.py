@@ -39,8 +39,8 @@ def main(names):
     if any(stage in EXTENDED for stage in stages) and subprocess.call([ROOT / "scripts/setup", "test-all"]) != 0:
         return 1
     steps = [(stage.name, stage.commands) for stage in stages if stage.commands]
-    if paths := [path for stage in stages for path in stage.tests]:
-        steps.append(("pytest", [pytest_command(paths)]))
+    if paths := dict.fromkeys(path.split("::")[0] for stage in stages for path in stage.tests):
+        steps.append(("pytest", [[*pytest_command(paths), "--stages=" + ",".join(stage.name for stage in stages)]]))
     results = [run(*step) for step in steps]
     for name, passed, seconds in results:
         print(f"{'ok  ' if passed else 'FAIL'} {name:<12}{seconds:6.0f}s")

@@ -1,11 +1,14 @@
-"""The stages of `make test` (MAIN), and those that `make test-all` adds (EXTENDED). Every test file belongs to exactly one stage."""
+"""The stages of `make test` (MAIN) and `make lint` (LINT), and those that `make test-all` adds (EXTENDED). Each test has one stage."""
 import sys
 from dataclasses import dataclass, field
 
 
 @dataclass
 class Stage:
-    """`tests` are pytest arguments relative to this folder. `commands` run in the repository's root."""
+    """`tests` are folders, files or `FILE::FUNCTION`, relative to this folder. If several match a test, the most specific one wins.
+
+    `commands` run in the repository's root.
+    """
 
     name: str
     about: str
@@ -21,41 +24,50 @@ def cargo(words):
     return ["cargo", *words.split()]
 
 
-# These stages must pass for an ordinary user in a container that has no namespaces, IPv6 or second network interface.
+# These stages must be quick. They must pass on Linux and macOS, with Redis or Valkey, for an ordinary user who has only 127.0.0.1.
 MAIN = [
     Stage("ui-build", "Build the UI that the executables embed", commands=[["make", "--silent", "ui/dist/index.html"]]),
     Stage("build", "Build the executables", commands=[["make", "--silent", "test-programs"]]),
-    Stage("clippy", "Rust lints", commands=[
-        ["make", "--silent", "ui/dist/index.html"], cargo("clippy --quiet --all-targets -- --deny warnings"),
-    ]),
     Stage("unit", "Rust unit and integration tests", commands=[
         ["make", "--silent", "ui/dist/index.html"], cargo("test --quiet --tests --no-fail-fast"),
     ]),
     Stage("ui-test", "UI unit tests", commands=[["npm", "--prefix", "ui", "run", "--silent", "test"]]),
+    Stage("sdk-rust", "The official Rust client's methods and its own test suite", ["sdk/rust"]),
+    Stage("sdk-python", "Every method of the official Python client", ["sdk/python"]),
+    Stage("sdk-npm", "Every method of the official TypeScript client, the bunqueue CLI, and MCP", ["sdk/npm"]),
+    Stage("kill", "Acknowledged changes survive kill -9", ["kill"]),
+    Stage("browser", "The main flows of the web UI in Chromium", files("browser", "browser")),
+    Stage("redis-server", "Redis commands, scripts and BullMQ programs behave on --redis-port as they do on Redis", ["redis_server"]),
+    Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", ["cli"]),
+    Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", files(
+        "http", "rest rules events websocket webhooks metrics why long_numbers rule_input ingest keys_and_adds access ephemeral")),
+    Stage("npm-api", "The API of the installed npm package", ["install/test_npm.py::test_api", "install/test_npm_bullmq.py::test_api"]),
+    Stage("dedup", "Deduplication scenarios", ["dedup"]),
+]
+
+LINT = [
+    Stage("clippy", "Rust lints", commands=[
+        ["make", "--silent", "ui/dist/index.html"], cargo("clippy --quiet --all-targets -- --deny warnings"),
+    ]),
     Stage("ui-check", "UI type check", files("lint", "ui_types")),
     Stage("format", "Formatting (rustfmt and Prettier)", files("lint", "format")),
     Stage("linters", "Lints (ruff and ESLint)", files("lint", "linters browser_assertions")),
     Stage("types", "Type checks of the npm package and the examples (tsc and ty)", files("lint", "types")),
     Stage("tidy", "Dependency rules, file sizes, documentation links, and the build and test setup", ["tooling"]),
     Stage("clients", "Lints of the programs that use the official Rust client", files("lint", "rust_client")),
-    Stage("sdk-rust", "The official Rust client's methods and its own test suite", ["sdk/rust"]),
-    Stage("sdk-python", "Every method of the official Python client", ["sdk/python"]),
-    Stage("sdk-npm", "Every method of the official TypeScript client, the bunqueue CLI, and MCP", ["sdk/npm"]),
-    Stage("kill", "Acknowledged changes survive kill -9", ["kill"]),
-    Stage("browser", "The main flows of the web UI in Chromium", files("browser", "browser settings fields")),
-    Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
-    Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row confirmations drawers job_list")),
-    Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover",
-          files("conformance", "conformance consequences filters plans server_identity why why_mixed")),
-    Stage("redis-server", "Redis commands, scripts and BullMQ programs behave on --redis-port as they do on Redis", ["redis_server"]),
-    Stage("dedup", "Deduplication scenarios", ["dedup"]),
 ]
 
+# Wide matrices, slow tests, and tests that need Linux or more programs.
 EXTENDED = [
     Stage("rustdoc", "Rust documentation examples pass, and the documentation builds without warnings", commands=[
         ["make", "--silent", "ui/dist/index.html"], cargo("test --quiet --doc"),
         ["env", "RUSTDOCFLAGS=--deny warnings", *cargo("doc --quiet --no-deps --document-private-items")],
     ]),
+    Stage("settings", "Settings and form fields in the UI", files("browser", "settings fields")),
+    Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
+    Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row confirmations drawers job_list")),
+    Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover",
+          files("conformance", "conformance consequences filters plans server_identity why why_mixed")),
     Stage("ratelimit", "A move waits for bunqueue's default rate limit", files("attach", "move_rate_limit")),
     Stage("install", "The web UI builds from a clean checkout, and the packaged programs show an add", files("install", "install")),
     Stage("instructions", "Instruction budget for each operation", files("budget", "instructions")),
@@ -77,12 +89,10 @@ EXTENDED = [
           files("attach", "bunqueue broker_reads import move import_values import_flows import_repeat")),
     Stage("move", "A move applies only its plan, overwrites nothing and removes only what the server has stored",
           files("attach", "move_safety move_plan")),
-    Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", files(
-        "http", "rest rules events websocket webhooks metrics why elsewhere long_numbers rule_input ingest keys_and_adds access ephemeral")),
+    Stage("http-remote", "The HTTP API from another address, over TLS and behind a proxy", files("http", "elsewhere")),
     Stage("ipv6", "The HTTP API on IPv6 loopback", files("http", "ipv6")),
     Stage("openapi", "Generated requests get only the responses that /openapi.json documents", files("http", "openapi")),
     Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", files("http", "proxy")),
-    Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", ["cli"]),
     Stage("playground", "The Playground teaches, and matches the broker's behavior", files("browser", "playground lesson")),
     Stage("rows", "List rows are legible at every width and with any content", files("browser", "rows")),
     Stage("history", "Charts match the job counts; job timelines, flows and alerts are shown", files("browser", "history")),
@@ -105,7 +115,8 @@ EXTENDED = [
           files("fleet", "crossing values secure restart")),
     Stage("readme", "Example programs in the manual run as written", files("docs", "readme")),
     Stage("docs", "Shell commands in the manual run as written", files("docs", "commands")),
-    Stage("npm", "The npm package installs offline; its API, the examples and the testing guide work", files("install", "npm npm_bullmq")),
+    Stage("npm-package", "The npm package works with each test runner and package manager, as do the examples and the testing guide",
+          files("install", "npm npm_bullmq")),
     Stage("codegen", "Code copied from the UI reproduces the original add", ["codegen"]),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
     Stage("frameworks", "NestJS and Bull Board run on --redis-port", ["frameworks"]),
@@ -116,12 +127,13 @@ EXTENDED = [
     Stage("audit", "Dependencies have no known vulnerabilities", ["audit"]),
 ]
 
-STAGES = MAIN + EXTENDED
+STAGES = MAIN + LINT + EXTENDED
 GROUPS = {
     "main": [stage.name for stage in MAIN],
+    "lint": [stage.name for stage in LINT],
     "extended": [stage.name for stage in EXTENDED],
     "quick": ["build", "clippy", "unit", "format", "tidy", "dedup"],
-    "lint": ["clippy", "linters"],
+    "npm": ["npm-api", "npm-package"],
     "attach": ["attach-fixes", "attach-reads", "attach-verdicts", "attach-ui", "attach-setup"],
 }
 
@@ -132,3 +144,9 @@ def select(names):
     if unknown := wanted - {stage.name for stage in STAGES}:
         sys.exit(f"Unknown stage: {', '.join(sorted(unknown))}. `make test STAGES=list` describes the stages.")
     return [stage for stage in STAGES if stage.name in wanted]
+
+
+def stage_of(test):
+    """Returns the name of the stage that runs a file or a pytest node ID, both relative to this folder, or None."""
+    matches = [(len(path), stage.name) for stage in STAGES for path in stage.tests if f"{test}/".startswith((f"{path}/", f"{path}::", f"{path}["))]
+    return max(matches)[1] if matches else None

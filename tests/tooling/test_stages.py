@@ -1,19 +1,39 @@
-"""The two tiers together run every test file, and each file once."""
+"""The stages together run every test, and each test once."""
 import subprocess
 from pathlib import Path
 
-from stages import STAGES
+import pytest
+
+from stages import STAGES, stage_of
 
 TESTS = Path(__file__).resolve().parents[1]
+PATHS = [path for stage in STAGES for path in stage.tests]
 
 
-def test_every_test_file_is_in_exactly_one_stage():
+def test_every_test_file_has_a_stage():
     listed = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=TESTS, text=True).splitlines()
-    files = [path for path in map(Path, listed) if path.match("test_*.py") and (TESTS / path).exists()]
-    stages = {str(file): [stage.name for stage in STAGES if any(map(file.is_relative_to, stage.tests))] for file in files}
-    assert stages
-    assert {file: names for file, names in stages.items() if len(names) != 1} == {}, "list each test file in tests/stages.py"
+    files = [path for path in listed if Path(path).match("test_*.py") and (TESTS / path).exists()]
+    assert files
+    assert [file for file in files if stage_of(file) is None] == [], "list each test file in tests/stages.py"
+
+
+def test_no_path_is_listed_twice():
+    assert [path for path in PATHS if PATHS.count(path) > 1] == []
 
 
 def test_every_path_of_a_stage_exists():
-    assert [path for stage in STAGES for path in stage.tests if not (TESTS / path).exists()] == []
+    for path in PATHS:
+        file, _, function = path.partition("::")
+        assert (TESTS / file).exists(), path
+        assert not function or f"def {function}(" in (TESTS / file).read_text(), path
+
+
+@pytest.mark.parametrize(("test", "stage"), [
+    ("install/test_npm.py::test_api", "npm-api"),
+    ("install/test_npm.py::test_api[node]", "npm-api"),
+    ("install/test_npm.py::test_api_errors", "npm-package"),
+    ("kill/test_new.py::test_new", "kill"),
+    ("killed/test_new.py", None),
+])
+def test_the_most_specific_path_decides(test, stage):
+    assert stage_of(test) == stage
