@@ -7,7 +7,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test setup-test-all run dev headless test lint test-all test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
+.PHONY: help setup setup-headless setup-test setup-lint setup-test-all run dev headless test lint test-all test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -17,6 +17,9 @@ setup: ## Install missing build dependencies (system and npm packages)
 
 setup-test: ## Install what `make test` needs (browser, Redis, pytest, official clients)
 	@scripts/setup test
+
+setup-lint: ## Install what `make lint` needs (ruff, ty, ESLint)
+	@scripts/setup lint
 
 setup-test-all: ## Install what `make test-all` needs (also a virtual display, PostgreSQL, nginx, Valgrind)
 	@scripts/setup test-all
@@ -41,10 +44,11 @@ headless: setup-headless ui/dist/index.html ## Build and start the broker withou
 dev: setup ## Start the desktop app with hot reload for the front end
 	$(TAURI) dev --features tauri/devtools
 
-test: setup-test ## Run the main tests; STAGES="unit kill" selects stages, STAGES=list describes them
-	@$(PYTHON) tests/run.py $(or $(STAGES),main)
+# Listing the stages needs no setup.
+test: $(if $(filter list,$(STAGES)),,setup-test) ## Run the main tests; STAGES="unit kill" selects stages, STAGES=list describes them
+	@$(if $(filter list,$(STAGES)),python3,$(PYTHON)) tests/run.py $(or $(STAGES),main)
 
-lint: setup-test ## Check formatting, lints and types
+lint: setup-lint ## Check formatting, lints and types
 	@$(PYTHON) tests/run.py $(or $(STAGES),lint)
 
 test-all: setup-test ## Run the lints and every test, including soak, packaging and the desktop app
@@ -111,7 +115,7 @@ bench-window: setup-test-all ui/dist/index.html ## Measure the resource use and 
 soak: setup-test test-programs ## Run mixed traffic and check for memory, disk and file handle leaks; MINUTES=60
 	@$(PYTHON) tests/soak/soak.py --minutes $(or $(MINUTES),60) --kept 100000 --every 5
 
-audit: setup-test ## Check dependencies for new RustSec and npm advisories (requires network access)
+audit: setup-lint ## Check dependencies for new RustSec and npm advisories (requires network access)
 	rm -rf $(TARGET)/advisory-db && git clone --quiet --depth 1 https://github.com/rustsec/advisory-db $(TARGET)/advisory-db
 	@$(PYTHON) tests/audit/renew.py $(TARGET)/advisory-db
 	@$(PYTHON) -m pytest --quiet tests/audit

@@ -21,6 +21,7 @@ FAILED = pytest.StashKey[bool]()
 
 def pytest_addoption(parser):
     parser.addoption("--stages", help="run only the tests of these stages, separated by commas")
+    parser.addoption("--no-build", action="store_true", help="do not build the executables first")
 
 
 def pytest_collection_modifyitems(config, items):
@@ -45,9 +46,9 @@ def build_lock():
 
 
 @pytest.fixture(scope="session", autouse=True)
-def current_build():
+def current_build(pytestconfig):
     """Builds the executables from the current source, unless ONCEOVERD names another executable to test."""
-    if "ONCEOVERD" not in os.environ:
+    if "ONCEOVERD" not in os.environ and not pytestconfig.getoption("no_build"):
         with build_lock():
             done = subprocess.run(["make", "--silent", "test-programs"], cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         if done.returncode != 0:

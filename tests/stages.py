@@ -24,12 +24,16 @@ def cargo(words):
     return ["cargo", *words.split()]
 
 
+BUILD = [
+    Stage("ui-build", "Build the UI that the executables embed", commands=[["make", "--silent", "ui/dist/index.html"]]),
+    Stage("build", "Build the executables", commands=[["make", "--silent", "ui/dist/index.html"], cargo("build --bin onceover --bin onceoverd")]),
+]
+
 # These stages must be quick. They must pass on Linux and macOS, with Redis or Valkey, for an ordinary user who has only 127.0.0.1.
 MAIN = [
-    Stage("ui-build", "Build the UI that the executables embed", commands=[["make", "--silent", "ui/dist/index.html"]]),
-    Stage("build", "Build the executables", commands=[["make", "--silent", "test-programs"]]),
+    *BUILD,
     Stage("unit", "Rust unit and integration tests", commands=[
-        ["make", "--silent", "ui/dist/index.html"], cargo("test --quiet --tests --no-fail-fast"),
+        ["make", "--silent", "ui/dist/index.html"], cargo("test --tests --no-fail-fast -- --quiet"),
     ]),
     Stage("ui-test", "UI unit tests", commands=[["npm", "--prefix", "ui", "run", "--silent", "test"]]),
     Stage("sdk-rust", "The official Rust client's methods and its own test suite", ["sdk/rust"]),
@@ -47,7 +51,7 @@ MAIN = [
 
 LINT = [
     Stage("clippy", "Rust lints", commands=[
-        ["make", "--silent", "ui/dist/index.html"], cargo("clippy --quiet --all-targets -- --deny warnings"),
+        ["make", "--silent", "ui/dist/index.html"], cargo("clippy --all-targets -- --deny warnings"),
     ]),
     Stage("ui-check", "UI type check", files("lint", "ui_types")),
     Stage("format", "Formatting (rustfmt and Prettier)", files("lint", "format")),
@@ -89,7 +93,12 @@ EXTENDED = [
           files("attach", "bunqueue broker_reads import move import_values import_flows import_repeat")),
     Stage("move", "A move applies only its plan, overwrites nothing and removes only what the server has stored",
           files("attach", "move_safety move_plan")),
-    Stage("http-remote", "The HTTP API from another address, over TLS and behind a proxy", files("http", "elsewhere")),
+    Stage("linux", "Process metrics, /dev/full, and commands that find an ephemeral broker by its abstract socket", [
+        "http/test_metrics.py::test_dashboard", "http/test_rest.py::test_memory", "http/test_ephemeral.py::test_maintenance",
+        "cli/test_terminal.py::test_write_errors",
+    ]),
+    Stage("http-remote", "The HTTP API from another address, over TLS and behind a proxy; webhooks to this machine's name",
+          ["http/test_elsewhere.py", "http/test_webhooks.py::test_strict"]),
     Stage("ipv6", "The HTTP API on IPv6 loopback", files("http", "ipv6")),
     Stage("openapi", "Generated requests get only the responses that /openapi.json documents", files("http", "openapi")),
     Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", files("http", "proxy")),

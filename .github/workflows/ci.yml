@@ -11,9 +11,33 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - name: Install the toolchain in rust-toolchain.toml
+        run: rustup toolchain install
+      - uses: Swatinem/rust-cache@v2
+        with:
+          cache-on-failure: true
+      - run: make test
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: screenshots-${{ matrix.os }}
+          path: target/browser
+
+  test-all:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # The tests need Debian's packages (Ubuntu's Chromium is a snap), permission to create namespaces, and IPv6 loopback.
+    # The extended tests need permission to create namespaces, and IPv6 loopback.
     container:
       image: rust:1.95-bookworm
       options: --init --privileged --shm-size 1g --sysctl net.ipv6.conf.lo.disable_ipv6=0
@@ -39,7 +63,7 @@ jobs:
 
   package:
     if: github.ref_type == 'tag'
-    needs: test
+    needs: [test, test-all]
     strategy:
       fail-fast: false
       matrix:

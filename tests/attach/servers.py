@@ -13,10 +13,9 @@ import threading
 from kit.assertions import PATIENCE_S, until
 from kit.broker import NAMES, program
 from kit.ports import reserve_port
+from kit.programs import find_program
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-# Set REDIS_SERVER to test another version, or Valkey.
-EXECUTABLE = os.environ.get("REDIS_SERVER", "redis-server")
 
 
 class Refused(Exception):
@@ -61,7 +60,7 @@ class Redis:
             with open(file, "w", encoding="utf-8") as config:
                 config.write("\n".join(self.sentinel))
             words = [file, "--sentinel", *words]
-        self.process = subprocess.Popen([EXECUTABLE, *words], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        self.process = subprocess.Popen([find_program("redis"), *words], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
         self.reconnect()
 
     def stop(self, how=signal.SIGTERM):

@@ -10,11 +10,11 @@ import time
 from playwright.sync_api import sync_playwright
 
 from kit.assertions import until
+from kit.programs import find_program
 from processes import family
 from window.webdriver import Display, Window
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
 FLAGS = ["--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--enable-precise-memory-info"]
 LONG_US = 50_000
 MB = 1024 * 1024
@@ -32,7 +32,7 @@ class Chromium:
 
     def __enter__(self):
         self.playwright = sync_playwright().start()
-        self.browser = self.playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+        self.browser = self.playwright.chromium.launch(executable_path=find_program("full-browser"), args=FLAGS)
         return self
 
     def __exit__(self, *_):

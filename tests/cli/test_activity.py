@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kit.assertions import PATIENCE_S, contains, same, until
-from kit.broker import Broker, closed_port, program
+from kit.broker import DATA_FOLDER, Broker, closed_port, program
 from kit.mcp import Mcp
 from kit.proxy import Proxy
 
@@ -135,7 +135,7 @@ def test_storage(local, tmp_path):
     """the log is in the user's folder or else the data folder, and an unwritable one is reported without failing the change"""
     add = ("add", "stored", "--data", "{}", "--yes", "--port", local.port)
     home = {"HOME": str(tmp_path / "home")}
-    for env, file in ((home, tmp_path / "home/.local/share/onceover/activity.jsonl"), ({}, Path(local.data, "activity.jsonl"))):
+    for env, file in ((home, tmp_path / "home" / DATA_FOLDER / "activity.jsonl"), ({}, Path(local.data, "activity.jsonl"))):
         run(env, *add)
         same((len(entries(env, "--data", local.data)), file.stat().st_mode & 0o777), (1, 0o600))
     same(run(home | {"ONCEOVER_ACTIVITY_LOG": "off"}, *add).stderr.count("activity log"), 0)

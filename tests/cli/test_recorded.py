@@ -27,7 +27,7 @@ import pytest
 from cli import broker_commands, commands
 from conformance.drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover
 from kit.assertions import PATIENCE_S, same
-from kit.broker import Broker, closed_port, program
+from kit.broker import DATA_FOLDER, Broker, closed_port, program
 from kit.certificates import authority
 from kit.mcp import Mcp
 from kit.ports import reserve_port
@@ -235,7 +235,9 @@ def databases(folder):
     for path in sorted(path for path in folder.rglob("*") if path.is_file() and path.suffix in (".db", "")):
         with contextlib.closing(sqlite3.connect(path)) as database:
             queues = [queue for (queue,) in database.execute("SELECT DISTINCT queue FROM job_overview ORDER BY 1")]
-        found.append(" ".join([f"{path.relative_to(folder)}:", *queues]).strip())
+        # The recording has the default data folder of Linux.
+        name = str(path.relative_to(folder)).replace(DATA_FOLDER, ".local/share/onceover")
+        found.append(" ".join([f"{name}:", *queues]).strip())
     return found
 
 

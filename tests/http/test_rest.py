@@ -168,13 +168,21 @@ def test_queues(broker):
     same((status, answer["error"]), (400, "Queue name contains invalid characters"))
 
 
+def test_memory(broker):
+    """the resident memory is reported, which needs /proc"""
+    client = Client(broker)
+    assert client.good("GET", "/health")["memory"]["rss"] > 1
+    assert client.good("POST", "/gc")["after"]["rss"] > 1
+    with broker.connect() as wire:
+        assert wire.call("Metrics")["metrics"]["memoryUsageMb"] > 1
+
+
 def test_figures(broker):
     """health, storage, figures, overview and a scrape say what there is"""
     client = Client(broker)
     client.good("POST", "/queues/figures/jobs", {"data": 1})
     health = client.good("GET", "/health")
     same((health["status"], sorted(health["connections"])), ("healthy", ["sse", "tcp", "ws"]))
-    assert health["memory"]["rss"] > 1
     same([client.raw("GET", path)[2] for path in ("/healthz", "/live")], [b"OK", b"OK"])
     same(client.good("GET", "/ready")["ready"], True)
     same(client.good("GET", "/storage"), {"ok": True, "diskFull": False, "error": None, "since": None})
@@ -189,7 +197,7 @@ def test_figures(broker):
     same((len(rows["queues"]), rows["limit"]), (1, 1))
     assert rows["total"] >= 1
     assert client.good("GET", "/metrics")["metrics"]["totalPushed"] >= 1
-    assert client.good("POST", "/gc")["after"]["rss"] > 1
+    client.good("POST", "/gc")
     client.good("GET", "/heapstats")
     assert client.good("GET", "/ping")["data"]["pong"] is True
     status, headers, text = client.raw("GET", "/prometheus")
@@ -206,7 +214,7 @@ def test_over_tcp(broker):
         until("the uptime is counted", lambda: wire.call("Stats")["stats"]["uptime"] > 0)
         assert wire.call("Stats")["stats"]["pushPerSec"] >= 0
         metrics = wire.call("Metrics")["metrics"]
-        assert metrics["memoryUsageMb"] > 1 and metrics["sqliteSizeMb"] > 0 and metrics["activeConnections"] >= 1, metrics
+        assert metrics["sqliteSizeMb"] > 0 and metrics["activeConnections"] >= 1, metrics
         contains(wire.call("Prometheus")["data"]["metrics"], "bunqueue_connections{transport=\"tcp\"}")
         same(wire.call("StorageStatus")["data"], {"diskFull": False, "error": None, "since": None})
         same(wire.call("CompactMemory")["ok"], True)

@@ -4,15 +4,14 @@ import hashlib
 import hmac
 import ipaddress
 import json
-import os
 import socket
 import ssl
-import subprocess
 
 import pytest
 
 from kit.broker import Broker, closed_port
 from kit.assertions import contains, same, until
+from kit.certificates import authority
 from kit.webhook_receiver import Receiver
 
 # Retries soon, so that the test need not wait for seconds.
@@ -186,15 +185,11 @@ def test_strict(start_receiver):
 @pytest.mark.parametrize(("trusted", "wanted"), [(True, "successCount"), (False, "failureCount")], ids=["trusted", "untrusted"])
 def test_over_tls(start_receiver, tmp_path, trusted, wanted):
     """a receiver with a certificate that the system trusts is called over TLS, one without trust is not"""
-    name = lambda file: os.path.join(tmp_path, file)  # noqa: E731
-    new = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2"]
-    subprocess.run([*new, "-keyout", name("ca.key"), "-out", name("ca.pem"), "-subj", "/CN=test authority"], check=True, capture_output=True)
-    subprocess.run([*new, "-keyout", name("key.pem"), "-out", name("cert.pem"), "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost",
-                    "-addext", "basicConstraints=critical,CA:FALSE", "-CA", name("ca.pem"), "-CAkey", name("ca.key")], check=True, capture_output=True)
+    ca, certificate, key = authority(tmp_path, "receiver")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(name("cert.pem"), name("key.pem"))
+    context.load_cert_chain(certificate, key)
     receiver = start_receiver(tls=context)
-    env = {**ENV, **({"SSL_CERT_FILE": name("ca.pem")} if trusted else {})}
+    env = {**ENV, **({"SSL_CERT_FILE": ca} if trusted else {})}
     with Broker(env=env) as broker, broker.connect() as wire:
         hook = hooked(wire, receiver.url(host="localhost"), ["job.pushed"])
         wire.call("PUSH", queue="q", name="n", data=1)

@@ -31,6 +31,8 @@ def project(installed, tmp_path):
     (shared / "bunqueue").symlink_to(SDK_MODULES / "bunqueue")
     for name in ("bullmq5", "bull4"):
         (shared / name).symlink_to(ATTACH_MODULES / name)
-    for package in FRAMEWORK_MODULES.iterdir():
-        (shared / package.name).symlink_to(package)
+    # Only `make test-all` installs the frameworks. They must share their own copies of BullMQ and ioredis with the project.
+    packages = {"bullmq": ATTACH_MODULES / "bullmq6", "ioredis": ATTACH_MODULES / "ioredis"}
+    for name, package in (packages | {package.name: package for package in FRAMEWORK_MODULES.glob("*")}).items():
+        (shared / name).symlink_to(package)
     return project

@@ -11,6 +11,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -28,6 +29,8 @@ with open(os.path.join(ROOT, "Cargo.toml"), "rb") as _manifest:
     VERSION = tomllib.load(_manifest)["workspace"]["package"]["version"]
 # Where cargo builds, and where tests leave pictures.
 TARGET = os.path.abspath(os.environ.get("CARGO_TARGET_DIR", os.path.join(ROOT, "target")))
+# The default data folder, relative to the home folder.
+DATA_FOLDER = "Library/Application Support/onceover" if sys.platform == "darwin" else ".local/share/onceover"
 # Names the broker reads from the environment; a test sets them itself or not at all.
 NAMES = ["TCP_PORT", "HTTP_PORT", "HOST", "BUNQUEUE_DATA_PATH", "DATA_PATH", "AUTH_TOKENS", "TLS_CERT_FILE", "TLS_KEY_FILE", "BEHIND_PROXY", "MAX_CONNECTIONS",
          "MAX_COMPLETED_JOBS", "TCP_IDLE_TIMEOUT_MS", "RATE_LIMIT_MAX_REQUESTS", "RATE_LIMIT_WINDOW_MS", "CORS_ALLOW_ORIGIN", "WEBHOOK_STRICT",
@@ -41,8 +44,10 @@ def program(name="onceoverd"):
 @contextmanager
 def closed_port():
     """A port at which nobody listens, and nobody else can begin to until the end of the block."""
-    with socket.socket() as held:
+    with socket.create_server(("127.0.0.1", 0)) as peer, socket.socket() as held:
         held.bind(("127.0.0.1", 0))
+        # If the socket were only bound, macOS would let connections time out instead of refusing them.
+        held.connect(peer.getsockname())
         yield held.getsockname()[1]
 
 

@@ -10,10 +10,10 @@ from .axe import drawn
 from .assertions import PATIENCE_S, until
 from .connections import show_editor, show_switcher
 from .history_scenes import HISTORY_SCENES
+from .programs import find_program
 from .traffic import LONG_QUEUE
 
-# The headless shell has the same engine as the full browser, and needs far less CPU time because it draws no browser window.
-CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium-headless-shell")
+CHROMIUM = find_program("browser")
 FLAGS = [
     "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
     # Makes text as wide as in the full browser.

@@ -1,7 +1,5 @@
 """`scripts/setup` accepts exactly the Node versions that can build the UI."""
 import json
-import os
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -20,17 +18,9 @@ def build_tools_support(version):
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_setup_and_the_manifest_agree_with_the_build_tools(version, tmp_path):
-    for folder in ("bin", "scripts", "ui/node_modules", "packaging/npm/node_modules"):
-        (tmp_path / folder).mkdir(parents=True)
-    for name, script in {"node": f"echo v{version}", "npm": "true", "cargo": "true"}.items():
-        (tmp_path / "bin" / name).write_text(f"#!/bin/sh\n{script}\n")
-        (tmp_path / "bin" / name).chmod(0o755)
-    for folder in ("ui", "packaging/npm"):
-        (tmp_path / folder / "package-lock.json").touch()
-    (tmp_path / "scripts/setup").write_text((ROOT / "scripts/setup").read_text())
-    env = {**os.environ, "PATH": f"{tmp_path / 'bin'}:{os.environ['PATH']}"}
-    done = subprocess.run(["sh", tmp_path / "scripts/setup", "npm"], env=env, capture_output=True, text=True)
+def test_setup_and_the_manifest_agree_with_the_build_tools(version, machine):
+    machine.add("node", f"echo v{version}")
+    done = machine.run("setup", "npm")
 
     is_supported = build_tools_support(version)
     assert (done.returncode == 0) == is_supported, done.stderr
