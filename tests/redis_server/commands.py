@@ -31,7 +31,7 @@ MIXED = "shltzx"
 TEMPLATES = """
 DEL key [key]; UNLINK key; EXISTS key [key]; TOUCH key; TYPE key; RENAME key key; RENAMENX key key; KEYS pattern; SELECT db
 EXPIRE key seconds [NX|XX]; PEXPIRE key millis; PEXPIRE key 0|-5; EXPIREAT key at [NX|XX|GT|LT]; PEXPIREAT key atms [XX] [GT|LT]
-TTL key; PTTL key; EXPIRETIME key; PEXPIRETIME key; PERSIST key; SCAN 0 COUNT 1000 [MATCH pattern] [TYPE hash|TYPE zset]
+TTL key; PTTL key; EXPIRETIME key; PEXPIRETIME key; PERSIST key; SCAN 0 COUNT 1000 [MATCH pattern] [TYPE HASH|TYPE ZSET]
 GET string; SET string m [NX|XX] [GET] [EX seconds|PX millis|PXAT atms|EXAT at|KEEPTTL]; SET string n; SETNX string m; GETSET string m
 SETEX string seconds m; PSETEX string millis m; SETEX string 0 m; GETDEL string; GETEX string [PERSIST|EX seconds|PXAT atms]
 MGET string key; MSET string m string n; MSETNX string m string m; INCR string; DECR string; INCRBY string step; DECRBY string step
@@ -56,6 +56,8 @@ XREAD [COUNT count] STREAMS stream id|$; XREAD STREAMS x1 x2 id id; PING [m]; EC
 # These would wait, except in a transaction.
 BLOCKING = "BLPOP|BRPOP list list 0; BRPOPLPUSH list list 1; BLMOVE list list LEFT|RIGHT LEFT 0.5; BZPOPMIN|BZPOPMAX zset zset 0"
 UNORDERED = {"KEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF", "SPOP", "HKEYS", "HVALS"}
+# Redis and Valkey agree only on the code of these errors.
+REWORDED_ERRORS = re.compile(rb"arguments must be strings or integers|can not be nested|inside MULTI|inside a transaction")
 
 
 def templates(text):
@@ -80,7 +82,8 @@ def command(random, may_block=False):
     if may_break and len(words) > 2 and random.random() < 0.05:
         if random.random() < 0.5:
             words[random.randrange(2, len(words))] = random.choice(["x", "-x"])
-        else:
+        # Redis 7.2 gave these commands an option, so an extra word no longer aborts a transaction.
+        elif words[0] not in ("ZRANK", "ZREVRANK"):
             words.append("x")
     return words
 
@@ -97,8 +100,8 @@ def shuffled(reply, size):
 def normalize(words, reply):
     name = words[0]
     if isinstance(reply, Typed) and reply.kind == "-":
-        # The rest of an error's text differs between Redis versions.
-        return Typed("-", reply.value.lower().split()[:2])
+        # The second word tells the causes of ERR apart. The rest differs between Redis versions.
+        return Typed("-", reply.value.lower().split()[:1 if REWORDED_ERRORS.search(reply.value) else 2])
     if name in UNORDERED or name == "HGETALL":
         return shuffled(reply, 2 if name == "HGETALL" else 1)
     if name.endswith("SCAN"):
