@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from dedup.frozen_broker import FrozenBroker, build_library
+from dedup.frozen_broker import FrozenBroker
 from dedup.replay import Run
 from kit.assertions import PATIENCE_S, contains, same
 
@@ -17,14 +17,9 @@ SCENARIOS = [scenario for name in ("cases.json", "field-cases.json") for scenari
 OPTIONS = SimpleNamespace(time_scale=1, baseline=False, verbose=True)
 
 
-@pytest.fixture(scope="session")
-def clock_library(tmp_path_factory):
-    return build_library(tmp_path_factory.mktemp("clock"))
-
-
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario["name"])
-def test_scenario(scenario, clock_library, tmp_path):
-    with FrozenBroker(clock_library, tmp_path / "clock") as broker:
+def test_scenario(scenario, tmp_path):
+    with FrozenBroker(tmp_path / "clock") as broker:
         Run(broker, scenario, OPTIONS, clock=broker).run()
         broker.assert_did_not_exit()
 

@@ -15,7 +15,7 @@ use onceover_args::health::HealthCheck;
 use onceover_broker::common::config::default_data_folder;
 use onceover_broker::signals::{SignalAction, Signals};
 use onceover_broker::{
-    Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataLocation, ListenError, STACK_BYTES, StartError,
+    Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataLocation, ListenError, STACK_BYTES, StartError, TimeSource,
 };
 use onceover_connect::ServerUrl;
 use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, RemoteAccess, Sockets};
@@ -157,6 +157,14 @@ fn run(settings: Settings) -> Result<(), Error> {
     runtime.block_on(serve(settings))
 }
 
+/// Selects the system's clock, unless a test of a debug build supplies a clock file.
+fn time_source() -> TimeSource {
+    match std::env::var_os("ONCEOVER_TEST_CLOCK") {
+        Some(path) if cfg!(debug_assertions) => TimeSource::File(PathBuf::from(path).leak()),
+        _ => TimeSource::System,
+    }
+}
+
 async fn serve(settings: Settings) -> Result<(), Error> {
     let (connections, title) = connect(settings.server, &settings.broker.data).await?;
     let is_temporary = matches!(settings.broker.data, DataLocation::Temporary(_));
@@ -172,7 +180,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let ui = bind_ui(settings.ui, opening.host)?;
     let location = Location::from_env(&|name| std::env::var(name).ok());
     let activity = ActivityLog::for_broker(&location, &settings.broker.data, Source::Web);
-    let broker = Broker::start(settings.broker)?;
+    let broker = Broker::start(BrokerConfig { time: time_source(), ..settings.broker })?;
     let handle = broker.handle();
     if let Some(port) = settings.redis_port {
         connections.redis_port().open(&handle, port)?;

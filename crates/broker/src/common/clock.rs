@@ -4,6 +4,7 @@
 //! forward. A larger step back, or a step forward beyond drift, is reported to the caller as a jump.
 
 use onceover_engine::time::{Millis, Timestamp};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -34,6 +35,8 @@ pub enum TimeSource {
     System,
     /// A time that never advances, for tests whose results must not depend on the machine's speed.
     Fixed(Timestamp),
+    /// The Unix time in milliseconds in a file, which a test replaces to make time pass. An invalid file causes a panic.
+    File(&'static Path),
 }
 
 impl TimeSource {
@@ -41,6 +44,10 @@ impl TimeSource {
         match self {
             TimeSource::System => wall_now(),
             TimeSource::Fixed(time) => time,
+            TimeSource::File(path) => {
+                let time = std::fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok());
+                Timestamp(time.expect("the test clock's file must contain a Unix time in milliseconds"))
+            }
         }
     }
 }
@@ -75,7 +82,7 @@ impl Clock {
     pub fn now(&mut self) -> Timestamp {
         match self.source {
             TimeSource::System => self.read(wall(), awake_now(), time_asleep),
-            TimeSource::Fixed(time) => time,
+            TimeSource::Fixed(_) | TimeSource::File(_) => self.source.now(),
         }
     }
 
