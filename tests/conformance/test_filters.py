@@ -1,6 +1,7 @@
 """Every filter field, and its negation, selects the same rows on a broker and through a connection to that broker."""
 import json
 import re
+import time
 import urllib.error
 from pathlib import Path
 
@@ -8,32 +9,44 @@ import pytest
 
 from kit.assertions import same, until
 from kit.broker import Broker
+from kit.file_clock import FileClock
+from kit.rest import Client
 
 ROWS = Path(__file__).parents[2] / "crates/explain/src/rows"
 HOUR = 3_600_000
+# The `select` fixture replaces HOUR_AGO and SLOWEST.
 TERMS = {
-    "keys": "queue:mail key:user:* owner:a id:b state:delayed strategy:default strategy:extend strategy:replace alert:owner_missing "
+    "keys": "queue:mail key:user:* owner:a id:b state:delayed strategy:default strategy:extend strategy:replace alert:blocked "
             "alert:paused attention:blocked left:>2h age:<1h deduplicated:>0 absorbed:2 collapsed:0 extended:>0 replaced:>0",
     "jobs": "queue:mail state:failed id:a job:b name:welcome key:user:42 error:*smtp* attempts:>0 priority:>0 age:<1h "
-            "reason:max_attempts_exceeded failed:<1h added:>2020-01-01 finished:>2020-01-01 ended:<2020-01-01",
-    "adds": "queue:mail key:user:42 id:a job:b name:welcome decision:deduplicated decision:replaced client:py* size:>20 "
-            "latency:<1h took:<1h age:<1h replay:>0 run:>0 time:>2020-01-01 added:<2020-01-01",
+            "reason:max_attempts_exceeded failed:<1h added:>HOUR_AGO finished:>HOUR_AGO ended:<HOUR_AGO",
+    "adds": "queue:mail key:user:42 id:a job:b name:welcome decision:deduplicated decision:replaced client:HTTP size:>20 "
+            "latency:<SLOWEST took:<SLOWEST age:<1h replay:>0 run:>0 time:>HOUR_AGO added:<HOUR_AGO",
 }
 UNAVAILABLE = {
     "keys": {"alert:paused"},
     "jobs": {"priority:>0", "reason:max_attempts_exceeded"},
-    "adds": {"latency:<1h", "took:<1h", "replay:>0", "run:>0"},
+    "adds": {"latency:<SLOWEST", "took:<SLOWEST", "replay:>0", "run:>0"},
 }
 IDENTITY = {"keys": ("queue", "key"), "jobs": ("queue", "name", "state"), "adds": ("queue", "name", "decision")}
 
 
-def fill(wire):
+def fill(server, wire, clock):
     def push(queue, name, data, **options):
         assert wire.call("PUSH", queue=queue, name=name, data=data, **options)["ok"]
 
+    def fail(queue, error):
+        assert wire.call("FAIL", id=wire.call("PULL", queue=queue)["job"]["id"], error=error)["ok"]
+
+    push("flow", "child", {}, jobId="child", maxAttempts=1)
+    push("flow", "parent", {}, uniqueKey="blocked", dependsOn=["child"])
+    fail("flow", "no disk")
+    for name in ("old", "old-again"):
+        push("paused", name, {}, uniqueKey="old")
+    assert wire.call("Pause", queue="paused")["ok"]
+    clock.set(clock.now_ms + 2 * HOUR)
     push("mail", "bounce", {}, maxAttempts=1)
-    pulled = wire.call("PULL", queue="mail")["job"]
-    assert wire.call("FAIL", id=pulled["id"], error="smtp refused")["ok"]
+    fail("mail", "smtp refused")
     push("mail", "welcome", {"user": 42}, uniqueKey="user:42", jobId="a")
     for number in range(2):
         push("mail", f"again-{number}", {"user": 42, "note": "x" * 40}, uniqueKey="user:42")
@@ -41,18 +54,30 @@ def fill(wire):
     push("mail", "digest-again", {}, uniqueKey="user:43", dedup={"ttl": HOUR, "extend": True})
     for name in ("draft", "final"):
         push("sync", name, {"version": name}, uniqueKey="doc", delay=HOUR, dedup={"ttl": 3 * HOUR, "replace": True})
+    # Decoding and storing this many values makes the add slower than the others by several milliseconds.
+    push("other", "large", [0] * 500_000, durable=True)
+    Client(server).good("POST", "/queues/other/jobs", {"name": "posted", "data": {}})
+    assert server.rpc({"type": "replayAdd", "seq": list_adds(server)[0]["seq"]})["ok"]
+    server.rpc({"type": "startRun", "add": {"queue": "other", "name": "load"}, "times": 1, "gapMs": 0, "connections": 1})
+    until("the run has sent its add", lambda: list_adds(server)[0]["name"] == "load")
+
+
+def list_adds(server):
+    return server.rpc({"type": "adds", "limit": 100})["rows"]
 
 
 @pytest.fixture(scope="module")
-def select():
+def select(tmp_path_factory):
     """Yields a function that returns the rows that a filter selects, on the broker itself or through a connection."""
-    with Broker() as server, Broker() as viewer, server.connect() as wire:
-        fill(wire)
-        # A client is listed by its address until the broker has found its process.
-        until("the client has a name", lambda: server.rpc({"type": "adds", "filter": "client:py*", "chip": "all", "limit": 1})["rows"])
+    clock = FileClock(tmp_path_factory.mktemp("filters") / "clock", int(time.time() * 1000) - 2 * HOUR)
+    with Broker(env=clock.env) as server, Broker() as viewer, server.connect() as wire:
+        fill(server, wire, clock)
+        hour_ago = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime((clock.now_ms - HOUR) / 1000))
+        slowest_ms = max(row["tookUs"] for row in list_adds(server)) // 1000
         at = viewer.rpc({"type": "openPlace", "address": f"bunqueue://127.0.0.1:{server.port}"})["address"]
 
         def rows(screen, text, remote):
+            text = text.replace("HOUR_AGO", hour_ago).replace("SLOWEST", f"{slowest_ms}ms")
             request = {"type": screen, "filter": text, "chip": "all", "sort": "key", "limit": 100}
             if screen != "keys":
                 del request["sort"]
@@ -73,6 +98,13 @@ def select():
 def test_every_field_has_a_term(screen):
     fields = re.findall(r'^    \("(\w+)", (?:Kind|filter_choices)::', (ROWS / f"{screen[:-1]}.rs").read_text(), re.MULTILINE)
     same({term.split(":")[0] for term in TERMS[screen].split()}, set(fields))
+
+
+@pytest.mark.parametrize("screen", TERMS)
+def test_every_term_splits_the_rows(select, screen):
+    """a filter that always or never matched would agree with itself on both sides"""
+    everything = select(screen, "", False)
+    same([term for term in TERMS[screen].split() for text in (term, f"-{term}") if select(screen, text, False) in ([], everything)], [])
 
 
 @pytest.mark.parametrize("screen", TERMS)
