@@ -27,7 +27,7 @@ pub(super) const COMMANDS: &[Command] = &[
     command("zrange", -4, Read, |context, args| range(context, args, None)),
     command("zrangebylex", -4, Read, |context, args| range(context, args, Some((By::Member, false)))),
     command("zrangebyscore", -4, Read, |context, args| range(context, args, Some((By::Score, false)))),
-    command("zrank", 3, Read, |context, args| rank(context, args, false)),
+    command("zrank", -3, Read, |context, args| rank(context, args, false)),
     command("zrem", -3, Write, |context, args| {
         context.edit(args[1], |set: &mut SortedSet, log| {
             let remove = |member: &&[u8]| set.rank(member).map(|rank| set.remove_at(rank, log));
@@ -40,7 +40,7 @@ pub(super) const COMMANDS: &[Command] = &[
     command("zrevrange", -4, Read, |context, args| range(context, args, Some((By::Rank, true)))),
     command("zrevrangebylex", -4, Read, |context, args| range(context, args, Some((By::Member, true)))),
     command("zrevrangebyscore", -4, Read, |context, args| range(context, args, Some((By::Score, true)))),
-    command("zrevrank", 3, Read, |context, args| rank(context, args, true)),
+    command("zrevrank", -3, Read, |context, args| rank(context, args, true)),
     command("zscan", -3, Read, |context, args| {
         scan::elements(
             args,
@@ -129,7 +129,15 @@ fn with_score(item: Scored) -> [Reply; 2] {
 
 fn rank(context: &mut Context, args: Args, is_reversed: bool) -> Outcome {
     let rank = |set: &SortedSet| set.rank(args[2]).map(|rank| if is_reversed { set.len() - 1 - rank } else { rank });
-    Ok(context.get(args[1])?.and_then(rank).map_or(Reply::Nil, Reply::count))
+    let with_score = |set| Some(Reply::Array(vec![Reply::count(rank(set)?), score(Some(set), args[2])]));
+    match args[3..] {
+        [] => Ok(context.get(args[1])?.and_then(rank).map_or(Reply::Nil, Reply::count)),
+        [option] if is(option, "withscore") => {
+            Ok(context.get(args[1])?.and_then(with_score).unwrap_or(Reply::NilArray))
+        }
+        [_] => Err(Error::SYNTAX),
+        _ => Err(Error::arity(if is_reversed { "zrevrank" } else { "zrank" })),
+    }
 }
 
 fn count(context: &mut Context, args: Args, by: By) -> Outcome {
