@@ -1,8 +1,5 @@
 """BullMQ runs on Onceover under Bun, in Python, and with sandboxed workers."""
 import asyncio
-import json
-import os
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -11,18 +8,11 @@ import pytest
 
 from kit.assertions import PATIENCE_S, same
 from kit.broker import ROOT
+from redis_server.node import run
 
-HERE = Path(__file__).parent
 BUN = Path(ROOT, "tests/sdk/npm/node_modules/.bin/bun")
 HOUR = 3_600_000
 SCENARIOS = ["order", "deduplication", "retries", "flows", "schedulers", "rateLimit", "stalled", "events"]
-
-
-def run(*command):
-    env = {**os.environ, "NODE_PATH": os.path.join(ROOT, "tests/attach/npm/node_modules")}
-    done = subprocess.run(command, cwd=HERE, env=env, capture_output=True, text=True, timeout=8 * PATIENCE_S)
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
 
 
 @pytest.mark.parametrize(("library", "flags"), [("bullmq5", []), ("bullmq6", ["--preload=./bun_client.js"])], ids=["ioredis", "built-in"])

@@ -2,7 +2,6 @@
 //! connection, because the core would treat a second connection as another program.
 
 use crate::common::error::BrokerDown;
-use crate::common::limits::LOCK_TIMEOUT;
 use crate::core::message::{Control, Message};
 use crate::handle::BrokerHandle;
 use onceover_keyspace::Change;
@@ -14,6 +13,8 @@ use tokio::time::{Instant, sleep};
 
 /// The pause between two attempts to lock a database that another program is writing to.
 const BUSY_PAUSE: Duration = Duration::from_millis(20);
+/// How long one commit waits for that lock. All replies wait with it, so the Redis server rolls back and tries again later.
+const BUSY_TIMEOUT: Duration = Duration::from_millis(100);
 
 #[derive(Debug, thiserror::Error)]
 pub enum KeyspaceError {
@@ -23,6 +24,14 @@ pub enum KeyspaceError {
     Down(#[from] BrokerDown),
     #[error("the database was restored or reset")]
     Replaced,
+}
+
+impl KeyspaceError {
+    /// Returns whether another program holds the database's write lock.
+    #[must_use]
+    pub fn is_locked(&self) -> bool {
+        matches!(self, KeyspaceError::Store(StoreError::Busy { .. }))
+    }
 }
 
 impl BrokerHandle {
@@ -47,12 +56,12 @@ impl BrokerHandle {
         self.view(move |core| Ok((*version.borrow(), core.storage.load_keyspace()?))).await?
     }
 
-    /// Commits the changes in one transaction between two turns. Waits for another program's lock as long as other writes do.
+    /// Commits the changes in one transaction between two turns.
     ///
     /// # Errors
     /// The database cannot be written or no longer has this version, or the broker has stopped.
     pub async fn commit_keyspace(&self, version: u64, changes: Vec<Change>) -> Result<(), KeyspaceError> {
-        let (changes, deadline) = (Arc::new(changes), Instant::now() + LOCK_TIMEOUT);
+        let (changes, deadline) = (Arc::new(changes), Instant::now() + BUSY_TIMEOUT);
         loop {
             let (changes, current, (sender, result)) = (Arc::clone(&changes), self.data_version(), oneshot::channel());
             let control: Control = Box::new(move |core, now, _| {

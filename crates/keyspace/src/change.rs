@@ -2,6 +2,8 @@
 //! such as a job, has its fields in the row of its key instead.
 
 use crate::Bytes;
+use crate::types::ElementStep;
+use crate::undo::UndoLog;
 use hashbrown::{HashMap, HashSet};
 
 /// The estimated memory of an element besides its name and value.
@@ -126,6 +128,24 @@ impl Journal {
         }
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.changes.len()
+    }
+
+    pub(crate) fn has_key_row(&self, id: KeyId) -> bool {
+        self.key_rows.contains_key(&id)
+    }
+
+    pub(crate) fn truncate(&mut self, len: usize) {
+        for change in self.changes.drain(len..) {
+            self.bytes -= change.bytes();
+            if let Change::PutKey(row) = change {
+                self.key_rows.remove(&row.id);
+            }
+        }
+        self.changes.shrink_to(2 * len);
+    }
+
     /// Returns the last change of each row, in the order of the rows. Leaves out deletions of rows that were never stored.
     pub(crate) fn take(&mut self, next_key: KeyId) -> Vec<Change> {
         let first_new_key = std::mem::replace(&mut self.first_new_key, next_key);
@@ -151,15 +171,32 @@ pub(crate) struct Log<'a> {
     pub(crate) key: KeyId,
     /// `None` if the elements have no rows of their own.
     pub(crate) journal: Option<&'a mut Journal>,
+    /// `None` for a new key, which is reversed as a whole.
+    pub(crate) undo: Option<&'a mut UndoLog>,
     pub(crate) bytes: &'a mut usize,
     pub(crate) has_changes: bool,
 }
 
 impl Log<'_> {
+    /// Records how to reverse a change.
+    pub(crate) fn step(&mut self, step: ElementStep) {
+        if let Some(undo) = &mut self.undo {
+            undo.elements.push(step);
+        }
+    }
+
+    /// Moves memory from the key to the undo log.
+    fn release(&mut self, bytes: usize) {
+        *self.bytes -= bytes;
+        if let Some(undo) = &mut self.undo {
+            undo.value_bytes += bytes;
+        }
+    }
+
     /// `previous` is the length of the value that the element had, if it existed.
     pub(crate) fn put(&mut self, name: &Bytes, value: &Bytes, previous: Option<usize>) {
         *self.bytes += value.len() + if previous.is_none() { ELEMENT_OVERHEAD + name.len() } else { 0 };
-        *self.bytes -= previous.unwrap_or(0);
+        self.release(previous.unwrap_or(0));
         self.has_changes = true;
         if let Some(journal) = &mut self.journal {
             journal.push(Change::PutElement { key: self.key, name: name.clone(), value: value.clone() });
@@ -167,7 +204,7 @@ impl Log<'_> {
     }
 
     pub(crate) fn delete(&mut self, name: Bytes, value_len: usize) {
-        *self.bytes -= ELEMENT_OVERHEAD + name.len() + value_len;
+        self.release(ELEMENT_OVERHEAD + name.len() + value_len);
         self.has_changes = true;
         if let Some(journal) = &mut self.journal {
             journal.push(Change::DeleteElement { key: self.key, name });

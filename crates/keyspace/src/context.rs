@@ -3,6 +3,7 @@
 use crate::change::{Journal, Log};
 use crate::keyspace::{Entry, Keyspace};
 use crate::types::{Collection, Map, Value};
+use crate::undo::{KeyStep, UndoLog};
 use crate::{Bytes, Error, Kind};
 use std::time::Duration;
 
@@ -62,7 +63,7 @@ impl Context<'_> {
         }
         let id = self.keyspace.new_id();
         let entry = Entry { id, expires_at, bytes: value.len(), value: Value::String(value.into()) };
-        self.keyspace.attach(self.db, name.into(), entry);
+        self.keyspace.create(self.db, name.into(), entry);
     }
 
     pub(crate) fn expires_at(&self, name: &[u8]) -> Option<i64> {
@@ -90,19 +91,23 @@ impl Context<'_> {
         edit: impl FnOnce(&mut T, &mut Log) -> Result<R, Error>,
     ) -> Result<R, Error> {
         let keyspace = &mut *self.keyspace;
-        let Some((_, stored_name, entry)) = keyspace.databases[usize::from(self.db)].keys.get_full_mut(name) else {
+        let Some((index, stored_name, entry)) = keyspace.databases[usize::from(self.db)].keys.get_full_mut(name) else {
             let mut entry =
                 Entry { id: keyspace.next_key, expires_at: None, bytes: 0, value: T::default().into_value() };
-            let (result, effect) = entry.edit(&mut keyspace.journal, edit);
+            let (result, effect) = entry.edit(&mut keyspace.journal, None, edit);
             if effect != Effect::Unchanged {
                 keyspace.new_id();
-                keyspace.attach(self.db, name.into(), entry);
+                keyspace.create(self.db, name.into(), entry);
             }
             return result;
         };
-        let (bytes_before, had_elements) = (entry.bytes, entry.value.has_elements());
-        let (result, effect) = entry.edit(&mut keyspace.journal, edit);
-        keyspace.memory = keyspace.memory - bytes_before + entry.bytes;
+        let (bytes, had_elements) = (entry.bytes, entry.value.has_elements());
+        let first_element = keyspace.undo.elements.len();
+        let (result, effect) = entry.edit(&mut keyspace.journal, Some(&mut keyspace.undo), edit);
+        keyspace.memory = keyspace.memory - bytes + entry.bytes;
+        if effect != Effect::Unchanged {
+            keyspace.undo.push(self.db, index, KeyStep::Edited { first_element, bytes, had_elements });
+        }
         match effect {
             Effect::Unchanged => {}
             Effect::Emptied => _ = keyspace.delete(self.db, name),
@@ -141,11 +146,12 @@ impl Entry {
     fn edit<T: Collection, R>(
         &mut self,
         journal: &mut Journal,
+        undo: Option<&mut UndoLog>,
         edit: impl FnOnce(&mut T, &mut Log) -> Result<R, Error>,
     ) -> (Result<R, Error>, Effect) {
         let rows = self.value.has_elements().then_some(&mut *journal);
         let Some(collection) = T::of_mut(&mut self.value) else { return (Err(Error::WRONG_TYPE), Effect::Unchanged) };
-        let mut log = Log { key: self.id, journal: rows, bytes: &mut self.bytes, has_changes: false };
+        let mut log = Log { key: self.id, journal: rows, undo, bytes: &mut self.bytes, has_changes: false };
         let result = edit(collection, &mut log);
         if !log.has_changes {
             return (result, Effect::Unchanged);

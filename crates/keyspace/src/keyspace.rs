@@ -3,6 +3,7 @@
 use crate::change::{Change, Journal, KeyId, KeyRow, Kind};
 use crate::context::{Context, Wait};
 use crate::types::{Map, StreamId, Value};
+use crate::undo::{KeyStep, UndoLog};
 use crate::{Bytes, Command, Reply};
 use hashbrown::HashMap;
 use std::collections::BTreeSet;
@@ -65,6 +66,9 @@ pub struct Keyspace {
     pub(crate) databases: [Database; DATABASES as usize],
     pub(crate) expirations: BTreeSet<(i64, u8, Bytes)>,
     pub(crate) journal: Journal,
+    /// Reverse the changes in the journal, and those that were taken but are not known to be stored.
+    pub(crate) undo: UndoLog,
+    pub(crate) taken_undo: UndoLog,
     pub(crate) now: i64,
     pub(crate) next_key: KeyId,
     pub(crate) memory: usize,
@@ -118,9 +122,11 @@ impl Keyspace {
         self.has_writes
     }
 
-    /// Returns the rows that changed since the last call.
+    /// Returns the rows that changed since the last call. Follow it with [`Keyspace::committed`] or [`Keyspace::roll_back`].
     pub fn take_changes(&mut self) -> Vec<Change> {
         self.has_writes = false;
+        std::mem::swap(&mut self.undo, &mut self.taken_undo);
+        self.undo.clear();
         self.journal.take(self.next_key)
     }
 
@@ -195,51 +201,70 @@ impl Keyspace {
     }
 
     /// Inserts a key that does not exist, and records its row.
-    pub(crate) fn attach(&mut self, db: u8, name: Bytes, entry: Entry) {
-        self.touch(db, &name);
-        self.journal.push(entry.row(db, &name));
-        self.insert(db, name, entry);
+    pub(crate) fn create(&mut self, db: u8, name: Bytes, entry: Entry) {
+        self.attach(db, name, entry, KeyStep::Created);
     }
 
-    /// Inserts a key that does not exist, without recording it.
-    pub(crate) fn insert(&mut self, db: u8, name: Bytes, entry: Entry) {
+    /// Moves a key to a name that does not exist.
+    pub(crate) fn rename(&mut self, db: u8, from: &[u8], to: Bytes) {
+        let Some(index) = self.databases[usize::from(db)].keys.get_index_of(from) else { return };
+        let (name, entry) = self.detach(db, index);
+        self.undo.value_bytes += name.len();
+        self.attach(db, to, entry, KeyStep::Renamed { name, index });
+    }
+
+    fn attach(&mut self, db: u8, name: Bytes, entry: Entry, step: KeyStep) {
+        self.touch(db, &name);
+        self.journal.push(entry.row(db, &name));
+        let index = self.insert(db, name, entry);
+        self.undo.push(db, index, step);
+    }
+
+    /// Inserts a key that does not exist, without recording it. Returns its index, which is the last.
+    pub(crate) fn insert(&mut self, db: u8, name: Bytes, entry: Entry) -> usize {
         self.memory += entry.memory(&name);
         let database = &mut self.databases[usize::from(db)];
         if let Some(at) = entry.expires_at {
             self.expirations.insert((at, db, Bytes::clone(&name)));
             database.expiring += 1;
         }
-        database.keys.insert(name, entry);
+        database.keys.insert_full(name, entry).0
     }
 
-    /// Takes a key out without recording that, so that it can be attached under another name.
-    pub(crate) fn detach(&mut self, db: u8, name: &[u8]) -> Option<Entry> {
+    /// Takes a key out without recording that. The last key moves to its index.
+    pub(crate) fn detach(&mut self, db: u8, index: usize) -> (Bytes, Entry) {
         let database = &mut self.databases[usize::from(db)];
-        let (name, entry) = database.keys.swap_remove_entry(name)?;
+        let (name, entry) = database.keys.swap_remove_index(index).expect("the caller has found the key");
         if let Some(at) = entry.expires_at {
             self.expirations.remove(&(at, db, Bytes::clone(&name)));
             database.expiring -= 1;
         }
         self.memory -= entry.memory(&name);
         self.touch(db, &name);
-        Some(entry)
+        (name, entry)
     }
 
     /// Returns whether the key existed.
     pub(crate) fn delete(&mut self, db: u8, name: &[u8]) -> bool {
-        let Some(entry) = self.detach(db, name) else { return false };
+        let Some(index) = self.databases[usize::from(db)].keys.get_index_of(name) else { return false };
+        let (name, entry) = self.detach(db, index);
         self.journal.push(Change::DeleteKey { id: entry.id, has_elements: entry.value.has_elements() });
+        self.undo.value_bytes += entry.memory(&name);
+        self.undo.push(db, index, KeyStep::Deleted { name, entry });
         true
     }
 
     /// Changes the expiration of an existing key, and its value if one is given. The key keeps its position in scans.
     pub(crate) fn update(&mut self, db: u8, name: &[u8], value: Option<Bytes>, expires_at: Option<i64>) {
         let database = &mut self.databases[usize::from(db)];
-        let Some((_, stored_name, entry)) = database.keys.get_full_mut(name) else { return };
-        if let Some(value) = value {
-            self.memory = self.memory - entry.bytes + value.len();
-            (entry.bytes, entry.value) = (value.len(), Value::String(value));
-        }
+        let Some((index, stored_name, entry)) = database.keys.get_full_mut(name) else { return };
+        let bytes = entry.bytes;
+        let value = value.map(|value| {
+            (self.memory, entry.bytes) = (self.memory - bytes + value.len(), value.len());
+            self.undo.value_bytes += bytes;
+            std::mem::replace(&mut entry.value, Value::String(value))
+        });
+        self.undo.push(db, index, KeyStep::Updated { value, bytes, expires_at: entry.expires_at });
         if entry.expires_at != expires_at {
             if let Some(at) = std::mem::replace(&mut entry.expires_at, expires_at) {
                 self.expirations.remove(&(at, db, Bytes::clone(stored_name)));

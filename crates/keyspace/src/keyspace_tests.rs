@@ -34,6 +34,7 @@ impl Rows {
                 Change::DeleteElement { key, name } => drop(self.0.remove(&(key, Some(name)))),
             }
         }
+        keyspace.committed();
         changes.len()
     }
 
@@ -61,22 +62,68 @@ fn dump(keyspace: &mut Keyspace) -> BTreeMap<String, Vec<String>> {
     names.into_iter().map(contents).collect()
 }
 
-#[test]
-fn stored_changes_reproduce_the_data_and_its_size() {
+fn random_write(state: &mut u64) -> String {
     let lines = "set K N|set K N px N|incr K|del K|rename K K|pexpire K N|persist K|hset K N N N N|hdel K N|sadd K N N|\
                  spop K|srem K N|lpush K N N|rpush K N|linsert K before N N|lrem K 0 N|lrem K -1 N|lset K 1 N|ltrim K 1 N|\
-                 rpoplpush K K|zadd K N N N N|zpopmin K|zrem K N|xadd K maxlen N * a N|xtrim K maxlen 0";
+                 rpoplpush K K|zadd K N N N N|zpopmin K|zrem K N|xadd K maxlen N * a N|xtrim K maxlen 0|\
+                 hset K N LARGE|hset K MANY|sadd K MANY|rpush K MANY|zadd K MANY";
     let lines: Vec<&str> = lines.split('|').collect();
+    let template = lines[random(state, lines.len())];
+    let fill = |word| match word {
+        "K" => format!("k{}", random(state, 12)),
+        "N" => random(state, 9).to_string(),
+        "LARGE" => "x".repeat(random(state, 4_000)),
+        "MANY" => {
+            (0..[2, 2, 2, 4, 130, 260][random(state, 6)]).map(|n: u32| n.to_string()).collect::<Vec<_>>().join(" ")
+        }
+        word => str::to_owned(word),
+    };
+    template.split(' ').map(fill).collect::<Vec<_>>().join(" ")
+}
+
+/// Unlike `dump`, includes the order of keys and elements.
+fn exact_state(keyspace: &mut Keyspace) -> impl PartialEq + std::fmt::Debug + use<> {
+    let mut reads = vec!["keys *".to_owned()];
+    reads.extend((0..12).flat_map(|n| ["hscan", "sscan", "zscan"].map(|scan| format!("{scan} k{n} 0 count 999"))));
+    let order: Vec<Reply> = reads.iter().map(|line| run(keyspace, line)).collect();
+    (dump(keyspace), order, keyspace.memory(), keyspace.key_counts().next(), keyspace.pending_bytes())
+}
+
+#[test]
+fn rolling_back_restores_the_data_its_order_and_its_pending_rows() {
+    let (mut keyspace, mut rows, mut state) = (Keyspace::default(), Rows::default(), 4);
+    let mut write = |keyspace: &mut Keyspace| {
+        (0..random(&mut state, 25)).for_each(|_| drop(run(keyspace, &random_write(&mut state))));
+    };
+    for round in 0..600 {
+        let stored = exact_state(&mut keyspace);
+        keyspace.set_time(round);
+        write(&mut keyspace);
+        let (savepoint, before) = (keyspace.savepoint(), exact_state(&mut keyspace));
+        write(&mut keyspace);
+        // So many insertions at one place renumber the list.
+        (0..22).for_each(|_| drop(run(&mut keyspace, &format!("linsert k{} before 1 x", round % 12))));
+        keyspace.roll_back_to(savepoint);
+        assert_eq!((keyspace.savepoint(), exact_state(&mut keyspace)), (savepoint, before), "round {round}");
+        write(&mut keyspace);
+        if round % 3 == 0 {
+            keyspace.take_changes();
+            write(&mut keyspace);
+            keyspace.roll_back();
+            assert_eq!((keyspace.has_writes(), exact_state(&mut keyspace)), (false, stored), "round {round}");
+        }
+        rows.commit(&mut keyspace);
+        let mut loaded = rows.load();
+        assert_eq!((dump(&mut loaded), loaded.memory()), (dump(&mut keyspace), keyspace.memory()), "round {round}");
+    }
+}
+
+#[test]
+fn stored_changes_reproduce_the_data_and_its_size() {
     let (mut keyspace, mut rows, mut state) = (Keyspace::default(), Rows::default(), 1);
     for step in 0..20_000 {
         keyspace.set_time(step / 10);
-        let template = lines[random(&mut state, lines.len())];
-        let fill = |word| match word {
-            "K" => format!("k{}", random(&mut state, 12)),
-            "N" => random(&mut state, 9).to_string(),
-            word => str::to_owned(word),
-        };
-        run(&mut keyspace, &template.split(' ').map(fill).collect::<Vec<_>>().join(" "));
+        run(&mut keyspace, &random_write(&mut state));
         if random(&mut state, 30) == 0 {
             rows.commit(&mut keyspace);
             let mut loaded = rows.load();
@@ -264,4 +311,14 @@ fn clearing_keeps_observers_and_the_order_of_stream_ids() {
     keyspace.set_time(1_000);
     assert_eq!(texts(&run(&mut keyspace, "xadd events * a 2")), ["5000-1"]);
     assert_eq!(keyspace.take_touched(), [(0, name)]);
+}
+
+#[test]
+fn a_rank_can_include_its_score() {
+    let mut keyspace = Keyspace::default();
+    run(&mut keyspace, "zadd set 1 a 2.5 b");
+    let ranked = |rank| Reply::Array(vec![Reply::Integer(rank), Reply::Double(2.5)]);
+    assert_eq!(run(&mut keyspace, "zrank set b withscore"), ranked(1));
+    assert_eq!(run(&mut keyspace, "zrevrank set b WITHSCORE"), ranked(0));
+    assert_eq!(run(&mut keyspace, "zrank set c withscore"), Reply::NilArray);
 }

@@ -12,6 +12,7 @@ mod load;
 pub mod number;
 mod reply;
 mod types;
+mod undo;
 
 pub use crate::change::{Change, KeyId, KeyRow, Kind};
 pub use crate::commands::{Access, Command, has_arity};
@@ -20,6 +21,8 @@ pub use crate::glob::matches as glob_matches;
 pub use crate::keyspace::{DATABASES, Keyspace};
 pub use crate::load::LoadError;
 pub use crate::reply::{Error, Reply};
+pub use crate::types::{pack_fields, unpack_fields};
+pub use crate::undo::Savepoint;
 
 /// A binary-safe string. Replies and changes share it with the keyspace.
 pub type Bytes = std::sync::Arc<[u8]>;

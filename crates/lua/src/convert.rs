@@ -96,7 +96,7 @@ pub(crate) fn to_reply(value: &Value, mut bytes_max: usize) -> Result<Reply> {
 fn reply(value: &Value, room: &mut usize, depth: usize) -> Result<Reply> {
     let mut spend = |bytes: usize| {
         let left = room.checked_sub(size_of::<Reply>() + bytes).filter(|_| depth <= DEPTH_MAX);
-        *room = left.ok_or_else(|| mlua::Error::runtime("The script's result is too large or too deeply nested."))?;
+        *room = left.ok_or_else(|| mlua::Error::runtime("its result is too large or too deeply nested"))?;
         Ok::<(), mlua::Error>(())
     };
     if let Value::String(text) = value {

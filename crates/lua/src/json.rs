@@ -26,7 +26,7 @@ fn cannot_encode(what: &str, why: &str) -> Error {
 impl Writer {
     fn write(&mut self, bytes: &[u8]) -> Result<()> {
         if self.output.len() + bytes.len() > self.bytes_max {
-            return Err(cannot_encode("value", "the result is too large"));
+            return Err(Error::MemoryError("the result of cjson.encode is too large".to_owned()));
         }
         self.output.extend_from_slice(bytes);
         Ok(())

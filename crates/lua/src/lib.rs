@@ -1,7 +1,7 @@
 //! Runs the Lua scripts of Redis clients in a sandbox.
 //!
 //! Scripts are untrusted. They are compiled from text, see only the read-only globals of `sandbox.lua`, and are stopped when they
-//! exceed their [`Limits`]. As in Redis, a script that fails keeps its earlier writes.
+//! exceed their [`Limits`]. The host then undoes their writes. As in Redis, a script that fails by itself keeps them.
 
 mod budget;
 mod convert;
@@ -29,11 +29,19 @@ const CACHE_BYTES_MAX: usize = 16 << 20;
 const SCRIPT_OVERHEAD: usize = 1 << 10;
 /// The deepest nesting of tables in a reply, JSON or MessagePack.
 const DEPTH_MAX: usize = 200;
+/// The value that Luau raises when it reaches its memory limit.
+const NO_MEMORY: &str = "not enough memory";
 
 /// Executes the commands that scripts call.
 pub trait Host {
     /// `args` starts with the command's name.
-    fn call(&mut self, args: &[&[u8]]) -> Reply;
+    ///
+    /// # Errors
+    /// The script must be stopped. The error of a command is a reply instead.
+    fn call(&mut self, args: &[&[u8]]) -> Result<Reply, Error>;
+
+    /// Returns the number of keys in the script's database. A script may run for longer if there are many.
+    fn key_count(&self) -> usize;
 
     fn has_command(&self, name: &[u8]) -> bool;
 }
@@ -42,7 +50,7 @@ pub trait Host {
 pub struct Limits {
     /// The most function calls, returns and loop iterations in one run.
     pub steps: u64,
-    /// Stops a script whose steps are expensive.
+    /// The CPU time, which stops a script whose steps are expensive.
     pub time: Duration,
     /// The memory of the interpreter, in bytes.
     pub memory: usize,
@@ -61,6 +69,7 @@ pub type ScriptId = [u8; 40];
 
 pub struct Scripts {
     lua: Lua,
+    host: Rc<RefCell<dyn Host>>,
     /// Lua's own `pcall`, which returns an error as the value that was raised.
     protect: Function,
     cache: HashMap<ScriptId, Function>,
@@ -81,12 +90,12 @@ impl Scripts {
             let protect = lua.globals().get("pcall")?;
             // Level 2 inlines the small local functions of which BullMQ's scripts consist.
             lua.set_compiler(Compiler::new().set_optimization_level(2));
-            library::install(&lua, &host, limits)?;
-            lua.set_memory_limit(limits.memory)?;
             let budget = Rc::new(Budget::new(limits));
+            library::install(&lua, &host, &budget, limits)?;
+            lua.set_memory_limit(limits.memory)?;
             let counter = Rc::clone(&budget);
             lua.set_interrupt(move |_| counter.step());
-            Ok(Scripts { lua, protect, cache: HashMap::new(), cache_bytes: 0, budget, limits })
+            Ok(Scripts { lua, host, protect, cache: HashMap::new(), cache_bytes: 0, budget, limits })
         };
         create().map_err(|error| Error::new(format!("ERR cannot start Lua: {}", describe(&error))))
     }
@@ -109,7 +118,7 @@ impl Scripts {
         if self.cache_bytes + source.len() > CACHE_BYTES_MAX {
             self.flush();
         }
-        self.budget.restart();
+        self.budget.restart(0);
         // Passing these as arguments lets the globals stay constant. The prefix also ensures that the chunk is not bytecode.
         let text = [b"local KEYS, ARGV = ...; ", source].concat();
         let function = self.lua.load(text).set_name("=user_script").into_function();
@@ -132,19 +141,27 @@ impl Scripts {
         self.cache_bytes = 0;
     }
 
-    #[must_use]
-    pub fn run(&self, id: &ScriptId, keys: &[&[u8]], args: &[&[u8]]) -> Reply {
-        let Some(function) = self.cache.get(id) else { return Reply::Error(NO_SCRIPT) };
-        self.budget.restart();
-        let result = self.call(function, keys, args).unwrap_or_else(|error| Err(format!("ERR {}", describe(&error))));
+    /// Returns the script's result or its own error.
+    ///
+    /// # Errors
+    /// The script was stopped by a limit or by the host, which must undo its writes.
+    pub fn run(&self, id: &ScriptId, keys: &[&[u8]], args: &[&[u8]]) -> Result<Reply, Error> {
+        let Some(function) = self.cache.get(id) else { return Ok(Reply::Error(NO_SCRIPT)) };
+        self.budget.restart(self.host.borrow().key_count());
+        let result = self.call(function, keys, args).map_err(|error| limit_error(&error));
         // Luau does not collect garbage when an allocation fails, so one script's garbage could make the next one fail.
         if self.lua.used_memory() > self.limits.memory / 4 {
             let _ = self.lua.gc_collect();
         }
-        result.unwrap_or_else(|text| Reply::Error(Error::new(format!("{text} script: {}", id.escape_ascii()))))
+        let name = id.escape_ascii();
+        match self.budget.stop_reason().map_or(result, Err) {
+            Ok(Ok(reply)) => Ok(reply),
+            Ok(Err(text)) => Ok(Reply::Error(Error::new(format!("{text} script: {name}")))),
+            Err(Error(reason)) => Err(Error::new(format!("{reason} Its writes were undone. script: {name}"))),
+        }
     }
 
-    /// The inner error is the one that the script raised.
+    /// The inner error is the one that the script raised, and the outer one is a limit.
     fn call(&self, function: &Function, keys: &[&[u8]], args: &[&[u8]]) -> mlua::Result<Result<Reply, String>> {
         let (succeeded, value): (bool, Value) = self.protect.call((function, self.table(keys)?, self.table(args)?))?;
         if succeeded {
@@ -153,7 +170,9 @@ impl Scripts {
         }
         Ok(Err(match value {
             Value::Error(error) if error.downcast_ref::<CommandError>().is_some() => describe(&error),
-            Value::Error(error) => return Err(*error),
+            Value::Error(error) if describe(&error) == NO_MEMORY => return Err(*error),
+            Value::String(text) if text == NO_MEMORY => return Err(mlua::Error::runtime(NO_MEMORY)),
+            Value::Error(error) => format!("ERR {}", describe(&error)),
             Value::Table(table) => {
                 convert::text_field(&table, "err")?.unwrap_or_else(|| "ERR unknown error".to_owned())
             }
@@ -176,6 +195,10 @@ pub const NO_SCRIPT: Error = Error::fixed("NOSCRIPT No matching script. Please u
 fn sha1_hex(bytes: &[u8]) -> ScriptId {
     let digest = Sha1::digest(bytes);
     std::array::from_fn(|index| b"0123456789abcdef"[usize::from(digest[index / 2] >> (4 - index % 2 * 4) & 15)])
+}
+
+fn limit_error(cause: &mlua::Error) -> Error {
+    Error::new(format!("ERR The script was stopped: {}.", describe(cause)))
 }
 
 /// Returns the cause of an error, without a stack trace.

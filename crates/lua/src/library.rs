@@ -1,8 +1,9 @@
 //! The functions that Redis adds to Lua. `sandbox.lua` arranges them into libraries.
 
+use crate::budget::Budget;
 use crate::convert::{lua_bytes, number, string, to_lua};
 use crate::memory::{MemoryLimit, VALUE_OVERHEAD};
-use crate::{Host, Limits, describe, json, msgpack, sha1_hex};
+use crate::{Host, Limits, describe, json, limit_error, msgpack, sha1_hex};
 use mlua::{Function, IntoLuaMulti, Lua, LuaString, MultiValue, Result, Table, Value, Variadic};
 use onceover_keyspace::number::format_double;
 use onceover_keyspace::{Error, Reply};
@@ -14,18 +15,20 @@ use std::rc::Rc;
 #[error("{}", (.0).0)]
 pub(crate) struct CommandError(Error);
 
-pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, limits: Limits) -> Result<()> {
+pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, budget: &Rc<Budget>, limits: Limits) -> Result<()> {
     let (memory, bytes_max) = (MemoryLimit(limits.memory), limits.value_bytes);
     let native = lua.create_table()?;
     let add = |name: &str, function: Result<Function>| native.set(name, function?);
     for (name, raises) in [("call", true), ("pcall", false)] {
-        let (host, mut words) = (Rc::clone(host), Words::default());
-        let call =
-            move |lua: &Lua, args: MultiValue| match words.read(args, bytes_max).map(|()| words.call(&host)).into() {
+        let (host, budget, mut words) = (Rc::clone(host), Rc::clone(budget), Words::default());
+        let call = move |lua: &Lua, args: MultiValue| {
+            budget.count_command();
+            match words.call(args, &host, bytes_max).map_err(|reason| budget.stop(reason))? {
                 Reply::Error(error) if raises => Err(mlua::Error::external(CommandError(error))),
                 reply @ (Reply::Nil | Reply::NilArray | Reply::Integer(_)) => to_lua(lua, &reply),
                 reply => memory.with_room(lua, lua_bytes(&reply), || to_lua(lua, &reply)),
-            };
+            }
+        };
         add(name, lua.create_function_mut(call))?;
     }
     let command_error = |lua: &Lua, raised: Value| match raised.as_error().and_then(mlua::Error::downcast_ref) {
@@ -40,8 +43,11 @@ pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, limits: Limits) -
     )?;
     add("sha1hex", lua.create_function(|lua, text: LuaString| string(lua, sha1_hex(&text.as_bytes()))))?;
     add("describe", lua.create_function(|_, error: Value| Ok(error.as_error().map(describe))))?;
-    let encode =
-        move |lua: &Lua, value: Value| string(lua, memory.with_room(lua, 0, || json::encode(&value, bytes_max))?);
+    let budget = Rc::clone(budget);
+    let encode = move |lua: &Lua, value: Value| match memory.with_room(lua, 0, || json::encode(&value, bytes_max)) {
+        Err(error @ mlua::Error::MemoryError(_)) => Err(budget.stop(limit_error(&error))),
+        encoded => string(lua, encoded?),
+    };
     add("encode", lua.create_function(encode))?;
     add("decode", decoder(lua, memory, json::decode))?;
     add("unpack", decoder(lua, memory, msgpack::unpack))?;
@@ -77,29 +83,34 @@ impl Words {
     const SHORT_LEN: usize = 16;
     const KEPT_BYTES: usize = 32 << 10;
 
-    fn read(&mut self, args: MultiValue, bytes_max: usize) -> std::result::Result<(), Error> {
+    /// Executes a command. An error stops the script.
+    fn call(
+        &mut self,
+        args: MultiValue,
+        host: &RefCell<dyn Host>,
+        bytes_max: usize,
+    ) -> std::result::Result<Reply, Error> {
+        let refuse = |text| Ok(Reply::Error(Error::fixed(text)));
         self.clear();
         if args.is_empty() {
-            return Err(Error::fixed("ERR Please specify at least one argument for this redis lib call"));
+            return refuse("ERR Please specify at least one argument for this redis lib call");
         }
         for arg in args {
             match arg {
                 Value::String(text) => self.bytes.extend_from_slice(&text.as_bytes()),
-                other => {
-                    let invalid = Error::fixed("ERR Lua redis lib command arguments must be strings or integers");
-                    self.bytes.extend_from_slice(format_double(number(&other).ok_or(invalid)?).as_bytes());
-                }
+                other => match number(&other) {
+                    Some(number) => self.bytes.extend_from_slice(format_double(number).as_bytes()),
+                    None => return refuse("ERR Lua redis lib command arguments must be strings or integers"),
+                },
             }
             if self.bytes.len() > bytes_max {
                 self.clear();
-                return Err(Error::new(format!("ERR the command is larger than {bytes_max} bytes")));
+                return Err(Error::new(format!(
+                    "ERR The script was stopped: a command is larger than {bytes_max} bytes."
+                )));
             }
             self.ends.push(self.bytes.len());
         }
-        Ok(())
-    }
-
-    fn call(&mut self, host: &RefCell<dyn Host>) -> Reply {
         let mut start = 0;
         let words = self.ends.iter().map(|end| &self.bytes[std::mem::replace(&mut start, *end)..*end]);
         let reply = if self.ends.len() <= Words::SHORT_LEN {

@@ -6,11 +6,16 @@ use super::*;
 struct Echo;
 
 impl Host for Echo {
-    fn call(&mut self, args: &[&[u8]]) -> Reply {
+    fn call(&mut self, args: &[&[u8]]) -> Result<Reply, Error> {
         match args {
-            [b"fail"] => Reply::Error(Error::fixed("WRONGTYPE failed")),
-            _ => Reply::bulk(args.join(&b' ')),
+            [b"fail"] => Ok(Reply::Error(Error::fixed("WRONGTYPE failed"))),
+            [b"stop"] => Err(Error::fixed("OOM full.")),
+            _ => Ok(Reply::bulk(args.join(&b' '))),
         }
+    }
+
+    fn key_count(&self) -> usize {
+        1_000
     }
 
     fn has_command(&self, _: &[u8]) -> bool {
@@ -25,7 +30,7 @@ fn scripts(limits: Limits) -> Scripts {
 }
 
 fn run(scripts: &mut Scripts, source: &str) -> Reply {
-    scripts.load(source.as_bytes()).map(|id| scripts.run(&id, &[b"key"], &[b"arg"])).into()
+    scripts.load(source.as_bytes()).and_then(|id| scripts.run(&id, &[b"key"], &[b"arg"])).into()
 }
 
 /// Checks that each script fails with the text, and that the next script still runs.
@@ -76,6 +81,33 @@ fn runaway_scripts_are_stopped() {
             (r"cmsgpack.unpack('\221\0\8\0\0' .. string.rep('\144', 2^19))", "not enough memory"),
         ],
     );
+}
+
+#[test]
+fn a_script_that_works_through_the_keys_may_exceed_the_step_limit() {
+    assert_eq!(run(&mut scripts(SMALL), "for i = 1, 20000 do redis.call(i) end return 1"), Reply::Integer(1));
+    assert_errors(SMALL, &[("while true do redis.call('get') end", "stopped after 20000 steps")]);
+}
+
+#[test]
+fn every_limit_counts_as_a_stop_and_no_other_error_does() {
+    let mut scripts = scripts(SMALL);
+    for (source, is_stopped) in [
+        ("pcall(function() while true do end end)", true),
+        ("pcall(redis.pcall, 'stop') return 1", true),
+        ("string.rep('x', 16 * 2^20)", true),
+        (r"cmsgpack.unpack('\221\0\8\0\0' .. string.rep('\144', 2^19))", true),
+        ("return string.rep('x', 70000)", true),
+        ("cjson.encode(string.rep('x', 70000))", true),
+        ("redis.pcall(string.rep('x', 70000))", true),
+        ("error('mine')", false),
+        ("redis.call('fail')", false),
+        ("redis.call({})", false),
+        ("cjson.decode('[')", false),
+    ] {
+        let id = scripts.load(source.as_bytes()).unwrap();
+        assert_eq!(scripts.run(&id, &[], &[]).is_err(), is_stopped, "{source}");
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Clients that wait for a key, such as a worker in `BZPOPMIN`. They are served in the order in which they began to wait.
 
 use crate::client::{Blocked, ClientId};
+use crate::recovery::{Action, Storage};
 use crate::state::State;
 use onceover_keyspace::{Bytes, Command, Reply, Wait};
 
@@ -17,32 +18,33 @@ impl State {
             self.keyspace.observe(db, name);
             self.waiters.entry((db, name.clone())).or_default().insert(ticket, self.current);
         }
-        self.client().output.uncount_request();
         self.client().blocked = Some(Blocked { ticket, wait });
     }
 
-    /// Returns whether the client was blocked.
-    pub(crate) fn unblock(&mut self, id: ClientId) -> bool {
-        let Some(client) = self.clients.get_mut(&id) else { return false };
-        let Some(Blocked { ticket, wait }) = client.blocked.take() else { return false };
-        for name in wait.keys {
-            self.keyspace.unobserve(client.db, &name);
-            let key = (client.db, name);
+    /// Returns what the client was waiting for.
+    pub(crate) fn unblock(&mut self, id: ClientId) -> Option<Wait> {
+        let client = self.clients.get_mut(&id)?;
+        let Blocked { ticket, wait } = client.blocked.take()?;
+        for name in &wait.keys {
+            self.keyspace.unobserve(client.db, name);
+            let key = (client.db, name.clone());
             let Some(waiters) = self.waiters.get_mut(&key) else { continue };
             waiters.remove(&ticket);
             if waiters.is_empty() {
                 self.waiters.remove(&key);
             }
         }
-        true
+        Some(wait)
     }
 
     /// Answers a client's blocking command, if it is still waiting.
     pub(crate) fn end_wait(&mut self, id: ClientId, reply: &Reply) {
-        if self.unblock(id)
+        if let Some(wait) = self.unblock(id)
             && let Some(client) = self.clients.get_mut(&id)
         {
-            client.output.count_request();
+            let has_timed_out = *reply == Reply::NilArray;
+            let action = if has_timed_out { Action::send(reply, client.protocol) } else { Action::wait_again(&wait) };
+            client.output.keep(client.request(action));
             self.send(id, reply);
             self.woken.push(id);
         }
@@ -50,7 +52,7 @@ impl State {
 
     /// Serves the clients whose keys have changed. Serving one can change another key, as `BRPOPLPUSH` does.
     pub(crate) fn serve_waiters(&mut self) {
-        loop {
+        while self.storage == Storage::Writable {
             let touched = self.keyspace.take_touched();
             if touched.is_empty() {
                 return;

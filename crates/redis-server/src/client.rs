@@ -2,10 +2,11 @@
 
 use crate::limits::ITEM_OVERHEAD;
 use crate::output::Output;
+use crate::recovery::Request;
 use crate::resp::{Encoder, Parser, Protocol};
 use hashbrown::HashMap;
 use onceover_keyspace::{Bytes, Wait};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 pub type ClientId = u64;
 
@@ -25,6 +26,16 @@ pub(crate) struct Client {
     pub(crate) is_inspector: bool,
     /// No further request runs. The connection closes when its output is sent.
     pub(crate) is_closing: bool,
+    /// The client has locked or unlocked a job.
+    pub(crate) is_worker: bool,
+    /// The client has read, written or watched a key, so it must notice when the data is replaced.
+    pub(crate) has_used_data: bool,
+    /// Stays set if the request panics.
+    pub(crate) is_executing: bool,
+    /// Requests that are answered before the input.
+    pub(crate) requeued: VecDeque<Request>,
+    /// The first of them cannot run until the storage is writable.
+    pub(crate) waits_for_storage: bool,
     pub(crate) input: Input,
     pub(crate) output: Output,
     /// Whether the client is in the list of those with output that is not sealed yet.

@@ -18,6 +18,13 @@ pub struct Usage {
     pub unsupported: BTreeSet<String>,
 }
 
+#[derive(Debug)]
+pub struct CommitError {
+    pub message: String,
+    /// Another program holds the database's write lock, so the writes should wait before they fail.
+    pub is_locked: bool,
+}
+
 /// Errors are messages for clients and the log.
 pub trait Host: Send + 'static {
     /// Returns the time at which keys expire, in milliseconds since 1970. Timeouts of blocking commands use real time instead.
@@ -41,5 +48,5 @@ pub trait Host: Send + 'static {
     fn load(&self) -> impl Future<Output = Result<(DataVersion, Vec<Change>), String>>;
 
     /// Stores all changes or none. Must fail if the data no longer has the version that was loaded.
-    fn commit(&self, version: DataVersion, changes: Vec<Change>) -> impl Future<Output = Result<(), String>>;
+    fn commit(&self, version: DataVersion, changes: Vec<Change>) -> impl Future<Output = Result<(), CommitError>>;
 }

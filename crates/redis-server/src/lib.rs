@@ -12,6 +12,7 @@ mod listener;
 mod output;
 mod port;
 mod recorder;
+mod recovery;
 pub mod resp;
 mod server;
 mod socket;
@@ -19,7 +20,7 @@ mod state;
 mod testing;
 
 pub use crate::client::ClientId;
-pub use crate::host::{DataVersion, Host, Usage};
+pub use crate::host::{CommitError, DataVersion, Host, Usage};
 pub use crate::limits::Limits;
 pub use crate::listener::{Listener, StartError};
 pub use crate::port::{PortStatus, RedisPort};

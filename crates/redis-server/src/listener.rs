@@ -1,7 +1,8 @@
-//! The server's thread: accepts connections on loopback, commits changes, and reloads the data when that fails.
+//! The server's thread: accepts connections on loopback, commits changes, and reloads the data when it is replaced.
 
 use crate::socket::{self, Shared};
-use crate::{Host, Limits, Server};
+use crate::{CommitError, Host, Limits, Server};
+use onceover_broker::common::limits::LOCK_TIMEOUT;
 use onceover_keyspace::{Error, Keyspace};
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -18,7 +19,7 @@ use tokio::time::{Instant, sleep};
 
 /// Lua's compiler and deeply nested values need more than the default in an unoptimized build.
 const STACK_BYTES: usize = 16 << 20;
-/// The pause after a failed commit or accept, so that a full disk does not cause constant reloads.
+/// The pause after a failed commit or accept, so that a full disk does not cause constant retries.
 const AFTER_FAILURE: Duration = Duration::from_millis(200);
 const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 const LOAD_RETRY: Duration = Duration::from_secs(5);
@@ -165,7 +166,7 @@ async fn load<H: Host>(shared: &Shared<H>) -> Result<Keyspace, String> {
 }
 
 async fn commit_until_stopped<H: Host>(shared: &Shared<H>, mut requests: UnboundedReceiver<Request>) {
-    let (mut versions, mut is_loaded) = (shared.host.data_version(), true);
+    let (mut versions, mut is_loaded, mut outage) = (shared.host.data_version(), true, Outage::default());
     loop {
         let request = tokio::select! {
             biased;
@@ -181,8 +182,14 @@ async fn commit_until_stopped<H: Host>(shared: &Shared<H>, mut requests: Unbound
             tokio::task::spawn_blocking(move || drop(data));
             is_loaded = true;
             shared.wake();
-        } else if committed.is_err() || !is_loaded {
-            is_loaded = reload(shared, committed.err()).await;
+        } else if stale_data_error(shared).is_some() || !is_loaded {
+            is_loaded = reload(shared).await;
+        } else {
+            match committed {
+                Ok(true) => outage = Outage::default(),
+                Ok(false) => {}
+                Err(error) => outage.roll_back(shared, error).await,
+            }
         }
         if let Some(request) = request {
             let mut server = shared.server.borrow_mut();
@@ -194,16 +201,52 @@ async fn commit_until_stopped<H: Host>(shared: &Shared<H>, mut requests: Unbound
     }
 }
 
-/// Closes the connections if a commit has failed, and loads the stored data. Returns whether that succeeded.
-async fn reload<H: Host>(shared: &Shared<H>, failure: Option<Error>) -> bool {
-    if let Some(error) = failure {
-        shared.server.borrow_mut().abort(&error);
-        shared.has_panicked.set(false);
+/// The failed commits since the last one that succeeded.
+#[derive(Default)]
+struct Outage {
+    is_logged: bool,
+    /// When the waiting writes first found the database locked.
+    locked_at: Option<Instant>,
+}
+
+impl Outage {
+    /// Undoes a failed commit, and serves only reads for a moment.
+    async fn roll_back<H: Host>(&mut self, shared: &Shared<H>, CommitError { message, is_locked }: CommitError) {
+        let may_wait = is_locked && self.locked_at.get_or_insert_with(Instant::now).elapsed() < LOCK_TIMEOUT;
+        if !may_wait && !std::mem::replace(&mut self.is_logged, true) {
+            tracing::error!(error = message, "cannot store the writes of Redis clients");
+        }
+        shared.server.borrow_mut().roll_back((!may_wait).then(|| storage_error(message)).as_ref());
         shared.wake();
-        if !shared.is_replaced() {
+        sleep(AFTER_FAILURE).await;
+        let has_waiting = shared.server.borrow_mut().resume_writes();
+        self.locked_at.take_if(|_| !may_wait || !has_waiting);
+        shared.wake();
+    }
+}
+
+/// Returns why the data in memory must be discarded instead of committed.
+fn stale_data_error<H: Host>(shared: &Shared<H>) -> Option<Error> {
+    if shared.has_panicked.get() {
+        return Some(Error::fixed("ERR Internal error in Onceover. The command was not stored. See the broker's log."));
+    }
+    shared.is_replaced().then_some(Error::fixed("ERR The database was restored or reset. The command was not stored."))
+}
+
+/// Discards stale data, and loads the stored data. Returns whether that succeeded.
+async fn reload<H: Host>(shared: &Shared<H>) -> bool {
+    match stale_data_error(shared) {
+        Some(error) if shared.has_panicked.replace(false) => {
             tracing::error!(error = &*error.0, "closing the Redis connections and reloading their data");
+            shared.server.borrow_mut().abort(&error);
+            shared.wake();
             sleep(AFTER_FAILURE).await;
         }
+        Some(error) => {
+            shared.server.borrow_mut().unload(&error);
+            shared.wake();
+        }
+        None => {}
     }
     let data = load(shared).await.inspect_err(|error| tracing::error!(error, "cannot load the Redis data"));
     let is_loaded = data.is_ok();
@@ -212,20 +255,17 @@ async fn reload<H: Host>(shared: &Shared<H>, failure: Option<Error>) -> bool {
     is_loaded
 }
 
-/// Commits the pending changes. After an error, the data in memory differs from the stored data.
-async fn commit<H: Host>(shared: &Shared<H>) -> Result<(), Error> {
-    if shared.has_panicked.get() {
-        return Err(Error::fixed("ERR Internal error in Onceover. The command was not stored. See the broker's log."));
+/// Commits the pending changes unless the data is stale. Returns whether it stored any.
+async fn commit<H: Host>(shared: &Shared<H>) -> Result<bool, CommitError> {
+    if stale_data_error(shared).is_some() {
+        return Ok(false);
     }
-    if shared.is_replaced() {
-        return Err(Error::fixed("ERR The database was restored or reset. The command was not stored."));
-    }
-    let Some(changes) = shared.server.borrow_mut().begin_commit() else { return Ok(()) };
+    let Some(changes) = shared.server.borrow_mut().begin_commit() else { return Ok(false) };
     shared.wake();
-    shared.host.commit(shared.loaded_version.get(), changes).await.map_err(storage_error)?;
+    shared.host.commit(shared.loaded_version.get(), changes).await?;
     shared.server.borrow_mut().committed();
     shared.wake();
-    Ok(())
+    Ok(true)
 }
 
 fn storage_error(message: String) -> Error {
@@ -234,7 +274,10 @@ fn storage_error(message: String) -> Error {
 
 async fn close<H: Host>(shared: &Shared<H>) {
     shared.server.borrow_mut().suspend();
-    let error = commit(shared).await.err().unwrap_or(Error::fixed("ERR The server is shutting down."));
+    let error = match commit(shared).await {
+        Ok(_) => stale_data_error(shared).unwrap_or(Error::fixed("ERR The server is shutting down.")),
+        Err(error) => storage_error(error.message),
+    };
     shared.server.borrow_mut().abort(&error);
     shared.has_panicked.set(false);
     shared.wake();

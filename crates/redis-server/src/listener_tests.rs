@@ -1,6 +1,6 @@
 //! Failed commits and replaced data, over real sockets.
 
-use crate::{DataVersion, Host, Limits, Listener, StartError};
+use crate::{CommitError, DataVersion, Host, Limits, Listener, StartError};
 use onceover_keyspace::Change;
 use std::io::{BufRead, BufReader, Write};
 use std::net::{Shutdown, TcpStream};
@@ -37,9 +37,9 @@ impl Host for Arc<Disk> {
         if self.is_unreadable.load(SeqCst) { Err("unreadable".to_owned()) } else { Ok(loaded) }
     }
 
-    async fn commit(&self, version: DataVersion, changes: Vec<Change>) -> Result<(), String> {
+    async fn commit(&self, version: DataVersion, changes: Vec<Change>) -> Result<(), CommitError> {
         if self.is_full.load(SeqCst) || version != *self.version.borrow() {
-            return Err("the disk is full".to_owned());
+            return Err(CommitError { message: "the disk is full".to_owned(), is_locked: false });
         }
         self.rows.lock().unwrap().extend(changes);
         Ok(())
@@ -76,10 +76,9 @@ fn start() -> (Arc<Disk>, Listener, Connection) {
 
 #[test]
 fn a_failed_commit_is_an_error_and_keeps_what_was_acknowledged() {
-    let (disk, listener, mut connection) = start();
+    let (disk, _listener, mut connection) = start();
     disk.is_full.store(true, SeqCst);
-    assert_eq!([connection.ask("set lost 1"), connection.read()], ["-ERR Storage error: the disk is full", ""]);
-    let mut connection = Connection::to(&listener);
+    assert_eq!(connection.ask("set lost 1"), "-ERR Storage error: the disk is full");
     assert_eq!([connection.ask("exists kept"), connection.ask("exists lost")], [":1", ":0"]);
     disk.is_full.store(false, SeqCst);
     assert_eq!(connection.ask("set later 1"), "+OK");
@@ -101,7 +100,9 @@ fn data_that_cannot_be_loaded_is_an_error_and_never_an_empty_database() {
     disk.is_unreadable.store(true, SeqCst);
     disk.version.send_replace(1);
     assert_eq!(connection.read(), "");
-    assert_eq!(Connection::to(&listener).ask("dbsize"), "-ERR Storage error: unreadable");
+    let mut connection = Connection::to(&listener);
+    let replies = ["dbsize", "select 1", "info cluster"].map(|line| connection.ask(line));
+    assert_eq!(replies, ["-ERR Storage error: unreadable", "+OK", "$30"]);
     assert!(matches!(Listener::start(0, disk, Limits::default()), Err(StartError::Data(_))));
 }
 

@@ -1,6 +1,8 @@
 //! A client's replies on their way out. They pass three marks in order: sealed for a commit, released by that commit, and sent.
 
 use crate::limits::IDLE_BUFFER_BYTES;
+use crate::recovery::Request;
+use std::collections::VecDeque;
 
 #[derive(Default)]
 pub(crate) struct Output {
@@ -8,35 +10,38 @@ pub(crate) struct Output {
     sent: usize,
     released: usize,
     sealed: usize,
-    /// How many requests were answered after the `sealed` mark, and between `released` and `sealed`.
-    open_requests: usize,
+    /// The requests whose replies are not released yet, and how many of them are sealed.
+    requests: VecDeque<Request>,
     sealed_requests: usize,
+    pub(crate) request_bytes: usize,
 }
 
 impl Output {
-    pub(crate) fn count_request(&mut self) {
-        self.open_requests += 1;
-    }
-
-    /// Takes back the count of a request that is answered later, because it blocks.
-    pub(crate) fn uncount_request(&mut self) {
-        self.open_requests -= 1;
+    /// Keeps a request until its reply is released.
+    pub(crate) fn keep(&mut self, request: Request) {
+        self.request_bytes += request.bytes();
+        self.requests.push_back(request);
     }
 
     pub(crate) fn seal(&mut self) {
-        self.sealed = self.bytes.len();
-        self.sealed_requests += std::mem::take(&mut self.open_requests);
+        (self.sealed, self.sealed_requests) = (self.bytes.len(), self.requests.len());
     }
 
     pub(crate) fn release(&mut self) {
-        (self.released, self.sealed_requests) = (self.sealed, 0);
+        self.released = self.sealed;
+        for request in self.requests.drain(..std::mem::take(&mut self.sealed_requests)) {
+            self.request_bytes -= request.bytes();
+        }
+        if self.requests.is_empty() {
+            self.requests.shrink_to(IDLE_BUFFER_BYTES / size_of::<Request>());
+        }
     }
 
-    /// Drops everything that was not released, and returns how many requests it answered.
-    pub(crate) fn retract(&mut self) -> usize {
+    /// Drops everything that was not released, and returns the requests that it answered.
+    pub(crate) fn retract(&mut self) -> VecDeque<Request> {
         self.bytes.truncate(self.released);
-        self.sealed = self.released;
-        std::mem::take(&mut self.open_requests) + std::mem::take(&mut self.sealed_requests)
+        (self.sealed, self.sealed_requests, self.request_bytes) = (self.released, 0, 0);
+        std::mem::take(&mut self.requests)
     }
 
     pub(crate) fn sendable(&self) -> &[u8] {

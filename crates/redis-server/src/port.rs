@@ -1,6 +1,6 @@
 //! A broker's Redis port, which can be turned on and off while the broker runs.
 
-use crate::{DataVersion, Host, Limits, Listener, Server, StartError, Usage};
+use crate::{CommitError, DataVersion, Host, Limits, Listener, Server, StartError, Usage};
 use onceover_broker::BrokerHandle;
 use onceover_keyspace::Change;
 use std::net::SocketAddr;
@@ -140,7 +140,8 @@ impl Host for BrokerHost {
         self.broker.load_keyspace().await.map_err(|error| error.to_string())
     }
 
-    async fn commit(&self, version: DataVersion, changes: Vec<Change>) -> Result<(), String> {
-        self.broker.commit_keyspace(version, changes).await.map_err(|error| error.to_string())
+    async fn commit(&self, version: DataVersion, changes: Vec<Change>) -> Result<(), CommitError> {
+        let committed = self.broker.commit_keyspace(version, changes).await;
+        committed.map_err(|error| CommitError { message: error.to_string(), is_locked: error.is_locked() })
     }
 }

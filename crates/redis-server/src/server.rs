@@ -6,6 +6,7 @@ use crate::client::{Client, ClientId, Input};
 use crate::commands::Executor;
 use crate::host::Usage;
 use crate::limits::{COMMANDS_PER_TURN, IDLE_BUFFER_BYTES, Limits, PENDING_BYTES_MAX, UNAUTHENTICATED_REQUEST_BYTES};
+use crate::recovery::Storage;
 use crate::resp::ParseError;
 use crate::state::State;
 use crate::testing::RedisWorkload;
@@ -33,19 +34,18 @@ pub enum Progress {
     Closing,
 }
 
-enum Mode {
-    Serving,
-    /// Requests wait until there is data.
-    Suspended,
-    /// The data cannot be loaded, so each client gets this error and is closed.
-    Unavailable(Error),
+/// The replies and adds that wait for one commit.
+struct Batch {
+    clients: Vec<ClientId>,
+    last_add: i64,
 }
 
 pub struct Server {
     executor: Executor,
-    mode: Mode,
-    /// The clients whose output waits for the commit in progress.
-    committing: Option<Vec<ClientId>>,
+    /// Requests wait until there is data.
+    is_suspended: bool,
+    committing: Option<Batch>,
+    last_stored_add: i64,
     paused: Vec<ClientId>,
     last_id: ClientId,
 }
@@ -59,7 +59,14 @@ impl Server {
     pub fn new(limits: Limits, lets_in: impl Fn(Option<&str>) -> bool + 'static, now: i64) -> Result<Server, Error> {
         let state = Rc::new(RefCell::new(State::new(limits, Box::new(lets_in), now)));
         let executor = Executor { scripts: Scripts::new(state.clone(), limits.scripts)?, state };
-        Ok(Server { executor, mode: Mode::Suspended, committing: None, paused: Vec::new(), last_id: 0 })
+        Ok(Server {
+            executor,
+            is_suspended: true,
+            committing: None,
+            last_stored_add: 0,
+            paused: Vec::new(),
+            last_id: 0,
+        })
     }
 
     /// Calls `report` whenever the usage changes.
@@ -67,19 +74,20 @@ impl Server {
         self.executor.state().report = Box::new(report);
     }
 
-    /// Starts serving the data, or refusing clients with the reason why there is none. The server must not be serving.
+    /// Starts serving the data, or answering data commands with the reason why there is none. The server must not be serving.
     pub fn resume(&mut self, data: Result<Keyspace, Error>) {
         let mut state = self.executor.state();
-        (state.keyspace, self.mode) = match data {
-            Ok(keyspace) => (keyspace, Mode::Serving),
-            Err(error) => (Keyspace::default(), Mode::Unavailable(error)),
+        self.is_suspended = false;
+        (state.keyspace, state.storage) = match data {
+            Ok(keyspace) => (keyspace, Storage::Writable),
+            Err(error) => (Keyspace::default(), Storage::Unavailable(error)),
         };
         state.woken.append(&mut self.paused);
     }
 
     /// Stops executing requests. Changes that were already made can still be committed.
     pub fn suspend(&mut self) {
-        self.mode = Mode::Suspended;
+        self.is_suspended = true;
     }
 
     pub fn connect(&mut self, address: String, now: i64) -> ClientId {
@@ -149,7 +157,8 @@ impl Server {
     /// Executes one request, or returns why there is none to execute.
     fn step(&mut self, id: ClientId, input: &mut Input) -> Option<Progress> {
         let mut state = self.executor.state();
-        let is_behind = state.keyspace.has_writes() && state.keyspace.pending_bytes() > PENDING_BYTES_MAX;
+        let is_behind = state.keyspace.has_writes() && state.pending_bytes() > PENDING_BYTES_MAX;
+        let are_writes_paused = state.storage == Storage::Paused;
         let (now, request_bytes, client) = (state.now, state.limits.request_bytes, state.client());
         if client.is_closing {
             return Some(Progress::Closing);
@@ -157,15 +166,23 @@ impl Server {
         if let Some(blocked) = &client.blocked {
             return Some(Progress::Blocked { ticket: blocked.ticket, timeout: blocked.wait.timeout });
         }
-        if input.start < input.bytes.len() && (is_behind || matches!(self.mode, Mode::Suspended)) {
+        if client.output.request_bytes > PENDING_BYTES_MAX {
+            return Some(Progress::Paused);
+        }
+        let has_requests = input.start < input.bytes.len() || !client.requeued.is_empty();
+        if has_requests && (is_behind || self.is_suspended || are_writes_paused && client.waits_for_storage) {
             self.paused.extend((self.paused.last() != Some(&id)).then_some(id));
             return Some(Progress::Paused);
         }
+        if let Some(request) = client.requeued.pop_front() {
+            drop(state);
+            self.executor.repeat(request);
+            return None;
+        }
         let bytes_max = if client.is_authenticated { request_bytes } else { UNAUTHENTICATED_REQUEST_BYTES };
-        let error = match (input.parser.parse(&input.bytes[input.start..], bytes_max), &self.mode) {
-            (Ok(None), _) => return Some(Progress::NeedsInput),
-            (Ok(Some(_)), Mode::Unavailable(error)) => Some(error.clone()),
-            (Ok(Some((args, len))), _) => {
+        let error = match input.parser.parse(&input.bytes[input.start..], bytes_max) {
+            Ok(None) => return Some(Progress::NeedsInput),
+            Ok(Some((args, len))) => {
                 (client.active_at, input.start) = (now, input.start + len);
                 drop(state);
                 if !args.is_empty() {
@@ -173,14 +190,14 @@ impl Server {
                 }
                 return None;
             }
-            (Err(ParseError::Http), _) => {
+            Err(ParseError::Http) => {
                 tracing::warn!(client = client.address, "Redis connection closed: the client sent an HTTP request");
                 None
             }
-            (Err(ParseError::TooLarge), _) => {
+            Err(ParseError::TooLarge) => {
                 Some(Error::new(format!("ERR Protocol error: the request is larger than {bytes_max} bytes")))
             }
-            (Err(ParseError::Malformed(what)), _) => Some(Error::new(format!("ERR Protocol error: {what}"))),
+            Err(ParseError::Malformed(what)) => Some(Error::new(format!("ERR Protocol error: {what}"))),
         };
         error.into_iter().for_each(|error| state.send(id, &Reply::Error(error)));
         state.close(id);
@@ -198,7 +215,7 @@ impl Server {
         self.committing.is_none() && self.executor.state().keyspace.has_writes()
     }
 
-    /// Takes the changes for one commit. Follow it with [`Server::committed`] or [`Server::abort`].
+    /// Takes the changes for one commit. Follow it with [`Server::committed`], [`Server::roll_back`] or [`Server::unload`].
     pub fn begin_commit(&mut self) -> Option<Vec<Change>> {
         if !self.needs_commit() {
             return None;
@@ -210,39 +227,68 @@ impl Server {
     }
 
     pub fn committed(&mut self) {
-        let clients = self.committing.take().unwrap_or_default();
-        self.release(clients);
+        self.executor.state().keyspace.committed();
+        if let Some(batch) = self.committing.take() {
+            self.release(batch);
+        }
         self.release_if_committed();
     }
 
-    /// Discards the data and suspends the server. Every request whose reply was not released gets `error` instead, and all
-    /// connections are closed, as in a restart.
-    pub fn abort(&mut self, error: &Error) {
-        (self.mode, self.committing) = (Mode::Suspended, None);
+    /// Returns to the stored data after a failed commit, and pauses writes until [`Server::resume_writes`]. Requests that wrote
+    /// get the error, if there is one. All others are answered again.
+    pub fn roll_back(&mut self, error: Option<&Error>) {
+        self.committing = None;
         let mut state = self.executor.state();
+        state.storage = Storage::Paused;
+        state.keyspace.roll_back();
+        state.adds.truncate(self.last_stored_add);
         let ids: Vec<ClientId> = state.clients.keys().copied().collect();
-        for id in ids {
-            let Some(client) = state.clients.get_mut(&id) else { continue };
-            for _ in 0..client.output.retract() {
-                client.encoder(usize::MAX).reply(&Reply::Error(error.clone()));
-            }
-            client.output.seal();
-            client.output.release();
-            state.close(id);
+        ids.iter().for_each(|id| state.requeue(*id, error));
+        state.woken.extend(ids);
+    }
+
+    /// Returns whether any request has been waiting.
+    pub fn resume_writes(&mut self) -> bool {
+        let mut state = self.executor.state();
+        state.storage = Storage::Writable;
+        state.serve_waiters();
+        state.woken.append(&mut self.paused);
+        let has_waiting = state.clients.values().any(|client| !client.requeued.is_empty());
+        drop(state);
+        self.release_if_committed();
+        has_waiting
+    }
+
+    /// Discards the data and suspends the server. Closes the clients that have used the data, as in a restart, after giving
+    /// `error` to their unreleased writes. Clients that are still connecting continue.
+    pub fn unload(&mut self, error: &Error) {
+        (self.is_suspended, self.committing, self.last_stored_add) = (true, None, 0);
+        let mut state = self.executor.state();
+        let clients: Vec<_> = state.clients.iter().map(|(id, client)| (*id, client.has_used_data)).collect();
+        for (id, has_used_data) in clients {
+            if has_used_data { state.abort_client(id, error) } else { state.requeue(id, None) }
         }
         state.own_messages.clear();
         state.unload();
     }
 
+    /// Discards the data as [`Server::unload`] does, but closes every client.
+    pub fn abort(&mut self, error: &Error) {
+        let ids: Vec<ClientId> = self.executor.state().clients.keys().copied().collect();
+        ids.into_iter().for_each(|id| self.executor.state().abort_client(id, error));
+        self.unload(error);
+    }
+
     /// Discards the data of an ephemeral broker, and returns it for another thread to free. Clients stay connected and keep
     /// waiting. Those of Onceover are closed, so that they read everything again.
     pub fn reset(&mut self) -> impl Send + use<> {
-        self.mode = Mode::Serving;
+        self.is_suspended = false;
         let data = {
             let state = &mut *self.executor.state();
             state.woken.append(&mut self.paused);
             let inspectors = state.clients.iter().filter(|(_, client)| client.is_inspector);
             inspectors.map(|(id, _)| *id).collect::<Vec<_>>().into_iter().for_each(|id| state.close(id));
+            state.storage = Storage::Writable;
             state.wake_workers(b"");
             state.unload()
         };
@@ -318,12 +364,12 @@ impl Server {
 
     fn release_if_committed(&mut self) {
         if self.committing.is_none() && !self.needs_commit() {
-            let clients = self.seal();
-            self.release(clients);
+            let batch = self.seal();
+            self.release(batch);
         }
     }
 
-    fn seal(&mut self) -> Vec<ClientId> {
+    fn seal(&mut self) -> Batch {
         let mut state = self.executor.state();
         let ids = std::mem::take(&mut state.unsealed);
         for id in &ids {
@@ -332,10 +378,11 @@ impl Server {
                 client.is_listed = false;
             }
         }
-        ids
+        Batch { clients: ids, last_add: state.adds.last_number() }
     }
 
-    fn release(&mut self, mut ids: Vec<ClientId>) {
+    fn release(&mut self, Batch { clients: mut ids, last_add }: Batch) {
+        self.last_stored_add = last_add;
         let mut state = self.executor.state();
         for id in &ids {
             state.clients.get_mut(id).into_iter().for_each(|client| client.output.release());

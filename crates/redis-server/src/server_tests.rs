@@ -43,6 +43,11 @@ impl Test {
         self.read(id)
     }
 
+    fn fail_commit(&mut self) {
+        self.0.begin_commit().unwrap();
+        self.0.roll_back(Some(&Error::fixed("ERR full")));
+    }
+
     fn is_closed(&mut self, id: ClientId) -> bool {
         self.0.process(id, 0) == Progress::Closing
     }
@@ -67,17 +72,83 @@ fn nothing_that_follows_a_change_leaves_before_its_commit() {
 }
 
 #[test]
-fn a_failed_commit_turns_every_held_reply_into_an_error() {
+fn after_a_failed_commit_only_writes_get_the_error_and_reads_see_the_stored_data() {
     let mut test = open();
-    test.send(1, "ping");
-    test.send(2, "blpop list 0");
-    test.send(3, "blpop other 0");
-    test.send(1, "rpush list x");
-    test.0.begin_commit().unwrap();
-    test.send(1, "llen list");
-    test.0.abort(&Error::fixed("ERR full"));
-    assert_eq!([1, 2, 3].map(|id| test.read(id)), ["+PONG -ERR full -ERR full", "-ERR full", ""]);
-    assert_eq!([1, 2, 3].map(|id| test.is_closed(id)), [true; 3]);
+    test.ask(1, "set a stored");
+    test.send(1, "set a lost\nget a\nselect 1\nmulti\nset b 1\nexec\nget a\nping");
+    test.send(2, "multi\nget a\nexec\ninfo keyspace");
+    test.send(3, "get a\ndel a\nquit");
+    test.fail_commit();
+    assert_eq!(test.ask(1, ""), "-ERR full $6 stored +OK +OK +QUEUED -ERR full $-1 +PONG");
+    assert_eq!(test.ask(2, ""), "+OK +QUEUED *1 $6 stored $34 # Keyspace db0:keys=1,expires=0");
+    assert_eq!(test.ask(3, ""), "$6 stored -ERR full +OK");
+    assert_eq!([1, 2, 3].map(|id| test.is_closed(id)), [false, false, true]);
+    assert_eq!(test.ask(1, "multi\nset b 2\nexec\nexists a b"), "+OK +QUEUED");
+    test.0.resume_writes();
+    assert_eq!(test.ask(1, ""), "*1 +OK :1");
+}
+
+#[test]
+fn waits_and_subscriptions_outlast_a_failed_commit() {
+    let mut test = open();
+    let push = request(&["eval", "redis.call('publish', 'news', 'x') redis.call('rpush', 'list', 'x')", "0"]);
+    test.ask(3, "subscribe news");
+    test.send(2, "blpop list 0\nping\nblpop other 0");
+    test.send(1, &push);
+    test.send(2, "");
+    test.fail_commit();
+    test.send(1, &push);
+    assert_eq!([1, 2, 3].map(|id| test.ask(id, "")), ["-ERR full", "", ""]);
+    test.0.resume_writes();
+    assert_eq!([1, 2, 3].map(|id| test.ask(id, "")), ["$-1", "*2 $4 list $1 x +PONG", "*3 $7 message $4 news $1 x"]);
+    test.ask(1, "rpush other y");
+    assert_eq!(test.read(2), "*2 $5 other $1 y");
+}
+
+#[test]
+fn a_completion_waits_until_it_can_be_stored() {
+    let mut test = open();
+    test.ask(1, "hset q:1 opts {}\nset q:1:lock token");
+    test.send(2, &request(&["eval", "redis.call('del', 'q:1:lock') return redis.call('incr', 'completed')", "0"]));
+    for _ in 0..3 {
+        test.fail_commit();
+        assert_eq!([test.ask(2, ""), test.ask(1, "exists completed")], ["", ":0"]);
+        test.0.resume_writes();
+        test.send(2, "");
+    }
+    assert_eq!(test.ask(2, ""), ":1");
+}
+
+#[test]
+fn replaced_data_closes_only_the_clients_that_used_it() {
+    let mut test = open();
+    test.send(1, "set a 1\nping\nget a");
+    test.send(2, "select 1\ninfo keyspace");
+    test.0.unload(&Error::fixed("ERR restored"));
+    test.0.resume(Ok(Keyspace::default()));
+    assert_eq!([1, 2].map(|id| test.ask(id, "")), ["-ERR restored +PONG", "+OK $12 # Keyspace"]);
+    assert_eq!([1, 2].map(|id| test.is_closed(id)), [true, false]);
+}
+
+#[test]
+fn a_stopped_script_leaves_no_writes_or_messages_but_a_failed_one_does() {
+    let mut limits = Limits { memory: 100_000, ..Limits::default() };
+    (limits.scripts.steps, limits.scripts.memory) = (10_000, 8 << 20);
+    for (ending, is_kept) in [
+        ("while true do end", false),
+        ("string.rep('x', 2^24)", false),
+        ("for i = 1, 999 do redis.pcall('set', 'b', string.rep('x', 9999)) end", false),
+        ("error('mine')", true),
+        ("redis.call('lpush', 'a', 1)", true),
+    ] {
+        let mut test = Test::new(limits, None);
+        test.ask(2, "subscribe news");
+        test.send(1, "set a 1");
+        let script = format!("redis.call('incr', 'a') redis.call('publish', 'news', 'x') {ending}");
+        assert_eq!(test.ask(1, &request(&["eval", &script, "0"])).contains("Its writes were undone"), !is_kept);
+        assert_eq!(test.ask(1, "get a\ndbsize"), if is_kept { "$1 2 :1" } else { "$1 1 :1" }, "{ending}");
+        assert_eq!(test.read(2).contains("message"), is_kept, "{ending}");
+    }
 }
 
 #[test]

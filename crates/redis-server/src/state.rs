@@ -5,6 +5,7 @@ use crate::commands::{self, Handler, Target};
 use crate::host::Usage;
 use crate::limits::Limits;
 use crate::recorder::{AddLog, Record};
+use crate::recovery::Storage;
 use crate::testing::Testing;
 use hashbrown::HashMap;
 use onceover_keyspace::{Access, Bytes, Command, Error, Keyspace, Reply, Wait};
@@ -22,6 +23,7 @@ pub(crate) type Authenticator = Box<dyn Fn(Option<&str>) -> bool>;
 
 pub(crate) struct State {
     pub(crate) keyspace: Keyspace,
+    pub(crate) storage: Storage,
     pub(crate) adds: AddLog,
     /// Identifies the loaded data, so that a client notices a restart, restore or reset.
     pub(crate) run_id: u64,
@@ -57,6 +59,8 @@ pub(crate) struct State {
 pub(crate) struct ScriptRun {
     pub(crate) is_read_only: bool,
     pub(crate) has_written: bool,
+    /// The length of each subscriber's output before the script's first message to it. `None` between scripts.
+    pub(crate) recipients: Option<BTreeMap<ClientId, usize>>,
 }
 
 fn new_run_id() -> u64 {
@@ -67,6 +71,7 @@ impl State {
     pub(crate) fn new(limits: Limits, lets_in: Authenticator, now: i64) -> State {
         State {
             keyspace: Keyspace::default(),
+            storage: Storage::Writable,
             adds: AddLog::default(),
             run_id: new_run_id(),
             limits,
@@ -123,10 +128,15 @@ impl State {
         self.keyspace.memory() > self.limits.memory
     }
 
-    /// Returns whether a running script or transaction must be refused further data. Stopping one halfway can damage a queue,
-    /// so it may exceed the limit by half.
+    /// Returns whether a running script or transaction must be refused further data. Redis lets it finish, so it may
+    /// exceed the limit by half.
     pub(crate) fn is_overfull(&self) -> bool {
-        self.keyspace.memory() + self.keyspace.pending_bytes() > self.limits.memory + self.limits.memory / 2
+        self.keyspace.memory() + self.pending_bytes() > self.limits.memory + self.limits.memory / 2
+    }
+
+    /// Returns the estimated memory that the next commit frees.
+    pub(crate) fn pending_bytes(&self) -> usize {
+        self.keyspace.pending_bytes() + self.keyspace.undo_bytes()
     }
 
     pub(crate) fn execute(&mut self, command: &Command, args: &[&[u8]]) -> (Reply, Option<Wait>) {
@@ -163,8 +173,13 @@ impl State {
 
     /// Appends to a client's output. Nothing is sent before the changes made so far are committed.
     pub(crate) fn send(&mut self, id: ClientId, reply: &Reply) {
+        let bytes_max = self.limits.client_bytes;
+        self.write(id, |client| client.encoder(bytes_max).reply(reply));
+    }
+
+    pub(crate) fn write(&mut self, id: ClientId, append: impl FnOnce(&mut Client)) {
         let Some(client) = self.clients.get_mut(&id).filter(|client| !client.is_closing) else { return };
-        client.encoder(self.limits.client_bytes).reply(reply);
+        append(client);
         if !std::mem::replace(&mut client.is_listed, true) {
             self.unsealed.push(id);
         }
@@ -175,7 +190,7 @@ impl State {
     pub(crate) fn account(&mut self, id: ClientId) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         let memory = client.memory();
-        let counted = memory + client.input.bytes.len() + client.input.parser.memory();
+        let counted = memory + client.input.bytes.len() + client.input.parser.memory() + client.output.request_bytes;
         let previous = std::mem::replace(&mut client.counted_bytes, counted);
         self.all_clients_bytes = self.all_clients_bytes - previous + counted;
         // When all clients together have too much, those with more than an equal share must go.
@@ -213,35 +228,46 @@ impl State {
             self.keyspace.unobserve(db, &name);
         }
     }
+}
 
-    fn call_from_script(&mut self, args: &[&[u8]]) -> Result<Reply, Error> {
-        let command = match self.resolve(args)? {
-            Target::Data(command) => command,
-            Target::Server(command) => match command.handler {
-                Handler::Anywhere(handler) => return handler(self, args),
-                _ => return Err(Error::fixed("ERR This Redis command is not allowed from script")),
+impl onceover_lua::Host for State {
+    fn call(&mut self, args: &[&[u8]]) -> Result<Reply, Error> {
+        let refuse = |text| Ok(Reply::Error(Error::fixed(text)));
+        let command = match self.resolve(args) {
+            Ok(Target::Data(command)) => command,
+            Ok(Target::Server(command)) => match command.handler {
+                Handler::Anywhere(handler) => return Ok(handler(self, args).into()),
+                _ => return refuse("ERR This Redis command is not allowed from script"),
             },
+            Err(error) => return Ok(Reply::Error(error)),
         };
         if command.access != Access::Read {
             if self.script.is_read_only {
-                return Err(Error::fixed("ERR Write commands are not allowed from read-only scripts."));
+                return refuse("ERR Write commands are not allowed from read-only scripts.");
             }
-            let is_full = if self.script.has_written { self.is_overfull() } else { self.is_full() };
-            if is_full && command.access == Access::Grow {
+            if self.storage == Storage::Paused {
+                self.client().waits_for_storage = true;
+                return Err(Error::fixed("ERR Writes are paused."));
+            }
+            if !self.script.has_written && command.access == Access::Grow && self.is_full() {
+                return Ok(Reply::Error(OUT_OF_MEMORY));
+            }
+            // Removing data is allowed when memory is full, unless the script's own changes exceed the limit.
+            let may_be_stopped = command.access == Access::Grow || self.keyspace.undo_bytes() > self.limits.memory;
+            if may_be_stopped && self.is_overfull() {
                 return Err(OUT_OF_MEMORY);
             }
             self.script.has_written = true;
+            self.detect_worker(command.name, args);
         }
         if let Some(testing) = &mut self.testing {
             testing.observe(self.clients[&self.current].db, self.current, command.name, args);
         }
         Ok(self.execute(command, args).0)
     }
-}
 
-impl onceover_lua::Host for State {
-    fn call(&mut self, args: &[&[u8]]) -> Reply {
-        self.call_from_script(args).into()
+    fn key_count(&self) -> usize {
+        self.keyspace.key_counts().nth(self.clients[&self.current].db.into()).map_or(0, |(keys, _)| keys)
     }
 
     fn has_command(&self, name: &[u8]) -> bool {

@@ -99,8 +99,7 @@ fn rename(context: &mut Context, args: Args, replaces: bool) -> Result<bool, Err
         return Ok(false);
     }
     context.delete(to);
-    let entry = context.keyspace.detach(context.db, from).ok_or(Error::NO_SUCH_KEY)?;
-    context.keyspace.attach(context.db, to.into(), entry);
+    context.keyspace.rename(context.db, from, to.into());
     Ok(true)
 }
 

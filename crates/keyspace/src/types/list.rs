@@ -2,6 +2,7 @@
 
 use crate::Bytes;
 use crate::change::Log;
+use crate::types::ElementStep;
 use std::collections::VecDeque;
 use std::ops::Range;
 
@@ -17,6 +18,16 @@ pub(crate) enum End {
 #[derive(Default)]
 pub(crate) struct List {
     items: VecDeque<(i64, Bytes)>,
+}
+
+pub(crate) enum ListStep {
+    Inserted(usize),
+    Replaced(usize, Bytes),
+    Removed(usize, i64, Bytes),
+    /// These items are no longer in the order of their positions.
+    Reordered(Range<usize>),
+    /// The index of the first item, and the previous positions.
+    Renumbered(usize, Box<[i64]>),
 }
 
 /// Encodes a position so that the bytes sort like the numbers.
@@ -46,13 +57,15 @@ impl List {
     pub(crate) fn pop(&mut self, end: End, log: &mut Log) -> Option<Bytes> {
         let (position, item) = if end == End::Left { self.items.pop_front() } else { self.items.pop_back() }?;
         log.delete(row_name(position), item.len());
+        let index = if end == End::Left { 0 } else { self.len() };
+        log.step(ElementStep::List(ListStep::Removed(index, position, item.clone())));
         Some(item)
     }
 
     pub(crate) fn set(&mut self, index: usize, item: Bytes, log: &mut Log) {
         let (position, stored) = &mut self.items[index];
         log.put(&row_name(*position), &item, Some(stored.len()));
-        *stored = item;
+        log.step(ElementStep::List(ListStep::Replaced(index, std::mem::replace(stored, item))));
     }
 
     pub(crate) fn insert(&mut self, index: usize, item: Bytes, log: &mut Log) {
@@ -66,6 +79,7 @@ impl List {
             }
         };
         log.put(&row_name(position), &item, None);
+        log.step(ElementStep::List(ListStep::Inserted(index)));
         self.items.insert(index, (position, item));
     }
 
@@ -75,6 +89,8 @@ impl List {
         let index = |step: usize| if from == End::Left { step } else { len - 1 - step };
         let steps: Vec<usize> = (0..len).filter(|step| *self.items[index(*step)].1 == *item).take(limit).collect();
         let Some(last) = steps.last() else { return 0 };
+        let searched = if from == End::Left { 0..last + 1 } else { index(*last)..len };
+        log.step(ElementStep::List(ListStep::Reordered(searched)));
         // Moves the kept items inward over the removed ones, which end up at the end.
         let mut kept_from = last + 1;
         for step in (0..=*last).rev() {
@@ -87,6 +103,22 @@ impl List {
             self.pop(from, log);
         }
         steps.len()
+    }
+
+    pub(super) fn reverse(&mut self, step: ListStep) {
+        match step {
+            ListStep::Inserted(index) => drop(self.items.remove(index)),
+            ListStep::Replaced(index, item) => self.items[index].1 = item,
+            ListStep::Removed(index, position, item) => self.items.insert(index, (position, item)),
+            ListStep::Reordered(range) => {
+                let mut sorted: Vec<_> = self.items.range(range.clone()).cloned().collect();
+                sorted.sort_by_key(|(position, _)| *position);
+                self.items.range_mut(range).zip(sorted).for_each(|(slot, item)| *slot = item);
+            }
+            ListStep::Renumbered(first, positions) => {
+                self.items.range_mut(first..).zip(positions).for_each(|(item, position)| item.0 = position);
+            }
+        }
     }
 
     /// Returns the positions just outside a range.
@@ -115,6 +147,8 @@ impl List {
             }
             radius *= 2;
         };
+        let positions = self.items.range(range.clone()).map(|(position, _)| *position).collect();
+        log.step(ElementStep::List(ListStep::Renumbered(range.start, positions)));
         // All old rows go first, because a new position may equal another item's old one.
         self.items.range(range.clone()).for_each(|(position, item)| log.delete(row_name(*position), item.len()));
         for (step, (position, item)) in (0..).zip(self.items.range_mut(range)) {

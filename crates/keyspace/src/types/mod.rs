@@ -7,13 +7,13 @@ mod sorted_set;
 mod stream;
 
 pub(crate) use list::{End, List};
-pub(crate) use packed::unpack_fields;
+pub use packed::{pack_fields, unpack_fields};
 pub(crate) use sorted_set::{Scored, SortedSet};
 pub(crate) use stream::{Stream, StreamId};
 
 use crate::Bytes;
 use crate::change::{ELEMENT_OVERHEAD, Kind, Log};
-use packed::{pack_fields, packed_len};
+use packed::packed_len;
 
 /// Removing an entry moves others only to lower positions, so a scan from the last position to the first misses none.
 pub(crate) type Map<V> = indexmap::IndexMap<Bytes, V, hashbrown::DefaultHashBuilder>;
@@ -30,7 +30,33 @@ pub(crate) enum Value {
     Stream(Box<Stream>),
 }
 
+/// A change to one element, with the previous values.
+pub(crate) enum ElementStep {
+    Hash(MapStep<Bytes>),
+    List(list::ListStep),
+    Set(MapStep<()>),
+    SortedSet(MapStep<f64>),
+    Stream(stream::StreamStep),
+}
+
+pub(crate) enum MapStep<V> {
+    Appended,
+    Replaced(usize, V),
+    Removed(usize, Bytes, V),
+}
+
 impl Value {
+    pub(crate) fn reverse(&mut self, step: ElementStep) {
+        match (self, step) {
+            (Value::Hash(hash), ElementStep::Hash(step)) => reverse(&mut hash.fields, step),
+            (Value::List(list), ElementStep::List(step)) => list.reverse(step),
+            (Value::Set(set), ElementStep::Set(step)) => reverse(&mut set.members, step),
+            (Value::SortedSet(set), ElementStep::SortedSet(step)) => set.reverse(step),
+            (Value::Stream(stream), ElementStep::Stream(step)) => stream.reverse(step),
+            _ => unreachable!("a step is reversed on the value that recorded it"),
+        }
+    }
+
     pub(crate) fn kind(&self) -> Kind {
         match self {
             Value::String(_) => Kind::String,
@@ -135,19 +161,23 @@ impl Hash {
     /// Returns whether the field is new.
     pub(crate) fn set(&mut self, field: &[u8], value: &[u8], log: &mut Log) -> bool {
         let value = Bytes::from(value);
-        if let Some((_, field, stored)) = self.fields.get_full_mut(field) {
+        if let Some((index, field, stored)) = self.fields.get_full_mut(field) {
             log.put(field, &value, Some(stored.len()));
-            *stored = value;
+            log.step(ElementStep::Hash(MapStep::Replaced(index, std::mem::replace(stored, value))));
             return false;
         }
         let field = Bytes::from(field);
         log.put(&field, &value, None);
+        log.step(ElementStep::Hash(MapStep::Appended));
         self.fields.insert(field, value);
         true
     }
 
     pub(crate) fn remove(&mut self, field: &[u8], log: &mut Log) -> bool {
-        remove(&mut self.fields, field).map(|(field, value)| log.delete(field, value.len())).is_some()
+        let Some((index, field, value)) = remove(&mut self.fields, field) else { return false };
+        log.delete(field.clone(), value.len());
+        log.step(ElementStep::Hash(MapStep::Removed(index, field, value)));
+        true
     }
 }
 
@@ -164,15 +194,30 @@ impl Set {
         }
         let member = Bytes::from(member);
         log.put(&member, &Bytes::default(), None);
+        log.step(ElementStep::Set(MapStep::Appended));
         self.members.insert(member, ());
         true
     }
 
     pub(crate) fn remove(&mut self, member: &[u8], log: &mut Log) -> bool {
-        remove(&mut self.members, member).map(|(member, ())| log.delete(member, 0)).is_some()
+        let Some((index, member, ())) = remove(&mut self.members, member) else { return false };
+        log.delete(member.clone(), 0);
+        log.step(ElementStep::Set(MapStep::Removed(index, member, ())));
+        true
     }
 }
 
-fn remove<V>(map: &mut Map<V>, name: &[u8]) -> Option<(Bytes, V)> {
-    if map.len() <= SMALL_LEN { map.shift_remove_entry(name) } else { map.swap_remove_entry(name) }
+fn remove<V>(map: &mut Map<V>, name: &[u8]) -> Option<(usize, Bytes, V)> {
+    if map.len() <= SMALL_LEN { map.shift_remove_full(name) } else { map.swap_remove_full(name) }
+}
+
+fn reverse<V>(map: &mut Map<V>, step: MapStep<V>) {
+    match step {
+        MapStep::Appended => _ = map.pop(),
+        MapStep::Replaced(index, value) => map[index] = value,
+        MapStep::Removed(index, name, value) => {
+            let (last, _) = map.insert_full(name, value);
+            if map.len() <= SMALL_LEN { map.move_index(last, index) } else { map.swap_indices(last, index) }
+        }
+    }
 }

@@ -6,7 +6,8 @@ pub(crate) fn packed_len<'a>(fields: impl Iterator<Item = &'a [u8]>) -> usize {
     fields.map(|field| size_of::<u32>() + field.len()).sum()
 }
 
-pub(crate) fn pack_fields<'a>(fields: impl Iterator<Item = &'a [u8]> + Clone) -> Bytes {
+/// Joins strings, each after its length.
+pub fn pack_fields<'a>(fields: impl Iterator<Item = &'a [u8]> + Clone) -> Bytes {
     let mut packed: Bytes = std::iter::repeat_n(0, packed_len(fields.clone())).collect();
     fields.fold(Bytes::make_mut(&mut packed), |room, field| {
         let (len, room) = room.split_at_mut(size_of::<u32>());
@@ -19,7 +20,7 @@ pub(crate) fn pack_fields<'a>(fields: impl Iterator<Item = &'a [u8]> + Clone) ->
 }
 
 /// Stops at the first field that is incomplete.
-pub(crate) fn unpack_fields(mut packed: &[u8]) -> impl Iterator<Item = &[u8]> {
+pub fn unpack_fields(mut packed: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let (len, rest) = packed.split_first_chunk()?;
         packed = rest;

@@ -2,8 +2,8 @@
 
 use crate::Bytes;
 use crate::change::Log;
-use crate::types::Map;
 use crate::types::rank_tree::RankTree;
+use crate::types::{ElementStep, Map, MapStep};
 use std::ops::Range;
 
 const SCORE_BYTES: usize = size_of::<f64>();
@@ -55,19 +55,45 @@ impl SortedSet {
     }
 
     pub(crate) fn set(&mut self, member: &[u8], score: f64, log: &mut Log) {
-        let (member, previous) = match self.rank(member) {
-            Some(rank) => (self.order.remove(rank).member, Some(SCORE_BYTES)),
-            None => (member.into(), None),
+        let (member, previous, step) = match self.scores.get_full(member) {
+            Some((index, _, &old)) => (self.take_from_order(index), Some(SCORE_BYTES), MapStep::Replaced(index, old)),
+            None => (member.into(), None, MapStep::Appended),
         };
+        log.step(ElementStep::SortedSet(step));
         log.put(&member, &score.to_be_bytes().into(), previous);
         self.insert(member, score);
     }
 
     pub(crate) fn remove_at(&mut self, rank: usize, log: &mut Log) -> Scored {
         let removed = self.order.remove(rank);
-        self.scores.swap_remove(&removed.member);
+        if let Some((index, member, score)) = self.scores.swap_remove_full(&removed.member) {
+            log.step(ElementStep::SortedSet(MapStep::Removed(index, member, score)));
+        }
         log.delete(removed.member.clone(), SCORE_BYTES);
         removed
+    }
+
+    pub(super) fn reverse(&mut self, step: MapStep<f64>) {
+        match step {
+            MapStep::Appended => {
+                self.take_from_order(self.len() - 1);
+                self.scores.pop();
+            }
+            MapStep::Replaced(index, score) => {
+                let member = self.take_from_order(index);
+                self.insert(member, score);
+            }
+            MapStep::Removed(index, member, score) => {
+                self.insert(member, score);
+                self.scores.swap_indices(index, self.len() - 1);
+            }
+        }
+    }
+
+    /// Removes a member from the tree only. `index` is its index in the map.
+    fn take_from_order(&mut self, index: usize) -> Bytes {
+        let (member, score) = self.scores.get_index(index).expect("the caller has found the member");
+        self.order.remove(self.rank_of(*score, member)).member
     }
 
     fn insert(&mut self, member: Bytes, score: f64) {

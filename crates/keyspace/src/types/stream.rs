@@ -3,6 +3,7 @@
 use crate::Bytes;
 use crate::change::Log;
 use crate::number::{DIGITS_MAX, write_digits};
+use crate::types::ElementStep;
 use crate::types::packed::{pack_fields, packed_len, unpack_fields};
 use std::collections::BTreeMap;
 
@@ -52,7 +53,25 @@ pub(crate) struct Stream {
     has_last_id_row: bool,
 }
 
+pub(crate) enum StreamStep {
+    Added { last_id: StreamId },
+    Removed { id: StreamId, packed: Bytes, had_last_id_row: bool },
+}
+
 impl Stream {
+    pub(super) fn reverse(&mut self, step: StreamStep) {
+        match step {
+            StreamStep::Added { last_id } => {
+                self.entries.pop_last();
+                self.last_id = last_id;
+            }
+            StreamStep::Removed { id, packed, had_last_id_row } => {
+                self.entries.insert(id, packed);
+                self.has_last_id_row = had_last_id_row;
+            }
+        }
+    }
+
     pub(crate) fn load(&mut self, name: &[u8], value: Bytes) -> Option<()> {
         let id = StreamId::from_bytes(if name.is_empty() { &value } else { name })?;
         self.last_id = self.last_id.max(id);
@@ -69,12 +88,14 @@ impl Stream {
         let packed = pack_fields(fields.iter().copied());
         log.put(&id.to_bytes(), &packed, None);
         self.entries.insert(id, packed);
+        log.step(ElementStep::Stream(StreamStep::Added { last_id: self.last_id }));
         self.last_id = id;
     }
 
     pub(crate) fn remove(&mut self, id: StreamId, log: &mut Log) -> bool {
         let Some(packed) = self.entries.remove(&id) else { return false };
         log.delete(id.to_bytes(), packed.len());
+        log.step(ElementStep::Stream(StreamStep::Removed { id, packed, had_last_id_row: self.has_last_id_row }));
         if id == self.last_id {
             let previous = std::mem::replace(&mut self.has_last_id_row, true).then_some(ID_BYTES);
             log.put(&Bytes::default(), &id.to_bytes(), previous);

@@ -13,7 +13,7 @@ pub(crate) use pubsub::{publish, unsubscribe_all};
 use self::Handler::{Anywhere, Connection, Exec, Immediate, Script, Subscription};
 use self::pubsub::{CHANNELS, PATTERNS};
 use crate::state::State;
-use onceover_keyspace::{Command, Error, Reply, has_arity};
+use onceover_keyspace::{Access, Command, Error, Reply, has_arity};
 
 /// A command's name, followed by its arguments.
 type Args<'a> = &'a [&'a [u8]];
@@ -94,6 +94,24 @@ impl Target {
             Target::Data(command) => command.name,
             Target::Server(command) => command.name,
         }
+    }
+
+    /// Returns whether the command needs the keys to be loaded.
+    fn uses_data(self) -> bool {
+        matches!(self, Target::Data(_)) || self.is_script() || matches!(self.name(), "exec" | "onceover" | "watch")
+    }
+
+    /// Returns whether the command must run again if the commit that follows it fails.
+    fn depends_on_commit(self) -> bool {
+        matches!(self.name(), "info" | "publish") || self.uses_data() && self.name() != "watch"
+    }
+
+    fn is_script(self) -> bool {
+        self.name().starts_with("eval")
+    }
+
+    fn is_write(self) -> bool {
+        matches!(self, Target::Data(command) if command.access != Access::Read)
     }
 
     pub(crate) fn check_arity(self, count: usize) -> Result<Target, Error> {

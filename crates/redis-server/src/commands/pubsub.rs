@@ -79,6 +79,9 @@ pub(crate) fn publish(state: &mut State, args: Args) -> Outcome {
                 let (protocol, bytes_max) = (state.client().protocol, state.limits.client_bytes);
                 Encoder { output: &mut state.own_messages, protocol, bytes_max }.reply(&message);
             } else {
+                if let (Some(recipients), Some(client)) = (&mut state.script.recipients, state.clients.get(&id)) {
+                    recipients.entry(id).or_insert(client.output.bytes.len());
+                }
                 state.send(id, &message);
             }
         }

@@ -6,6 +6,7 @@ use crate::state::{ScriptRun, State};
 use onceover_engine::model::fault::Fault;
 use onceover_keyspace::{Error, Reply, number};
 use onceover_lua::{NO_SCRIPT, ScriptId};
+use std::collections::BTreeMap;
 
 /// Splits a script's arguments into `KEYS` and `ARGV`.
 fn split_keys(args: Args) -> Result<(Args, Args), Error> {
@@ -76,18 +77,37 @@ impl Executor {
 
     /// Also returns the record if the script is an add.
     fn run_and_decide(&self, id: &ScriptId, (keys, args): (Args, Args), is_read_only: bool) -> (Reply, Option<Record>) {
-        self.state().script = ScriptRun { is_read_only, has_written: false };
         // A `SELECT` in the script does not affect the client.
         let db = self.state().client().db;
         let add = PendingAdd::begin(&mut self.state().keyspace, db, keys, args);
-        let reply = self.scripts.run(id, keys, args);
+        let reply = self.run_or_undo(id, (keys, args), is_read_only);
         let state = &mut *self.state();
         state.client().db = db;
         let record = match add {
             Some(add) => add.finish(&mut state.keyspace, &reply),
             None => scheduled_add(&mut state.keyspace, db, keys, args, &reply),
         };
-        (reply, record)
+        (reply, record.filter(|_| !state.client().waits_for_storage))
+    }
+
+    /// Runs a script. If it is stopped, takes back its writes and the messages that it published.
+    fn run_or_undo(&self, id: &ScriptId, (keys, args): (Args, Args), is_read_only: bool) -> Reply {
+        let (savepoint, own_messages) = {
+            let mut state = self.state();
+            state.script = ScriptRun { is_read_only, has_written: false, recipients: Some(BTreeMap::new()) };
+            (state.keyspace.savepoint(), state.own_messages.len())
+        };
+        let result = self.scripts.run(id, keys, args);
+        let mut state = self.state();
+        let recipients = state.script.recipients.take();
+        if result.is_err() {
+            state.keyspace.roll_back_to(savepoint);
+            state.own_messages.truncate(own_messages);
+            for (id, len) in recipients.into_iter().flatten() {
+                state.write(id, |client| client.output.bytes.truncate(len));
+            }
+        }
+        result.into()
     }
 
     pub(super) fn script(&mut self, args: Args) -> Outcome {

@@ -2,6 +2,7 @@
 
 use super::{Args, Executor, Outcome, Target};
 use crate::client::{Transaction, item_bytes};
+use crate::recovery::{Action, Storage};
 use crate::state::{OUT_OF_MEMORY, State};
 use onceover_keyspace::{Access, Bytes, Error, Reply};
 
@@ -52,16 +53,28 @@ fn take_commands(state: &mut State) -> Result<Vec<Vec<Bytes>>, Reply> {
     if has_changed { Err(Reply::NilArray) } else { Ok(transaction.commands) }
 }
 
+pub(super) fn may_write(commands: &[Vec<Bytes>]) -> bool {
+    commands.iter().filter_map(|words| Target::find(&words[0])).any(|target| target.is_write() || target.is_script())
+}
+
 impl Executor {
-    /// Encodes each reply as soon as it exists, so that the limit on unread replies also bounds a transaction.
-    pub(super) fn exec(&mut self) {
+    /// Returns how to answer the `EXEC` again, or `None` if its reply is final.
+    pub(super) fn exec(&mut self) -> Option<Action> {
+        let is_watching = !self.state().client().watched.is_empty();
         let commands = take_commands(&mut self.state());
-        let commands = match commands {
-            Ok(commands) if commands.is_empty() => return self.reply(&Reply::Array(Vec::new())),
-            Ok(commands) => commands,
-            Err(reply) => return self.reply(&reply),
-        };
-        self.state().client().encoder(usize::MAX).header('*', commands.len());
+        let action = self.run_transaction(commands.inspect_err(|reply| self.reply(reply)).ok()?);
+        // The keys are no longer watched, so the transaction cannot run again. Its client retries it.
+        Some(if is_watching { Action::send(&Reply::NilArray, self.state().client().protocol) } else { action })
+    }
+
+    /// Encodes each reply as soon as it exists, so that the limit on unread replies also bounds a transaction.
+    pub(super) fn run_transaction(&mut self, commands: Vec<Vec<Bytes>>) -> Action {
+        if self.state().storage == Storage::Paused && may_write(&commands) {
+            self.state().client().waits_for_storage = true;
+            return Action::RunTransaction(commands);
+        }
+        let id = self.state().current;
+        self.state().write(id, |client| client.encoder(usize::MAX).header('*', commands.len()));
         for command in &commands {
             let args: Vec<&[u8]> = command.iter().map(|arg| &**arg).collect();
             let target = self.state().resolve(&args);
@@ -73,5 +86,6 @@ impl Executor {
                 Err(error) => self.reply(&Reply::Error(error)),
             }
         }
+        Action::RunTransaction(commands)
     }
 }

@@ -148,6 +148,17 @@ impl AddLog {
         creator.get("data").filter(|_| creator.get("job") == duplicate.get("job")).cloned()
     }
 
+    pub(crate) fn last_number(&self) -> i64 {
+        self.last_number
+    }
+
+    /// Forgets the adds after this number, which were not stored.
+    pub(crate) fn truncate(&mut self, number: i64) {
+        let kept = self.entries.partition_point(|entry| entry.number <= number);
+        self.bytes -= self.entries.drain(kept..).map(|entry| entry.record.bytes).sum::<usize>();
+        self.creators.retain(|_, creator| *creator <= number);
+    }
+
     /// Forgets the adds of one database, or of all. After a flush, their job IDs would name other jobs.
     pub(crate) fn flush(&mut self, db: Option<u8>) {
         self.entries.retain(|entry| db.is_some_and(|db| entry.db != db));
