@@ -21,6 +21,8 @@ use serde_json::{Map, Value, json};
 /// A chunk ends with the first entry that takes it past this size.
 const CHUNK_BYTES_MAX: usize = 2 * 1024 * 1024;
 const CHUNK_ROWS_MAX: u32 = 200;
+/// The characters besides the comma at which a spreadsheet may start a new cell.
+const CELL_BREAKS: [char; 4] = [';', '\t', '\n', '\r'];
 const CSV_COLUMNS: [&str; 17] = [
     "seq",
     "at",
@@ -147,6 +149,10 @@ fn csv_row(entry: &AddEntry) -> String {
     if let Some(Value::String(at)) = record.get_mut("at") {
         *at = at.replace('T', " ").replace('Z', "");
     }
+    if let Some(Value::String(data)) = record.get_mut("data") {
+        // A negative number at the start of a line would get an apostrophe.
+        *data = data.lines().map(str::trim_start).collect();
+    }
     let cells = CSV_COLUMNS.map(|name| match record.get(name) {
         None => String::new(),
         Some(Value::String(text)) => csv_cell(text),
@@ -161,9 +167,19 @@ fn csv_row(entry: &AddEntry) -> String {
 
 /// Quotes a cell according to RFC 4180. Keys and payloads are untrusted, so text that a spreadsheet would evaluate as a
 /// formula gets a leading apostrophe.
+///
+/// A spreadsheet that splits on semicolons or tabs ignores a quote that follows a comma. For that spreadsheet, each
+/// separator or line break in the text starts another cell, which needs its own apostrophe.
 pub(crate) fn csv_cell(text: &str) -> String {
-    let escaped = if text.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{text}") } else { text.to_owned() };
-    if escaped.contains(['"', ',', '\n', '\r']) { format!("\"{}\"", escaped.replace('"', "\"\"")) } else { escaped }
+    let escaped: String =
+        text.split_inclusive(CELL_BREAKS).flat_map(|part| [if is_formula(part) { "'" } else { "" }, part]).collect();
+    let needs_quotes = escaped.contains(['"', ',']) || escaped.contains(CELL_BREAKS);
+    if needs_quotes { format!("\"{}\"", escaped.replace('"', "\"\"")) } else { escaped }
+}
+
+/// Ignores leading spaces and quotes, which an import can strip.
+fn is_formula(text: &str) -> bool {
+    text.trim_start_matches(|c: char| c.is_whitespace() || c.is_control() || c == '"').starts_with(['=', '+', '-', '@'])
 }
 
 #[cfg(test)]

@@ -18,6 +18,11 @@ fn csv_cells_are_escaped() {
         ("two\nlines", "\"two\nlines\""),
         ("=1+1", "'=1+1"),
         ("-2", "'-2"),
+        ("a;b", "\"a;b\""),
+        ("a;=1+1;", "\"a;'=1+1;\""),
+        ("a\t@b\r\n+c", "\"a\t'@b\r\n'+c\""),
+        ("a; \"=1", "\"a;' \"\"=1\""),
+        ("a-b=c", "a-b=c"),
         ("", ""),
     ];
     for (text, expected) in table {
