@@ -79,6 +79,7 @@ EXTENDED = [
     Stage("soak", "No memory, disk or file handle leaks under mixed traffic", ["soak"]),
     Stage("fleet", "Workers in three languages lose no jobs and repeat none needlessly after kills and disconnects", files("fleet", "fleet")),
     Stage("hostile", "Abusive clients cannot block other clients or exhaust memory", ["hostile"]),
+    Stage("actions", "No action in the UI changes data before it is confirmed", files("browser", "actions")),
     Stage("looks", "Every UI view is legible, with no clipping or overflow", files("browser", "looks")),
     Stage("attach-fixes", "Changes to BullMQ and Bull queues leave the same data as the libraries do",
           files("attach", "changes paused bull_changes commands other_libraries large_clean")),

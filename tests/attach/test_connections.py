@@ -79,6 +79,7 @@ def pause_and_resume(stage, server):
     stage.see("queues.row", queue=QUEUE, state="paused")
     same(is_paused(server), True)
     queue_action(stage, "resume")
+    stage.click("queues.resume.dialog.confirm")
     stage.see("queues.row", queue=QUEUE, state="running")
     same(is_paused(server), False)
 

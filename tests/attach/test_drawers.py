@@ -84,11 +84,9 @@ def test_a_refused_replay_keeps_its_payload_and_can_be_sent_again(stage, redis, 
     redis("CONFIG", "SET", "maxmemory", 1)
     for testid in ("replay.release", "keys.release.confirm") if releases else ("jobs.replay.dialog.confirm",):
         stage.click(testid)
-    expect(stage.at("toast", kind="error")).to_contain_text("memory")
+    expect(stage.at("jobs.replay.dialog.error")).to_contain_text("memory")
     expect(stage.at("keys.release.dialog")).to_have_count(0)
-    # This corner of the toast is outside the dialog.
-    stage.at("toast").click(position={"x": 8, "y": 8})
-    stage.click("toast.close")
+    expect(stage.at("toast")).to_have_count(0)
     expect(stage.at("jobs.replay.prediction")).to_contain_text("will create a job" if releases else "will be deduplicated")
     redis("CONFIG", "SET", "maxmemory", 0)
     expect(stage.at("jobs.replay.dialog.confirm")).to_have_attribute("aria-disabled", "false")

@@ -22,8 +22,47 @@ def test_one_job(page):
     expect(page.at("jobs.remove.note")).to_contain_text("leaves the job that depends on it waiting forever")
     page.wire.call("Promote", id=job)
     page.at("jobs.remove.confirm").click()
-    expect(page.page.get_by_text("changed after the preview")).to_be_visible()
+    expect(page.at("jobs.remove.dialog.error")).to_contain_text("changed after the preview")
     same(states(page, [job]), ["waiting"])
+    page.at("jobs.remove.refresh").click()
+    expect(page.at("jobs.remove.dialog")).to_contain_text("The waiting job")
+    page.at("jobs.remove.confirm").click()
+    expect(page.at("toast")).to_have_attribute("data-kind", "done")
+    same(states(page, [job]), ["unknown"])
+
+
+@pytest.mark.parametrize("cancel", ["keys.release.cancel", "keys.release.dialog.close"])
+def test_a_dialog_shows_its_own_error_and_hides_toasts(page, cancel):
+    page.add("mail", "user:42")
+    page.page.route("**/rpc", lambda route: route.abort() if route.request.post_data_json["type"] in ("draft", "releaseKey") else route.fallback())
+    page.show("keys", open="mail/user:42")
+    page.at("keys.actions").click()
+    page.at("keys.replay").click()
+    earlier = page.at("toast", kind="error").text_content()
+    page.at("keys.release").click()
+    page.at("keys.release.confirm").click()
+    expect(page.at("keys.release.dialog.error")).to_be_visible()
+    expect(page.at("toast")).to_have_count(0)
+    page.at(cancel).click()
+    expect(page.at("toast")).to_have_text([earlier])
+
+
+def test_an_add_replaces_no_job_before_its_prediction_says_so(page):
+    page.add("mail", "user:42", delay=HOUR, dedup={"ttl": HOUR, "replace": True})
+    page.wire.call("Drain", queue="mail")
+    page.show("adds")
+    page.at("adds.row").click()
+    page.at("adds.replay").click()
+    expect(page.at("composer.data").get_by_test_id("editor")).to_be_visible()
+    expect(page.at("composer.ifSent")).to_have_attribute("data-decision", "created")
+    with requests_held(page.page, "dryRun") as predictions:
+        refresh = until("the prediction is refreshed", predictions.take)
+        job = page.add("mail", "user:42", delay=HOUR)["id"]
+        page.at("composer.send").click()
+        until("the add is checked", predictions.take).fallback()
+        expect(page.at("composer.ifSent")).to_contain_text("Nothing was added")
+        refresh.fallback()
+    same(states(page, [job]), ["delayed"])
 
 
 def test_all_matching_jobs(page):

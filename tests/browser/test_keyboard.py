@@ -223,6 +223,8 @@ def test_queues(keys):
     keys.wire.call("PUSH", queue="rubbish", name="task", data=1)
     keys.rows("queues", "rubbish", queue="rubbish")
     keys.choose("queues.menu", "pause")
+    keys.at("queues.pause.dialog.cancel")
+    keys.press("Tab", "Enter")
     until("it is paused", lambda: keys.wire.call("IsPaused", queue="rubbish")["paused"])
     keys.at("queues.table")
     keys.press("Home")

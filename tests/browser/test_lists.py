@@ -191,6 +191,8 @@ def test_killed_worker(page, tmp_path):
     expect(panel).to_contain_text("The worker has disconnected")
     expect(panel.get_by_test_id("keys.heals")).to_contain_text("The broker will requeue the job in")
     panel.get_by_test_id("attention.return").click()
+    expect(page.at("jobs.return.warning")).to_contain_text("will run twice")
+    page.at("jobs.return.confirm").click()
     until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")
     expect(page.at("keys.row", key="sync", state="waiting")).to_be_visible()
     until("nothing is wrong any more", lambda: not attention_of(page, "sync"))

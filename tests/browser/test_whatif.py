@@ -58,9 +58,10 @@ def marks(page):
 
 
 def absorbs(page):
-    """the same rule absorbs from one press on; the program gets the first job, and the sentence names the rule"""
+    """the same rule absorbs once it is enforced; the program gets the first job, and the sentence names the rule"""
     page.show("whatif", queue=QUEUE)
     page.at("whatif.rule.absorb").click()
+    page.at("whatif.use.dialog.confirm").click()
     expect(page.at("whatif.rule", queue=QUEUE, mark="false")).to_be_visible()
     same(send(page, "C-1", 1), send(page, "C-1", 2))
     page.show("adds", q=f"queue:{QUEUE}")
@@ -73,6 +74,7 @@ def stops(page):
     """a stopped rule frees its keys; one press brings it back"""
     page.show("whatif", queue=QUEUE)
     page.at("whatif.rule.stop").click()
+    page.at("whatif.use.dialog.confirm").click()
     expect(page.at("whatif.rule")).to_have_count(0)
     assert send(page, "C-1", 1) != send(page, "C-1", 2)
     page.at("toast").filter(has_text="Removed the invoices rule").get_by_role("button", name="Undo").click()

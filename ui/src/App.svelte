@@ -24,6 +24,8 @@
   import { startConnections } from './connections/open.svelte';
   import UnavailableScreen from './connections/UnavailableScreen.svelte';
   import Lazy from './controls/Lazy.svelte';
+  import JobChangeDialog from './jobs/JobChangeDialog.svelte';
+  import { jobChange } from './jobs/jobChanges';
   import UnblockDialogs from './keys/UnblockDialogs.svelte';
   import { hasScreen, SCREEN_LETTERS, supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
@@ -230,6 +232,7 @@
   <ComposerHost />
   <RemoteCodeDialog />
   <LeftAloneDialog />
+  {#key jobChange.pending}{#if jobChange.pending}<JobChangeDialog pending={jobChange.pending} />{/if}{/key}
   <UnblockDialogs />
   <AllowDialog />
   <AlertsPanel />

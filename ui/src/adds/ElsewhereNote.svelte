@@ -4,8 +4,8 @@
   import Icon from '../components/Icon.svelte';
   import Segmented from '../controls/Segmented.svelte';
   import { duration } from '../lib/format';
-  import { live } from '../lib/live.svelte';
-  import { here, isProduction, nameOf, stillLeft, watchClosely } from '../lib/places.svelte';
+  import { act, live } from '../lib/live.svelte';
+  import { here, isProduction, nameOf, stillLeft } from '../lib/places.svelte';
 
   const MINUTE_MS = 60_000;
   const CHOICES = [1, 5, 30].map((value) => ({ value, label: `${value}m` }));
@@ -24,8 +24,11 @@
       <b>Live capture is on:</b> showing clients and payloads. This slows the server for all clients.
       <span class="num">{duration(left)} left</span>
     </span>
-    <button class="btn small push" type="button" data-testid="adds.closely.stop" onclick={() => void watchClosely(null)}
-      >Stop</button
+    <button
+      class="btn small push"
+      type="button"
+      data-testid="adds.closely.stop"
+      onclick={() => void act({ type: 'watch', forMs: null })}>Stop</button
     >
   </p>
 {:else if place && at && !isProduction(at) && (place.unknown || place.closely)}
@@ -49,7 +52,7 @@
     verb="Capture for {minutes}m"
     danger={false}
     testid="adds.closely.dialog"
-    run={() => watchClosely(minutes * MINUTE_MS)}
+    run={(send) => send({ type: 'watch', forMs: minutes * MINUTE_MS }, 'ok')}
   >
     <p>Live capture shows the client, job name and payload of each add, including duplicates.</p>
     <p class="gap">

@@ -34,6 +34,8 @@
     off?: string | null;
     /** Sends the request through `send`, which is bound to the server that the title names. */
     run: (send: Perform) => Promise<unknown>;
+    /** Loads a new preview. A plan can be sent only once, so this replaces the verb after an error. */
+    refresh?: () => unknown;
     children: Snippet;
   }
   let {
@@ -49,6 +51,7 @@
     closesItself = false,
     off = null,
     run,
+    refresh,
     children,
   }: Props = $props();
 
@@ -59,6 +62,11 @@
   let confirm = $state<HTMLElement>();
   let text = $state('');
   let busy = $state(false);
+  let hasFailed = $state(false);
+  /** Counts how often the dialog has opened or closed, so that a late result leaves the next dialog alone. */
+  let toggles = 0;
+  const isOpen = $derived(open);
+  const needsRefresh = $derived(hasFailed && refresh !== undefined);
   const allows = $derived(!permission && isLookingOnly());
   const blocked = $derived(
     !live.canAct
@@ -66,12 +74,29 @@
       : (off ?? (typed !== undefined && text !== typed ? `Type ${typed} to confirm.` : null)),
   );
 
+  $effect(() => {
+    void isOpen;
+    hasFailed = false;
+    text = '';
+    return () => (toggles += 1);
+  });
+
   async function go() {
-    if (blocked !== null || busy) return;
+    if (blocked !== null || busy || needsRefresh) return;
+    const before = toggles;
     busy = true;
-    await runConfirmed(target, run, allows);
+    const succeeded = await runConfirmed(target, run, allows);
     busy = false;
-    if (!closesItself) open = false;
+    if (toggles !== before) return;
+    hasFailed = !succeeded;
+    if (needsRefresh) cancel?.focus();
+    if (succeeded && !closesItself) open = false;
+  }
+
+  async function previewAgain() {
+    cancel?.focus();
+    await refresh?.();
+    hasFailed = false;
   }
 
   /** `Ctrl+Enter` sends the **Add job** dialog, so it must not cancel this one. It never confirms a dangerous action. */
@@ -82,13 +107,7 @@
   }
 </script>
 
-<Modal
-  bind:open
-  testid={boxTestid}
-  width={520}
-  focus={() => (ready ? beginAt(confirm) : cancel?.focus())}
-  onclose={() => (text = '')}
->
+<Modal bind:open testid={boxTestid} width={520} focus={() => (ready ? beginAt(confirm) : cancel?.focus())}>
   {#snippet title()}{heading}{#if !permission}<span class="sr"><OnTarget {target} /></span>{/if}{/snippet}
   <div class="t2">
     {@render children()}
@@ -125,16 +144,22 @@
       onkeydown={keydown}
       onclick={() => (open = false)}>Cancel</button
     >
-    <button
-      class="btn primary"
-      class:danger
-      {form}
-      aria-disabled={blocked !== null || busy}
-      aria-busy={busy}
-      title={blocked ?? undefined}
-      bind:this={confirm}
-      data-testid="{testid}.confirm"
-      >{allows ? `Allow changes and ${verb[0]?.toLowerCase()}${verb.slice(1)}` : verb}</button
-    >
+    {#if needsRefresh}
+      <button class="btn primary" type="button" data-testid="{testid}.refresh" onclick={previewAgain}
+        >Refresh preview</button
+      >
+    {:else}
+      <button
+        class="btn primary"
+        class:danger
+        {form}
+        aria-disabled={blocked !== null || busy}
+        aria-busy={busy}
+        title={blocked ?? undefined}
+        bind:this={confirm}
+        data-testid="{testid}.confirm"
+        >{allows ? `Allow changes and ${verb[0]?.toLowerCase()}${verb.slice(1)}` : verb}</button
+      >
+    {/if}
   {/snippet}
 </Modal>

@@ -8,7 +8,7 @@
 </script>
 
 <div class="toasts" data-testid="toasts">
-  {#each toasts.list as toast (toast.id)}
+  {#each toasts.dialogs.length > 0 ? [] : toasts.list as toast (toast.id)}
     <!-- svelte-ignore a11y_no_noninteractive_element_interactions (holding it open is all the pointer does here) -->
     <div
       class="popup toast {toast.kind}"
@@ -29,7 +29,7 @@
         <Sentence text={toast.text} />{#if toast.count > 1}<span class="t3 num">&nbsp;×{toast.count}</span>{/if}
       </span>
       {#if toast.offer}
-        <button class="btn offer" type="button" data-testid="toast.offer" onclick={() => toasts.take(toast.id)}>
+        <button class="btn" type="button" data-testid="toast.offer" onclick={() => toasts.take(toast.id)}>
           {toast.offer.label}
           {#if toast.undo}<span class="num left" aria-hidden="true">{Math.ceil(toast.leftMs / 1000)}</span>{/if}
         </button>
@@ -52,11 +52,17 @@
     position: fixed;
     bottom: 42px;
     left: 188px;
-    z-index: 50;
+    /* Below menus, panels and the palette. */
+    z-index: 39;
     display: flex;
     flex-direction: column;
     gap: 8px;
     width: 392px;
+  }
+  @media (max-width: 1099px) {
+    .toasts {
+      left: 64px;
+    }
   }
   .toasts:empty {
     display: none;

@@ -10,7 +10,7 @@
   import Modal from '../controls/Modal.svelte';
   import Segmented from '../controls/Segmented.svelte';
   import UnblockButtons from '../keys/UnblockButtons.svelte';
-  import { perform, said, type Perform } from '../lib/actions';
+  import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { supports } from '../lib/capabilities';
   import { composer, type ComposerTab } from '../lib/composer.svelte';
@@ -60,23 +60,25 @@
   async function submit(): Promise<void> {
     if (problem || !canSend || !live.canAct || isConfirming || isSending) return;
     if (isSeries && composer.times > CONFIRM_ABOVE) isConfirming = true;
-    else await send();
+    else {
+      isSending = true;
+      await runConfirmed(target, isSeries ? startRun : sendAsPredicted);
+      isSending = false;
+    }
   }
 
-  async function send(): Promise<void> {
+  async function startRun(send: Perform): Promise<void> {
+    const { times, gapMs, connections } = composer;
+    const started = await send(
+      { type: 'startRun', add: $state.snapshot(composer.draft), times, gapMs, connections },
+      'ok',
+    );
+    if (started?.ok) composer.follow(true);
+  }
+
+  async function sendAsPredicted(send: Perform): Promise<void> {
     const add = $state.snapshot(composer.draft);
-    isSending = true;
-    if (isSeries) {
-      const { times, gapMs, connections } = composer;
-      const started = await perform({ type: 'startRun', add, times, gapMs, connections }, true);
-      if (started?.ok) composer.follow(true);
-      else if (started) composer.problems.run = started.message;
-    } else await said(sendAsPredicted(add));
-    isSending = false;
-  }
-
-  async function sendAsPredicted(add: NewAdd): Promise<void> {
-    if (await prediction?.confirm(add)) await sendOnce(perform, undefined, add);
+    if (await prediction?.confirm(add)) await sendOnce(send, undefined, add);
   }
 
   async function sendOnce(request: Perform, plan?: string, add = $state.snapshot(composer.draft)): Promise<void> {
@@ -150,7 +152,7 @@
   verb="Send {plural(composer.times, 'add')}"
   danger={false}
   testid="composer.confirm"
-  run={send}
+  run={startRun}
 >
   <p>
     The adds are sent to <code>{composer.draft.queue}</code> over {plural(composer.connections, 'connection')}. The

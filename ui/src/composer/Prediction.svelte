@@ -31,7 +31,7 @@
   let error = $state('');
   /** Whether the draft has changed since the displayed prediction was requested. */
   let isStale = $state(true);
-  /** Whether the draft was not sent, because it was no longer a duplicate. */
+  /** Whether the draft was not sent, because its prediction had changed. */
   let wasWithheld = $state(false);
   let changes = 0;
   let isBusy = false;
@@ -80,16 +80,22 @@
     schedule(isStale ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
   }
 
-  /** Returns whether `add`, a copy of the draft, may be sent. It may not if it is shown as a duplicate and is no longer one. */
+  /**
+   * Returns whether `add`, a copy of the draft, may be sent. It may not if it is shown as a duplicate and is no longer one, or if it
+   * replaces a job and that has not been shown.
+   */
   export async function confirm(add: NewAdd): Promise<boolean> {
     wasWithheld = false;
-    if (isStale || !isCertain || !dry || !isDuplicate(dry)) return true;
+    const shown = isStale || !isCertain ? null : dry;
+    const [wasDuplicate, wasReplacing] = [shown && isDuplicate(shown), dry?.chip === 'replaced'];
+    // The user has seen that there is no prediction.
+    if (error && !isStale) return true;
     // The request for permission can stay open for any time, so it comes before the check.
     if (!(await mayChange())) return false;
     const latest = await ask({ type: 'dryRun', ...add });
     if (!isMounted) return false;
     composer.dry = latest;
-    wasWithheld = !isDuplicate(latest);
+    wasWithheld = wasDuplicate ? !isDuplicate(latest) : latest.chip === 'replaced' && !wasReplacing;
     return !wasWithheld;
   }
 

@@ -10,12 +10,6 @@
     if ((ms ?? 0) > MAX_INTERVAL_MS) composer.problems.gap = 'Interval: must be at most 1m';
     else composer.gapMs = ms ?? 0;
   }
-
-  $effect(() => {
-    // A refused series can be tried again once anything about it has changed.
-    void [composer.times, composer.gapMs, composer.connections, ...Object.values(composer.draft)];
-    delete composer.problems.run;
-  });
 </script>
 
 <div class="hstack">

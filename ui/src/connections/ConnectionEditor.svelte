@@ -4,6 +4,7 @@
   import { onMount, tick, untrack } from 'svelte';
   import type { SavedConnection } from '../bindings/SavedConnection';
   import Icon from '../components/Icon.svelte';
+  import DialogStatus from '../controls/DialogStatus.svelte';
   import { visible } from '../lib/format';
   import { colorOf, goHome, places, savedConnection } from '../lib/places.svelte';
   import { currentTarget } from '../lib/route.svelte';
@@ -114,7 +115,13 @@
   }
 </script>
 
-<Dialog.Root open onOpenChange={close}>
+<Dialog.Root
+  open
+  onOpenChange={() => {
+    toasts.dismissDialogError();
+    close();
+  }}
+>
   <Dialog.Portal>
     <Dialog.Overlay class="overlay" />
     <Dialog.Content
@@ -202,6 +209,7 @@
           <Dialog.Close class="btn ghost icon" aria-label="Close"><Icon name="close" size={16} /></Dialog.Close>
         </div>
         {#key draft}<ConnectionForm bind:this={form} {draft} {saved} onsubmit={() => void save(true)} />{/key}
+        <DialogStatus testid="connect.dialog" onleave={close} />
         <div class="footer hstack">
           {#if isDeleting && saved}
             <p class="grow" role="alert">

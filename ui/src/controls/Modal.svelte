@@ -3,6 +3,8 @@
   import { Dialog } from 'bits-ui';
   import type { Snippet } from 'svelte';
   import Icon from '../components/Icon.svelte';
+  import { toasts } from '../lib/toasts.svelte';
+  import DialogStatus from './DialogStatus.svelte';
 
   interface Props {
     open: boolean;
@@ -38,16 +40,32 @@
     else if (open && !wasOpen) ignoreRepetition(event);
   }
 
-  /** Keeps the dialog open after a double click, and when the user selects or closes a toast. A toast's offer leads elsewhere. */
+  /** Keeps the dialog open after a double click. */
   function keepOpen(event: PointerEvent): void {
-    const isOnToast = event.target instanceof Element && event.target.matches('.toast, .toast :not(.offer, .offer *)');
-    if (clicks > 1 || isOnToast) event.preventDefault();
+    if (clicks > 1) event.preventDefault();
+  }
+
+  /** A footer button tries again or cancels, so the last error no longer applies. */
+  function clickFooter(event: MouseEvent): void {
+    ignoreRepetition(event);
+    const isOnButton = event.target instanceof Element && event.target.closest('button:not([aria-disabled="true"])');
+    if (isOnButton && !event.defaultPrevented) toasts.dismissDialogError();
+  }
+
+  function dismissed(): void {
+    toasts.dismissDialogError();
+    onclose?.();
+  }
+
+  function leave(): void {
+    open = false;
+    dismissed();
   }
 </script>
 
 <svelte:window onmousedowncapture={ignoreOpeningClicks} onclickcapture={ignoreOpeningClicks} />
 
-<Dialog.Root bind:open onOpenChange={(isOpen) => isOpen || onclose?.()}>
+<Dialog.Root bind:open onOpenChange={(isOpen) => isOpen || dismissed()}>
   <!-- Mounted on opening, so that the dialog that was opened last is on top. -->
   {#if open}
     <Dialog.Portal>
@@ -69,8 +87,9 @@
           {#if typeof title === 'string'}{title}{:else}{@render title()}{/if}
         </Dialog.Title>
         <div class="body vstack" class:stretched={height}>{@render children()}</div>
+        <DialogStatus {testid} onleave={leave} />
         {#if footer}
-          <div class="footer hstack" onclickcapture={ignoreRepetition} onkeydowncapture={ignoreRepetition}>
+          <div class="footer hstack" onclickcapture={clickFooter} onkeydowncapture={ignoreRepetition}>
             {@render footer()}
           </div>
         {/if}

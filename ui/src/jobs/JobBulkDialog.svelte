@@ -48,7 +48,7 @@
     const jobs = bulk.jobs;
     if (!jobs || !seen) return;
     const result = await send({ type: 'bulkJobs', action: bulk.action, jobs, plan: seen.plan });
-    if (result) ondone();
+    if (result?.ok) ondone();
   }
 </script>
 
@@ -60,6 +60,7 @@
   off={!seen ? 'Counting…' : possible === 0 ? 'This action does not apply to any of the selected jobs.' : null}
   testid="jobs.bulk.dialog"
   {run}
+  refresh={() => preview.load(fetchPreview, true)}
 >
   {#if preview.error}<p class="bad">{preview.error}</p>{/if}
   {#if seen}
@@ -82,6 +83,9 @@
         {#if seen.keys > 0}{plural(seen.keys, 'key')} will be released.{/if}
       {/if}
     </p>
+    {#if bulk.action === 'retry' && possible > 0 && seen.counts.completed > 0}
+      <p class="warn">Retrying a completed job runs its work twice.</p>
+    {/if}
     <SampleList rows={seen.sample} total={seen.total} rowKey={(row) => row.id} columns="120px 1fr 1fr">
       {#snippet row(row)}
         <Ident text={row.id} id /> <span class="t2 cut">{row.queue}</span>

@@ -23,8 +23,8 @@
   import { STATES } from '../lib/words';
   import ErrorCard from './ErrorCard.svelte';
   import FlowTree from './FlowTree.svelte';
-  import { JOB_ACTIONS, asking, jobName, openWith } from './jobActions.svelte';
-  import JobDialogs from './JobDialogs.svelte';
+  import { JOB_ACTIONS, editing, jobName } from './jobActions.svelte';
+  import { jobChangeAction, previewJobChange } from './jobChanges';
   import JobEditor from './JobEditor.svelte';
   import JobFacts from './JobFacts.svelte';
   import JobLogs from './JobLogs.svelte';
@@ -49,15 +49,13 @@
   const tab = $derived(tabs.find(({ value }) => value === route.place.params.tab)?.value ?? 'Overview');
   const blocker = $derived(job?.blocker);
   const RETRY_CHILD: RowAction<JobRow> = {
-    id: 'retryChild',
-    label: 'Retry child…',
-    icon: 'redo',
-    changes: true,
+    ...jobChangeAction('retryChild', (_, change) => blocker?.id && previewJobChange(change, blocker.id)),
+    // Whether the parent can be retried does not matter.
+    can: undefined,
     needs: 'changeJobs',
     hidden: () => !blocker?.id,
-    run: (row) => openWith(row, 'retryChild'),
   };
-  const isEditing = $derived(asking.what === 'edit');
+  const isEditing = $derived(editing.id === id);
 
   $effect(() => {
     void id;
@@ -66,11 +64,11 @@
   provideCurrentRow('drawer', () =>
     job && !detail.gone ? { name: jobName(job.row), row: job.row, actions: JOB_ACTIONS } : null,
   );
-  // A dialog belongs to the job that it was opened for.
+  // The editor belongs to the job that it was opened for.
   $effect(() => {
-    if (asking.id !== id) asking.what = null;
+    if (editing.id !== id) editing.id = null;
   });
-  $effect(() => () => (asking.what = null));
+  $effect(() => () => (editing.id = null));
   followPulse(500, () => void detail.load(fetchJob, false));
 </script>
 
@@ -93,7 +91,7 @@
   {@render large('errors', 'Errors', 'the errors')}
   <h3>Payload</h3>
   {#if isEditing}
-    <JobEditor {job} ondone={() => (asking.what = null)} />
+    <JobEditor {job} ondone={() => (editing.id = null)} />
   {:else}
     <Payload text={job.data} what="the payload" testid="jobs.data" file="job-data.json" whole={whole('data')} />
   {/if}
@@ -166,7 +164,6 @@
           {row}
           can={job.can}
         />
-        <JobDialogs {job} />
       {/if}
       {#key row.id}
         <Tabs.Root value={tab} onValueChange={(next) => setParams({ tab: next === 'Overview' ? '' : next })}>

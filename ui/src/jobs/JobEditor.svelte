@@ -6,8 +6,9 @@
   import Diff from '../components/Diff.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
   import { formatJson, payloadError } from '../composer/formatJson';
-  import { perform } from '../lib/actions';
+  import { runConfirmed } from '../lib/actions';
   import { ask, live } from '../lib/live.svelte';
+  import { currentTarget } from '../lib/route.svelte';
 
   let { job, ondone }: { job: JobDetail; ondone: () => void } = $props();
 
@@ -51,9 +52,11 @@
 
   async function save() {
     busy = true;
-    const result = await perform({ type: 'editJobData', ...seen, dataText: text });
+    const isSaved = await runConfirmed(currentTarget(), (send) =>
+      send({ type: 'editJobData', ...seen, dataText: text }),
+    );
     busy = false;
-    if (result?.ok) close();
+    if (isSaved) close();
   }
 </script>
 

@@ -10,7 +10,7 @@
   import { Detail } from '../lib/detail.svelte';
   import { visible } from '../lib/format';
   import { plainId } from '../lib/route.svelte';
-  import { afterToast, toasts } from '../lib/toasts.svelte';
+  import { toasts } from '../lib/toasts.svelte';
   import { HostError } from '../platform';
   import { previewReplay, replaying } from './remoteReplay';
 
@@ -53,8 +53,6 @@
       if (isStillShown(shown)) preview.gone = true;
     }
   }
-  // If this fails, the confirmation checks again and reports the error.
-  afterToast(() => void predictAgain().catch(() => {}));
 
   /** Sends the replay, unless it was shown as a duplicate and may now create a job. */
   async function confirm(send: Perform): Promise<void> {

@@ -4,7 +4,7 @@ import type { JobRow } from '../bindings/JobRow';
 import type { JobSelection } from '../bindings/JobSelection';
 import type { JobState } from '../bindings/JobState';
 import { showJobAsCode } from '../code/remoteAdd.svelte';
-import { perform, replay } from '../lib/actions';
+import { replay } from '../lib/actions';
 import { supports } from '../lib/capabilities';
 import { listFilter } from '../lib/listFilter';
 import { ask, live } from '../lib/live.svelte';
@@ -13,11 +13,11 @@ import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES, stateVerb } from '../lib/words';
+import { jobChangeAction, previewJobChange, type JobChangeId } from './jobChanges';
 import { replayJob } from './remoteReplay';
 
-/** What the drawer of a job has open besides itself, and of which job. */
-export type Asking = 'retry' | 'promote' | 'remove' | 'fail' | 'edit' | 'retryChild' | null;
-export const asking = connectionState<{ what: Asking; id: string }>({ what: null, id: '' });
+/** The job whose drawer shows the payload editor. */
+export const editing = connectionState<{ id: string | null }>({ id: null });
 
 /** The question before an action on many jobs; `note` says what was left out when they were chosen. */
 export const bulk = connectionState<{ action: Action; jobs: JobSelection | null; note: string | null }>({
@@ -44,10 +44,14 @@ const whyNotEditable = only(
   'jobs that have not started can be edited',
 );
 
-/** Opens the drawer of a job with a question or the editor in it. */
-export function openWith(row: JobRow, what: Asking) {
-  setParams(what === 'edit' ? { open: row.id, tab: '' } : { open: row.id }, true);
-  Object.assign(asking, { what, id: row.id });
+function preview(row: JobRow, change: JobChangeId): void {
+  setParams({ open: row.id }, true);
+  previewJobChange(change, row.id);
+}
+
+function edit(row: JobRow): void {
+  setParams({ open: row.id, tab: '' }, true);
+  editing.id = row.id;
 }
 
 async function replayOf(row: JobRow) {
@@ -80,25 +84,15 @@ function many(action: Action, label: (count: string) => string): NonNullable<Row
 
 export const JOB_ACTIONS: RowAction<JobRow>[] = [
   {
-    id: 'retry',
-    label: 'Retry job…',
-    icon: 'redo',
+    ...jobChangeAction('retry', preview),
     key: 'R',
-    changes: true,
-    can: 'retry',
     blocked: only(['failed', 'completed'], 'failed and completed jobs can be retried'),
-    run: (row) => openWith(row, 'retry'),
     bulk: many('retry', (n) => `Retry ${n}…`),
   },
   {
-    id: 'promote',
-    label: 'Run now…',
-    icon: 'stateActive',
+    ...jobChangeAction('promote', preview),
     key: 'P',
-    changes: true,
-    can: 'promote',
     blocked: only(['delayed'], 'delayed jobs can be run early'),
-    run: (row) => openWith(row, 'promote'),
     bulk: many('promote', (n) => `Run ${n} now…`),
   },
   {
@@ -111,18 +105,12 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     needs: 'editData',
     // Servers differ in which states can be edited, and say so in the job's details.
     blocked: (row) => (live.overview?.place ? null : whyNotEditable(row)),
-    run: (row) => openWith(row, 'edit'),
+    run: edit,
   },
   {
-    id: 'return',
-    label: 'Return to waiting',
-    icon: 'return',
-    changes: true,
-    can: 'return',
-    needs: 'failJobs',
+    ...jobChangeAction('return', preview),
     hidden: (row) => row.state !== 'active',
     blocked: (row) => (row.holder?.goneSince === null ? 'The worker is still connected.' : null),
-    run: (row) => void perform({ type: 'returnJob', id: row.id }),
   },
   {
     id: 'replay',
@@ -167,29 +155,16 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     run: (row) => go('adds', { job: row.id }),
   },
   {
-    id: 'fail',
+    ...jobChangeAction('fail', preview),
     group: 2,
-    label: 'Fail permanently…',
-    icon: 'cross',
-    danger: true,
-    changes: true,
-    can: 'fail',
-    needs: 'failJobs',
     blocked: only(['waiting', 'prioritized', 'delayed', 'active'], 'waiting and active jobs can be marked as failed'),
-    run: (row) => openWith(row, 'fail'),
   },
   {
-    id: 'remove',
+    ...jobChangeAction('remove', preview),
     group: 2,
-    label: 'Remove job…',
-    icon: 'trash',
     key: 'Delete',
-    danger: true,
-    changes: true,
-    can: 'remove',
     // On a remote connection, the drawer knows whether a worker still holds the job's lock.
     blocked: (row) => (row.state === 'active' && !live.overview?.place ? 'Cannot remove an active job.' : null),
-    run: (row) => openWith(row, 'remove'),
     bulk: many('remove', (n) => `Remove ${n}…`),
   },
 ];

@@ -45,7 +45,7 @@
   async function run(send: Perform) {
     if (!seen) return;
     const result = await send({ type: 'releaseKeys', keys: seen.keys, leaveOutActive: leaveOut });
-    if (result) ondone();
+    if (result?.ok) ondone();
   }
 </script>
 

@@ -20,10 +20,11 @@
   import { stateVerb } from '../lib/words';
   import AttentionCard from './AttentionCard.svelte';
   import { actionsFor, asking, keyName, type LoadedKey } from './keyActions.svelte';
-  import KeyDialogs from './KeyDialogs.svelte';
   import KeyFacts from './KeyFacts.svelte';
   import KeyFixes from './KeyFixes.svelte';
   import { headline, markOf } from './keyStatus';
+  import ReleaseDialog from './ReleaseDialog.svelte';
+  import TtlDialog from './TtlDialog.svelte';
   import { isJobIdRow } from './why';
 
   interface Props {
@@ -71,7 +72,8 @@
   $effect(() => {
     if (asking.id !== joined || (detail.gone && !key)) asking.what = null;
   });
-  $effect(() => () => (asking.what = null));
+  const closeDialog = () => (asking.what = null);
+  $effect(() => closeDialog);
 
   // Alerts and diagnoses count seconds in their text, so they are reloaded while they are shown.
   const hasTimedText = $derived(alerts.length > 0 || diagnosis !== undefined);
@@ -169,7 +171,16 @@
       {#if key.lastAdds.length > 0}<AddList rows={key.lastAdds} />
       {:else}<p class="t2">The add log has no adds with this {noun}.</p>{/if}
     </div>
-    <KeyDialogs {key} />
+    {#if !isJobId}
+      {@const asked = asking.id === key.id ? asking.what : null}
+      <ReleaseDialog
+        open={asked === 'release'}
+        preview={key.release}
+        canReturn={key.can.some(({ action, allowed }) => action === 'return' && allowed)}
+        onclose={closeDialog}
+      />
+      <TtlDialog open={asked === 'window'} {row} onclose={closeDialog} />
+    {/if}
   {/if}
 </Drawer>
 

@@ -4,12 +4,15 @@
   import type { Diagnosis } from '../bindings/Diagnosis';
   import type { Fix } from '../bindings/Fix';
   import type { KeyDetail } from '../bindings/KeyDetail';
+  import type { KeyRow } from '../bindings/KeyRow';
   import CopyButton from '../components/CopyButton.svelte';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
+  import { jobChangeAction, previewJobChange } from '../jobs/jobChanges';
   import { live } from '../lib/live.svelte';
-  import { askAboutOpenKey } from './keyActions.svelte';
+  import type { RowAction } from '../lib/rowActions.svelte';
+  import { RELEASE } from './keyActions.svelte';
 
   interface Props {
     detail: KeyDetail;
@@ -19,12 +22,14 @@
   }
   let { detail, diagnosis, menu }: Props = $props();
 
-  const BUTTONS = {
-    release: { verb: 'Release key', icon: 'unlock', testid: 'keys.release' },
-    remove: { verb: 'Remove job', icon: 'trash', testid: 'keys.removeJob' },
-    retry: { verb: 'Retry job', icon: 'redo', testid: 'keys.retryJob' },
-    'retry-child': { verb: 'Retry child', icon: 'redo', testid: 'keys.retryChild' },
-  } as const;
+  const TEST_IDS = { release: 'release', remove: 'removeJob', retry: 'retryJob', 'retry-child': 'retryChild' };
+
+  function actionOf({ action, job }: Fix): RowAction<KeyRow> {
+    if (action === 'release') return RELEASE;
+    return jobChangeAction(action === 'retry-child' ? 'retryChild' : action, (row, change) =>
+      previewJobChange(change, job, row),
+    );
+  }
 
   /** A release can run a flow twice and a removal destroys data, so the safer fixes come first. */
   const ORDER = ['retry-child', 'release', 'retry', 'remove'];
@@ -40,7 +45,7 @@
 {#if fixes.length > 0}
   <ul class="card" data-testid="keys.fixes">
     {#each fixes as fix, at (fix.action)}
-      {@const { verb, icon, testid } = BUTTONS[fix.action]}
+      {@const { label, icon = 'dots', run } = actionOf(fix)}
       {@const refusal = refusalOf(fix)}
       <li class="card-row vstack" data-action={fix.action}>
         <div class="hstack">
@@ -50,10 +55,10 @@
               class:primary={at === 0 && fix.action !== 'remove'}
               class:danger={fix.action === 'remove'}
               type="button"
-              data-testid={testid}
-              onclick={() => askAboutOpenKey(fix.action)}><Icon name={icon} size={16} />{verb}…</button
+              data-testid="keys.{TEST_IDS[fix.action]}"
+              onclick={() => run?.(detail.row)}><Icon name={icon} size={16} />{label}</button
             >
-          {:else}<b>{verb}</b>{/if}
+          {:else}<b>{label.replace('…', '')}</b>{/if}
           {#if at === 0}{@render menu()}{/if}
         </div>
         <p class="t2">

@@ -86,7 +86,7 @@
       refusal = result.message;
       return renew();
     }
-    close();
+    if (result?.ok) close();
   }
 
   const close = () => open && onclose();

@@ -4,7 +4,7 @@
   import type { KeyRow } from '../bindings/KeyRow';
   import ConnectionLabel from '../components/ConnectionLabel.svelte';
   import Modal from '../controls/Modal.svelte';
-  import { perform } from '../lib/actions';
+  import { runConfirmed } from '../lib/actions';
   import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
   import { currentTarget } from '../lib/route.svelte';
   import { refOf } from './keyActions.svelte';
@@ -18,7 +18,6 @@
   let input = $state<HTMLInputElement>();
   /** The row that the user decides about, as it was shown. */
   let seen = $state.raw<KeyRow | null>(null);
-  let refusal = $state('');
 
   const wanted = $derived(parseDuration(text));
   const wrong = $derived.by(() => {
@@ -37,14 +36,12 @@
     untrack(() => {
       seen = row;
       text = '';
-      refusal = '';
     });
   });
 
   async function set(ttlMs: number | null) {
-    const result = await perform({ type: 'setKeyWindow', ...refOf(seen ?? row), ttlMs, expiresAt: null }, 'changed');
-    if (result?.code === 'changed') refusal = result.message;
-    else onclose();
+    const request = { type: 'setKeyWindow', ...refOf(seen ?? row), ttlMs, expiresAt: null } as const;
+    if (await runConfirmed(currentTarget(), (send) => send(request))) onclose();
   }
 </script>
 
@@ -77,7 +74,6 @@
       {#if wanted !== null && !wrong}<span class="t3 num">{parsedDuration(text)}</span>{/if}
     </div>
     {#if wrong}<p class="bad">{wrong}</p>{/if}
-    {#if refusal}<p class="warn" role="alert">{refusal}</p>{/if}
   </form>
   <div class="row-buttons">
     {#each offers as ttl (ttl)}

@@ -7,7 +7,8 @@ import type { KeysChip } from '../bindings/KeysChip';
 import type { KeysPage } from '../bindings/KeysPage';
 import type { KeySelection } from '../bindings/KeySelection';
 import { askForMany } from '../jobs/jobActions.svelte';
-import { copyText, perform, replay } from '../lib/actions';
+import { jobChangeAction, previewJobChange, type JobChangeId } from '../jobs/jobChanges';
+import { copyText, replay } from '../lib/actions';
 import { supports } from '../lib/capabilities';
 import { count } from '../lib/format';
 import { listFilter } from '../lib/listFilter';
@@ -17,11 +18,10 @@ import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES } from '../lib/words';
-import { hasFinished } from './keyStatus';
 import { rowId } from './why';
 
 /** What the drawer of a key has open besides itself, and for which key. */
-export type Asking = 'release' | 'window' | 'remove' | 'retry' | 'retry-child' | null;
+export type Asking = 'release' | 'window' | null;
 export const asking = connectionState<{ what: Asking; id: string }>({ what: null, id: '' });
 
 /** A key's details, with the `open` parameter that they were loaded for. */
@@ -51,6 +51,14 @@ const has = (row: KeyRow, code: string) => row.attention.some((item) => item.cod
 export function openWith(row: KeyRow, what: Asking): void {
   go('keys', { ...(route.place.screen === 'keys' ? route.place.params : {}), open: idOf(row) });
   askAboutOpenKey(what);
+}
+
+/** Returns the action that changes a key's owner. */
+export function ownerAction(change: JobChangeId): RowAction<KeyRow> {
+  return jobChangeAction(change, (row) => {
+    openWith(row, null);
+    previewJobChange(change, row.ownerId, row);
+  });
 }
 
 async function replayLast(row: KeyRow) {
@@ -94,7 +102,7 @@ async function removeMany(selection: Selection<KeyRow>) {
   }
 }
 
-const RELEASE: RowAction<KeyRow> = {
+export const RELEASE: RowAction<KeyRow> = {
   id: 'release',
   label: 'Release key…',
   icon: 'unlock',
@@ -109,16 +117,11 @@ const RELEASE: RowAction<KeyRow> = {
 
 /** A job id cannot be released without its job. */
 const REMOVE_JOB: RowAction<KeyRow> = {
+  ...ownerAction('remove'),
   id: 'removeJob',
-  label: 'Remove job…',
-  icon: 'trash',
   key: 'X',
-  danger: true,
-  changes: true,
-  can: 'remove',
   hidden: (row) => !isJobId(row),
   blocked: (row) => (row.ownerState === 'active' ? 'Cannot remove an active job.' : null),
-  run: (row) => openWith(row, 'remove'),
 };
 
 const COMMON: RowAction<KeyRow>[] = [
@@ -134,24 +137,15 @@ const COMMON: RowAction<KeyRow>[] = [
     run: (row) => openWith(row, 'window'),
   },
   {
-    id: 'return',
-    label: 'Requeue job',
-    icon: 'return',
-    changes: true,
-    can: 'return',
-    needs: 'failJobs',
+    ...ownerAction('return'),
     hidden: (row) => row.ownerState !== 'active',
     blocked: (row) => (isJobId(row) || has(row, 'worker_gone') ? null : 'The worker is still connected.'),
-    run: (row) => void perform({ type: 'returnJob', id: row.ownerId }),
   },
   {
+    ...ownerAction('retry'),
     id: 'retryOwner',
-    label: 'Retry job',
-    icon: 'redo',
-    changes: true,
-    can: 'retry',
-    hidden: (row) => !hasFinished(row) || row.ownerState === 'gone',
-    run: (row) => (isJobId(row) ? openWith(row, 'retry') : void perform({ type: 'retryJob', id: row.ownerId })),
+    // A completed job's key is there to prevent a second run. A job ID cannot be released, so a retry is one of its fixes.
+    hidden: (row) => row.ownerState !== 'failed' && !(isJobId(row) && row.ownerState === 'completed'),
   },
   {
     id: 'replay',
@@ -181,16 +175,11 @@ const COMMON: RowAction<KeyRow>[] = [
   },
   { id: 'copy', group: 1, label: 'Copy key', icon: 'copy', run: (row) => void copyText(row.key, 'the key') },
   {
+    ...ownerAction('remove'),
     id: 'removeOwner',
     group: 2,
-    label: 'Remove job…',
-    icon: 'trash',
-    danger: true,
-    changes: true,
-    can: 'remove',
     hidden: (row) => isJobId(row) || row.ownerState === 'gone',
     blocked: (row) => (row.ownerState === 'active' ? 'Cannot remove an active job.' : null),
-    run: (row) => openWith(row, 'remove'),
   },
 ];
 

@@ -1,13 +1,14 @@
 // What can be done about each thing that deserves a look, for the drawer of a key.
 import type { KeyAlertCode } from '../bindings/KeyAlertCode';
 import type { KeyRow } from '../bindings/KeyRow';
-import { asking as askingOfJob } from '../jobs/jobActions.svelte';
-import { copyText, perform, replay } from '../lib/actions';
+import { previewJobChange } from '../jobs/jobChanges';
+import { copyText, replay } from '../lib/actions';
 import { ask } from '../lib/live.svelte';
 import { go } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { toasts } from '../lib/toasts.svelte';
-import { idOf, KEY_ACTIONS } from './keyActions.svelte';
+import { resumeAction } from '../queues/queueActions.svelte';
+import { idOf, KEY_ACTIONS, ownerAction } from './keyActions.svelte';
 
 type Offer = RowAction<KeyRow>;
 
@@ -50,7 +51,7 @@ async function removeTwin(row: KeyRow) {
   const job = jobs.find((one) => !one.key?.held) ?? jobs[0];
   if (!job) return toasts.error('Cannot remove any of these jobs while they are active.');
   go('jobs', { key: idOf(row), open: job.id });
-  Object.assign(askingOfJob, { what: 'remove', id: job.id });
+  previewJobChange('remove', job.id);
 }
 
 const RELEASE = known('release');
@@ -66,20 +67,8 @@ const REMOVE_ONE: Offer = {
   run: (row) => void removeTwin(row),
 };
 const SHOW_QUEUE: Offer = { id: 'queue', label: 'Show queue', run: (row) => go('jobs', { queue: row.queue }) };
-const RESUME: Offer = {
-  id: 'resume',
-  label: 'Resume queue',
-  changes: true,
-  can: 'resume',
-  run: (row) => void perform({ type: 'resumeQueue', queue: row.queue }),
-};
-const RUN_NOW: Offer = {
-  id: 'promote',
-  label: 'Run now',
-  changes: true,
-  hidden: (row) => row.ownerState !== 'delayed',
-  run: (row) => void perform({ type: 'promoteJob', id: row.ownerId }),
-};
+const RESUME: Offer = resumeAction((row) => row.queue);
+const RUN_NOW: Offer = { ...ownerAction('promote'), hidden: (row) => row.ownerState !== 'delayed' };
 const COMPARE: Offer = {
   id: 'compare',
   label: 'Show discarded payload',

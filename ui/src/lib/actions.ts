@@ -3,24 +3,33 @@ import type { ActionResult } from '../bindings/ActionResult';
 import type { RefusalCode } from '../bindings/RefusalCode';
 import type { ActionRequest } from '../platform';
 import { openLogged } from './composer.svelte';
+import type { HarmlessRequest } from './harmless';
 import { showLeftAlone } from './leftAlone.svelte';
-import { act, live, SWITCHED } from './live.svelte';
-import { allowChanges, isLookingOnly, mayChange, withPermission } from './places.svelte';
+import { actUnchecked, live, SWITCHED } from './live.svelte';
+import { allowChanges, mayChange, withPermission } from './places.svelte';
 import { currentTarget, goAt, LOCAL, type Target } from './route.svelte';
 import { toasts, type ToastOffer } from './toasts.svelte';
 
-/** Runs an action and shows its outcome as a toast, with its undo where there is one. Null when the broker could not be
- * asked. `silent` names the refusals that the caller shows itself; true = whatever comes of it. The target is fixed when the
- * call begins. */
-export async function perform(
-  request: ActionRequest,
-  silent: boolean | RefusalCode = false,
+/** The results that the caller shows itself: all of them, a success, or one kind of refusal. */
+type Silent = boolean | 'ok' | RefusalCode;
+
+/** Sends a change and shows its result. Returns null if there was no response. */
+export type Perform = (request: ActionRequest, silent?: Silent) => Promise<ActionResult | null>;
+
+/** Like `Perform`, for a change that needs no confirmation. The target is fixed when the call begins. */
+export function perform(
+  request: HarmlessRequest,
+  silent: Silent = false,
   target = currentTarget(),
 ): Promise<ActionResult | null> {
+  return sendAndShow(request, silent, target);
+}
+
+async function sendAndShow(request: ActionRequest, silent: Silent, target: Target): Promise<ActionResult | null> {
   try {
     if (!(await mayChange(target))) return null;
-    const result = await act(request, target);
-    if (silent !== true && (silent === false || result.code !== silent)) show(result, target);
+    const result = await actUnchecked(request, target);
+    if (silent !== true && silent !== (result.ok ? 'ok' : result.code)) show(result, target);
     return result;
   } catch (reason) {
     toasts.error(reason instanceof Error ? reason.message : String(reason));
@@ -28,26 +37,36 @@ export async function perform(
   }
 }
 
-/** `perform`, bound to the target that a dialog names. */
-export type Perform = (request: ActionRequest, silent?: boolean | RefusalCode) => Promise<ActionResult | null>;
-
 /**
- * Runs what the user confirmed in a dialog or popover. With `allow`, confirming also allows changes on the target. Nothing runs
- * if the UI has switched to another connection by then.
+ * Runs what the user confirmed after a preview, and returns whether all of it succeeded. `send` is the only way to repeat or
+ * delete work. With `allow`, confirming also allows changes on the target. Nothing runs if the UI has switched to another
+ * connection by then.
  */
-export function runConfirmed(
+export async function runConfirmed(
   target: Target,
   run: (send: Perform) => Promise<unknown>,
-  allow = isLookingOnly(),
-): Promise<void> {
+  allow = false,
+): Promise<boolean> {
   const { serverChanges } = live;
-  const confirmed = async () => {
+  let succeeded = true;
+  toasts.dismissDialogError();
+  try {
     if (allow && target === currentTarget()) await allowChanges(target);
     if (target !== currentTarget() || serverChanges !== live.serverChanges) throw new Error(SWITCHED);
-    await run((request, silent) => perform(request, silent, target));
-  };
-  return said(confirmed());
+    await run(async (request, silent = false) => {
+      const result = await sendAndShow(request, silent, target);
+      if (!result?.ok) succeeded = false;
+      return result;
+    });
+    return succeeded;
+  } catch (reason) {
+    toasts.error(reason instanceof Error ? reason.message : String(reason));
+    return false;
+  }
 }
+
+/** Returns the full text of a result. */
+export const resultText = ({ message, detail }: ActionResult): string => (detail ? `${message} ${detail}` : message);
 
 /** Opens the composer with a logged add, to be changed before it is sent again. `ready` begins at the button that sends it. */
 export function replay(seq: number, ready = false): Promise<void> {
@@ -103,7 +122,7 @@ function copyBySelection(text: string): boolean {
 
 /** Shows a result. Its undo and links stay bound to `target`, even after a switch to another connection. */
 function show(result: ActionResult, target: Target): void {
-  const text = result.detail ? `${result.message} ${result.detail}` : result.message;
+  const text = resultText(result);
   // What undoes an action is always an action.
   const undo = result.undo as ActionRequest | null;
   if (undo) toasts.undoable(text, () => void said(performUndo(undo, target)), target);
@@ -113,7 +132,7 @@ function show(result: ActionResult, target: Target): void {
 
 /** Leaving a connection ends its write permission, but the change that was allowed there can still be undone. */
 async function performUndo(undo: ActionRequest, target: Target): Promise<void> {
-  const run = () => perform(undo, false, target);
+  const run = () => sendAndShow(undo, false, target);
   await (target === LOCAL || target === currentTarget() ? run() : withPermission(target, run));
 }
 

@@ -7,7 +7,7 @@ import type { RunProgress } from '../bindings/RunProgress';
 import { blankAdd } from './blankAdd';
 import { ask } from './live.svelte';
 import { toasts } from './toasts.svelte';
-import { goAt, LOCAL, onSwitch } from './route.svelte';
+import { currentTarget, goAt, LOCAL, onSwitch } from './route.svelte';
 
 export { blankAdd };
 
@@ -140,8 +140,13 @@ export async function openLogged(
   seq: number,
   { tab = 'form', times = 1, ready = false }: { tab?: ComposerTab; times?: number; ready?: boolean } = {},
 ): Promise<void> {
+  const target = currentTarget();
   const view = await ask({ type: 'draft', seq });
+  // The dialog opens with its prediction, so that a quick Enter cannot send a replay without one. The dialog reports any error.
+  const dry = await ask({ type: 'dryRun', ...view.add }).catch(() => null);
+  if (target !== currentTarget()) return;
   composer.setDraft(view);
+  composer.dry = dry;
   composer.tab = tab;
   composer.ready = ready;
   composer.times = times;

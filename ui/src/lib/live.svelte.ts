@@ -4,9 +4,18 @@ import { flushSync, untrack } from 'svelte';
 import type { Action } from '../bindings/Action';
 import type { Envelope } from '../bindings/Envelope';
 import type { Overview } from '../bindings/Overview';
-import { HostError, theHost, type ActionRequest, type Link, type ReplyTo } from '../platform';
+import {
+  HostError,
+  theHost,
+  uncheckedHost,
+  type ActionRequest,
+  type Link,
+  type ReadRequest,
+  type ReplyTo,
+} from '../platform';
 import type { Request } from '../bindings/Request';
 import { brokerNow, forgetClock, learnClock } from './clock.svelte';
+import type { HarmlessRequest, PermissionRequest } from './harmless';
 import { pageUrl, reachable } from './endpoint';
 import { currentTarget, LOCAL, resetConnectionState, route, type Target } from './route.svelte';
 
@@ -282,12 +291,19 @@ const UNTARGETED: ReadonlySet<Request['type']> = new Set(['places', 'playground'
  * Sends a request to `target` and learns its clock on the way. Without a target the request goes to the current connection, and
  * rejects if the UI switches meanwhile, so that one server's data never starts an action on another.
  */
-export async function ask<R extends Request>(request: R, target?: Target): Promise<ReplyTo<R['type']>> {
+export function ask<R extends ReadRequest | PermissionRequest>(
+  request: R,
+  target?: Target,
+): Promise<ReplyTo<R['type']>> {
+  return transmit(request, target);
+}
+
+async function transmit<R extends Request>(request: R, target?: Target): Promise<ReplyTo<R['type']>> {
   const given = UNTARGETED.has(request.type) ? LOCAL : target;
   const at = given ?? currentTarget();
   try {
     const envelope = (at === LOCAL ? request : { ...request, at }) as R & Envelope;
-    const [answer, others] = [theHost().rpc(envelope), together ?? []];
+    const [answer, others] = [uncheckedHost().rpc(envelope), together ?? []];
     others.push(answer);
     const reply = await answer;
     await Promise.allSettled(others);
@@ -303,10 +319,16 @@ export async function ask<R extends Request>(request: R, target?: Target): Promi
 
 export const SWITCHED = 'Canceled because you switched to another connection.';
 
+/** Sends a change that needs no confirmation. */
+export const act = (request: HarmlessRequest, target?: Target) => actUnchecked(request, target);
+
 /** Runs an action, then shows its effect at once instead of with the next hint. */
-export async function act<R extends ActionRequest>(request: R, target = currentTarget()): Promise<ReplyTo<R['type']>> {
+export async function actUnchecked<R extends ActionRequest>(
+  request: R,
+  target = currentTarget(),
+): Promise<ReplyTo<R['type']>> {
   const epoch = target === currentTarget() ? live.overview?.place?.epoch : undefined;
-  const result = await ask(epoch === undefined ? request : { ...request, epoch }, target);
+  const result = await transmit(epoch === undefined ? request : { ...request, epoch }, target);
   live.refreshAfterAction();
   return result;
 }

@@ -104,11 +104,6 @@ export async function lookOnly(): Promise<void> {
   await act({ type: 'allowChanges', allowed: false, forMs: null });
 }
 
-/** Starts live capture for a time, or stops it. Starting it needs write permission. */
-export async function watchClosely(forMs: number | null): Promise<void> {
-  await act({ type: 'watch', forMs });
-}
-
 /** Before the next overview says so. */
 function know(mayChange: boolean): void {
   const { overview } = live;

@@ -1,4 +1,5 @@
-// What happened and what next, at the bottom right: three at most, equal ones merged, errors until closed.
+// Results and errors. The page shows at most three as toasts, merges equal ones, and keeps errors until they are closed.
+// While a modal dialog is open, new messages appear inside that dialog instead.
 import { untrack } from 'svelte';
 import type { Target } from './route.svelte';
 
@@ -23,6 +24,13 @@ export interface Toast {
   target: Target | undefined;
 }
 
+type Message = Pick<Toast, 'kind' | 'text' | 'offer' | 'stayMs' | 'undo' | 'target'>;
+
+/** Holds the messages of one open dialog. They stay on screen, because their removal would move the dialog's buttons. */
+export class DialogMessages {
+  list = $state.raw<(Message & { at: number })[]>([]);
+}
+
 const STEP_MS = 250;
 const SHOWN_MAX = 3;
 /** Time a success stays, and time an undo is offered. */
@@ -35,6 +43,8 @@ class Toasts {
   shown = $state(0);
   /** The toast under the pointer or with the focus. */
   held = $state<number | null>(null);
+  /** The open modal dialogs, with the topmost last. */
+  dialogs = $state.raw<DialogMessages[]>([]);
   private nextId = 1;
   private timer: ReturnType<typeof setInterval> | undefined;
 
@@ -69,8 +79,38 @@ class Toasts {
     return toast !== undefined;
   }
 
-  private add(toast: Pick<Toast, 'kind' | 'text' | 'offer' | 'stayMs' | 'undo' | 'target'>): void {
+  /** Sends new messages to `dialog`, until `detach` is called. */
+  attach(dialog: DialogMessages): void {
+    this.dialogs = [...this.dialogs, dialog];
+  }
+
+  /** Passes a closed dialog's errors and recent results to the dialog below it, or to the page. */
+  detach(dialog: DialogMessages): void {
+    this.dialogs = this.dialogs.filter((other) => other !== dialog);
+    for (const message of dialog.list) {
+      const stayMs = Math.max(0, message.at + message.stayMs - performance.now());
+      if (message.kind === 'error' || stayMs > 0) this.place({ ...message, stayMs });
+    }
+  }
+
+  /** Removes the topmost dialog's error, once the user has tried again or canceled. */
+  dismissDialogError(): void {
+    const dialog = this.dialogs.at(-1);
+    if (dialog) dialog.list = dialog.list.filter(({ kind }) => kind !== 'error');
+  }
+
+  private add(message: Message): void {
     this.shown += 1;
+    this.place(message);
+  }
+
+  private place(toast: Message): void {
+    const dialog = this.dialogs.at(-1);
+    if (dialog) {
+      const kept = dialog.list.filter(({ kind, undo }) => undo || kind !== toast.kind);
+      dialog.list = [...kept, { ...toast, at: performance.now() }];
+      return;
+    }
     const isSame = (t: Toast) => t.kind === toast.kind && t.text === toast.text && t.target === toast.target;
     const same = this.list.find((t) => isSame(t) && !t.undo && !toast.undo);
     if (same) {

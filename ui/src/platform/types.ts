@@ -103,6 +103,9 @@ interface Reads {
 /** The answer to a request. Whatever is not a read is an action. */
 export type ReplyTo<T extends Request['type']> = T extends keyof Reads ? Reads[T] : ActionResult;
 
+/** The requests that change no queue. */
+export type ReadRequest = Extract<Request, { type: keyof Reads }>;
+
 /** The requests that change something. `plan` names the preview that the user confirmed. */
 export type ActionRequest = Exclude<Request, { type: keyof Reads }> & { plan?: string | undefined };
 

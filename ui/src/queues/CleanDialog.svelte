@@ -39,11 +39,12 @@
     return preview.value.matching === 0 ? 'No matching jobs.' : null;
   });
 
-  // The preview is not refreshed, because the confirmation applies exactly what it shows.
-  $effect(() => {
+  function refresh(): void {
     const request = { type: 'cleanPreview', queue, state: jobState, olderThanMs } as const;
     untrack(() => void preview.load(() => ask(request), true).then(() => (states = preview.value?.states ?? states)));
-  });
+  }
+  // The preview does not follow the queue, because the confirmation applies exactly what it shows.
+  $effect(refresh);
 
   async function clean(send: Perform): Promise<void> {
     if (!preview.value) return;
@@ -58,6 +59,7 @@
   off={blocked}
   testid="queues.clean.dialog"
   run={clean}
+  {refresh}
 >
   <div class="vstack">
     <div class="row-buttons">

@@ -21,18 +21,19 @@
   const planned = $derived(preview.value);
   const off = $derived(gone ?? preview.error ?? (planned ? null : 'Counting…'));
 
-  $effect(() => {
+  function refresh(): void {
     const action = queueAsking.what;
     if (action) void queues.load(fetchQueues, true);
     if (action !== 'drain' && action !== 'obliterate') return;
     const jobs = { by: 'matching', queue: name, state: null, filter: '', exactly: null } as const;
     void preview.load(() => ask({ type: 'jobsPreview', action, jobs }), true);
-  });
+  }
+  $effect(refresh);
   followPulse(1000, () => {
     if (queueAsking.what) void queues.load(fetchQueues, false);
   });
 
-  const isOpen = (what: 'pause' | 'drain' | 'obliterate') => () => queueAsking.what === what;
+  const isOpen = (what: 'pause' | 'resume' | 'drain' | 'obliterate') => () => queueAsking.what === what;
   const close = (open: boolean) => {
     if (!open) queueAsking.what = null;
   };
@@ -40,6 +41,12 @@
 
 {#snippet note()}
   {#if planned?.note}<p class="warn after"><Sentence text={planned.note} /></p>{/if}
+{/snippet}
+
+{#snippet counts()}
+  {#if row && isKnown(row, 'waiting') && isKnown(row, 'active')}
+    <p class="after">The queue has {plural(row.waiting, 'waiting job')} and {plural(row.active, 'active job')}.</p>
+  {:else if gone}<p class="after">{gone}</p>{/if}
 {/snippet}
 
 <LimitsDialog />
@@ -53,6 +60,7 @@
   verb="Drain {plural(planned?.possible ?? 0, 'job')}"
   typed={name}
   {off}
+  {refresh}
   testid="queues.drain.dialog"
   run={(send) => send({ type: 'drainQueue', queue: name, plan: planned?.plan })}
 >
@@ -98,9 +106,20 @@
   run={(send) => send({ type: 'pauseQueue', queue: name })}
 >
   <p>Workers will receive no jobs from this queue until you resume it. Active jobs finish, and adds still succeed.</p>
-  {#if row && isKnown(row, 'waiting') && isKnown(row, 'active')}
-    <p class="after">The queue has {plural(row.waiting, 'waiting job')} and {plural(row.active, 'active job')}.</p>
-  {:else if gone}<p class="after">{gone}</p>{/if}
+  {@render counts()}
+</ConfirmDialog>
+
+<ConfirmDialog
+  bind:open={isOpen('resume'), close}
+  title={`Resume queue "${visible(name)}"`}
+  verb="Resume queue"
+  danger={false}
+  off={gone}
+  testid="queues.resume.dialog"
+  run={(send) => send({ type: 'resumeQueue', queue: name })}
+>
+  <p>Workers will start on this queue's waiting jobs immediately.</p>
+  {@render counts()}
 </ConfirmDialog>
 
 <ConfirmDialog
@@ -109,6 +128,7 @@
   verb="Obliterate queue ({plural(planned?.possible ?? 0, 'job')})"
   typed={name}
   {off}
+  {refresh}
   testid="queues.obliterate.dialog"
   run={(send) => send({ type: 'obliterateQueue', queue: name, plan: planned?.plan })}
 >

@@ -1,13 +1,12 @@
 // What can be done with a queue: one list for its row, its menu, its strip above the jobs and the palette.
 import type { QueueRow } from '../bindings/QueueRow';
-import { perform } from '../lib/actions';
 import { hasScreen } from '../lib/capabilities';
 import { openComposer } from '../lib/composer.svelte';
-import { connectionState, currentTarget, go, LOCAL, term } from '../lib/route.svelte';
+import { connectionState, go, term } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { isKnown } from './status';
 
-type Asked = 'pause' | 'settings' | 'drain' | 'clean' | 'obliterate' | 'limits';
+type Asked = 'pause' | 'resume' | 'settings' | 'drain' | 'clean' | 'obliterate' | 'limits';
 
 /** The question that is open, and about which queue. */
 export const queueAsking = connectionState<{ what: Asked | null; queue: string }>({
@@ -30,10 +29,10 @@ function said(action: 'pause' | 'resume' | 'drain' | 'clean' | 'obliterate') {
   };
 }
 
-/** Pausing a server's queue needs a confirmation. On the local broker it has an undo instead. */
-function pause(row: QueueRow) {
-  if (currentTarget() === LOCAL) void perform({ type: 'pauseQueue', queue: row.name });
-  else asks('pause')(row);
+/** Returns the action that resumes the queue of a row. The screen must contain `QueueDialogs`. */
+export function resumeAction<Row>(queueOf: (row: Row) => string): RowAction<Row> {
+  const run = (row: Row) => Object.assign(queueAsking, { what: 'resume', queue: queueOf(row) });
+  return { id: 'resume', label: 'Resume queue…', icon: 'live', changes: true, needs: 'pause', run };
 }
 
 const CONTROL: RowAction<QueueRow>[] = [
@@ -47,23 +46,17 @@ const CONTROL: RowAction<QueueRow>[] = [
   },
   {
     id: 'pause',
-    get label() {
-      return currentTarget() === LOCAL ? 'Pause queue' : 'Pause queue…';
-    },
+    label: 'Pause queue…',
     icon: 'pause',
     needs: 'pause',
     hidden: (row) => row.paused,
     blocked: said('pause'),
-    run: pause,
+    run: asks('pause'),
   },
   {
-    id: 'resume',
-    label: 'Resume queue',
-    icon: 'live',
-    needs: 'pause',
+    ...resumeAction((row: QueueRow) => row.name),
     hidden: (row) => !row.paused && isKnown(row, 'paused'),
     blocked: said('resume'),
-    run: (row) => void perform({ type: 'resumeQueue', queue: row.name }),
   },
 ];
 

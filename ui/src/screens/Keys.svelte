@@ -29,6 +29,7 @@
   import type { Column } from '../lib/table';
   import { lineCount, monoWidth, plainText, sentenceWidth, textWidth } from '../lib/textWidth';
   import { CHIPS, strategyName } from '../lib/words';
+  import QueueDialogs from '../queues/QueueDialogs.svelte';
 
   const PAGE_ROWS = 100;
   /** How often an unchanged list is reloaded, in seconds. Time alone changes its counts and alerts. */
@@ -270,6 +271,7 @@
   {/snippet}
 </ListScreen>
 <KeyBulkDialog ondone={() => (clearSelection += 1)} />
+<QueueDialogs />
 <JobBulkDialog ondone={() => (clearSelection += 1)} />
 
 <style>

@@ -3,13 +3,11 @@
   import type { Snippet } from 'svelte';
   import type { SettingChange } from '../bindings/SettingChange';
   import ConnectionLabel from '../components/ConnectionLabel.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Sentence from '../components/Sentence.svelte';
   import Modal from '../controls/Modal.svelte';
+  import { resultText, runConfirmed } from '../lib/actions';
   import { live } from '../lib/live.svelte';
   import { LOCAL } from '../lib/route.svelte';
   import { toasts } from '../lib/toasts.svelte';
-  import { changeSetting } from './changeSetting';
 
   interface Props {
     title: string;
@@ -28,7 +26,6 @@
   const form = $props.id();
   let busy = $state(false);
   let isOpen = true;
-  let refusal = $state<string | null>(null);
   const blocker = $derived(live.canAct ? problem : 'Not connected to the broker.');
 
   $effect(() => () => (isOpen = false));
@@ -36,27 +33,23 @@
   async function submit(event: SubmitEvent): Promise<void> {
     event.preventDefault();
     if (busy) return;
-    refusal = blocker;
-    if (refusal !== null) return;
+    if (blocker !== null) return toasts.error(blocker);
     // A long import can finish after the dialog was closed, when its props are gone.
     const report = ondone ?? ((message: string): unknown => toasts.done(message));
     busy = true;
-    const result = await changeSetting(change);
+    const succeeded = await runConfirmed(LOCAL, async (send) => {
+      const result = await send({ type: 'changeSetting', change }, 'ok');
+      if (result?.ok) report(resultText(result));
+    });
     busy = false;
-    if (result.ok) report(result.message);
-    else if (isOpen) refusal = result.message;
-    else toasts.error(result.message);
-    if (result.ok && isOpen) onclose();
+    if (succeeded && isOpen) onclose();
   }
 </script>
 
 <Modal open {title} {testid} width={560} {onclose}>
-  <form id={form} class="vstack" onsubmit={submit} oninput={() => (refusal = null)}>{@render children()}</form>
-  {#if refusal !== null}
-    <p class="callout tone-danger" role="alert" data-testid="{testid}.error">
-      <Icon name="warn" /><Sentence text={refusal} />
-    </p>
-  {/if}
+  <form id={form} class="vstack" onsubmit={submit} oninput={() => toasts.dismissDialogError()}>
+    {@render children()}
+  </form>
   {#snippet footer()}
     <ConnectionLabel target={LOCAL} />
     <button class="btn ghost" type="button" data-testid="{testid}.cancel" onclick={onclose}
@@ -71,8 +64,5 @@
 <style>
   form {
     gap: var(--s3);
-  }
-  .callout {
-    white-space: pre-wrap;
   }
 </style>

@@ -28,7 +28,8 @@
   }
 
   async function reset(send: Perform): Promise<void> {
-    report = await send({ type: 'changeSetting', change: { setting: 'startAfresh', dataId } }, true);
+    const result = await send({ type: 'changeSetting', change: { setting: 'startAfresh', dataId } }, 'ok');
+    report = result?.ok ? result : null;
   }
 </script>
 

@@ -1,5 +1,6 @@
 <!-- @component The local broker's database: where it is, and backing up, restoring, importing and exporting its data. -->
 <script lang="ts">
+  import { tick } from 'svelte';
   import type { ExportFormat } from '../bindings/ExportFormat';
   import type { SettingsView } from '../bindings/SettingsView';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
@@ -74,10 +75,12 @@
       if (chosen === null) return;
       // A backup needs no confirmation, because the Save dialog asks before it returns an existing file.
       if (next !== 'backUp') askForPath(next, chosen);
-      else report = await changeSetting(FILE_TASKS.backUp.change(chosen, dataId));
+      else report = await changeSetting({ setting: 'backUp', path: chosen });
     } catch (reason) {
-      showError(reason);
       askForPath(next, suggestion);
+      // The dialog must be open to show the error.
+      await tick();
+      showError(reason);
     } finally {
       busy = false;
     }

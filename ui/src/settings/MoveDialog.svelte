@@ -1,6 +1,7 @@
 <!-- @component Moves queues to a bunqueue server, after a required preview. -->
 <script lang="ts">
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import { resultText, type Perform } from '../lib/actions';
   import { changeSetting, type ChangeResult } from './changeSetting';
   import MoveReport from './MoveReport.svelte';
 
@@ -14,20 +15,22 @@
   const typed = $derived(JSON.stringify([address, queue]));
   const preview = $derived(seen?.typed === typed ? seen.result : null);
 
-  const send = (preview: boolean, plan = '') =>
-    changeSetting({ setting: 'moveOut', address, queue: queue.trim() || null, preview, plan });
+  const change = $derived({ setting: 'moveOut', address, queue: queue.trim() || null } as const);
 
   async function look(event: SubmitEvent) {
     event.preventDefault();
     const plan = String(Math.random());
-    seen = { typed, plan, result: await send(true, plan) };
+    seen = { typed, plan, result: await changeSetting({ ...change, preview: true, plan }) };
   }
 
-  async function move() {
+  async function move(send: Perform) {
     moving = true;
-    const result = await send(false, seen?.plan);
+    const result = await send(
+      { type: 'changeSetting', change: { ...change, preview: false, plan: seen?.plan ?? '' } },
+      'ok',
+    );
     [moving, seen] = [false, null];
-    ondone(result);
+    if (result?.ok) ondone({ ok: true, message: resultText(result) });
   }
 </script>
 

@@ -2,7 +2,6 @@
 <script lang="ts">
   import type { DedupWindow } from '../bindings/DedupWindow';
   import type { Overview } from '../bindings/Overview';
-  import type { SettingChange } from '../bindings/SettingChange';
   import type { SettingsView } from '../bindings/SettingsView';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import CopyButton from '../components/CopyButton.svelte';
@@ -13,6 +12,7 @@
   import { copyText, perform } from '../lib/actions';
   import { address } from '../lib/broker';
   import { plural } from '../lib/format';
+  import type { HarmlessSetting } from '../lib/harmless';
   import { live } from '../lib/live.svelte';
   import { theHost } from '../platform';
   import AddressDialog from './AddressDialog.svelte';
@@ -41,7 +41,7 @@
   const access = $derived(view.loopback ? 'Only this computer can connect.' : 'Other computers can connect.');
   const overridden = $derived(view.pinned.map((name) => SETTING_NAMES[name] ?? name).join(', '));
 
-  async function change(setting: SettingChange): Promise<void> {
+  async function change(setting: HarmlessSetting): Promise<void> {
     await perform({ type: 'changeSetting', change: setting });
     await refresh();
   }

@@ -18,15 +18,12 @@
   let problem = $state<string | null>(null);
   const clients = $derived(live.overview?.counts.clients ?? 0);
 
-  async function set(tokens: string[]): Promise<boolean> {
-    const { ok, message } = await changeSetting({ setting: 'tokens', tokens });
-    problem = ok ? null : message;
-    if (ok) toasts.done(message);
-    return ok;
-  }
-
   async function add() {
-    if (await set([...view.authTokens, token.trim()])) token = '';
+    const { ok, message } = await changeSetting({ setting: 'tokens', tokens: [...view.authTokens, token.trim()] });
+    problem = ok ? null : message;
+    if (!ok) return;
+    toasts.done(message);
+    token = '';
   }
 
   function invent() {
@@ -97,7 +94,11 @@
   title="Remove token"
   verb="Remove token"
   testid="settings.token.dialog"
-  run={() => set(view.authTokens.filter((one) => one !== removing))}
+  run={(send) =>
+    send({
+      type: 'changeSetting',
+      change: { setting: 'tokens', tokens: view.authTokens.filter((one) => one !== removing) },
+    })}
 >
   <p>Clients that use this token are disconnected immediately and cannot reconnect with it.</p>
   {#if view.authTokens.length === 1}<p class="warn">

@@ -62,7 +62,7 @@
     void hooks.load(fetchHooks, false);
   }
 
-  async function change(row: WebhookRow, verb: WebhookVerb) {
+  async function change(row: WebhookRow, verb: Exclude<WebhookVerb, 'remove'>) {
     await perform({ type: 'actOnWebhook', id: row.id, act: verb });
     void hooks.load(fetchHooks, false);
   }
@@ -189,8 +189,9 @@
   title="Remove webhook"
   verb="Remove webhook"
   testid="webhooks.dialog"
-  run={async () => {
-    if (removing) await change(removing, 'remove');
+  run={async (send) => {
+    if (removing) await send({ type: 'actOnWebhook', id: removing.id, act: 'remove' });
+    void hooks.load(fetchHooks, false);
   }}
 >
   <p>

@@ -1,5 +1,6 @@
 // Sends a change from a dialog that shows the result itself.
-import type { SettingChange } from '../bindings/SettingChange';
+import { resultText } from '../lib/actions';
+import type { HarmlessSetting } from '../lib/harmless';
 import { act, ask } from '../lib/live.svelte';
 import { LOCAL } from '../lib/route.svelte';
 
@@ -9,10 +10,10 @@ export interface ChangeResult {
 }
 
 /** Changes a setting of the local broker. Shows no toast and never rejects: an invalid or failed request is a result too. */
-export async function changeSetting(change: SettingChange): Promise<ChangeResult> {
+export async function changeSetting(change: HarmlessSetting): Promise<ChangeResult> {
   try {
-    const { ok, message, detail } = await act({ type: 'changeSetting', change }, LOCAL);
-    return { ok, message: detail ? `${message} ${detail}` : message };
+    const result = await act({ type: 'changeSetting', change }, LOCAL);
+    return { ok: result.ok, message: resultText(result) };
   } catch (reason) {
     return { ok: false, message: reason instanceof Error ? reason.message : String(reason) };
   }

@@ -4,7 +4,7 @@ import type { JobState } from '../bindings/JobState';
 import type { NewAdd } from '../bindings/NewAdd';
 import type { Scenario } from '../bindings/Scenario';
 import { blankAdd } from '../lib/blankAdd';
-import { act, ask } from '../lib/live.svelte';
+import { actUnchecked, ask } from '../lib/live.svelte';
 import { LOCAL } from '../lib/route.svelte';
 
 export const DEMO_QUEUE = 'test';
@@ -67,7 +67,7 @@ export async function sendDemo(): Promise<DemoResult> {
   const add = await addWithFreeKey();
   const entries: number[] = [];
   while (entries.length < SCENARIO.script.length) {
-    const result = await act({ type: 'sendAdd', ...add }, LOCAL);
+    const result = await actUnchecked({ type: 'sendAdd', ...add }, LOCAL);
     if (result.seq === null) throw new Error(result.message);
     entries.push(result.seq);
   }

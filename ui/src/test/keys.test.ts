@@ -62,11 +62,12 @@ it('sends owner and generation as they were on the screen, and offers an undo', 
 it('says so when the key changed, and releases it only after another look', async () => {
   const changed = { ...waiting, generation: 8, ownerId: jobId(0xd4e5f6) };
   const user = await openRelease();
-  host.handlers.releasePreview = () => releasePreview(changed);
-  host.handlers.releaseKey = (request) =>
-    request.generation === 8
+  host.handlers.releaseKey = (request) => {
+    host.handlers.releasePreview = () => releasePreview(changed);
+    return request.generation === 8
       ? done('Released `sync-task`.')
       : done('This key changed while you looked.', { ok: false, code: 'changed' });
+  };
   await user.click(screen.getByTestId('keys.release.confirm'));
   const notice = await screen.findByTestId('keys.release.changed');
   expect(notice.textContent).toContain('changed while you looked');

@@ -226,13 +226,16 @@ it('resumes a paused remote queue from the alert on its key', async () => {
   const row = keyRow({
     attention: [{ code: 'paused', severity: 'info', title: 'Queue paused', text: '', since: null, healsAt: null }],
   });
-  there = { ...there, mayChange: true, can: [...there.can, { action: 'resume', allowed: true, reason: null }] };
+  there = { ...there, mayChange: true, capabilities: { ...there.capabilities, pause: there.capabilities.keys } };
   host.handlers.keys = () => keysPage([row]);
   host.handlers.key = () => keyDetail(row);
   host.handlers.resumeQueue = () => done('Resumed.');
   const user = await connect();
   await user.click(await screen.findByTestId('keys.row'));
   await user.click(await screen.findByTestId('attention.resume'));
+  const confirm = await screen.findByTestId('queues.resume.dialog.confirm');
+  expect(host.sent('resumeQueue')).toEqual([]);
+  await user.click(confirm);
   await waitFor(() => expect(host.sent('resumeQueue')).toMatchObject([{ at: ADDRESS, queue: row.queue }]));
 });
 

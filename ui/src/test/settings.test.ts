@@ -66,7 +66,9 @@ it('offers a path field if the file dialog fails', async () => {
   await click('settings.backUp');
   const field = await screen.findByTestId<HTMLInputElement>('settings.backUp.path');
   expect(field.value).toMatch(/^\/data\/onceover-[\d-]+\.db$/);
-  expect(toasts.list[0]?.text).toBe('No file dialog is available.');
+  expect((await screen.findByTestId('settings.backUp.dialog.error')).textContent).toContain(
+    'No file dialog is available.',
+  );
 });
 
 it.each([

@@ -6,7 +6,7 @@ import type { Why } from '../bindings/Why';
 import { isJobIdRow, questionOf, rowId } from '../keys/why';
 import { live } from '../lib/live.svelte';
 import { FakeHost } from './fakeHost';
-import { done, jobRow, jobsPreview, keyDetail, keyRow, keysPage } from './fixtures';
+import { done, jobDetail, jobRow, jobsPreview, keyDetail, keyRow, keysPage } from './fixtures';
 import { setupUser } from './user';
 
 const row = keyRow({
@@ -46,6 +46,7 @@ it('leads from a search to the cause, and applies a fix only after its preview',
     keys: () => keysPage([]),
     why: () => ({ answers: [why], note: null }),
     key: () => keyDetail(row, { diagnosis: why }),
+    job: () => jobDetail(jobRow({ id: '9', state: 'failed' })),
     jobsPreview: () => jobsPreview([jobRow({ id: '9', state: 'failed' })]),
     retryJob: () => done('Job `9` is waiting again.'),
   });
@@ -57,7 +58,7 @@ it('leads from a search to the cause, and applies a fix only after its preview',
   expect((await screen.findByTestId('keys.prevention')).textContent).toContain('failParentOnFailure: true');
   expect(host.sent('key')[0]).toEqual({ type: 'key', queue: 'sync', key: 'order-42', jobId: true });
   await user.click(screen.getByTestId('keys.retryChild'));
-  const confirm = await screen.findByTestId('keys.retryChild.confirm');
+  const confirm = await screen.findByTestId('jobs.retryChild.confirm');
   expect(host.sent('retryJob')).toEqual([]);
   await user.click(confirm);
   await waitFor(() => expect(host.sent('retryJob')).toEqual([{ type: 'retryJob', id: '9', plan: 'p1' }]));

@@ -2,12 +2,13 @@
 <script lang="ts">
   import type { QueueRow } from '../bindings/QueueRow';
   import type { RuleOptions } from '../bindings/RuleOptions';
+  import type { SetRule } from '../bindings/SetRule';
   import type { WhatIfQueue } from '../bindings/WhatIfQueue';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { perform } from '../lib/actions';
   import { count, plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
+  import RuleDialog from './RuleDialog.svelte';
 
   interface Props {
     /** The queues that have a rule. */
@@ -17,6 +18,15 @@
     onedit: (queue: string, rule: RuleOptions) => void;
   }
   let { queues, logged, onedit }: Props = $props();
+
+  let isOpen = $state(false);
+  let pending = $state.raw<{ change: SetRule; text: string } | null>(null);
+
+  /** Opens the dialog that enforces `rule`, or removes the queue's rule if that is null. */
+  function preview(queue: string, rule: RuleOptions | null, text: string): void {
+    pending = { change: { queue, rule, mark: false }, text };
+    isOpen = true;
+  }
 
   function effect(name: string, isDryRun: boolean): string {
     const queue = logged.find((candidate) => candidate.name === name);
@@ -48,8 +58,7 @@
               class="btn small"
               type="button"
               data-testid="whatif.rule.absorb"
-              onclick={() => perform({ type: 'useRule', queue: name, rule: rule.rule, mark: false })}
-              >Enforce rule</button
+              onclick={() => preview(name, rule.rule, rule.text)}>Enforce rule…</button
             >
           {/if}
           <button
@@ -63,13 +72,23 @@
               class="btn small ghost"
               type="button"
               data-testid="whatif.rule.stop"
-              onclick={() => perform({ type: 'useRule', queue: name, rule: null, mark: false })}>Remove</button
+              onclick={() => preview(name, null, rule.text)}>Remove…</button
             >
           {/if}
         </li>
       {/if}
     {/each}
   </ul>
+{/if}
+{#if pending}
+  <RuleDialog bind:open={isOpen} change={pending.change}>
+    <p><Sentence text={pending.text} /></p>
+    <p class="gap">
+      {pending.change.rule
+        ? 'Duplicates will no longer create extra jobs.'
+        : 'Without the rule, each of these adds creates a job.'} Existing jobs are kept.
+    </p>
+  </RuleDialog>
 {/if}
 
 <style>

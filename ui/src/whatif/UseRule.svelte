@@ -1,9 +1,9 @@
 <!-- @component The question before a rule is used: for whom it holds, and whether it only marks at first. -->
 <script lang="ts">
   import type { RuleOptions } from '../bindings/RuleOptions';
-  import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { visible } from '../lib/format';
+  import RuleDialog from './RuleDialog.svelte';
 
   interface Props {
     open: boolean;
@@ -35,14 +35,7 @@
   });
 </script>
 
-<ConfirmDialog
-  bind:open
-  title={`Apply rule to queue "${visible(queue)}"`}
-  verb={mark ? 'Start dry run' : 'Enforce rule'}
-  danger={false}
-  testid="whatif.use.dialog"
-  run={(send) => send({ type: 'useRule', queue, rule, mark })}
->
+<RuleDialog bind:open change={{ queue, rule, mark }}>
   <p class="rule"><Sentence {text} /></p>
   <p>
     The rule applies only to adds that have no key or job ID{#if programs.length > 0}. Affected clients:
@@ -63,7 +56,7 @@
       <span><b>{choice.label}</b><br />{choice.then}</span>
     </label>
   {/each}
-</ConfirmDialog>
+</RuleDialog>
 
 <style>
   .rule,

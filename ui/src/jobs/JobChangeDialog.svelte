@@ -1,0 +1,76 @@
+<!-- @component Confirms a change to one job. It opens once its preview has loaded, and applies that preview's plan. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import type { JobRow } from '../bindings/JobRow';
+  import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import Ident from '../components/Ident.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import { Detail } from '../lib/detail.svelte';
+  import { middle, plural, shortId, visible } from '../lib/format';
+  import { ask } from '../lib/live.svelte';
+  import { plainId, route } from '../lib/route.svelte';
+  import { JOB_CHANGES, jobChange, type PendingJobChange } from './jobChanges';
+
+  let { pending }: { pending: PendingJobChange } = $props();
+
+  interface Preview {
+    job: JobRow;
+    plan?: string;
+    note?: string | null;
+  }
+
+  const { change, jobId: id, keyRow, drawer } = untrack(() => pending);
+  const { can: action, label, danger = false, title, effect: describe, warning: warn } = JOB_CHANGES[change];
+  const testid = `jobs.${change}`;
+  const preview = new Detail<Preview>();
+  const shown = $derived(preview.value);
+  const refusal = $derived(preview.gone ? 'This job no longer exists.' : preview.error);
+  const warning = $derived(shown && warn?.(shown.job));
+
+  async function fetchPreview(): Promise<Preview> {
+    const { row, can } = await ask({ type: 'job', id });
+    const status = can.find((one) => one.action === action);
+    if (status?.allowed === false) throw new Error(status.reason ?? 'This action is not available right now.');
+    // This change has no plan. The broker refuses it unless the job's worker is still disconnected.
+    if (action === 'return') return { job: row };
+    const { sample, plan, note } = await ask({ type: 'jobsPreview', action, jobs: { by: 'ids', ids: [id] } });
+    return { job: sample[0] ?? row, plan, note };
+  }
+
+  const refresh = () => preview.load(fetchPreview, false);
+  const close = () => (jobChange.pending = null);
+
+  void refresh();
+  $effect(() => {
+    if (route.place.params.open !== drawer) close();
+  });
+</script>
+
+<ConfirmDialog
+  bind:open={() => shown !== null || refusal !== null, close}
+  title={title(middle(visible(shortId(plainId(id))), 34))}
+  verb={label.replace('…', '')}
+  {danger}
+  {testid}
+  boxTestid="{testid}.dialog"
+  ready={!refusal && !warning && !shown?.note && shown?.job.state !== 'active'}
+  off={refusal}
+  run={(send) => send({ type: `${action}Job`, id, plan: shown?.plan })}
+  {refresh}
+>
+  <div class="vstack">
+    {#if refusal}<p class="warn" data-testid="{testid}.refusal"><Sentence text={refusal} /></p>
+    {:else if shown}
+      {@const { job, note } = shown}
+      <p><Ident text={job.name} max={40} strong /> in queue <Ident text={job.queue} max={40} strong /></p>
+      <p>{describe(job)}</p>
+      {#if change === 'remove'}
+        {#if job.key?.held}<p>The key <Ident text={job.key.key} max={40} /> will be released.</p>{/if}
+        {#if keyRow?.kind === 'jobId'}<p>The next add with this ID creates a new job.</p>{/if}
+        {#if keyRow?.collapsed}<p>{plural(keyRow.collapsed, 'past duplicate')} will not be replayed.</p>{/if}
+      {/if}
+      {#if warning}<p class="warn" data-testid="{testid}.warning">{warning}</p>{/if}
+      {#if note}<p class="warn" data-testid="{testid}.note"><Sentence text={note} /></p>{/if}
+    {/if}
+  </div>
+</ConfirmDialog>
