@@ -24,7 +24,7 @@ def test_key_and_job_id(broker):
     answer = why(broker, "orders", text)
     same((answer["blocked"], answer["kind"], answer["owner"], answer["also"]["kind"]), (True, "key", owner, "job-id"))
     same([add["decision"] for add in answer["recentAdds"]], ["existing.key", "created"])
-    same(answer["also"]["fixes"][0]["command"], f"onceoverd remove --port {broker.port} --queue mail 'a/b ä'")
+    same(answer["also"]["fixes"][0]["command"], f"onceoverd remove --port {broker.port} --queue mail --state waiting 'a/b ä'")
 
 
 def test_former_owners(broker):

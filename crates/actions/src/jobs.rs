@@ -116,21 +116,6 @@ pub async fn apply(
     report
 }
 
-/// Plans and applies a change to one job, and returns the sentences about its consequences.
-///
-/// # Errors
-/// The change was not applied, or may not have been.
-pub async fn apply_one(
-    backend: &Guarded,
-    job: Job,
-    change: JobChange,
-    completed: CompletedJobs,
-) -> Result<Vec<String>, ActionError> {
-    let plan = plan(backend, vec![job], change, Selection::Named, completed).await?;
-    let notes = notes(&plan);
-    apply(backend, plan, |_| true, |_, _| {}).await.into_result("job").map(|()| notes)
-}
-
 /// Summarizes a report, for example "Retried 3 jobs. 1 was skipped."
 pub fn summary(report: &Report<Job>, change: JobChange) -> String {
     let mut text = change_message(change, report.applied.len() as u64);

@@ -2,7 +2,7 @@
 
 use crate::{ActionError, Report, SkipReason, queue_name, redis_name};
 use onceover_backend::{
-    Backend, Capabilities, Capability, Error, Guarded, JobAction, JobChange, Key, KeyKind, Plan, ReleaseKeys,
+    Backend, Capabilities, Capability, Error, Guarded, JobAction, JobChange, JobState, Key, KeyKind, Plan, ReleaseKeys,
     RestoreKeys, Verdict,
 };
 use onceover_connect::ServerUrl;
@@ -64,13 +64,29 @@ pub async fn find(
     }
 }
 
+/// Returns the key if its owner is in the `expected` state, or if no state is expected.
+///
+/// # Errors
+/// Refuses if the owner is in another state.
+pub fn require_state(key: Key, expected: Option<JobState>) -> Result<Key, ActionError> {
+    match expected {
+        Some(state) if key.owner.as_ref().is_none_or(|owner| owner.state != state) => Err(ActionError::Refused(
+            format!("Nothing was changed, because the state of the key's owner is not {state}. {}", key::holder(&key)),
+        )),
+        _ => Ok(key),
+    }
+}
+
 /// Says how to free a job ID, or why that is not possible now.
 async fn removal_advice(backend: &dyn Backend, address: &ServerUrl, id: &Key) -> String {
     // `remove` checks the job again, so its command is also offered if this lookup fails.
     if let Ok(Some(reason)) = removal_refusal(backend, id).await {
         return format!("The job cannot be removed now. {reason}");
     }
-    let command = shell::command("remove", &address.arguments(), &[("queue", &id.queue.to_string())], &id.key);
+    let queue = id.queue.to_string();
+    let mut flags = vec![("queue", queue.as_str())];
+    flags.extend(id.owner.as_ref().map(|owner| ("state", owner.state.as_str())));
+    let command = shell::command("remove", &address.arguments(), &flags, &id.key);
     format!("To free the ID, remove the job{}", command.map_or_else(|| ".".to_owned(), |line| format!(": {line}")))
 }
 

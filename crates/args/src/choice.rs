@@ -26,3 +26,9 @@ pub fn parse_choice<T: Copy>(setting: &str, text: &str, choices: &[(&str, T)]) -
 pub fn parse_state(setting: &str, text: &str) -> Result<JobState, String> {
     parse_choice(setting, text, &JobState::LISTED.map(|state| (state.as_str(), state)))
 }
+
+/// Parses the state that one job or a key's owner is expected to be in, which can be a state that no list has.
+pub fn parse_expected_state(setting: &str, text: &str) -> Result<JobState, String> {
+    let unlisted = [JobState::Gone, JobState::OtherJob, JobState::InNoList];
+    unlisted.into_iter().find(|state| state.as_str() == text).map_or_else(|| parse_state(setting, text), Ok)
+}

@@ -1,17 +1,17 @@
 //! The commands of `onceoverd` that connect to a server: from `keys` to `mcp`.
 
-use crate::choice::parse_state;
+use crate::choice::parse_expected_state;
+use crate::jobs::{BulkArgs, ChangeOptions, JobsArgs, JobsOptions};
 use crate::queue::{AddArgs, CleanArgs, CleanOptions, QueueArgs, QueueOptions};
 use crate::server::{ServerArgs, parse_queue};
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
-use onceover_backend::{JobChange, JobState, JobsQuery, NewJob};
+use onceover_backend::{JobChange, JobState, NewJob};
 use onceover_explain::text::duration::parse_duration;
 
 use onceover_connect::ServerUrl;
 use serde_json::{Value, json};
 
-const LIMIT_DEFAULT: usize = 100;
 const NO_ID: &str = "missing the job ID.";
 
 const ADDRESS_HELP: &str = "\
@@ -52,6 +52,7 @@ pub struct Request {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct KeysOptions {
     pub queue: Option<String>,
+    pub filter: String,
     pub stuck_only: bool,
     pub stray_only: bool,
     /// Whether the exit code reports stuck rows.
@@ -62,8 +63,8 @@ pub struct KeysOptions {
 #[derive(Debug, PartialEq, Eq)]
 pub enum Operation {
     Keys(KeysOptions),
-    Adds { queue: Option<String>, follow: bool, json: bool },
-    Jobs { query: JobsQuery, limit: usize, json: bool },
+    Adds { queue: Option<String>, filter: String, follow: bool, json: bool },
+    Jobs(JobsOptions),
     Job { queue: String, id: String, json: bool },
     Why(WhyOptions),
     Release(ReleaseOptions),
@@ -91,21 +92,9 @@ pub struct ReleaseOptions {
     pub key: String,
     /// The ID of the job that must hold the key.
     pub owner: Option<String>,
+    /// The state that the key's owner must be in.
+    pub state: Option<JobState>,
     pub drop_deferred: bool,
-    pub yes: bool,
-    pub json: bool,
-}
-
-#[derive(Debug, PartialEq, Eq)]
-pub struct ChangeOptions {
-    pub change: JobChange,
-    pub queue: String,
-    /// `None` selects all matching jobs in the queue.
-    pub id: Option<String>,
-    /// Empty means all states.
-    pub states: Vec<JobState>,
-    /// Words that a job must contain.
-    pub words: String,
     pub yes: bool,
     pub json: bool,
 }
@@ -138,6 +127,9 @@ pub(crate) enum ClientCommand {
         /// List only this queue's keys. For a custom BullMQ prefix, use PREFIX:QUEUE
         #[arg(long, value_parser = parse_queue)]
         queue: Option<String>,
+        /// List only keys that match a UI filter, such as 'key:user-* left:<10s'
+        #[arg(long)]
+        filter: Vec<String>,
         /// List only stuck keys and job IDs, which block new jobs until you intervene
         #[arg(long)]
         stuck: bool,
@@ -170,6 +162,9 @@ pub(crate) enum ClientCommand {
         /// List only this queue's adds. For a custom BullMQ prefix, use PREFIX:QUEUE
         #[arg(long, value_parser = parse_queue)]
         queue: Option<String>,
+        /// List only adds that match a UI filter, such as decision:deduplicated
+        #[arg(long)]
+        filter: Vec<String>,
         /// Print new adds as they arrive, until interrupted
         #[arg(long)]
         follow: bool,
@@ -207,6 +202,9 @@ pub(crate) enum ClientCommand {
         /// Release the key only if this job holds it
         #[arg(long, value_name = "ID")]
         owner: Option<String>,
+        /// Release the key only if its owner is in this state, such as failed or gone
+        #[arg(long)]
+        state: Option<String>,
         /// Also remove the key's deferred add in BullMQ
         #[arg(long, visible_alias = "drop-kept")]
         drop_deferred: bool,
@@ -234,7 +232,7 @@ pub(crate) enum ClientCommand {
         &["remove --queue orders 90377", "remove redis://localhost:6379 --queue orders --all --state failed --find timeout"],
         Some("No job matched, or a job was skipped"),
     ))]
-    #[command(mut_arg("all", |arg| arg.help("Select all matching jobs in the queue. Requires --state or --find")))]
+    #[command(mut_arg("all", |arg| arg.help("Select all matching jobs in the queue. Requires --state, --find or --filter")))]
     Remove(BulkArgs),
     /// Add a job again with its original payload and options
     #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID>", after_help = footer(
@@ -290,58 +288,15 @@ pub(crate) enum ClientCommand {
 }
 
 #[derive(Args)]
-pub(crate) struct JobsArgs {
-    /// List only this queue's jobs. For a custom BullMQ prefix, use PREFIX:QUEUE
-    #[arg(long, value_parser = parse_queue)]
-    queue: Option<String>,
-    /// List only jobs in this state: waiting, prioritized, delayed, active,
-    /// waiting-children, failed or completed. Can be repeated
-    #[arg(long, verbatim_doc_comment)]
-    state: Vec<String>,
-    /// List only jobs that match every word. Searches the ID, name, key, error
-    /// and payload. Can be repeated
-    #[arg(long, value_name = "WORDS", verbatim_doc_comment)]
-    find: Vec<String>,
-    /// Maximum number of jobs to list [default: 100]
-    #[arg(long, value_name = "N")]
-    limit: Option<String>,
-    /// Show one job with its payload, errors and logs. Requires --queue
-    #[arg(long, requires = "queue")]
-    id: Option<String>,
-    #[command(flatten)]
-    server: ServerArgs,
-}
-
-#[derive(Args)]
 pub(crate) struct ChangeArgs {
     /// Name of the queue. For a custom BullMQ prefix, use PREFIX:QUEUE
     #[arg(long, value_parser = parse_queue)]
-    queue: String,
+    pub queue: String,
     /// Do not prompt for confirmation
     #[arg(long)]
-    yes: bool,
+    pub yes: bool,
     #[command(flatten)]
-    server: ServerArgs,
-}
-
-#[derive(Args)]
-pub(crate) struct BulkArgs {
-    #[command(flatten)]
-    common: ChangeArgs,
-    /// ID of the job
-    #[arg(conflicts_with = "all")]
-    id: Option<String>,
-    /// Select all matching jobs in the queue
-    #[arg(long)]
-    all: bool,
-    /// Select jobs in this state: waiting, prioritized, delayed, active,
-    /// waiting-children, failed or completed. Can be repeated
-    #[arg(long, verbatim_doc_comment)]
-    state: Vec<String>,
-    /// With --all, select only jobs that match every word. Searches the ID, name,
-    /// key, error and payload. Can be repeated
-    #[arg(long, value_name = "WORDS", verbatim_doc_comment)]
-    find: Vec<String>,
+    pub server: ServerArgs,
 }
 
 #[derive(Args)]
@@ -377,19 +332,32 @@ pub(crate) struct RuleArgs {
 
 pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
     let (operation, server) = match command {
-        ClientCommand::Keys { queue, stuck, stray, check, server } => (
-            Operation::Keys(KeysOptions { queue, stuck_only: stuck, stray_only: stray, check, json: server.json }),
+        ClientCommand::Keys { queue, filter, stuck, stray, check, server } => (
+            Operation::Keys(KeysOptions {
+                queue,
+                filter: filter.join(" "),
+                stuck_only: stuck,
+                stray_only: stray,
+                check,
+                json: server.json,
+            }),
             server,
         ),
-        ClientCommand::Adds { queue, follow, server } => (Operation::Adds { queue, follow, json: server.json }, server),
+        ClientCommand::Adds { queue, filter, follow, server } => {
+            (Operation::Adds { queue, filter: filter.join(" "), follow, json: server.json }, server)
+        }
         ClientCommand::Why { queue, mut server, key_or_id } => {
             let key = server.take_operand(key_or_id).ok_or("missing the KEY_OR_ID to explain.")?;
             (Operation::Why(WhyOptions { queue, key, json: server.json }), server)
         }
         ClientCommand::Jobs(args) => (args.operation()?, args.server),
-        ClientCommand::Release { common: ChangeArgs { queue, yes, mut server }, key, owner, drop_deferred } => {
+        ClientCommand::Release { common: ChangeArgs { queue, yes, mut server }, key, owner, state, drop_deferred } => {
             let key = server.take_operand(key).ok_or("missing the KEY to release.")?;
-            (Operation::Release(ReleaseOptions { queue, key, owner, drop_deferred, yes, json: server.json }), server)
+            let state = state.map(|state| parse_expected_state("--state", &state)).transpose()?;
+            (
+                Operation::Release(ReleaseOptions { queue, key, owner, state, drop_deferred, yes, json: server.json }),
+                server,
+            )
         }
         ClientCommand::Retry(args) => args.resolve(JobChange::Retry)?,
         ClientCommand::Promote(args) => args.resolve(JobChange::Promote)?,
@@ -411,62 +379,6 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
         ClientCommand::Mcp { allow_changes, server } => (Operation::Mcp { allow_changes }, server),
     };
     server.request(operation, env)
-}
-
-fn parse_states(names: &[String]) -> Result<Vec<JobState>> {
-    let mut states = Vec::new();
-    for name in names {
-        let state = parse_state("--state", name)?;
-        if !states.contains(&state) {
-            states.push(state);
-        }
-    }
-    Ok(states)
-}
-
-impl BulkArgs {
-    fn resolve(self, change: JobChange) -> Result<(Operation, ServerArgs)> {
-        let BulkArgs { common: ChangeArgs { queue, yes, mut server }, id, all, state, find } = self;
-        let (mut states, words) = (parse_states(&state)?, find.join(" ").trim().to_owned());
-        // An empty shell variable must not select every job.
-        if find.iter().any(|words| words.trim().is_empty()) {
-            return Err("--find must not be empty.".into());
-        }
-        if !all && !find.is_empty() {
-            return Err("--find requires --all.".into());
-        }
-        let allowed: &[JobState] = match change {
-            JobChange::Retry => &[JobState::Failed, JobState::Completed],
-            JobChange::Promote => &[JobState::Delayed],
-            JobChange::Remove if all && states.is_empty() && words.is_empty() => {
-                return Err("--all requires --state or --find.".into());
-            }
-            JobChange::Remove => &[],
-        };
-        if !allowed.is_empty() && states.iter().any(|state| !allowed.contains(state)) {
-            let names: Vec<&str> = allowed.iter().map(|state| state.as_str()).collect();
-            return Err(format!("--state must be {}.", names.join(" or ")).into());
-        }
-        if states.is_empty() {
-            states.extend(allowed.first());
-        }
-        let id = if all { None } else { Some(server.take_operand(id).ok_or("missing the job ID or --all.")?) };
-        Ok((Operation::Change(ChangeOptions { change, queue, id, states, words, yes, json: server.json }), server))
-    }
-}
-
-impl JobsArgs {
-    /// Validates the filters only if they apply, which they do not with `--id`.
-    fn operation(&self) -> Result<Operation> {
-        let json = self.server.json;
-        if let (Some(queue), Some(id)) = (&self.queue, &self.id) {
-            return Ok(Operation::Job { queue: queue.clone(), id: id.clone(), json });
-        }
-        let states = parse_states(&self.state)?;
-        let limit = self.limit.as_deref().map_or(Ok(LIMIT_DEFAULT), str::parse).or(Err("--limit must be a number."))?;
-        let query = JobsQuery { queue: self.queue.clone(), states, words: self.find.join(" "), skip_data: false };
-        Ok(Operation::Jobs { query, limit, json })
-    }
 }
 
 impl RuleArgs {

@@ -14,6 +14,7 @@ pub mod daemon;
 pub mod desktop;
 mod environment;
 pub mod health;
+pub mod jobs;
 mod maintenance;
 mod parser;
 pub mod queue;

@@ -1,10 +1,10 @@
 //! Selects the server for a client command, from ADDRESS, `--host`, `--port` and the environment.
 
 use crate::client::{KeysOptions, Operation, Request};
+use crate::jobs::JobsOptions;
 use crate::tls::TlsArgs;
 use crate::{Env, Result, environment};
 use clap::Args;
-use onceover_backend::JobsQuery;
 use onceover_broker::common::config::{PORT_DEFAULT, parse_host, parse_port};
 use onceover_connect::{AddressError, ServerUrl, TlsOptions, broker_address};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -42,10 +42,8 @@ fn address_hint(operation: &Operation) -> &'static str {
     match operation {
         Operation::Keys(KeysOptions { queue: None, .. })
         | Operation::Adds { queue: None, .. }
-        | Operation::Jobs { query: JobsQuery { queue: None, .. }, .. } => {
-            "If you meant a queue, pass its name with --queue."
-        }
-        Operation::Jobs { .. } => "If you meant a job, pass its ID with --id.",
+        | Operation::Jobs(JobsOptions { queue: None, .. }) => "If you meant a queue, pass its name with --queue.",
+        Operation::Jobs(_) => "If you meant a job, pass its ID with --id.",
         _ => "The first argument is the server's address. Omit it to use the local broker.",
     }
 }

@@ -85,7 +85,7 @@ impl From<&str> for Content {
 }
 
 /// Replaces JSON escapes with their characters. Anything that is not a complete escape is kept, because the text may be truncated.
-pub(crate) fn decode_escapes(text: &str) -> Cow<'_, str> {
+pub fn decode_escapes(text: &str) -> Cow<'_, str> {
     if !text.contains('\\') {
         return Cow::Borrowed(text);
     }

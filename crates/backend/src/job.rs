@@ -2,6 +2,7 @@
 
 use crate::{Content, QueueName};
 use sha1::{Digest, Sha1};
+use std::sync::Arc;
 
 /// The state of a job, in list order. The last two occur only for a key's owner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr, strum::Display)]
@@ -78,6 +79,8 @@ pub struct Job {
     pub attempts: Option<u64>,
     /// Whether `attempts` counts only the failed ones, as on bunqueue and Onceover.
     pub counts_only_failures: bool,
+    /// `None` if the server's lists do not report it.
+    pub priority: Option<i64>,
     pub added_at: Option<i64>,
     /// When a delayed job becomes ready.
     pub runs_at: Option<i64>,
@@ -204,15 +207,26 @@ impl JobDetail {
     }
 }
 
+/// Selects jobs inside a backend, which can search values that are too large to return in a list.
+pub trait JobSearch: std::fmt::Debug + Send + Sync {
+    /// Returns whether the job matches; `None` if that depends on a value that is not loaded.
+    fn decide(&self, job: &Job) -> Option<bool>;
+
+    /// Returns whether the result can depend on a job's payload.
+    fn reads_data(&self) -> bool;
+
+    /// Returns an ID whose job matches if it exists. A backend looks it up before it scans.
+    fn id(&self) -> Option<&str>;
+}
+
 /// The filter for a job list.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct JobsQuery {
     /// `None` means all queues.
     pub queue: Option<String>,
     /// Empty means all states.
     pub states: Vec<JobState>,
-    /// Words that must all occur in the ID, name, key, error or payload, ignoring case.
-    pub words: String,
+    pub search: Option<Arc<dyn JobSearch>>,
     /// The caller needs only the size of each job's data, so the backend may leave it [`Content::NotLoaded`].
     pub skip_data: bool,
 }
@@ -223,20 +237,14 @@ impl JobsQuery {
         self.states.is_empty() || self.states.contains(&state)
     }
 
-    /// Returns whether the job has all the words; `None` if that depends on a value that is not loaded.
-    pub fn matches_words(&self, job: &Job) -> Option<bool> {
-        if self.words.trim().is_empty() {
-            return Some(true);
-        }
-        let values = || job.error.iter().chain([&job.data]);
-        let texts = [&job.id, &job.name].into_iter().chain(&job.key).map(String::as_str);
-        let (data, error) = (job.data.decoded_json(), job.error.as_ref().map(Content::known_text));
-        let texts: Vec<String> = texts.chain(error).chain([&*data]).map(str::to_lowercase).collect();
-        let has = |word: &str| texts.iter().any(|text| text.contains(&word.to_lowercase()));
-        // A word that was copied from JSON output still has its escapes.
-        let is_found =
-            self.words.split_whitespace().all(|word| has(word) || has(&crate::content::decode_escapes(word)));
-        (is_found || values().all(Content::is_loaded)).then_some(is_found)
+    /// Returns the result of [`JobSearch::decide`]. Without a search, every job matches.
+    pub fn decide(&self, job: &Job) -> Option<bool> {
+        self.search.as_ref().map_or(Some(true), |search| search.decide(job))
+    }
+
+    /// Returns [`JobSearch::id`], or an empty string if there is none.
+    pub fn searched_id(&self) -> &str {
+        self.search.as_ref().and_then(|search| search.id()).unwrap_or_default()
     }
 }
 

@@ -51,11 +51,11 @@ pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
 pub use change::{AddTarget, CleanBatch, Cleaned, Cleanup, NewJob, Outcome, RetryDelay};
 pub use consequence::{Candidate, Consequence, Selection, Target, Targets};
-pub use content::{Content, format_bytes};
+pub use content::{Content, decode_escapes, format_bytes};
 pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
-pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery, RowLinks};
+pub use job::{Job, JobChange, JobDetail, JobField, JobSearch, JobState, JobsQuery, RowLinks};
 pub use key::{
     Assumption, Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, StuckReason, Verdict,
 };

@@ -98,7 +98,7 @@ impl Jobs {
 
     /// Looks up the search text as a job ID, which is fast regardless of the queue's size.
     async fn by_id(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Job>, Error> {
-        let id = self.query.words.trim();
+        let id = self.query.searched_id();
         let is_plain = !id.is_empty() && !id.contains(char::is_whitespace) && !id.contains(':');
         // Bull allows any ID, but some of its other hashes have a colon in their name too.
         let is_bull_id = id.contains(':')
@@ -136,7 +136,7 @@ impl Jobs {
         let has_markers = *state == JobState::Waiting && flavor::of(conn, keyspace).await? == Flavor::BullMq;
         let ids: Vec<_> = ids.filter(|(id, _)| !has_markers || !is_marker(id)).collect();
         let (mut jobs, mut unsearched) = (Vec::new(), 0);
-        let skip_data = self.query.skip_data && self.query.words.trim().is_empty();
+        let skip_data = self.query.skip_data && self.query.search.as_ref().is_none_or(|search| !search.reads_data());
         let mut rows = read(conn, keyspace, &ids, *state, skip_data).await?;
         if rows.iter().any(|job| job.state == JobState::Gone) {
             // A job that was removed in the meantime is no longer in the collection either.
@@ -231,7 +231,7 @@ async fn read(
 /// Returns whether a job matches the search text, fetching its large values if that is necessary and safe. `None` means
 /// that the result depends on a value that could not be fetched.
 async fn search(conn: &Connection, keyspace: &Keyspace, query: &JobsQuery, job: &Job) -> Result<Option<bool>, Error> {
-    if let Some(found) = query.matches_words(job) {
+    if let Some(found) = query.decide(job) {
         return Ok(Some(found));
     }
     let mut job = job.clone();
@@ -245,7 +245,7 @@ async fn search(conn: &Connection, keyspace: &Keyspace, query: &JobsQuery, job: 
             Err(error) => return Err(error),
         }
     }
-    Ok(query.matches_words(&job))
+    Ok(query.decide(&job))
 }
 
 /// Moves the fields that lists show out of a record.

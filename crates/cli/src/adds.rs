@@ -1,7 +1,6 @@
 //! `onceoverd adds`: lists adds, oldest first, with one sentence about each decision.
 
-use crate::listing::Listing;
-use crate::{FAILURE, note};
+use crate::{FAILURE, note, search};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_actions::queue_name;
@@ -48,7 +47,13 @@ struct Line<'a> {
     not_loaded: BTreeMap<&'static str, Option<u64>>,
 }
 
-pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json: bool) -> Result<u8, Error> {
+pub async fn list(
+    backend: &dyn Backend,
+    queue: Option<&str>,
+    filter: &str,
+    follow: bool,
+    json: bool,
+) -> Result<u8, Error> {
     if !json {
         let limitations = [Capability::AddClient, Capability::DuplicatePayloads]
             .into_iter()
@@ -56,9 +61,9 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json
         limitations.for_each(|text| note(&text));
     }
     if follow {
-        return print_live(backend, queue, json).await;
+        return print_live(backend, queue, filter, json).await;
     }
-    let (mut adds, mut pages) = (Vec::new(), Listing::new(backend, queue, "add", backend.adds(queue, AddsMode::Past)));
+    let (mut adds, mut pages) = (Vec::new(), search::adds(backend, queue, AddsMode::Past, filter).await?);
     let mut bytes_left = if json { DATA_BYTES_MAX } else { 0 };
     while let Some(mut page) = pages.next().await? {
         for data in page.rows.iter_mut().filter_map(|add| add.data.as_mut()) {
@@ -80,7 +85,7 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json
 }
 
 /// Prints new adds until stdout is closed, and keeps retrying while the server is unreachable or refuses a read.
-async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> Result<u8, Error> {
+async fn print_live(backend: &dyn Backend, queue: Option<&str>, filter: &str, json: bool) -> Result<u8, Error> {
     // A queue can be followed before its first add, so an unknown name is only a warning where the server accepts it.
     if let Some(queue) = queue
         && backend.has_queue(queue).await == Ok(false)
@@ -88,7 +93,7 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> R
     {
         note(&warning);
     }
-    let mut pages = Listing::new(backend, queue, "add", backend.adds(queue, AddsMode::Live));
+    let mut pages = search::adds(backend, queue, AddsMode::Live, filter).await?;
     let (mut has_started, mut was_disconnected, mut reported) = (false, false, None);
     loop {
         match pages.next().await {

@@ -1,38 +1,43 @@
 //! `onceoverd retry`, `promote` and `remove`: changes one job or many.
 
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_filter};
-use crate::listing::Listing;
+use crate::search::{JobMatcher, Matches};
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
 use onceover_actions::jobs::CompletedJobs;
 use onceover_actions::{ActionError, jobs as actions, queue_name};
-use onceover_args::client::ChangeOptions;
+use onceover_args::jobs::ChangeOptions;
 use onceover_backend::{
-    Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Outcome, Refusal,
-    Selection, Target,
+    Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Outcome, Plan,
+    Refusal, Selection, Target,
 };
 use onceover_explain::text::visible;
 use onceover_terminal as terminal;
 use serde_json::json;
+use std::collections::{HashMap, HashSet};
 
 /// The number of jobs that the preview of a bulk change shows.
 const SAMPLE_JOBS: usize = 5;
+/// The limit with further jobs that match in other fields than those.
+const SAMPLE_JOBS_MAX: usize = 10;
 const SAMPLE_BYTES_MAX: usize = 60;
 /// The number of skipped jobs that are named individually.
 const SKIPPED_JOBS_MAX: usize = 20;
 
 /// Applies a change to one job, or to every job of a queue that matches the options.
 pub async fn change(backend: &Guarded, args: &ChangeOptions) -> Result<u8, Error> {
-    let jobs = match &args.id {
-        Some(id) => find_one(backend, args, id).await?,
+    let (jobs, matches) = match &args.id {
+        Some(id) => (find_one(backend, args, id).await?, HashMap::new()),
         None => find_all(backend, args).await?,
     };
     if jobs.is_empty() {
         return Ok(CHANGED);
     }
-    // `args.states` includes `completed` only if the user asked for it.
-    let selection = if args.id.is_some() { Selection::Named } else { Selection::Matching };
-    let plan = actions::plan(backend, jobs, args.change, selection, CompletedJobs::Retry).await?;
-    preview(backend, args, &plan);
+    let found = jobs.len();
+    let plan = plan(backend, args, jobs).await?;
+    preview(backend, args, &plan, &matches);
+    if plan.targets.len() + plan.skipped.len() < found {
+        note(format!("--limit selected {} of {found} matching jobs.", plan.targets.len()));
+    }
     if !plan.targets.is_empty() && !args.yes && !is_confirmed(&question(&plan)) {
         return Ok(FAILURE);
     }
@@ -68,6 +73,25 @@ pub async fn change(backend: &Guarded, args: &ChangeOptions) -> Result<u8, Error
     })
 }
 
+/// Plans the change. A job that would be skipped does not count toward `--limit`, so that repeating a command makes progress.
+async fn plan(backend: &Guarded, args: &ChangeOptions, jobs: Vec<Job>) -> Result<Plan<ChangeJobs>, Error> {
+    let selection = if args.id.is_some() { Selection::Named } else { Selection::Matching };
+    // `args.states` includes `completed` only if the user asked for it.
+    let plan_for = |jobs| actions::plan(backend, jobs, args.change, selection, CompletedJobs::Retry);
+    let Some(limit) = args.limit.filter(|limit| *limit < jobs.len()) else { return plan_for(jobs).await };
+    let mut count = limit;
+    loop {
+        let plan = plan_for(jobs[..count].to_vec()).await?;
+        match plan.targets.get(..limit) {
+            Some(first) if count > limit => {
+                return plan_for(first.iter().map(|target| target.job.clone()).collect()).await;
+            }
+            None if count < jobs.len() => count = jobs.len().min(count * 2),
+            _ => return Ok(plan),
+        }
+    }
+}
+
 /// Prints why an action did not succeed, and returns its exit code. A backend error is left for the caller to print.
 pub fn exit_code(error: ActionError) -> Result<u8, Error> {
     let (message, code) = match error {
@@ -79,7 +103,7 @@ pub fn exit_code(error: ActionError) -> Result<u8, Error> {
     Ok(code)
 }
 
-fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs) {
+fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs, matches: &HashMap<String, Matches>) {
     let jobs: Vec<&Job> =
         plan.targets.iter().map(|target| &target.job).chain(plan.skipped.iter().map(|(job, _)| job)).collect();
     let queue = jobs.first().map_or_else(|| args.queue.clone(), |job| job.queue.to_string());
@@ -87,6 +111,7 @@ fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs) {
     if let [job] = jobs[..] {
         note(format!("Job {} ({}) {place}", visible(&job.id), job.state.as_str()));
         note(name_and(job, &excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
+        matches.get(&job.id).and_then(Matches::describe).inspect(|matched| note(format!("The search {matched}")));
         return plan
             .targets
             .iter()
@@ -94,12 +119,25 @@ fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs) {
             .for_each(|found| terminal::warn(&found.to_string()));
     }
     note(format!("{} {} {place}", jobs.len(), describe(args)));
-    for Target { job, .. } in plan.targets.iter().take(SAMPLE_JOBS) {
-        let error = job.error.as_ref().map(|error| excerpt(error, SAMPLE_BYTES_MAX)).unwrap_or_default();
-        note(format!("  {} ({}) {}", visible(&job.id), job.state.as_str(), name_and(job, &error)).trim_end());
+    let (mut shown, mut shown_places) = (0, HashSet::new());
+    for Target { job, .. } in &plan.targets {
+        let matches = matches.get(&job.id);
+        let places = matches.map(Matches::places).unwrap_or_default();
+        // A job that matches by accident, such as by its ID, would otherwise hide behind the first few.
+        if shown == SAMPLE_JOBS_MAX || (!shown_places.insert(places.clone()) && shown >= SAMPLE_JOBS) {
+            continue;
+        }
+        let (place, value) = job.error.as_ref().map_or(("data", &job.data), |error| ("error", error));
+        let is_new = !places.contains(&place) && (place == "error" || !value.known_text().is_empty());
+        let summary = if is_new { excerpt(value, SAMPLE_BYTES_MAX) } else { String::new() };
+        let matched = matches.and_then(Matches::describe).map(|text| format!(", {text}")).unwrap_or_default();
+        note(
+            format!("  {} ({}) {}{matched}", visible(&job.id), job.state.as_str(), name_and(job, &summary)).trim_end(),
+        );
+        shown += 1;
     }
-    if plan.targets.len() > SAMPLE_JOBS {
-        note(format!("  and {} more", plan.targets.len() - SAMPLE_JOBS));
+    if plan.targets.len() > shown {
+        note(format!("  and {} more", plan.targets.len() - shown));
     }
     actions::notes(plan).iter().for_each(note);
 }
@@ -123,7 +161,8 @@ fn question(plan: &ChangeJobs) -> String {
 
 /// Names the selected jobs, as in "failed jobs matching timeout".
 fn describe(args: &ChangeOptions) -> String {
-    let words = if args.words.is_empty() { String::new() } else { format!("matching \"{}\"", visible(&args.words)) };
+    let text = format!("{} {}", args.search.words.join(" "), args.search.filter);
+    let words = if text.trim().is_empty() { String::new() } else { format!("matching `{}`", visible(text.trim())) };
     format!("{} jobs {words}", state_names(args)).trim().to_owned()
 }
 
@@ -154,12 +193,15 @@ async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Resu
     Ok(Vec::new())
 }
 
-/// Returns all matching jobs. If there are none, prints that.
-async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<Vec<Job>, Error> {
-    let (states, words) = (args.states.clone(), args.words.clone());
-    let query = JobsQuery { queue: Some(args.queue.clone()), states, words, skip_data: true };
-    let (mut found, mut pages) = (Vec::new(), Listing::new(backend, Some(&args.queue), "job", backend.jobs(query)));
+/// Returns all matching jobs, and what matched in each by its ID. If there are none, prints that.
+async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<(Vec<Job>, HashMap<String, Matches>), Error> {
+    let matcher = JobMatcher::new(backend, &args.search).await?;
+    matcher.require_valid()?;
+    let query = JobsQuery { states: args.states.clone(), skip_data: true, ..JobsQuery::default() };
+    let (mut found, mut matches, mut pages) =
+        (Vec::new(), HashMap::new(), matcher.list(backend, Some(&args.queue), query));
     while let Some(page) = pages.next().await? {
+        matches.extend(page.rows.iter().map(|job| (job.id.clone(), matcher.matches(job))));
         found.extend(page.rows.into_iter().map(|job| job.truncated(PROMPT_BYTES_MAX)));
         progress(&format!("{} Found {} jobs.", scan_progress(page.scanned, page.total), found.len()));
     }
@@ -170,7 +212,7 @@ async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<Vec<Job
     match &mut found[..] {
         [] => {
             note(pages.empty_note(&format!("No {} found in {}.", describe(args), visible(&args.queue))));
-            note_unsupported_filter(&args.words);
+            note_unsupported_filter(&args.search);
         }
         // The prompt shows the data of a single job, which the list has skipped.
         [job] => {
@@ -180,5 +222,5 @@ async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<Vec<Job
         }
         _ => {}
     }
-    Ok(found)
+    Ok((found, matches))
 }

@@ -1,10 +1,11 @@
 //! `onceoverd jobs`: lists jobs, or shows one job in detail.
 
 use crate::adds::{table_time, time};
-use crate::listing::Listing;
+use crate::search::JobMatcher;
 use crate::{CHANGED, note};
 use onceover_actions::jobs::not_found;
 use onceover_actions::queue_name;
+use onceover_args::jobs::{JobsOptions, SearchText};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
 use onceover_explain::rows::job::is_job_filter;
 use onceover_explain::text::content::text_or_size;
@@ -60,9 +61,10 @@ struct Details<'a> {
     children: &'a [String],
 }
 
-pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: bool) -> Result<u8, Error> {
-    let (queue, words) = (query.queue.clone(), query.words.clone());
-    let mut pages = Listing::new(backend, queue.as_deref(), "job", backend.jobs(query));
+pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Error> {
+    let JobsOptions { queue, states, search, limit, json } = options;
+    let matcher = JobMatcher::new(backend, &search).await?;
+    let mut pages = matcher.list(backend, queue.as_deref(), JobsQuery { states, ..JobsQuery::default() });
     let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
     let mut has_gone = false;
     while found <= limit
@@ -93,7 +95,7 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
     }
     if found == 0 {
         note(pages.empty_note("No jobs found."));
-        note_unsupported_filter(&words);
+        note_unsupported_filter(&search);
     } else if found > limit {
         note(format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
     }
@@ -101,9 +103,13 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
 }
 
 /// Explains an empty result if the words of `--find` include one of the UI's filters.
-pub fn note_unsupported_filter(words: &str) {
-    if let Some(word) = words.split_whitespace().find(|word| is_job_filter(word)) {
-        note(format!("--find searched for the text `{}`. Filters of this form work only in the UI.", visible(word)));
+pub fn note_unsupported_filter(search: &SearchText) {
+    if let Some(word) = search.words.iter().flat_map(|words| words.split_whitespace()).find(|word| is_job_filter(word))
+    {
+        note(format!(
+            "--find searched for the text `{}`. Filters of this form work only in the UI and with --filter.",
+            visible(word)
+        ));
     }
 }
 

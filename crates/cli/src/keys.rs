@@ -1,7 +1,6 @@
 //! `onceoverd keys`: lists held keys and blocking job IDs, stuck ones first.
 
-use crate::listing::Listing;
-use crate::{FAILURE, note, progress, scan_progress};
+use crate::{FAILURE, note, progress, scan_progress, search};
 use onceover_args::client::KeysOptions;
 use onceover_backend::{Backend, Error, Key, KeyKind, StuckReason, Verdict};
 use onceover_explain::text::key::{assumption, holder, summary, time_left};
@@ -60,12 +59,12 @@ struct BlockedBy<'a> {
 }
 
 pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Error> {
-    let &KeysOptions { ref queue, stuck_only, stray_only, check, json } = options;
+    let &KeysOptions { ref queue, ref filter, stuck_only, stray_only, check, json } = options;
     let is_selected = |key: &Key| (!stuck_only || key.is_stuck()) && (!stray_only || key.verdict() == Verdict::Stray);
     // These rows need no sorting, so scripts get them without waiting for the scan to finish.
     let is_streamed = json && (stuck_only || stray_only);
     let (mut keys, mut reported_at) = (Vec::new(), None::<Instant>);
-    let mut pages = Listing::new(backend, queue.as_deref(), "key", backend.keys(queue.as_deref()));
+    let mut pages = search::keys(backend, queue.as_deref(), filter).await?;
     while let Some(page) = pages.next().await? {
         if is_streamed {
             page.rows.iter().filter(|key| is_selected(key)).for_each(print_json);
@@ -79,7 +78,9 @@ pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Er
             reported_at = Some(Instant::now());
         }
     }
-    if keys.is_empty() {
+    if keys.is_empty() && !filter.is_empty() {
+        note(pages.empty_note("No keys match the filter."));
+    } else if keys.is_empty() {
         note(pages.empty_note(&backend.explain_empty(queue.as_deref()).await?));
     }
     if !is_streamed {

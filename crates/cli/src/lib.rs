@@ -16,6 +16,7 @@ mod queues;
 mod recorder;
 mod release;
 mod rule;
+mod search;
 mod why;
 
 pub use generate::generate;
@@ -41,12 +42,12 @@ const NO_QUEUES: &str = "The broker has no queues of its own. For BullMQ queues,
 #[must_use]
 pub fn run(request: Request) -> u8 {
     let result = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime.block_on(execute(request)).map_err(|error| error.to_string()),
-        Err(error) => Err(format!("operating system error: {error}")),
+        Ok(runtime) => runtime.block_on(execute(request)),
+        Err(error) => Err(Error::new(ErrorKind::Other, format!("operating system error: {error}"))),
     };
-    result.unwrap_or_else(|message| {
-        terminal::error("onceoverd", &message);
-        FAILURE
+    result.unwrap_or_else(|error| {
+        terminal::error("onceoverd", &error.message);
+        if error.field == Some(search::FIELD) { onceover_args::USAGE } else { FAILURE }
     })
 }
 
@@ -92,13 +93,13 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
     };
     match operation {
         Operation::Keys(options) => keys::list(&connect().await?, &options).await,
-        Operation::Adds { queue, follow, json } => loop {
-            match adds::list(&connect().await?, queue.as_deref(), follow, json).await {
+        Operation::Adds { queue, filter, follow, json } => loop {
+            match adds::list(&connect().await?, queue.as_deref(), &filter, follow, json).await {
                 Err(error) if follow && error.kind == ErrorKind::ServerChanged => note(format!("{error} Reconnected.")),
                 result => break result,
             }
         },
-        Operation::Jobs { query, limit, json } => jobs::list(&connect().await?, query, limit, json).await,
+        Operation::Jobs(options) => jobs::list(&connect().await?, options).await,
         Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
         Operation::Release(options) => release::release(&connect().await?, &address, &options, recorder).await,

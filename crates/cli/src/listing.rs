@@ -3,7 +3,10 @@
 use crate::{FAILURE, progress, scan_progress};
 use onceover_actions::queue_name;
 use onceover_backend::{Backend, Error, Omission, Page, Pages};
-use onceover_explain::text::content::incomplete_note;
+use onceover_explain::text::content::{incomplete_note, undecided_note};
+
+/// Returns whether a row matches, or `None` if that depends on an unknown value.
+type Decide<T> = Box<dyn Fn(&T) -> Option<bool> + Send + Sync>;
 
 /// A list of rows from one queue, or from all queues.
 pub struct Listing<'a, T> {
@@ -17,17 +20,56 @@ pub struct Listing<'a, T> {
     own_omissions: Vec<Omission>,
     /// Says that the list is empty because the server does not know the queue.
     unknown_queue: Option<String>,
+    decide: Option<Decide<T>>,
+    undecided: u64,
+    error_if_empty: Option<Error>,
 }
 
 impl<'a, T> Listing<'a, T> {
     /// `queue` is the name with which `pages` was opened.
     pub fn new(backend: &'a dyn Backend, queue: Option<&'a str>, noun: &'static str, pages: Box<dyn Pages<T>>) -> Self {
-        Listing { backend, queue, pages, noun, has_rows: false, own_omissions: Vec::new(), unknown_queue: None }
+        Listing {
+            backend,
+            queue,
+            pages,
+            noun,
+            has_rows: false,
+            own_omissions: Vec::new(),
+            unknown_queue: None,
+            decide: None,
+            undecided: 0,
+            error_if_empty: None,
+        }
+    }
+
+    /// Keeps only the matching rows. A row that cannot be decided makes the list incomplete.
+    pub fn filtered(self, decide: impl Fn(&T) -> Option<bool> + Send + Sync + 'static) -> Self {
+        Listing { decide: Some(Box::new(decide)), ..self }
+    }
+
+    /// Makes a list without matching rows end with this error.
+    pub fn failing_if_empty(self, error_if_empty: Option<Error>) -> Self {
+        Listing { error_if_empty, ..self }
     }
 
     /// Returns the next page, or `None` at the end, and shows the progress on a terminal. Fails at the end of an empty list if the
     /// queue name is misspelled.
     pub async fn next(&mut self) -> Result<Option<Page<T>>, Error> {
+        let Some(mut page) = self.read().await? else { return self.error_if_empty.take().map_or(Ok(None), Err) };
+        if let Some(decide) = &self.decide {
+            page.rows.retain(|row| {
+                let matches = decide(row);
+                self.undecided += u64::from(matches.is_none());
+                matches == Some(true)
+            });
+        }
+        if !page.rows.is_empty() {
+            self.error_if_empty = None;
+        }
+        Ok(Some(page))
+    }
+
+    async fn read(&mut self) -> Result<Option<Page<T>>, Error> {
         let page = self.pages.next().await;
         if let Ok(Some(page)) = &page {
             progress(&format!("Reading {}s. {}", self.noun, scan_progress(page.scanned, page.total)));
@@ -50,7 +92,8 @@ impl<'a, T> Listing<'a, T> {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        [self.own_omissions.clone(), self.pages.omissions()].concat()
+        let undecided = undecided_note(self.undecided, self.noun).map(Omission::Unrecorded);
+        [self.own_omissions.clone(), self.pages.omissions(), Vec::from_iter(undecided)].concat()
     }
 
     /// Returns whether the list has all the keys that the user may read, although it may lack job IDs.
@@ -79,6 +122,9 @@ impl<'a, T> Listing<'a, T> {
 
     /// Returns the sentence for a list without rows. `none_found` is used only if the whole list of a known queue was read.
     pub fn empty_note(&self, none_found: &str) -> String {
+        if let Some(error) = &self.error_if_empty {
+            return error.message.clone();
+        }
         match self.incomplete_note() {
             Some(_) => format!("No matching {}s in the part that was read.", self.noun),
             None => self.unknown_queue.clone().unwrap_or_else(|| none_found.to_owned()),

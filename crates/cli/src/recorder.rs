@@ -126,6 +126,8 @@ impl Recorder {
         let refusal = tally.refusal.as_ref().or(self.refusal.get()).map_or(CHANGED, String::as_str);
         let error = match completion {
             Completion::Normal if !self.recording.is_started() && tally.error.is_none() => return,
+            // Other usage errors are found before a recording exists. This one can quote a payload.
+            Completion::Error(error) if error.field == Some(crate::search::FIELD) => return,
             Completion::Normal => None,
             Completion::Skipped => Some(Error::new(ErrorKind::Forbidden, refusal)),
             Completion::Refused(message) => Some(Error::new(ErrorKind::Other, message)),
@@ -166,7 +168,7 @@ pub fn describe(operation: &Operation) -> Option<Change> {
     Some(match operation {
         Operation::Keys(_)
         | Operation::Adds { .. }
-        | Operation::Jobs { .. }
+        | Operation::Jobs(_)
         | Operation::Job { .. }
         | Operation::Why(_)
         | Operation::Queues { .. }

@@ -18,7 +18,8 @@ pub async fn release(
     args: &ReleaseOptions,
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
-    let key = match actions::find(backend, address, &args.queue, &args.key, args.owner.as_deref()).await {
+    let found = actions::find(backend, address, &args.queue, &args.key, args.owner.as_deref()).await;
+    let key = match found.and_then(|key| actions::require_state(key, args.state)) {
         Ok(key) => key,
         Err(error) => {
             if let (ActionError::Refused(reason), Some(recorder)) = (&error, recorder) {

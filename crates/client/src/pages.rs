@@ -42,7 +42,7 @@ impl Pages<Job> for JobPages {
         };
         if self.list.as_ref().is_none_or(JobList::is_at_end) {
             // A search needs complete values, which the cache does not have.
-            let uses_cache = self.query.words.trim().is_empty();
+            let uses_cache = self.query.search.is_none();
             self.list = lists
                 .pop_front()
                 .map(|(queue, state)| JobList::new(self.client.clone(), queue.name, state, uses_cache));
@@ -50,7 +50,7 @@ impl Pages<Job> for JobPages {
         let Some(list) = &mut self.list else { return Ok(None) };
         let mut rows = list.next().await?;
         self.scanned += rows.len() as u64;
-        rows.retain(|row| self.query.matches_words(&row.job) == Some(true) && self.returned.insert(row.job.id.clone()));
+        rows.retain(|row| self.query.decide(&row.job) == Some(true) && self.returned.insert(row.job.id.clone()));
         Ok(Some(Page {
             rows: rows.into_iter().map(|row| row.unloaded().job).collect(),
             scanned: self.scanned,
@@ -62,7 +62,7 @@ impl Pages<Job> for JobPages {
 impl JobPages {
     /// Looks up the search text as a job ID, so that an exact match does not wait for the scan.
     async fn find_by_id(&mut self) -> Result<Vec<Job>, Error> {
-        let id = self.query.words.trim();
+        let id = self.query.searched_id();
         if id.is_empty() || id.contains(char::is_whitespace) {
             return Ok(Vec::new());
         }

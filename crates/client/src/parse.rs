@@ -54,6 +54,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         key: string(&job["uniqueKey"]),
         attempts: job["attempts"].as_u64(),
         counts_only_failures: true,
+        priority: job["priority"].as_i64(),
         added_at: timestamp(&job["createdAt"]),
         runs_at: timestamp(&job["runAt"]).filter(|_| state == JobState::Delayed),
         started_at: timestamp(&job["startedAt"]),

@@ -11,8 +11,9 @@ use onceover_explain::api::view::{
 };
 use onceover_explain::payload;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
-use onceover_explain::rows::add::{AddFacts, Field, build_filter};
-use onceover_explain::rows::values::{Data, Id, Queue, payload_text};
+use onceover_explain::rows::add::{AddFacts, build_filter};
+use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, decision_code};
+use onceover_explain::rows::values::{Queue, payload_text};
 use onceover_explain::text::content::{text_or_size, undecided_note};
 use onceover_explain::text::decision::logged_remote_sentence;
 use onceover_explain::text::key::{expiry, stuck_cause};
@@ -31,7 +32,7 @@ const SHORT_OPTIONS: [(&str, &str); 6] = [
 
 /// Returns a page of adds, newest first.
 pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
-    let filter = build_filter(query)?.refuse_unreported(&[Field::Latency, Field::Replay, Field::Run])?;
+    let filter = build_filter(query)?.refuse_unreported(&UNREPORTED_ADD_FIELDS)?;
     let bad = |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
@@ -110,7 +111,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
             match add.decision {
                 // The payload waits for its own job, and was not discarded.
                 Decision::Deferred | Decision::DeferredUpdated if recorded.is_some() => (recorded, None, Vec::new()),
-                _ if is_deduplicated(code(&add.decision)) => (recorded, stored, Vec::new()),
+                _ if is_deduplicated(decision_code(&add.decision)) => (recorded, stored, Vec::new()),
                 _ => (stored.or(recorded), None, Vec::new()),
             }
         }
@@ -188,27 +189,13 @@ pub fn text(value: &Content) -> Text {
 }
 
 pub fn chip_of(add: &Add) -> Chip {
-    chip(code(&add.decision))
-}
-
-/// Maps a backend's decision to the closest local one, for labels and filters.
-pub fn code(decision: &Decision) -> DecisionCode {
-    match decision {
-        Decision::Created => DecisionCode::Created,
-        Decision::ExistingJobId => DecisionCode::ExistingJobId,
-        Decision::Extended => DecisionCode::Extended,
-        Decision::Replaced => DecisionCode::Replaced,
-        Decision::Deferred => DecisionCode::NextHeld,
-        Decision::DeferredUpdated => DecisionCode::NextUpdated,
-        Decision::ExistingKey | Decision::Unknown => DecisionCode::ExistingKey,
-        Decision::Other(word) => serde_json::from_value(word.as_str().into()).unwrap_or(DecisionCode::ExistingKey),
-    }
+    chip(decision_code(&add.decision))
 }
 
 fn is_in(add: &Add, selected: AddsChip) -> bool {
     match selected {
         AddsChip::All => true,
-        AddsChip::Collapsed => is_deduplicated(code(&add.decision)),
+        AddsChip::Collapsed => is_deduplicated(decision_code(&add.decision)),
         AddsChip::Rejected => chip_of(add) == Chip::Rejected,
         AddsChip::DataDiffers => add.is_payload_discarded,
         AddsChip::Replays | AddsChip::MayRunTwice => false,
@@ -217,25 +204,7 @@ fn is_in(add: &Add, selected: AddsChip) -> bool {
 
 impl Cache {
     fn add_facts<'a>(&'a self, seq: u64, add: &'a Add, now: i64) -> AddFacts<'a, impl Fn() -> Option<String>> {
-        let queue = self.names.display(&add.queue);
-        let duplicate_id = add.job.as_ref().filter(|_| add.decision == Decision::ExistingJobId);
-        AddFacts {
-            seq,
-            at: add.at,
-            queue: Some(Queue { display: queue, name: &add.queue.name }),
-            name: add.name.as_deref(),
-            key: add.key.as_deref(),
-            requested_id: add.requested_id.as_ref().or(duplicate_id).map(|id| Id::Text(id)),
-            job: add.job.as_ref().map(|id| Id::Remote { queue, id }),
-            decision: code(&add.decision),
-            client: || add.client.clone(),
-            data: add.data.as_ref().map(Data::Json),
-            data_bytes: add.data_bytes.or_else(|| add.data.as_ref()?.bytes()),
-            latency_us: None,
-            replay_of: None,
-            run: None,
-            now,
-        }
+        add_facts(seq, add, Queue { display: self.names.display(&add.queue), name: &add.queue.name }, now)
     }
 
     fn add_row(&self, seq: u64, add: &Add) -> AddRow {

@@ -11,7 +11,7 @@ use onceover_backend::{Backend, Capability, ChangeJobs, ErrorKind, Job, Plan};
 use onceover_explain::api::request::{JobSelection, JobsQuery};
 use onceover_explain::api::result::{bad_request, done, refused};
 use onceover_explain::api::view::{
-    Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped,
+    Action, ActionResult, ApiError, JobCounts, JobRow, JobState, JobsPreview, RefusalCode, SearchMatch, Skipped,
 };
 use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note};
 use onceover_explain::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
@@ -147,7 +147,7 @@ pub async fn preview(
         },
         _ => find(connection, selection.clone()).await?,
     };
-    let jobs = matches.jobs.clone();
+    let (jobs, mut found) = (matches.jobs.clone(), matches.found.clone().into_iter());
     let planned = plan(connection, action, &selection, matches).await?;
     let targets = &planned.plan.targets;
     let cache = connection.cache();
@@ -163,7 +163,7 @@ pub async fn preview(
         possible: targets.len() as u64,
         counts,
         keys: targets.iter().filter(|target| row(&target.job).key.is_some_and(|key| key.held)).count() as u64,
-        sample: jobs.iter().take(SAMPLE_ROWS).map(row).collect(),
+        sample: jobs.iter().take(SAMPLE_ROWS).map(|job| JobRow { found: found.next().flatten(), ..row(job) }).collect(),
         note: joined(more.into_iter().chain(actions::notes(&planned.plan)).chain(planned.missing.clone())),
         plan: connection.job_plans.insert(Subject::Jobs(action, selection), jobs.len(), planned),
     })
@@ -172,6 +172,8 @@ pub async fn preview(
 #[derive(Default)]
 struct Matches {
     jobs: Vec<Job>,
+    /// What the filter matched in each job that a preview shows.
+    found: Vec<Option<SearchMatch>>,
     /// More jobs match than one action takes.
     has_more: bool,
     /// Explains why other jobs may match too.
@@ -204,8 +206,12 @@ async fn find(connection: &Connection, selection: JobSelection) -> Result<Matche
     while let Some(batch) = pages.next().await? {
         let cache = connection.cache();
         for job in batch.rows {
-            match filter.decide(&cache.job_facts(&job)) {
-                Some(true) => matches.jobs.push(job.truncated(REMOTE_ROW_BYTES_MAX)),
+            let facts = cache.job_facts(&job);
+            match filter.decide(&facts) {
+                Some(true) => {
+                    matches.found.extend((matches.jobs.len() < SAMPLE_ROWS).then(|| facts.main_match(&filter)));
+                    matches.jobs.push(job.truncated(REMOTE_ROW_BYTES_MAX));
+                }
                 Some(false) => {}
                 None => unsearched += 1,
             }

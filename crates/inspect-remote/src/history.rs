@@ -2,7 +2,6 @@
 //! Onceover saw of its queues earlier.
 
 use crate::activity::MinuteCounts;
-use crate::adds::code;
 use crate::cache::{Cache, name_of_add};
 use crate::connection::{Connection, locked};
 use onceover_backend::{Backend, Capability, Instant, Job, JobState, JobsQuery, MinuteCount, QueueName};
@@ -12,6 +11,7 @@ use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::request::{HistoryQuery, HotspotsQuery};
 use onceover_explain::api::view::{ApiError, HistoryView, HotspotsView};
 use onceover_explain::query::limits::{REMOTE_HISTORY_JOBS_MAX, REMOTE_HISTORY_QUEUES_MAX, REMOTE_ROW_BYTES_MAX};
+use onceover_explain::rows::remote::decision_code;
 use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::words::{ago, is_deduplicated, plural};
 use onceover_monitoring::history::charts::{build_view, period};
@@ -65,7 +65,7 @@ pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<Hist
     }
     let cache = connection.cache();
     for add in cache.log.since(curve.from.0).filter(|add| query.queue.is_none() || sample.queues.contains(&add.queue)) {
-        curve.count(Timestamp(add.at), |tally| tally.count_adds(code(&add.decision), add.count));
+        curve.count(Timestamp(add.at), |tally| tally.count_adds(decision_code(&add.decision), add.count));
     }
     let queues = cache.queues.keys().map(|queue| cache.names.display(queue).to_owned()).collect();
     let uncounted = (sample.queues.len() - with_metrics.len()) as u64;
@@ -168,7 +168,7 @@ pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<H
             error: error.as_deref(),
         });
     }
-    for add in cache.log.since(from.min(cache.now())).filter(|add| is_deduplicated(code(&add.decision))) {
+    for add in cache.log.since(from.min(cache.now())).filter(|add| is_deduplicated(decision_code(&add.decision))) {
         if let Some((_, name, kind)) = name_of_add(add) {
             hotspots.record_duplicate(cache.names.display(&add.queue), &name, kind, add.at);
         }
@@ -214,7 +214,7 @@ async fn sample(connection: &Connection, queue: Option<&str>) -> Result<Arc<Samp
             let mut pages = connection.backend.jobs(JobsQuery {
                 queue: Some(queue.to_string()),
                 states: vec![state],
-                words: String::new(),
+                search: None,
                 skip_data: true,
             });
             while jobs.len() < target

@@ -2,17 +2,16 @@
 
 use crate::cache::Cache;
 use crate::connection::{Connection, locked};
-use crate::keys::{strategy, ttl_ms};
 use onceover_backend::{
-    Backend, Content, Instant, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages,
-    Queue,
+    Backend, Instant, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages, Queue,
 };
 use onceover_explain::api::request::{JobsQuery, JobsSort};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, JobCounts, JobKey, JobRow, JobsPage, SearchMatch};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, REMOTE_SORTED_JOBS_MAX, SEARCH_TIME_MAX};
 use onceover_explain::rows::job::{Field, JobFacts, add_to_counts, count_in_state};
-use onceover_explain::rows::values::{Data, Id, Queue as QueueLabel, qualified_id};
+use onceover_explain::rows::remote::{job_facts, strategy, ttl_ms};
+use onceover_explain::rows::values::{Queue as QueueLabel, qualified_id};
 use onceover_explain::text::content::{incomplete_note, text_or_size};
 use onceover_explain::text::words::{backend_state_view, count};
 use serde_json::Value;
@@ -145,7 +144,7 @@ pub fn backend_query(connection: &Connection, query: &JobsQuery, filter: &Filter
     BackendQuery {
         queue: query.queue.as_ref().map(|queue| connection.cache().names.qualified(queue)),
         states: JobState::LISTED.into_iter().filter(is_selected).collect(),
-        words: String::new(),
+        search: None,
         skip_data: !filter.has_words(),
     }
 }
@@ -248,25 +247,7 @@ impl Cache {
     }
 
     pub fn job_facts<'a>(&'a self, job: &'a Job) -> JobFacts<'a> {
-        let queue = self.names.display(&job.queue);
-        JobFacts {
-            id: Id::Remote { queue, id: &job.id },
-            queue: QueueLabel { display: queue, name: &job.queue.name },
-            name: &job.name,
-            state: job.state,
-            key: job.key.as_deref(),
-            error: job.error.as_ref().map(Content::known_text),
-            is_error_partial: job.error.as_ref().is_some_and(|error| !error.is_loaded()),
-            reason: None,
-            started_attempts: job.started_attempts(),
-            priority: None,
-            added_at: job.added_at,
-            runs_at: job.runs_at,
-            started_at: job.started_at,
-            finished_at: job.finished_at,
-            data: Some(Data::Json(&job.data)),
-            now: self.now(),
-        }
+        job_facts(job, QueueLabel { display: self.names.display(&job.queue), name: &job.queue.name }, self.now())
     }
 
     /// Builds a job's row. `options` is null in lists, where they are not loaded.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::testing::{Fake, NOW, queue};
-use onceover_backend::JobDetail;
+use onceover_backend::{Content, JobDetail};
 use onceover_explain::api::request::{ConnectionRequest, JobSelection, QueueAction, QueueQuery, ReplayJob, Request};
 use onceover_explain::api::view::{Action, ActionResult, JobState as State, Reply};
 
@@ -12,6 +12,7 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         id: id.to_owned(),
         name: "ship".to_owned(),
         counts_only_failures: false,
+        priority: None,
         state,
         version: "1".to_owned(),
         key: None,

@@ -3,7 +3,7 @@
 use crate::cache::{Cache, key_name};
 use crate::connection::Connection;
 use onceover_backend::{Backend, Error, ErrorKind, Instant, Key, QueueName};
-use onceover_explain::query::filter::literal_values;
+use onceover_explain::query::filter::{literal_values, typed_keys};
 use onceover_explain::query::limits::{REMOTE_KEYS_MAX, REMOTE_STUCK_KEYS_MAX, REMOTE_UNSCANNED_KEYS_MAX};
 use onceover_explain::rows::key::FIELDS;
 use onceover_explain::text::words::{count, plural};
@@ -156,7 +156,11 @@ fn lookups(cache: &mut Cache, filter: &str) -> Vec<(QueueName, String)> {
             || named.iter().any(|name| name.eq_ignore_ascii_case(&queue.name) || *name == queue.to_string())
     };
     let queues = cache.limits.queues.iter().filter(is_selected);
-    queues.flat_map(|queue| keys.iter().map(|key| (queue.clone(), key.clone()))).take(LOOKUPS_MAX).collect()
+    // A term such as `id:7` may be a key too, but that is less likely.
+    let terms: BTreeSet<String> = typed_keys(filter).into_iter().filter(|term| !keys.contains(term)).collect();
+    let unlikely = queues.clone().flat_map(|queue| terms.iter().map(move |term| (queue, term)));
+    let lookups = queues.flat_map(|queue| keys.iter().map(move |key| (queue, key))).chain(unlikely);
+    lookups.map(|(queue, key)| (queue.clone(), key.clone())).take(LOOKUPS_MAX).collect()
 }
 
 #[cfg(test)]

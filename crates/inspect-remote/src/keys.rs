@@ -5,20 +5,19 @@ use crate::connection::Connection;
 use crate::{adds, key_limits, why};
 use onceover_actions::keys as actions;
 use onceover_actions::keys::DeferredAdd;
-use onceover_backend::{
-    Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Owner, Queue, Verdict,
-};
+use onceover_backend::{Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Queue, Verdict};
 use onceover_explain::api::request::{KeysChip, KeysQuery};
 use onceover_explain::api::view::{
-    ApiError, JobState, KeyAlert, KeyAlertCode, KeyCounts, KeyDetail, KeyKind, KeyRow, KeysPage, ReleasePreview,
-    ReleasedKey, Severity, Strategy,
+    ApiError, JobState, KeyAlert, KeyAlertCode, KeyCounts, KeyDetail, KeyRow, KeysPage, ReleasePreview, ReleasedKey,
+    Severity, Strategy,
 };
 use onceover_explain::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
 use onceover_explain::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use onceover_explain::query::paging::Rank;
-use onceover_explain::rows::alert_codes::{AlertCodes, stuck_alert};
+use onceover_explain::rows::alert_codes::stuck_alert;
 use onceover_explain::rows::key::{self, Field, KeyFacts, ParsedQuery};
-use onceover_explain::rows::values::{Id, Queue as QueueLabel};
+use onceover_explain::rows::remote::{REPORTED_ALERTS, key_facts};
+use onceover_explain::rows::values::Queue as QueueLabel;
 use onceover_explain::text::content::undecided_note;
 use onceover_explain::text::key::{holder, missing_owner};
 use onceover_explain::text::queue::Obstacle;
@@ -29,9 +28,6 @@ use std::time::Duration;
 const ROW_MAX_AGE: Duration = Duration::from_millis(900);
 /// Rows that are reread per request, oldest first.
 const REFRESH_ROWS_MAX: usize = 30;
-
-/// The alerts that can be derived from what a server reports.
-const REPORTED_ALERTS: [&str; 6] = ["owner_missing", "owner_ended", "retained", "renewed", "blocked", "worker_gone"];
 
 /// Parses a query, and rejects the alerts that a connection cannot detect.
 pub fn parse_query(query: &KeysQuery) -> Result<ParsedQuery, ApiError> {
@@ -180,29 +176,13 @@ impl Cache {
         now: i64,
     ) -> KeyFacts<'a, impl Fn() -> (BackendState, Option<Strategy>)> {
         let (key, stats, queue) = (&held.key, self.stats(name), self.names.display(&name.0));
-        let owner = key.owner.as_ref();
-        let mut alerts = AlertCodes::default();
-        alerts.insert_stuck(key);
-        alerts.insert_if(KeyAlertCode::WorkerGone, !alerts.is_stuck() && owner.is_some_and(|owner| owner.abandoned));
         KeyFacts {
             id: held.id,
-            kind: if key.kind == BackendKind::JobId { KeyKind::JobId } else { KeyKind::Dedup },
-            queue: QueueLabel { display: queue, name: &key.queue.name },
-            key: &key.key,
-            owner_id: owner.map(|owner| Id::Remote { queue, id: &owner.id }),
-            owner: move || {
-                let strategy = owner.filter(|_| key.kind == BackendKind::Key).and_then(strategy);
-                (owner.map_or(BackendState::Gone, |owner| owner.state), strategy)
-            },
-            held_since: owner.and_then(|owner| owner.added_at),
-            ttl_ms: owner.and_then(ttl_ms),
-            expires_at: key.expires_at(),
             last_add_at: Some(stats.last_at),
             deduplicated: stats.duplicates_of(key).map_or(stats.deduplicated, |adds| adds.count),
             extended: stats.extended,
             replaced: stats.replaced,
-            alerts,
-            now,
+            ..key_facts(key, QueueLabel { display: queue, name: &key.queue.name }, now)
         }
     }
 
@@ -250,20 +230,6 @@ impl Cache {
         let row = self.key_facts(name, held, now).row(generation(&key), alert(&key, stats).into_iter().collect());
         Some(KeyRow { holder: Some(holder(&key)), missing_owner: missing_owner(&key), ..row })
     }
-}
-
-/// Returns the strategy of the owner's add, if the server records it.
-pub fn strategy(owner: &Owner) -> Option<Strategy> {
-    Some(match owner.dedup.filter(|dedup| !dedup.is_inferred)? {
-        dedup if dedup.keep_last => Strategy::KeepLast,
-        dedup if dedup.replace => Strategy::Replace,
-        dedup if dedup.extend => Strategy::Extend,
-        _ => Strategy::Plain,
-    })
-}
-
-pub fn ttl_ms(owner: &Owner) -> Option<i64> {
-    i64::try_from(owner.dedup?.ttl_ms?).ok()
 }
 
 /// Returns the key's alert, if it is stuck or its owner has lost its worker.

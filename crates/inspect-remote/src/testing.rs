@@ -139,7 +139,7 @@ impl Backend for Fake {
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
-        assert!(query.words.is_empty(), "filters are applied locally");
+        assert!(query.search.is_none(), "filters are applied locally");
         self.rows(|content| content.jobs.iter().map(|job| job.job.clone()).collect(), true)
     }
 

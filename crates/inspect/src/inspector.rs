@@ -24,6 +24,7 @@ use onceover_explain::api::request::{
 };
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
+use onceover_explain::query::filter::exact_key_filter;
 use onceover_inspect_remote::{Connections, Editor, build_address, built_in, parse_address};
 use onceover_playground as playground;
 use onceover_playground::Playgrounds;
@@ -151,9 +152,23 @@ impl Inspector {
     }
 
     /// Handles one request, given as the JSON of an `Envelope`.
-    pub async fn call(&self, request: Value) -> Result<Value, ApiError> {
+    pub async fn call(&self, mut request: Value) -> Result<Value, ApiError> {
+        let invalid = match self.respond(&request).await {
+            Err(error) if error.code == ApiErrorCode::BadFilter => error,
+            reply => return reply,
+        };
+        let (Some("keys" | "jobs" | "adds"), Some(text)) = (request["type"].as_str(), request["filter"].as_str())
+        else {
+            return Err(invalid);
+        };
+        request["filter"] = exact_key_filter(text).into();
+        let is_found = |page: &Value| page["total"] != 0 || !page["rows"][0].is_null() || !request["after"].is_null();
+        self.respond(&request).await.ok().filter(is_found).ok_or(invalid)
+    }
+
+    async fn respond(&self, request: &Value) -> Result<Value, ApiError> {
         let Envelope { at, plan, epoch, request } =
-            Envelope::parse(&request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;
+            Envelope::parse(request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;
         let recording = self.start_recording(at.as_deref(), &request);
         let reply = match at {
             Some(address) => self.handle_remote(&address, request, plan.as_deref(), epoch).await,

@@ -22,6 +22,7 @@ pub use crate::admin::overview::StartupFailure;
 pub use crate::admin::settings::{SaveSettings, SavedSettings, Settings};
 pub use crate::alerts::local_keys::stuck_keys;
 pub use crate::inspector::Inspector;
+pub use crate::jobs::row::page as search_jobs;
 pub use crate::query::local_key::are_stuck;
 pub use crate::why::ask_broker;
 

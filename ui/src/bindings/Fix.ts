@@ -14,6 +14,10 @@ queue: string,
  */
 job: string, 
 /**
+ * The state of that job. The command changes nothing once the job is in another state.
+ */
+state: string, 
+/**
  * What the change does.
  */
 effect: string, 

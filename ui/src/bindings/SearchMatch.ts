@@ -5,6 +5,6 @@
  */
 export type SearchMatch = { 
 /**
- * The field that matched: `key`, `error` or `data`.
+ * The field that matched: `key`, `error` or `data`, or in a preview any filter field.
  */
 place: string, before: string, word: string, after: string, };

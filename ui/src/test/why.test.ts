@@ -30,7 +30,15 @@ const why: Why = {
   title: 'Stuck behind another job',
   explanation: 'A child has failed permanently.',
   fixes: [
-    { action: 'retry-child', queue: 'steps', job: '9', effect: 'It runs again.', unblocks: false, command: null },
+    {
+      action: 'retry-child',
+      queue: 'steps',
+      job: '9',
+      state: 'failed',
+      effect: 'It runs again.',
+      unblocks: false,
+      command: null,
+    },
   ],
   prevention: [{ text: 'Set this option.', code: 'failParentOnFailure: true' }],
   also: null,

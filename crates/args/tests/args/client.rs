@@ -1,11 +1,10 @@
 //! The commands that connect to a server.
 
 use crate::{Vars, env, split, usage_error};
-use onceover_args::client::{
-    ChangeOptions, KeysOptions, Operation, ReleaseOptions, ReplayOptions, Request, RuleAction,
-};
+use onceover_args::client::{KeysOptions, Operation, ReleaseOptions, ReplayOptions, Request, RuleAction};
 use onceover_args::daemon::{Action, parse};
-use onceover_backend::{JobChange, JobState, JobsQuery};
+use onceover_args::jobs::{ChangeOptions, JobsOptions, SearchText};
+use onceover_backend::{JobChange, JobState};
 use serde_json::json;
 
 fn request(line: &str, vars: Vars) -> Request {
@@ -67,7 +66,7 @@ fn port_and_host_flags_complete_an_address_or_agree_with_it() {
 fn the_last_positional_argument_of_release_is_the_key() {
     let release = |key: &str, owner: Option<&str>, yes| {
         let (queue, key, owner) = ("q".to_owned(), key.to_owned(), owner.map(str::to_owned));
-        Operation::Release(ReleaseOptions { queue, key, owner, drop_deferred: false, yes, json: false })
+        Operation::Release(ReleaseOptions { queue, key, owner, state: None, drop_deferred: false, yes, json: false })
     };
     for (line, expected, address) in [
         ("release --queue q a+b", release("a b", None, false), ""),
@@ -106,24 +105,37 @@ fn a_value_can_start_with_a_dash() {
 #[test]
 fn each_command_reads_its_own_flags() {
     let (queue, id) = (|| "q".to_owned(), || "42".to_owned());
-    let change = |change, id, state: Option<JobState>, words: &str| {
-        let (states, words) = (state.into_iter().collect(), words.to_owned());
-        Operation::Change(ChangeOptions { change, queue: queue(), id, states, words, yes: true, json: false })
+    let search = |words: &str| SearchText {
+        words: words.split_terminator(',').map(str::to_owned).collect(),
+        ..SearchText::default()
     };
-    let query =
-        JobsQuery { queue: None, states: vec![JobState::Failed], words: "no stock".to_owned(), skip_data: false };
+    let change = |change, id, state: Option<JobState>, words: &str| {
+        let (states, search) = (state.into_iter().collect(), search(words));
+        Operation::Change(ChangeOptions {
+            change,
+            queue: queue(),
+            id,
+            states,
+            search,
+            limit: None,
+            yes: true,
+            json: false,
+        })
+    };
+    let jobs =
+        JobsOptions { queue: None, states: vec![JobState::Failed], search: search("no stock"), limit: 7, json: false };
     let replay = ReplayOptions { queue: queue(), id: id(), data: Some("{}".to_owned()), yes: false, json: true };
     for (line, expected) in [
         (
             "adds localhost --queue q --follow --json",
-            Operation::Adds { queue: Some(queue()), follow: true, json: true },
+            Operation::Adds { queue: Some(queue()), filter: String::new(), follow: true, json: true },
         ),
-        ("jobs --state=failed --find no+stock --limit=7", Operation::Jobs { query, limit: 7, json: false }),
+        ("jobs --state=failed --find no+stock --limit=7", Operation::Jobs(jobs)),
         ("jobs --queue=q --id=42", Operation::Job { queue: queue(), id: id(), json: false }),
         ("retry --queue=q 42 --yes", change(JobChange::Retry, Some(id()), Some(JobState::Failed), "")),
         ("promote localhost --queue=q --all --yes", change(JobChange::Promote, None, Some(JobState::Delayed), "")),
         ("remove --queue=q 42 --yes", change(JobChange::Remove, Some(id()), None, "")),
-        ("remove --queue=q --all --find a --find b --yes", change(JobChange::Remove, None, None, "a b")),
+        ("remove --queue=q --all --find a --find b --yes", change(JobChange::Remove, None, None, "a,b")),
         ("replay --queue=q 42 --data {} --json", Operation::Replay(replay)),
         ("mcp --allow-changes --json", Operation::Mcp { allow_changes: true }),
     ] {

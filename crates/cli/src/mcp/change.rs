@@ -1,13 +1,15 @@
 //! The tools that make changes.
 
+use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::mcp::McpServer;
-use crate::mcp::read::JobArgs;
-use crate::mcp::response::{Response, error_message};
+use crate::mcp::guard::{Guard, with_warnings};
+use crate::mcp::response::{self, Response, error_message};
 use onceover_actions::adds;
 use onceover_actions::jobs::{self, CompletedJobs};
 use onceover_actions::keys::{self, DeferredAdd};
 use onceover_activity::{Change, Verb};
-use onceover_backend::JobChange;
+use onceover_backend::{Content, Job, JobChange, Selection};
+use onceover_explain::text::visible;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
 use rmcp::{schemars, tool, tool_router};
@@ -21,6 +23,18 @@ pub struct ReleaseArgs {
     key: String,
     /// The ID of the key's owner, from explain_key. If another job now holds the key, nothing is changed.
     owner: String,
+    #[serde(flatten)]
+    guard: Guard,
+}
+
+#[derive(Deserialize, schemars::JsonSchema)]
+pub struct ChangeArgs {
+    /// The queue that contains the job.
+    queue: String,
+    /// The job ID.
+    id: String,
+    #[serde(flatten)]
+    guard: Guard,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -31,6 +45,8 @@ pub struct ReplayArgs {
     id: String,
     /// A replacement payload, as JSON text or an object. Defaults to the job's payload.
     data: Option<String>,
+    #[serde(flatten)]
+    guard: Guard,
 }
 
 #[tool_router(router = change_tools, vis = "pub(super)")]
@@ -41,9 +57,22 @@ impl McpServer {
         annotations(destructive_hint = true)
     )]
     async fn release_key(&self, Parameters(args): Parameters<ReleaseArgs>) -> Response {
+        let state = args.guard.state()?;
         let key = keys::find(&*self.backend, &self.address, &args.queue, &args.key, Some(&args.owner))
             .await
+            .and_then(|key| keys::require_state(key, state))
             .map_err(error_message)?;
+        let (queue, owner) =
+            (key.queue.to_string(), key.owner.as_ref().map(|owner| (&owner.id, owner.state, owner.added_at)));
+        let summary = format!(
+            "Key {} in {} would be released. {}",
+            visible(&key.key),
+            visible(&queue),
+            keys::preview(&key, DeferredAdd::Keep)
+        );
+        if let Some(response) = args.guard.intercept(&summary, &(queue, &key.key, owner, key.has_deferred_add), &[]) {
+            return response;
+        }
         let plan = keys::plan_release(&self.backend, &[key], DeferredAdd::Keep);
         keys::release(&self.backend, plan).await.into_result("key").map_err(error_message)?;
         Ok("Released.".to_owned())
@@ -51,10 +80,10 @@ impl McpServer {
 
     #[tool(
         title = "Run a failed job again",
-        description = "Retries a failed job.",
+        description = "Retries a failed job. To run a completed job again, pass state: completed.",
         annotations(destructive_hint = true)
     )]
-    async fn retry_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+    async fn retry_job(&self, Parameters(args): Parameters<ChangeArgs>) -> Response {
         self.change(&args, JobChange::Retry, "Retried. The job is waiting for a worker.").await
     }
 
@@ -63,7 +92,7 @@ impl McpServer {
         description = "Promotes a delayed job so that it can run now.",
         annotations(destructive_hint = true)
     )]
-    async fn promote_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+    async fn promote_job(&self, Parameters(args): Parameters<ChangeArgs>) -> Response {
         self.change(&args, JobChange::Promote, "Promoted. The job is waiting for a worker.").await
     }
 
@@ -72,7 +101,7 @@ impl McpServer {
         description = "Removes a job and releases its deduplication key.",
         annotations(destructive_hint = true)
     )]
-    async fn remove_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+    async fn remove_job(&self, Parameters(args): Parameters<ChangeArgs>) -> Response {
         self.change(&args, JobChange::Remove, "Removed.").await
     }
 
@@ -82,19 +111,62 @@ impl McpServer {
         annotations(destructive_hint = true)
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
-        let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
+        let job = self.find(&args.queue, &args.id, &args.guard).await?;
         let plan = adds::plan_replay(&self.backend, &job, args.data.as_deref()).await.map_err(error_message)?;
+        let data = args.data.as_deref().map(Content::from);
+        let summary = summary("replayed", &job, data.as_ref().unwrap_or(&job.data));
+        // The warning for a deferred add does not say which one it is.
+        let target = (version("replayed", &job), &args.data, format!("{:?}", plan.losses));
+        let warnings: Vec<String> = adds::loss_warnings(&plan.losses).collect();
+        if let Some(response) = args.guard.intercept(&summary, &target, &warnings) {
+            return response;
+        }
         Ok(adds::replay(&self.backend, plan).await.map_err(error_message)?.message)
     }
 }
 
 impl McpServer {
-    async fn change(&self, args: &JobArgs, change: JobChange, success: &str) -> Response {
-        let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
-        let consequences =
-            jobs::apply_one(&self.backend, job, change, CompletedJobs::Skip).await.map_err(error_message)?;
-        Ok(consequences.iter().fold(success.to_owned(), |text, consequence| format!("{text}\nWarning: {consequence}")))
+    /// Reads a job, which must be in the state that the caller expects.
+    async fn find(&self, queue: &str, id: &str, guard: &Guard) -> Result<Job, String> {
+        let expected = guard.state()?;
+        let job = jobs::find(&*self.backend, queue, id).await.map_err(error_message)?.job;
+        match expected.filter(|state| *state != job.state) {
+            Some(state) => {
+                Err(format!("Nothing was changed. The state of job {} is {}, not {state}.", visible(id), job.state))
+            }
+            None => Ok(job),
+        }
     }
+
+    async fn change(&self, args: &ChangeArgs, change: JobChange, success: &str) -> Response {
+        let (job, verb) = (self.find(&args.queue, &args.id, &args.guard).await?, jobs::past_tense(change));
+        let (summary, target) = (summary(verb, &job, &job.data), version(verb, &job));
+        let completed = if args.guard.state()?.is_some() { CompletedJobs::Retry } else { CompletedJobs::Skip };
+        let plan =
+            jobs::plan(&self.backend, vec![job], change, Selection::Named, completed).await.map_err(error_message)?;
+        let warnings = jobs::notes(&plan);
+        // A plan without targets changes nothing, and reports why.
+        if let Some(response) = args.guard.intercept(&summary, &target, &warnings).filter(|_| !plan.targets.is_empty())
+        {
+            return response;
+        }
+        jobs::apply(&self.backend, plan, |_| true, |_, _| {}).await.into_result("job").map_err(error_message)?;
+        Ok(with_warnings(success, &warnings))
+    }
+}
+
+fn summary(verb: &str, job: &Job, data: &Content) -> String {
+    format!("This job would be {verb}: {}\nPayload: {}", response::job(job), excerpt(data, PROMPT_BYTES_MAX))
+}
+
+/// Identifies a change to a job as it is now.
+fn version(verb: &str, job: &Job) -> String {
+    format!("{:?}", (verb, &job.queue, &job.id, job.state, &job.version, job.data_digest()))
+}
+
+/// Returns whether a call with these normalized arguments changes nothing.
+pub fn is_preview(arguments: &JsonObject) -> bool {
+    arguments.get("preview").is_some_and(|preview| *preview == true)
 }
 
 /// Describes a call of a tool in this file for the activity log. A tool without wording of its own is recorded by its name.

@@ -6,9 +6,11 @@
 
 mod arguments;
 mod change;
+mod guard;
 mod read;
 mod response;
 mod size;
+mod suggest;
 
 use crate::recorder::{Completion, Recorder};
 use onceover_activity::Source;
@@ -41,12 +43,14 @@ results may not apply to it. Changes are refused until the MCP server is restart
 struct McpServer {
     backend: Arc<Guarded>,
     address: ServerUrl,
+    allows_changes: bool,
 }
 
 /// One client's session. It connects on first use, so the client can start before the server does.
 struct Session {
     address: ServerUrl,
     address_hint: Option<&'static str>,
+    allows_changes: bool,
     tools: ToolRouter<McpServer>,
     server: Mutex<Option<McpServer>>,
     /// The permission to make changes was given for the first server only.
@@ -64,15 +68,22 @@ impl Session {
             return Ok(server.clone());
         }
         let backend = crate::open(&self.address, self.address_hint).await?;
-        Ok(server.insert(McpServer { backend: Arc::new(backend), address: self.address.clone() }).clone())
+        Ok(server
+            .insert(McpServer {
+                backend: Arc::new(backend),
+                address: self.address.clone(),
+                allows_changes: self.allows_changes,
+            })
+            .clone())
     }
 
-    /// Prepares the activity log's entry for a call, if its tool makes changes.
+    /// Prepares the activity log's entry for a call, if it makes changes.
     async fn recorder(&self, request: &CallToolRequestParams) -> Option<Recorder> {
         let tools = McpServer::change_tools();
         let (tool, given) = (tools.get(&request.name)?, request.arguments.clone().unwrap_or_default());
         let tool = self.tools.get(&request.name).unwrap_or(tool);
-        let change = change::describe(&request.name, &arguments::normalize(tool, given).ok()?);
+        let given = arguments::normalize(tool, given).ok().filter(|given| !change::is_preview(given))?;
+        let change = change::describe(&request.name, &given);
         Some(Recorder::new(Source::Mcp, &self.address, change).await)
     }
 
@@ -105,12 +116,13 @@ impl Session {
             recorder.refuse_as_read_only();
             return Ok(error_response(SERVER_CHANGED.to_owned()));
         }
-        let server = McpServer { backend: Arc::new(recorder.writable(&server.backend)), address: self.address.clone() };
+        let server = McpServer { backend: Arc::new(recorder.writable(&server.backend)), ..server };
         let response = self.tools.call(ToolCallContext::new(&server, request, context)).await;
         recorder.finish(match &response {
-            Ok(CallToolResponse::Complete(result)) if result.is_error == Some(true) => {
-                Completion::Refused(result.content.iter().filter_map(|block| Some(&*block.as_text()?.text)).collect())
-            }
+            // A preview can follow the first line, and the log must not contain its payload.
+            Ok(CallToolResponse::Complete(result)) if result.is_error == Some(true) => Completion::Refused(
+                result.content.iter().filter_map(|block| block.as_text()?.text.lines().next()).collect(),
+            ),
             _ => Completion::Normal,
         });
         response
@@ -174,7 +186,14 @@ pub async fn serve(address: ServerUrl, address_hint: Option<&'static str>, allow
     for route in tools.map.values_mut() {
         route.attr.input_schema = Arc::new(arguments::portable(&route.attr.input_schema));
     }
-    let session = Session { address, address_hint, tools, server: Mutex::default(), has_server_changed: false.into() };
+    let session = Session {
+        address,
+        address_hint,
+        allows_changes: allow_changes,
+        tools,
+        server: Mutex::default(),
+        has_server_changed: false.into(),
+    };
     let error_message =
         |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
     let service = session.serve(stdio()).await.map_err(|error| error_message(&error))?;

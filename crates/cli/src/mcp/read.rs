@@ -1,12 +1,14 @@
 //! The read-only tools.
 
 use crate::listing::Listing;
-use crate::mcp::McpServer;
 use crate::mcp::response::{self, Range, Response, error_message, list};
+use crate::mcp::{McpServer, suggest};
+use crate::search::{self, JobMatcher};
 use crate::why;
 use onceover_actions::jobs;
 use onceover_actions::why::ask;
 use onceover_args::choice::parse_state;
+use onceover_args::jobs::SearchText;
 use onceover_backend::{Add, AddsMode, Backend, Job, JobState, JobsQuery, Key, Queue};
 use onceover_explain::text::queue::job_note;
 use rmcp::handler::server::wrapper::Parameters;
@@ -20,6 +22,9 @@ pub struct KeysArgs {
     /// Return only stuck keys and job IDs, which block new jobs until someone intervenes.
     #[serde(default)]
     stuck: bool,
+    /// Return only keys that match this filter, such as `key:user-* state:failed left:<10s`. Terms are words, field:value or -field:value.
+    #[serde(default)]
+    filter: String,
     #[serde(flatten)]
     range: Range,
 }
@@ -40,6 +45,9 @@ pub struct AddsArgs {
     key: Option<String>,
     /// Return only adds that created, or were duplicates of, the job with this ID.
     job: Option<String>,
+    /// Return only adds that match this filter, such as `decision:deduplicated age:<1h`. Terms are words, field:value or -field:value.
+    #[serde(default)]
+    filter: String,
     #[serde(flatten)]
     range: Range,
 }
@@ -56,9 +64,12 @@ pub struct JobsArgs {
     queue: Option<String>,
     /// Return only jobs in this state: waiting, prioritized, delayed, active, waiting-children, failed or completed.
     state: Option<String>,
-    /// Return only jobs with all of these words in their ID, name, key, error or payload.
+    /// Return only jobs with all of these words in their ID, name, key, error or payload. `"shop": 7` matches a payload field.
     #[serde(default)]
     words: String,
+    /// Return only jobs that match this filter, such as `name:send error:*smtp* added:today`. Terms are words, field:value or -field:value.
+    #[serde(default)]
+    filter: String,
     #[serde(flatten)]
     range: Range,
 }
@@ -66,9 +77,9 @@ pub struct JobsArgs {
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct JobArgs {
     /// The queue that contains the job.
-    pub queue: String,
+    queue: String,
     /// The job ID.
-    pub id: String,
+    id: String,
 }
 
 #[tool_router(router = read_tools, vis = "pub(super)")]
@@ -80,9 +91,8 @@ impl McpServer {
     )]
     async fn list_keys(&self, Parameters(args): Parameters<KeysArgs>) -> Response {
         let filter = |key: &Key| !args.stuck || key.is_stuck();
-        let queue = args.queue.as_deref();
-        list(Listing::new(&*self.backend, queue, "key", self.backend.keys(queue)), args.range, filter, response::key)
-            .await
+        let keys = search::keys(&*self.backend, args.queue.as_deref(), &args.filter).await.map_err(error_message)?;
+        list(keys, args.range, filter, response::key).await
     }
 
     #[tool(
@@ -93,7 +103,8 @@ impl McpServer {
     async fn explain_key(&self, Parameters(args): Parameters<KeyArgs>) -> Response {
         let answer = ask(&*self.backend, &self.address, &args.queue, &args.key).await.map_err(error_message)?;
         let lines = why::lines(&answer.why, answer.adds.iter().map(response::add).collect());
-        Ok(lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n"))
+        let calls = if self.allows_changes { suggest::for_fixes(&answer.why) } else { String::new() };
+        Ok(lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n") + &calls)
     }
 
     #[tool(
@@ -104,7 +115,8 @@ impl McpServer {
     async fn list_adds(&self, Parameters(args): Parameters<AddsArgs>) -> Response {
         let is = |filter: &Option<String>, actual: &Option<String>| filter.is_none() || filter == actual;
         let filter = |add: &Add| is(&args.key, &add.key) && is(&args.job, &add.job);
-        list(self.past_adds(args.queue.as_deref()), args.range, filter, response::add).await
+        let adds = search::adds(&*self.backend, args.queue.as_deref(), AddsMode::Past, &args.filter).await;
+        list(adds.map_err(error_message)?, args.range, filter, response::add).await
     }
 
     #[tool(
@@ -126,19 +138,19 @@ impl McpServer {
 
     #[tool(
         title = "Search jobs by queue, state or text",
-        description = "Lists jobs, optionally filtered by queue, state and search words.",
+        description = "Lists jobs, optionally filtered by queue, state, search words and a filter. Each row says what matched.",
         annotations(read_only_hint = true)
     )]
     async fn list_jobs(&self, Parameters(args): Parameters<JobsArgs>) -> Response {
         let state = args.state.map(|state| parse_state("state", &state.trim().to_lowercase())).transpose()?;
-        let query = JobsQuery {
-            queue: args.queue.clone(),
-            states: state.into_iter().collect(),
-            words: args.words,
-            skip_data: true,
+        let query = JobsQuery { states: state.into_iter().collect(), skip_data: true, ..JobsQuery::default() };
+        let text = SearchText { words: vec![args.words], filter: args.filter };
+        let matcher = JobMatcher::new(&*self.backend, &text).await.map_err(error_message)?;
+        let write = |job: &Job| match matcher.matches(job).describe() {
+            Some(matched) => format!("{}, {matched}", response::job(job)),
+            None => response::job(job),
         };
-        let jobs = Listing::new(&*self.backend, args.queue.as_deref(), "job", self.backend.jobs(query));
-        list(jobs, args.range, |_: &Job| true, response::job).await
+        list(matcher.list(&*self.backend, args.queue.as_deref(), query), args.range, |_: &Job| true, write).await
     }
 
     #[tool(
@@ -154,12 +166,9 @@ impl McpServer {
             now = self.backend.now().await.map_err(error_message)?;
         }
         let note = job_note(&detail.job, queue.as_ref(), now).map(|note| format!("\n{note}")).unwrap_or_default();
-        Ok(response::job_detail(detail)? + &note)
-    }
-}
-
-impl McpServer {
-    fn past_adds<'a>(&'a self, queue: Option<&'a str>) -> Listing<'a, Add> {
-        Listing::new(&*self.backend, queue, "add", self.backend.adds(queue, AddsMode::Past))
+        let changes = suggest::for_job(&*self.backend, &detail.job, self.allows_changes).await;
+        let changes =
+            changes.unwrap_or_else(|error| format!("\nCannot tell how a change would affect other work: {error}"));
+        Ok(response::job_detail(detail)? + &note + &changes)
     }
 }

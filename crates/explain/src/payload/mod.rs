@@ -4,6 +4,7 @@
 //! malformed payload is displayed as far as it can be read, with a marker where it ends.
 
 mod edit;
+mod field;
 mod merge;
 mod parse;
 pub mod search;
@@ -13,6 +14,7 @@ use onceover_wire::json::AsJson;
 use onceover_wire::msgpack::Raw;
 
 pub use edit::edit;
+pub use field::{JsonField, JsonValue};
 pub use parse::{parse, parse_exact};
 pub use search::{Needle, contains, find};
 pub use show::{line, quoted, text, utc};

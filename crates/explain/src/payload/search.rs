@@ -1,12 +1,19 @@
 //! Searches a payload's strings, keys, numbers and literals, ignoring case. Works on the encoded bytes, so
 //! that one request can search thousands of payloads.
 
-use super::FLOAT32;
+use super::field::{JsonField, JsonValue, any_of, fields, scalar_text};
+use super::{FLOAT32, line, parse_exact};
 use crate::api::view::ApiError;
 use crate::text::fold;
+use onceover_backend::{Content, decode_escapes};
+use onceover_wire::long_integer::LONG_INTEGER;
 use onceover_wire::msgpack::{Reader, Token};
 use regex::bytes::Regex;
 use std::io::Write as _;
+use std::ops::Range;
+
+/// Characters of an array or object in the text of a match.
+const CONTAINER_CHARS_MAX: usize = 90;
 
 /// A compiled, case-insensitive search term.
 #[derive(Clone, Debug)]
@@ -15,8 +22,17 @@ pub struct Needle {
     pattern: Regex,
     can_be_in_number: bool,
     can_be_in_uuid: bool,
-    /// For a term such as `"user": 42`, the patterns of the field's name and of its entire value.
-    field: Option<Box<(Regex, Regex)>>,
+    form: Form,
+}
+
+#[derive(Clone, Debug)]
+enum Form {
+    /// Matches within one name or value of a payload.
+    Word,
+    /// Matches a payload's JSON text, including its punctuation.
+    Plain,
+    /// `name` finds the field's name in JSON text.
+    Field { field: Box<JsonField<Regex>>, name: Regex },
 }
 
 impl Needle {
@@ -26,16 +42,26 @@ impl Needle {
     }
 
     /// Compiles a term that matches a field with this value, in a payload or in JSON text.
-    pub fn field(name: &str, value: &str) -> Result<Needle, ApiError> {
-        let (name, value) = (fold::literal(name), fold::literal(value));
-        let entire = |pattern: &str| fold::compiled(&format!(r"\A{pattern}\z"));
+    pub fn field(field: &JsonField) -> Result<Needle, ApiError> {
+        // Without a delimiter, a number could be the start of a longer one.
+        let end = if matches!(field.value, JsonValue::Any) { "" } else { r"\s*[,}]" };
         Ok(Needle {
             lower: String::new(),
-            pattern: fold::compiled(&format!(r#""{name}"\s*:\s*(?:"{value}"|{value}\s*(?:[,}}]|\z))|{name}:{value}"#))?,
+            pattern: fold::compiled(&(field.text_pattern() + end))?,
             can_be_in_number: false,
             can_be_in_uuid: false,
-            field: Some(Box::new((entire(&name)?, entire(&value)?))),
+            form: Form::Field { field: Box::new(field.compile()?), name: fold::compiled(&any_of(&field.name))? },
         })
+    }
+
+    /// Compiles a word of `--find`, in which no character is special. A word that was copied from JSON can still have its escapes.
+    pub fn plain(word: &str) -> Result<Needle, ApiError> {
+        let pattern = fold::compiled(&any_of(&[word.to_owned(), decode_escapes(word).into_owned()]))?;
+        Ok(Needle { pattern, form: Form::Plain, ..Needle::new(word)? })
+    }
+
+    pub fn is_plain(&self) -> bool {
+        matches!(self.form, Form::Plain)
     }
 
     /// Compiles a term whose parts must occur in this order, with any text between them.
@@ -51,7 +77,7 @@ impl Needle {
             lower,
             can_be_in_number,
             can_be_in_uuid,
-            field: None,
+            form: Form::Word,
         })
     }
 
@@ -61,7 +87,7 @@ impl Needle {
     }
 
     /// Returns the byte range of the first match.
-    pub fn find_in(&self, text: &str) -> Option<std::ops::Range<usize>> {
+    pub fn find_in(&self, text: &str) -> Option<Range<usize>> {
         self.pattern.find(text.as_bytes()).map(|found| found.range())
     }
 
@@ -72,19 +98,53 @@ impl Needle {
 
 /// Returns whether the readable part of the payload contains the term.
 pub fn contains(payload: &[u8], needle: &Needle) -> bool {
-    find(payload, needle, |_| ()).is_some()
+    let has_field = |field: &JsonField<Regex>| fields(payload).any(|(name, value)| field.matches(&name, value));
+    matches!(&needle.form, Form::Field { field, .. } if has_field(field)) || find(payload, needle, |_| ()).is_some()
+}
+
+/// Returns whether a JSON payload contains the term, with the same result as for its MessagePack form.
+pub fn json_contains(json: &Content, needle: &Needle) -> bool {
+    let text = json.decoded_json();
+    // Most payloads can be ruled out without parsing them.
+    let required = if let Form::Field { name, .. } = &needle.form { name } else { &needle.pattern };
+    required.is_match(text.as_bytes())
+        && packed(json, needle).map_or_else(|| needle.is_in(text.as_bytes()), |payload| contains(&payload, needle))
+}
+
+/// Converts JSON for a search. Returns `None` if it has to be searched as text.
+pub fn packed(json: &Content, needle: &Needle) -> Option<Vec<u8>> {
+    parse_exact(json.text().filter(|_| !needle.is_plain())?, None).ok()
+}
+
+/// Returns the first field that matches the term as `"name": value`, and the position of the match in that text. A match outside
+/// any field is returned without a name.
+pub fn locate(payload: &[u8], needle: &Needle) -> Option<(String, Range<usize>)> {
+    let lossy = |text: &[u8]| String::from_utf8_lossy(text).into_owned();
+    let in_field = fields(payload).find_map(|(name, value)| {
+        let (is_entire, scalar) =
+            (matches!(&needle.form, Form::Field { field, .. } if field.matches(&name, value)), scalar_text(value));
+        if !is_entire && !needle.is_in(&name) && !scalar.as_ref().is_some_and(|text| needle.is_in(text)) {
+            return None;
+        }
+        let value = match (Reader::new(value).token(), scalar) {
+            (Ok(Token::Str(text)), _) => format!("\"{}\"", lossy(text)),
+            (_, Some(text)) => lossy(&text),
+            (_, None) => line(Reader::new(value).skip().unwrap_or(value), CONTAINER_CHARS_MAX),
+        };
+        let text = format!("\"{}\": {value}", lossy(&name));
+        let range = if is_entire { 0..text.len() } else { needle.find_in(&text)? };
+        Some((text, range))
+    });
+    in_field.or_else(|| find(payload, needle, lossy).and_then(|text| needle.find_in(&text).map(|range| (text, range))))
 }
 
 /// Calls `on_match` with the first string, number or literal that contains the term, and returns its result.
 pub fn find<T>(payload: &[u8], needle: &Needle, on_match: impl FnOnce(&[u8]) -> T) -> Option<T> {
-    if let Some(json) = needle.field.as_deref().and_then(|(name, value)| find_field(payload, name, value)) {
-        return Some(on_match(json.as_bytes()));
-    }
     let mut reader = Reader::new(payload);
     let mut digits = [0_u8; 32];
     while let Some(&type_byte) = reader.rest().first() {
         let found = match reader.token().ok()? {
-            Token::Str(text) => Some(text).filter(|text| needle.is_in(text)),
+            Token::Str(text) | Token::Ext(LONG_INTEGER, text) => Some(text).filter(|text| needle.is_in(text)),
             Token::Int(value) if needle.can_be_in_number => match_number(&mut digits, format_args!("{value}"), needle),
             Token::Float(value) if needle.can_be_in_number && type_byte == FLOAT32 => {
                 match_number(&mut digits, format_args!("{}", value as f32), needle)
@@ -103,42 +163,6 @@ pub fn find<T>(payload: &[u8], needle: &Needle, on_match: impl FnOnce(&[u8]) -> 
         }
     }
     None
-}
-
-/// Returns the first field with this name and value, at any depth, as JSON-like text.
-fn find_field(payload: &[u8], name: &Regex, value: &Regex) -> Option<String> {
-    let mut reader = Reader::new(payload);
-    // For each open container, the number of items left and whether it is a map.
-    let mut open: Vec<(u64, bool)> = Vec::new();
-    let mut matched_name: Option<&[u8]> = None;
-    loop {
-        let (is_float32, token) = (reader.rest().first() == Some(&FLOAT32), reader.token().ok()?);
-        if let Some(name) = matched_name.take() {
-            let text = match token {
-                Token::Str(text) => Some((String::from_utf8_lossy(text).into_owned(), "\"")),
-                Token::Int(number) => Some((number.to_string(), "")),
-                Token::Float(number) if is_float32 => Some(((number as f32).to_string(), "")),
-                Token::Float(number) => Some((number.to_string(), "")),
-                Token::Bool(flag) => Some((flag.to_string(), "")),
-                Token::Nil => Some(("null".to_owned(), "")),
-                Token::Bin(_) | Token::Ext(..) | Token::Array(_) | Token::Map(_) => None,
-            };
-            if let Some((text, quote)) = text.filter(|(text, _)| value.is_match(text.as_bytes())) {
-                return Some(format!("\"{}\": {quote}{text}{quote}", String::from_utf8_lossy(name)));
-            }
-        }
-        let is_name = open.last_mut().is_some_and(|(left, is_map)| {
-            *left -= 1;
-            *is_map && *left % 2 == 1
-        });
-        while open.pop_if(|(left, _)| *left == 0).is_some() {}
-        match token {
-            Token::Str(text) if is_name && name.is_match(text) => matched_name = Some(text),
-            Token::Array(length @ 1..) => open.push((length as u64, false)),
-            Token::Map(length @ 1..) => open.push((2 * length as u64, true)),
-            _ => {}
-        }
-    }
 }
 
 /// Formats a number into the buffer, and returns it if it contains the term. A number that does not fit never matches.

@@ -6,14 +6,18 @@
 //! fields, such as the key `user:42`, is a search word.
 //!
 //! Each table declares its [`Fields`] and implements [`Row`]. Matching is case-insensitive except with `=`. A term
-//! written as JSON, such as `"user": 42`, matches a payload field at any depth.
+//! written as JSON, such as `"user": 42`, matches a payload field at any depth. A row always matches its own key or ID, even
+//! if that reads as a term, such as `id:7`.
 
 use crate::api::view::{ApiError, ApiErrorCode};
 use crate::payload::Needle;
 use crate::query::filter_numbers::{Comparison, parse_comparison, rejoin_numbers};
-use crate::query::filter_tokens::{Character, Token, join_durations, to_text, tokenize};
+use crate::query::filter_tokens::{Character, Token, join_durations, to_text, tokenize, trim};
 use crate::text::fold;
 use regex::bytes::Regex;
+
+/// The shortest text that selects a long ID by its end.
+const SUFFIX_CHARS_MIN: usize = 4;
 
 /// How the values of a field are compared.
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +26,7 @@ pub enum Kind {
     Text,
     /// Like `Text`, but a value that matches none of the choices is an error.
     Choice(Choices),
-    /// Also matches a suffix, because the UI abbreviates IDs to their last characters.
+    /// Also matches the end of a long ID, because the UI abbreviates such IDs to their last characters.
     Id,
     /// Supports `<`, `>`, `<=` and `>=`.
     Number,
@@ -55,6 +59,11 @@ pub trait Row<F> {
     /// Returns whether the row's searchable text contains `word`.
     fn has_word(&self, word: &Needle) -> bool;
 
+    /// Returns whether `text` is exactly the row's key or custom job ID.
+    fn is_named(&self, _text: &str) -> bool {
+        false
+    }
+
     /// Returns whether `field` is unknown or only partly loaded. `None` refers to the text that `has_word` searches.
     fn is_partial(&self, _field: Option<F>) -> bool {
         false
@@ -65,6 +74,22 @@ pub trait Row<F> {
 #[derive(Clone, Debug)]
 pub struct Filter<F> {
     terms: Vec<Term<F>>,
+    /// The entire text of the filter.
+    typed: String,
+    /// The number of terms at the start of `terms` that are not part of that text.
+    added: usize,
+}
+
+/// Why a row matches one term.
+pub enum Reason<'a> {
+    Word(&'a Needle),
+    /// The term or the entire filter is the row's key or ID.
+    Named(&'a str),
+    /// The field's value, or for a number the comparison that it satisfies.
+    Field {
+        name: &'static str,
+        value: String,
+    },
 }
 
 #[derive(Clone, Debug)]
@@ -72,6 +97,8 @@ struct Term<F> {
     negated: bool,
     /// The field's name as it was typed, which can be an alias. Empty for other terms.
     name: &'static str,
+    /// The term as it was typed, without a minus sign. Empty unless it can be a key.
+    typed: String,
     condition: Condition<F>,
 }
 
@@ -91,19 +118,44 @@ enum Pattern {
 impl<F: Copy + PartialEq + 'static> Filter<F> {
     /// Parses `text`. Invalid input returns a `BadFilter` error that names the term and what was expected.
     pub fn parse(text: &str, fields: Fields<F>) -> Result<Filter<F>, ApiError> {
-        let tokens = tokenize(text).ok_or_else(|| bad_filter("Missing closing quote."))?;
+        let tokens = tokenize(text)?;
         let is_duration =
             |name: &str| fields.iter().any(|(field, kind, _)| *field == name && matches!(kind, Kind::Duration));
         let tokens = join_durations(tokens, is_duration);
         let terms = tokens.iter().map(|token| parse_term(token, fields)).collect::<Result<_, _>>()?;
-        Ok(Filter { terms })
+        Ok(Filter { terms, typed: trim(text).to_owned(), added: 0 })
+    }
+
+    /// Adds the text of `--find`. Its payload fields are read as in any filter, and everything else is plain words.
+    pub fn with_words(mut self, text: &str) -> Result<Filter<F>, ApiError> {
+        let tokens = match tokenize(text) {
+            Ok(tokens) if tokens.iter().any(|token| token.json.is_some()) => tokens,
+            // As separate words, the name and value of a malformed field would match unrelated rows.
+            Err(error) if text.split_whitespace().any(|word| word == ":" || word.ends_with("\":")) => {
+                return Err(error);
+            }
+            _ => vec![Token { typed: trim(text).to_owned(), ..Token::default() }],
+        };
+        for token in tokens {
+            if let Some(field) = &token.json {
+                self.add(token.is_negated(), Condition::Word(Needle::field(field)?));
+            }
+            for word in token.typed.split_whitespace() {
+                self.add(false, Condition::Word(Needle::plain(word)?));
+            }
+        }
+        Ok(self)
+    }
+
+    fn add(&mut self, negated: bool, condition: Condition<F>) {
+        self.terms.insert(self.added, Term { negated, name: "", typed: String::new(), condition });
+        self.added += 1;
     }
 
     /// Adds a term that requires `field` to equal `text` exactly. No character in `text` is special.
     #[must_use]
     pub fn with_exact(mut self, field: F, text: &str) -> Filter<F> {
-        let condition = Condition::Text { field, any: vec![Pattern::Exact(text.to_owned())] };
-        self.terms.insert(0, Term { negated: false, name: "", condition });
+        self.add(false, Condition::Text { field, any: vec![Pattern::Exact(text.to_owned())] });
         self
     }
 
@@ -117,8 +169,13 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
 
     /// Fails if the filter uses one of these fields, which a remote server does not report.
     pub fn refuse_unreported(self, unreported: &[F]) -> Result<Filter<F>, ApiError> {
-        match self.terms.iter().find(|term| term.condition.field().is_some_and(|field| unreported.contains(&field))) {
-            Some(term) => Err(bad_term(term.name, "this field is available only on the local broker.")),
+        self.refuse(unreported, "this field is available only on the local broker.")
+    }
+
+    /// Fails with `problem` if the filter uses one of these fields.
+    pub fn refuse(self, fields: &[F], problem: &str) -> Result<Filter<F>, ApiError> {
+        match self.terms.iter().find(|term| term.condition.field().is_some_and(|field| fields.contains(&field))) {
+            Some(term) => Err(bad_term(term.name, problem)),
             None => Ok(self),
         }
     }
@@ -147,8 +204,8 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
     /// Returns whether the row matches, or `None` if that depends on a value that is unknown or not loaded.
     pub fn decide(&self, row: &impl Row<F>) -> Option<bool> {
         let mut is_certain = true;
-        for term in &self.terms {
-            match term.condition.matches(row) {
+        for term in self.terms_for(row) {
+            match term.condition.matches(row) || is_named(row, &term.typed) {
                 false if row.is_partial(term.condition.field()) => is_certain = false,
                 matches if matches == term.negated => return Some(false),
                 _ => {}
@@ -157,10 +214,43 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
         is_certain.then_some(true)
     }
 
+    /// Returns the terms that a row must match.
+    fn terms_for(&self, row: &impl Row<F>) -> &[Term<F>] {
+        if is_named(row, &self.typed) { &self.terms[..self.added] } else { &self.terms }
+    }
+
+    /// Explains why a matching row was selected. Negated terms have nothing to show.
+    pub fn reasons(&self, row: &impl Row<F>) -> Vec<Reason<'_>> {
+        let mut reasons = Vec::from_iter(is_named(row, &self.typed).then_some(Reason::Named(&self.typed)));
+        for term in self.terms_for(row).iter().filter(|term| !term.negated) {
+            let with_value = |value: &str| Reason::Field { name: term.name, value: value.to_owned() };
+            match &term.condition {
+                _ if is_named(row, &term.typed) => reasons.push(Reason::Named(&term.typed)),
+                Condition::Word(word) => reasons.push(Reason::Word(word)),
+                _ if term.name.is_empty() => {}
+                Condition::Text { field, any } => {
+                    row.text(*field, &mut |text| {
+                        let matches = any.iter().any(|pattern| pattern.matches(text));
+                        reasons.extend(matches.then(|| with_value(text)));
+                        matches
+                    });
+                }
+                Condition::Number { .. } => {
+                    reasons.extend(term.typed.split_once(':').map(|(_, text)| with_value(text)))
+                }
+            }
+        }
+        reasons
+    }
+
     /// Returns whether the filter has any search word, negated or not.
     pub fn has_words(&self) -> bool {
         self.terms.iter().any(|term| matches!(term.condition, Condition::Word(_)))
     }
+}
+
+fn is_named<F>(row: &impl Row<F>, text: &str) -> bool {
+    !text.is_empty() && row.is_named(text)
 }
 
 impl<F: Copy> Condition<F> {
@@ -195,7 +285,11 @@ impl Pattern {
             |parts: &[&[Character]]| parts.iter().map(|part| fold::literal(&to_text(part))).collect::<Vec<_>>();
         let pattern = match &parts[..] {
             // The UI shows an ID as an ellipsis followed by a suffix, which users may paste.
-            [suffix] if match_suffix => fold::literal(to_text(suffix).trim_start_matches('…')),
+            [[('…', _), suffix @ ..]] if match_suffix && !suffix.is_empty() => fold::literal(&to_text(suffix)),
+            // Job 1007 is not an abbreviation of job 21007.
+            [suffix] if match_suffix && suffix.len() >= SUFFIX_CHARS_MIN => {
+                format!(r"(?:\A|(?-u:[^/]{{12}})){}", fold::literal(&to_text(suffix)))
+            }
             parts => format!("\\A{}", escape(parts).join("(?s:.*)")),
         };
         fold::compiled(&format!("{pattern}\\z")).map(Pattern::Wildcard)
@@ -212,7 +306,7 @@ impl Pattern {
 /// Returns the values without wildcards that a filter requires of the field `name`, or with `None` its search words.
 pub fn literal_values<F>(text: &str, fields: Fields<F>, name: Option<&str>) -> Vec<String> {
     let mut literals = Vec::new();
-    for token in tokenize(text).unwrap_or_default().iter().filter(|token| token.characters[0] != ('-', false)) {
+    for token in tokenize(text).unwrap_or_default().iter().filter(|token| !token.is_negated() && token.json.is_none()) {
         match token.field(0).filter(|(prefix, _)| fields.iter().any(|(field, _, _)| field == prefix)) {
             None if name.is_none() => literals.push(to_text(&token.characters)),
             Some((field, values)) if name == Some(&*field) => {
@@ -227,10 +321,25 @@ pub fn literal_values<F>(text: &str, fields: Fields<F>, name: Option<&str>) -> V
     literals
 }
 
+/// Returns the texts that select a row as its exact key: the entire filter and each of its terms.
+pub fn typed_keys(text: &str) -> Vec<String> {
+    let terms = tokenize(text).unwrap_or_default().into_iter().map(|token| token.typed);
+    terms.chain([trim(text).to_owned()]).filter(|key| !key.is_empty()).collect()
+}
+
+/// Returns a filter for the key `text`. A list tries it if `text` is not a valid filter, because a key such as `state:CA` must
+/// still be found, and reports the original error only if no row has that key.
+pub fn exact_key_filter(text: &str) -> String {
+    format!("key:=\"{}\"", trim(text).replace('\\', r"\\").replace('"', "\\\""))
+}
+
 fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
     let negated = token.is_negated();
     let start = usize::from(negated);
-    let word = || Ok(Term { negated, name: "", condition: Condition::Word(parse_word(token, start)?) });
+    let typed = token.typed.get(start..).unwrap_or_default();
+    let word = || {
+        Ok(Term { negated, name: "", typed: typed.to_owned(), condition: Condition::Word(parse_word(token, start)?) })
+    };
     let Some((name, values)) = token.field(start) else { return word() };
     if name.starts_with("data.") {
         return Err(bad_term(&name, "to search by payload field, write it as in JSON, for example \"user\": 42."));
@@ -258,13 +367,12 @@ fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<T
             Condition::Text { field, any: any.collect::<Result<_, _>>()? }
         }
     };
-    Ok(Term { negated, name: typed_name, condition })
+    Ok(Term { negated, name: typed_name, typed: typed.to_owned(), condition })
 }
 
 fn parse_word(token: &Token, start: usize) -> Result<Needle, ApiError> {
-    match token.json_field(start) {
-        Some((name, value)) if value.is_empty() => Needle::new(&name),
-        Some((name, value)) => Needle::field(&name, &value),
+    match &token.json {
+        Some(field) => Needle::field(field),
         None => {
             // The UI shortens long text with an ellipsis, which users may paste.
             let parts = token.characters[start..].split(|character| matches!(character, ('*' | '…', false)));
@@ -286,7 +394,7 @@ pub fn bad_term(name: &str, problem: &str) -> ApiError {
     bad_filter(&format!("{name}: {problem}")).with_field(Some(name))
 }
 
-fn bad_filter(message: &str) -> ApiError {
+pub(super) fn bad_filter(message: &str) -> ApiError {
     ApiError::new(ApiErrorCode::BadFilter, message)
 }
 

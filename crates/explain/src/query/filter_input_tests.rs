@@ -33,7 +33,7 @@ impl Row<&str> for Job {
     fn has_word(&self, word: &Needle) -> bool {
         let in_data = match self.is_local {
             true => payload::contains(&payload::parse(DATA, None).unwrap(), word),
-            false => word.is_in(DATA.as_bytes()),
+            false => payload::search::json_contains(&DATA.into(), word),
         };
         in_data || word.is_in(b"Ada's welcome") || word.is_in(b"order:7")
     }
@@ -67,9 +67,10 @@ fn single_and_typographic_quotes() {
 #[test]
 fn fields_pasted_from_a_payload() {
     check(
-        &[r#""n":42"#, r#""user": "zoe li","#, r#"{"n":42,"ok":true}"#, "'x': 1.5", r#"-"n": 4"#, r#""order":7"#, DATA],
+        &[r#""n":42"#, r#""user": "zoe li","#, r#"{"n":42,"ok":true}"#, "'x': 1.5", r#"-"n": 4"#, DATA],
         &[
             r#""n":4"#,
+            r#""order":7"#,
             r#""user": "Zoe""#,
             r#""a": -7"#,
             r#""ok": false"#,
@@ -80,8 +81,74 @@ fn fields_pasted_from_a_payload() {
 }
 
 #[test]
+fn fields_as_other_programs_print_them() {
+    let spellings = [
+        r#""n" : N"#,
+        "\u{feff}\"n\":\u{a0}N;\r\n",
+        "“n”：N",
+        r#"{\"n\":N}"#,
+        r#"}, [{"\u006e": N.0}],"#,
+        "{ n: N, user: 'Zoe Li' }",
+        "{'n': N, 'to': {'ok': True, 'x': 1.50",
+    ];
+    for text in spellings {
+        check(&[&text.replace('N', "42")], &[&text.replace('N', "4")]);
+    }
+}
+
+#[test]
+fn empty_and_nested_values_are_compared() {
+    check(
+        &[r#""e": {}"#, r#""tags": ["a", -7]"#, r#""to": {"at": None}"#, r#""to": {"#, r#""user":"#],
+        &[r#""user": """#, r#""to": {}"#, r#""tags": []"#, r#""tags": [42]"#, r#""to": {"n": 42}"#, r#""use":"#],
+    );
+}
+
+#[test]
+fn a_malformed_field_is_an_error_in_a_filter_and_among_plain_words() {
+    let nested = format!(r#""n": {}1"#, "[".repeat(10_000));
+    for text in [r#""n": "4"#, r#"n": 4"#, r#""n": 1,000"#, r#"{"n": }"#, r#"-{"n": 1, "x": 2}"#, &nested] {
+        assert!(Filter::parse(text, FIELDS).is_err(), "{text}");
+        assert!(Filter::parse("", FIELDS).unwrap().with_words(text).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn plain_words_match_decoded_text() {
+    let stored = r#"{"a":"M\u00dcller \ud83d\ude00 a\/b C:\\new \"x\"","lone":"\ud83d","cut":"\u00"#.into();
+    let finds = |word| payload::search::json_contains(&stored, &Needle::plain(word).unwrap());
+    for word in ["müller", "😀", "a/b", r"C:\new", r"C:\\new", r"M\u00fcller", "\"x\"", r"\ud83d"] {
+        assert!(finds(word), "{word}");
+    }
+    assert!(!finds("00dc") && !finds("m*r"));
+}
+
+#[test]
+fn a_truncated_number_does_not_match_its_start() {
+    let filter = Filter::parse(r#""n": 4"#, FIELDS).unwrap();
+    let finds = |text: &str| payload::search::json_contains(&text.into(), filter.words().next().unwrap());
+    assert!(finds(r#"{"n":4,"#) && !finds(r#"{"n":4"#));
+}
+
+#[test]
+fn times_get_the_offset_of_their_date() {
+    use crate::query::filter_times::{TimeZone, with_utc_offsets};
+    let zone = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
+    for (text, expected) in [
+        ("added:Today,yesterday a", "added:2026-12-24+01:00,2026-12-23+01:00 a"),
+        ("-time:>9:15 ended:<2026-07-01 10:00", "-time:>2026-12-24T09:15+01:00 ended:<2026-07-01T10:00+02:00"),
+        (r#"added:2026-12-24T09:30Z "a added:today""#, r#"added:2026-12-24T09:30Z "a added:today""#),
+    ] {
+        assert_eq!(with_utc_offsets(text, ADDED, &zone), expected);
+    }
+}
+
+#[test]
 fn wildcards_and_ellipses_in_words() {
-    check(&["welc*", "*come", "ada*come", "…lcome", "Ada…come", "*"], &["come*ada", "\"welc*\""]);
+    check(
+        &["welc*", "*come", "ada*come", "…lcome", "Ada…come", "*"],
+        &["come*ada", "user*tags", "tru", "{", "\"welc*\""],
+    );
 }
 
 #[test]

@@ -1,6 +1,12 @@
 //! Splits a filter into terms, allowing for typographic quotes and pasted JSON.
 
+use crate::api::view::ApiError;
+use crate::payload::JsonField;
+use crate::query::filter::bad_filter;
+use crate::query::filter_json::read_fields;
 use crate::text::duration::parse_duration;
+
+pub const MISSING_QUOTE: &str = "Missing closing quote.";
 
 /// A character and whether it was quoted. Quoted characters have no special meaning.
 pub type Character = (char, bool);
@@ -13,6 +19,9 @@ pub fn to_text(characters: &[Character]) -> String {
 #[derive(Debug, Default)]
 pub struct Token {
     pub characters: Vec<Character>,
+    /// The term as it was typed, including quotes. Empty for a payload field.
+    pub typed: String,
+    pub json: Option<JsonField>,
 }
 
 impl Token {
@@ -27,19 +36,9 @@ impl Token {
         let name = name.iter().map(|(character, _)| character.to_ascii_lowercase()).collect();
         is_name.then(|| (name, &self.characters[colon + 1..]))
     }
-}
-
-impl Token {
-    /// Splits a token of the form `"name":value` into its name and value.
-    pub fn json_field(&self, start: usize) -> Option<(String, String)> {
-        let characters = &self.characters[start..];
-        let colon = characters.iter().position(|(_, quoted)| !quoted)?;
-        (colon > 0 && characters[colon].0 == ':')
-            .then(|| (to_text(&characters[..colon]), to_text(&characters[colon + 1..])))
-    }
 
     pub fn is_negated(&self) -> bool {
-        self.characters.len() > 1 && self.characters[0] == ('-', false)
+        (self.characters.len() > 1 || self.json.is_some()) && self.characters.first() == Some(&('-', false))
     }
 
     fn is_field(&self) -> bool {
@@ -47,27 +46,55 @@ impl Token {
     }
 }
 
-/// Returns the filter's terms, or `None` if a double quote is not closed.
-pub fn tokenize(text: &str) -> Option<Vec<Token>> {
-    let text: Vec<char> = text.chars().collect();
-    let (mut tokens, mut token) = (Vec::new(), Token::default());
-    let mut index = 0;
-    while let Some(&character) = text.get(index) {
-        index += 1;
-        if character == '"' {
-            index += read_quoted(&text[index..], &mut token)?;
-        } else if let Some(length) = alternative_quote(&token, character, &text[index..]) {
-            token.characters.extend(text[index..index + length].iter().map(|character| (*character, true)));
-            index += length + 1;
-        } else if character.is_whitespace() {
+/// Removes white space and the invisible characters that copying adds around text.
+pub fn trim(text: &str) -> &str {
+    text.trim_matches(|character: char| character.is_whitespace() || matches!(character, '\u{feff}' | '\u{200b}'))
+}
+
+/// Returns the filter's terms.
+pub fn tokenize(text: &str) -> Result<Vec<Token>, ApiError> {
+    // A log line escapes every quote of the JSON that it contains.
+    let is_escaped = text.contains("\\\":") && text.matches('"').count() == text.matches("\\\"").count();
+    let text = if is_escaped { onceover_backend::decode_escapes(text) } else { text.into() };
+    let text: Vec<char> = trim(&text).chars().collect();
+    let (mut tokens, mut token, mut rest) = (Vec::new(), Token::default(), &text[..]);
+    while let Some(&character) = rest.first() {
+        let is_start = matches!(token.characters[..], [] | [('-', false)]);
+        let mut length = 1;
+        if character.is_whitespace() {
             tokens.push(std::mem::take(&mut token));
+        } else if (is_start
+            || matches!(token.characters[..], [(',', false)])
+            || (character == '{' && !token.is_field()))
+            && let Some((fields, read)) = read_fields(rest)?
+        {
+            let sign = if is_start { std::mem::take(&mut token.characters) } else { Vec::new() };
+            if !sign.is_empty() && fields.len() > 1 {
+                return Err(bad_filter("A minus sign excludes one payload field, as in -\"user\": 42."));
+            }
+            tokens.push(std::mem::take(&mut token));
+            let term = |field| Token { characters: sign.clone(), typed: String::new(), json: Some(field) };
+            tokens.extend(fields.into_iter().map(term));
+            length = read;
         } else {
-            token.characters.push((character, false));
+            let starts_value = is_start || matches!(token.characters[..], [.., (':' | ',' | '=' | '{' | '[', false)]);
+            if character == '"' {
+                length += read_quoted(&rest[1..], &mut token).ok_or_else(|| bad_filter(MISSING_QUOTE))?;
+            } else if starts_value && let Some(quoted) = quoted_length(rest) {
+                token.characters.extend(rest[1..quoted - 1].iter().map(|character| (*character, true)));
+                length = quoted;
+            } else {
+                token.characters.push((character, false));
+            }
+            token.typed.extend(&rest[..length]);
         }
+        rest = &rest[length..];
     }
     tokens.push(token);
-    tokens.retain(|token| !token.characters.is_empty());
-    Some(split_json(tokens))
+    let has_json = tokens.iter().any(|token| token.json.is_some());
+    let is_ignored = |character: &Character| has_json && matches!(character, ('{' | '}' | '[' | ']' | ',', false));
+    tokens.retain(|token| token.json.is_some() || !token.characters.iter().all(is_ignored));
+    Ok(tokens)
 }
 
 /// Appends the text up to the closing double quote, and returns the number of characters consumed.
@@ -85,50 +112,19 @@ fn read_quoted(text: &[char], token: &mut Token) -> Option<usize> {
     }
 }
 
-/// Returns the length of the quoted text if `opening` starts a value in single or typographic quotes. These characters
-/// are also apostrophes, so they count as quotes only around an entire value.
-fn alternative_quote(token: &Token, opening: char, rest: &[char]) -> Option<usize> {
+/// Returns the length of the quoted text at the start of `text`, including its quotes. Single and typographic quotes are also
+/// apostrophes, so they count only around an entire value.
+pub fn quoted_length(text: &[char]) -> Option<usize> {
+    let (opening, rest) = text.split_first()?;
     let closing: &[char] = match opening {
+        '"' => return Some(read_quoted(rest, &mut Token::default())? + 1),
         '\'' | '‘' | '‚' | '’' => &['\'', '’', '‘'],
         '“' | '„' | '”' => &['”', '“'],
         '«' | '»' => &['»', '«'],
         _ => return None,
     };
-    let starts_value = matches!(token.characters[..], [] | [('-', false)] | [.., (':' | ',' | '=' | '{' | '[', false)]);
-    let ends_value = |next: Option<&char>| next.is_none_or(|next| next.is_whitespace() || ":,}]".contains(*next));
-    starts_value.then(|| (0..rest.len()).find(|&end| closing.contains(&rest[end]) && ends_value(rest.get(end + 1))))?
-}
-
-/// If the filter contains `"name":`, drops JSON punctuation and makes one token of each name with its value.
-fn split_json(tokens: Vec<Token>) -> Vec<Token> {
-    let is_punctuation = |character: &Character| matches!(character, ('{' | '}' | '[' | ']' | ',', false));
-    let has_name = |token: &Token| token.characters.windows(2).any(|pair| pair[0].1 && pair[1] == (':', false));
-    if !tokens.iter().any(|token| !token.is_field() && has_name(token)) {
-        return tokens;
-    }
-    let mut split: Vec<Token> = Vec::new();
-    let mut awaits_value = false;
-    for token in tokens {
-        if token.is_field() {
-            split.push(token);
-            awaits_value = false;
-            continue;
-        }
-        for part in token.characters.split(is_punctuation) {
-            match split.last_mut().filter(|_| awaits_value) {
-                Some(name) => name.characters.extend(part),
-                None if part.is_empty() => {}
-                // A minus sign in an array belongs to a number.
-                None if matches!(part, [('-', false), ('0'..='9', false), ..]) => {
-                    split.push(Token { characters: part.iter().map(|(character, _)| (*character, true)).collect() });
-                }
-                None => split.push(Token { characters: part.to_vec() }),
-            }
-            awaits_value = false;
-        }
-        awaits_value = token.characters.last() == Some(&(':', false));
-    }
-    split
+    let ends_value = |next: Option<&char>| next.is_none_or(|next| next.is_whitespace() || ":：,}]".contains(*next));
+    (0..rest.len()).find(|&end| closing.contains(&rest[end]) && ends_value(rest.get(end + 1))).map(|end| end + 2)
 }
 
 /// Joins the words of an unquoted duration, as in `left:>2 hours`. Otherwise that would mean 2ms and a search for "hours".
@@ -136,16 +132,19 @@ pub fn join_durations(mut tokens: Vec<Token>, is_duration: impl Fn(&str) -> bool
     const WORDS_MAX: usize = 10;
     let mut index = 0;
     while let Some(token) = tokens.get(index) {
-        let field = token.field(usize::from(token.characters[0] == ('-', false)));
+        let field = token.field(usize::from(token.is_negated()));
         if let Some((_, value)) = field.filter(|(name, _)| is_duration(name)) {
             let value = to_text(value);
             let (value, following) = (value.rsplit(['<', '>', '=']).next().unwrap_or_default(), &tokens[index + 1..]);
-            let unquoted =
-                following.iter().take(WORDS_MAX).take_while(|next| next.characters.iter().all(|(_, quoted)| !quoted));
+            let unquoted = following
+                .iter()
+                .take(WORDS_MAX)
+                .take_while(|next| next.json.is_none() && next.characters.iter().all(|(_, quoted)| !quoted));
             let words: Vec<String> = unquoted.map(|next| format!(" {}", to_text(&next.characters))).collect();
             let is_valid = |count: &usize| parse_duration(&format!("{value}{}", words[..*count].concat())).is_ok();
             let count = (1..=words.len()).rfind(is_valid).unwrap_or(0);
             tokens.drain(index + 1..index + 1 + count);
+            tokens[index].typed += &words[..count].concat();
             tokens[index].characters.extend(words[..count].concat().chars().map(|character| (character, true)));
         }
         index += 1;

@@ -7,6 +7,8 @@ use std::time::Duration;
 pub const PAGE_ROWS_MAX: usize = 200;
 /// Payload bytes searched per step (1 to 2ms).
 pub const SEARCH_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// What reading a payload from the database costs a step, in addition to its size.
+pub const STORED_READ_BYTES: usize = 4 * 1024;
 /// Total time for a search. After this, the response reports how far the search got.
 pub const SEARCH_TIME_MAX: Duration = Duration::from_millis(300);
 /// Custom IDs scanned for one page of job IDs.

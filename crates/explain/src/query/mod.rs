@@ -2,7 +2,9 @@
 
 pub mod filter;
 pub mod filter_choices;
+mod filter_json;
 mod filter_numbers;
+pub mod filter_times;
 mod filter_tokens;
 pub mod job_errors;
 pub mod limits;

@@ -164,6 +164,10 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
             || self.data.is_some_and(|data| data.has_word(word))
     }
 
+    fn is_named(&self, text: &str) -> bool {
+        self.key == Some(text) || self.ids().any(|id| id.is_custom(text))
+    }
+
     fn is_partial(&self, field: Option<Field>) -> bool {
         match field {
             None => self.data.is_some_and(Data::is_partial),

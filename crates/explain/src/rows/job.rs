@@ -2,10 +2,10 @@
 
 use crate::api::request::{ExactMatch, JobsQuery};
 use crate::api::view::{ApiError, JobCounts, JobKey, JobRow, JobState, SearchMatch};
-use crate::payload::{self, Needle};
-use crate::query::filter::{Fields, Filter, Kind, Row};
+use crate::payload::Needle;
+use crate::query::filter::{Fields, Filter, Kind, Reason, Row};
 use crate::query::filter_choices;
-use crate::rows::excerpt::excerpt_around;
+use crate::rows::excerpt::{data_excerpt, entire, excerpt_around};
 use crate::rows::values::{Data, Id, Predicate, Queue, any_has_word};
 use crate::text::words::backend_state_view;
 use onceover_backend::JobState as BackendState;
@@ -30,7 +30,7 @@ pub enum Field {
     Finished,
 }
 
-const FIELDS: Fields<Field> = &[
+pub const FIELDS: Fields<Field> = &[
     ("queue", Kind::Text, Field::Queue),
     ("state", filter_choices::STATE, Field::State),
     ("id", Kind::Id, Field::Id),
@@ -137,19 +137,45 @@ impl JobFacts<'_> {
 
     /// Returns an excerpt around the first search word that matches the key, the error or the payload, but nothing that a row shows.
     pub fn excerpt(&self, filter: &Filter<Field>) -> Option<SearchMatch> {
-        filter.words().filter(|word| !self.shows(word)).find_map(|word| {
-            let in_text = |field, text: Option<&str>| excerpt_around(field, text?, word);
-            in_text("key", self.key).or_else(|| in_text("error", self.error)).or_else(|| match self.data? {
-                Data::Packed(data, _) => {
-                    payload::find(data, word, |text| in_text("data", Some(&String::from_utf8_lossy(text))))?
-                }
-                Data::Json(json) => in_text("data", Some(&json.decoded_json())),
-            })
-        })
+        filter.words().filter(|word| !self.shows(word)).find_map(|word| self.locate(word))
+    }
+
+    /// Returns what each term of a filter matched in a job that it selects.
+    pub fn matches(&self, filter: &Filter<Field>) -> Vec<SearchMatch> {
+        let describe = |reason| match reason {
+            Reason::Word(word) => self.locate(word),
+            Reason::Named(text) => Some(entire(if self.key == Some(text) { "key" } else { "id" }, text)),
+            Reason::Field { name, value } => Some(entire(name, &value)),
+        };
+        filter.reasons(self).into_iter().filter_map(describe).collect()
+    }
+
+    /// Returns the match to show in a preview that has room for one. A word in the ID or queue name comes first, because it is the
+    /// most likely to be an accident.
+    pub fn main_match(&self, filter: &Filter<Field>) -> Option<SearchMatch> {
+        let words = filter.words().filter_map(|word| self.locate(word));
+        let word = words.min_by_key(|found| !matches!(&*found.place, "id" | "queue"));
+        word.or_else(|| self.matches(filter).pop())
+    }
+
+    fn locate(&self, word: &Needle) -> Option<SearchMatch> {
+        let in_text = |field, text: Option<&str>| excerpt_around(field, text?, word);
+        let id = || if let Id::Remote { id, .. } = self.id { id.to_owned() } else { self.id.to_string() };
+        in_text("key", self.key)
+            .or_else(|| in_text("error", self.error))
+            .or_else(|| data_excerpt(self.data?, word))
+            .or_else(|| in_text("name", Some(self.name)))
+            .or_else(|| in_text("id", Some(&id())))
+            .or_else(|| in_text("queue", self.searched_queue(word)))
+    }
+
+    /// Returns the queue name unless the word is from `--find`, which does not search it.
+    fn searched_queue(&self, word: &Needle) -> Option<&str> {
+        (!word.is_plain()).then_some(self.queue.display)
     }
 
     fn shows(&self, word: &Needle) -> bool {
-        any_has_word([Some(self.name), Some(self.queue.display)], word) || self.id.has_word(word)
+        any_has_word([Some(self.name), self.searched_queue(word)], word) || self.id.has_word(word)
     }
 }
 
@@ -185,6 +211,10 @@ impl Row<Field> for JobFacts<'_> {
         self.shows(word)
             || any_has_word([self.key, self.error], word)
             || self.data.is_some_and(|data| data.has_word(word))
+    }
+
+    fn is_named(&self, text: &str) -> bool {
+        self.key == Some(text) || self.id.is_custom(text)
     }
 
     fn is_partial(&self, field: Option<Field>) -> bool {

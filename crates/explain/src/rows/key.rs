@@ -3,7 +3,7 @@
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
 use crate::api::view::{ApiError, KeyAlert, KeyKind, KeyRow, Strategy};
 use crate::payload::Needle;
-use crate::query::filter::{Fields, Filter, Kind, Row, literal_values};
+use crate::query::filter::{Fields, Filter, Kind, Row, literal_values, typed_keys};
 use crate::query::filter_choices;
 use crate::query::limits::PAGE_ROWS_MAX;
 use crate::query::paging::{Page, Rank, SortKey};
@@ -55,7 +55,7 @@ pub struct ParsedQuery {
     pub chip: KeysChip,
     pub sort: KeysSort,
     pub page: Page,
-    /// The filter's search words.
+    /// The texts in the filter that may be keys.
     pub words: Vec<String>,
 }
 
@@ -66,7 +66,7 @@ pub fn parse_query(query: &KeysQuery) -> Result<ParsedQuery, ApiError> {
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
         reverse: query.reverse,
     };
-    let words = literal_values(&query.filter, FIELDS, None);
+    let words = [literal_values(&query.filter, FIELDS, None), typed_keys(&query.filter)].concat();
     Ok(ParsedQuery { filter: Filter::parse(&query.filter, FIELDS)?, chip: query.chip, sort: query.sort, page, words })
 }
 
@@ -179,6 +179,10 @@ impl<O: Fn() -> (JobState, Option<Strategy>)> Row<Field> for KeyFacts<'_, O> {
     fn has_word(&self, word: &Needle) -> bool {
         any_has_word([Some(self.key), Some(self.queue.display)], word)
             || self.owner_id.is_some_and(|id| id.has_word(word))
+    }
+
+    fn is_named(&self, text: &str) -> bool {
+        self.key == text
     }
 
     fn is_partial(&self, field: Option<Field>) -> bool {

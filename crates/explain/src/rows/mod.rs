@@ -10,4 +10,5 @@ pub mod flow;
 pub mod job;
 pub mod key;
 pub mod lifecycle;
+pub mod remote;
 pub mod values;

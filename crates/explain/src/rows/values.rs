@@ -56,6 +56,15 @@ impl Id<'_> {
         }
     }
 
+    /// Returns whether `text` is this ID. A generated ID is not compared, because it is always a plain word.
+    pub(crate) fn is_custom(self, text: &str) -> bool {
+        match self {
+            Id::Local(JobId::Text(id)) => **id == *text,
+            Id::Local(_) => false,
+            Id::Text(id) | Id::Remote { id, .. } => id == text,
+        }
+    }
+
     pub(crate) fn has_word(self, word: &Needle) -> bool {
         match self {
             Id::Local(JobId::Uuid(_)) if !word.can_be_in_uuid() => false,
@@ -80,6 +89,13 @@ pub enum Data<'a> {
     /// MessagePack. A search subtracts its size from the budget, which callers check between rows.
     Packed(&'a [u8], Option<&'a Cell<usize>>),
     Json(&'a Content),
+    /// Like `Packed`, but read from the database only if a search needs it.
+    Stored(&'a dyn StoredData, Option<&'a Cell<usize>>),
+}
+
+pub trait StoredData {
+    /// Returns the payload as MessagePack, or `None` if it cannot be read.
+    fn read(&self) -> Option<&[u8]>;
 }
 
 impl Data<'_> {
@@ -90,12 +106,17 @@ impl Data<'_> {
                 budget.inspect(|budget| budget.set(budget.get().saturating_sub(data.len().max(1))));
                 payload::contains(data, word)
             }
-            Data::Json(json) => word.is_in(json.decoded_json().as_bytes()),
+            Data::Json(json) => payload::search::json_contains(json, word),
+            Data::Stored(stored, budget) => stored.read().is_some_and(|data| Data::Packed(data, budget).has_word(word)),
         }
     }
 
     pub(crate) fn is_partial(self) -> bool {
-        matches!(self, Data::Json(json) if !json.is_loaded())
+        match self {
+            Data::Packed(..) => false,
+            Data::Json(json) => !json.is_loaded(),
+            Data::Stored(stored, _) => stored.read().is_none(),
+        }
     }
 
     /// Formats the start of the payload on one line.
@@ -103,6 +124,7 @@ impl Data<'_> {
     pub fn preview(self) -> String {
         match self {
             Data::Packed(data, _) => payload::line(data, PREVIEW_CHARS_MAX),
+            Data::Stored(stored, _) => payload::line(stored.read().unwrap_or_default(), PREVIEW_CHARS_MAX),
             Data::Json(json) if json.known_text().is_empty() => text_or_size(json).into_owned(),
             Data::Json(json) => match payload::parse(json.known_text(), None) {
                 Ok(data) => payload::line(&data, PREVIEW_CHARS_MAX),

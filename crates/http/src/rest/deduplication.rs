@@ -42,7 +42,7 @@ pub fn success(body: Value) -> Result<Response, Rejection> {
 }
 
 /// Rejects unknown query parameters. A misspelled filter or condition would otherwise select too much.
-fn check_query(uri: &Uri, known: &[&str]) -> Result<(), Rejection> {
+pub fn check_query(uri: &Uri, known: &[&str]) -> Result<(), Rejection> {
     let Some((name, _)) = query(uri).find(|(name, _)| !known.contains(&name.as_str())) else { return Ok(()) };
     let text = format!("Unknown query parameter `{name}`. This route accepts: {}", known.join(", "));
     Err(reject(StatusCode::BAD_REQUEST, &text))

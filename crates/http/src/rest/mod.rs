@@ -20,6 +20,7 @@ mod pull;
 mod queries;
 mod remarks;
 pub mod routes;
+mod search;
 mod secrets;
 mod testing;
 mod views;

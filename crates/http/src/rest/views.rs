@@ -5,8 +5,8 @@ use crate::listener::Connection;
 use crate::rest::call::{Call, JsonResponse};
 use crate::rest::routes::{number, query};
 use crate::rest::{
-    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, testing, unavailable,
-    websocket, why,
+    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, search, testing,
+    unavailable, websocket, why,
 };
 use axum::Extension;
 use axum::extract::{RawPathParams, State};
@@ -71,6 +71,7 @@ pub const VIEWS: &[View] = &[
     get_view("/queues/{queue}/workers", &[], "A queue's workers", || get(queue_workers)),
     get_view("/queues/{queue}/dlq", PAGE, "A page of dead letters and the total count", || get(dead_letters)),
     get_view("/queues/{queue}/dlq/stats", &[], "Dead letter counts by failure reason", || get(dead_letter_stats)),
+    get_view(search::PATH, search::QUERY, "A page of the jobs that match `filter`", || get(search::jobs)),
     get_view(why::PATH, &[], "Whether a key or job ID is blocking new jobs, with the reason and suggested fixes", || get(why::explain)),
     View { query: ingest::QUERY, ..post_view(ingest::PATH, "Adds a job with the request body as its payload, for incoming webhooks", || post(ingest::add)) },
     get_view("/queues/{queue}/jobs", pull::QUERY, "Pulls a job, for bunqueue's HTTP workers. Requires write permission", || get(pull::with_get)),

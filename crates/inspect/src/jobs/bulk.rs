@@ -77,7 +77,9 @@ pub async fn plan(
         },
     };
     let selection = selection_kind(&jobs);
-    let (ids, has_more) = resolve(broker, parse_selection(jobs)?).await?;
+    let jobs = parse_selection(jobs)?;
+    let filter = if let Selection::Matching(query) = &jobs { Some(query.filter.clone()) } else { None };
+    let (ids, has_more) = resolve(broker, jobs).await?;
     let build = move |core: &CoreView<'_>| {
         let found: Vec<&Job> = ids.iter().filter_map(|id| core.engine.job_by_id(id)).collect();
         let candidates = found.iter().map(|job| Candidate {
@@ -111,7 +113,11 @@ pub async fn plan(
             possible: targets.len() as u64,
             counts,
             keys: targets.iter().filter(|target| core.engine.holds_key(target.job)).count() as u64,
-            sample: found.iter().take(SAMPLE_ROWS).map(|job| row::row(core, &inspector, job)).collect(),
+            sample: found
+                .iter()
+                .take(SAMPLE_ROWS)
+                .map(|job| row::sample(core, &inspector, job, filter.as_ref()))
+                .collect(),
             note: joined(has_more.then(too_many_note).into_iter().chain(plan.notes.clone())),
             plan: String::new(),
             prediction: None,

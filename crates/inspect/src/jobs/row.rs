@@ -8,20 +8,24 @@ use onceover_engine::api::reply;
 use onceover_engine::api::view::{JobOrder, JobsPage as EnginePage, JobsQuery as EngineQuery, ScanAction};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job, StoredState};
+use onceover_engine::model::job_spec::Payload;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{JobsQuery, JobsSort};
 use onceover_explain::api::result::bad_request;
 use onceover_explain::api::view::{ApiError, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::job_errors::{finish_time, last_error_message};
-use onceover_explain::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
+use onceover_explain::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX, STORED_READ_BYTES};
 use onceover_explain::rows::job::{Field, JobFacts, count_in_state, parse_filter};
-use onceover_explain::rows::values::{Data, Id, Queue};
+use onceover_explain::rows::values::{Data, Id, Queue, StoredData};
 use onceover_explain::text::words::{self, backend_state, count};
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::sync::Arc;
 
 /// Returns a page of jobs. The page may be partial if the search reaches `SEARCH_TIME_MAX`.
+///
+/// # Errors
+/// The query is invalid, or the broker has stopped.
 pub async fn page(broker: &BrokerHandle, query: &JobsQuery) -> Result<JobsPage, ApiError> {
     Ok(run_search(broker, Search::new(parse_query(query)?), Search::step, Search::is_done).await?.page())
 }
@@ -68,7 +72,7 @@ impl ParsedQuery {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         let mut look = |job: &Job| match budget.get() {
             0 => ScanAction::Stop,
-            _ => ScanAction::include_if(self.filter.accepts(&facts(job, core.now, Some(&budget)))),
+            _ => ScanAction::include_if(self.filter.accepts(&Searched::new(core, job, Some(&budget)).facts())),
         };
         match self.order {
             Some(order) => core.engine.sorted_jobs_page(page, order, self.reverse, &mut look),
@@ -100,7 +104,7 @@ impl Search {
         remaining.after = found.next;
         let jobs = found.jobs.iter().filter_map(|key| core.engine.job_by_generation(*key));
         let jobs: Vec<&Job> = jobs.collect();
-        let matches = jobs.iter().map(|job| facts(job, core.now, None).excerpt(filter));
+        let matches = jobs.iter().map(|job| Searched::new(core, job, None).facts().excerpt(filter));
         let rows = rows(core, jobs.iter().copied()).into_iter().zip(matches);
         page.rows.extend(rows.map(|(row, found)| JobRow { found, ..row }));
         let total = core.engine.listed_len(remaining.queue.as_deref(), remaining.state) as u64;
@@ -210,8 +214,40 @@ pub fn rows<'a>(core: &CoreView<'_>, jobs: impl Iterator<Item = &'a Job>) -> Vec
     jobs.map(|job| row(core, &inspector, job)).collect()
 }
 
-/// Returns the facts about a job. A payload that is not in memory is not searched.
-fn facts<'a>(job: &'a Job, now: Timestamp, budget: Option<&'a Cell<usize>>) -> JobFacts<'a> {
+/// A job during a search. The payload of a finished job is in the database, and is read at most once.
+struct Searched<'a> {
+    core: &'a CoreView<'a>,
+    job: &'a Job,
+    budget: Option<&'a Cell<usize>>,
+    stored: OnceCell<Option<Payload>>,
+}
+
+impl<'a> Searched<'a> {
+    fn new(core: &'a CoreView<'a>, job: &'a Job, budget: Option<&'a Cell<usize>>) -> Searched<'a> {
+        Searched { core, job, budget, stored: OnceCell::new() }
+    }
+
+    fn facts(&self) -> JobFacts<'_> {
+        let data = match &self.job.data {
+            Blob::InMemory(data) => Some(Data::Packed(data, self.budget)),
+            Blob::OnDisk => Some(Data::Stored(self, self.budget)),
+            Blob::Absent => None,
+        };
+        facts(self.job, self.core.now, data)
+    }
+}
+
+impl StoredData for Searched<'_> {
+    fn read(&self) -> Option<&[u8]> {
+        let read = || {
+            self.budget.inspect(|budget| budget.set(budget.get().saturating_sub(STORED_READ_BYTES)));
+            self.core.payload_of(self.job).ok().flatten()
+        };
+        self.stored.get_or_init(read).as_deref()
+    }
+}
+
+fn facts<'a>(job: &'a Job, now: Timestamp, data: Option<Data<'a>>) -> JobFacts<'a> {
     JobFacts {
         id: Id::Local(&job.id),
         queue: Queue::named(&job.spec.queue),
@@ -227,7 +263,7 @@ fn facts<'a>(job: &'a Job, now: Timestamp, budget: Option<&'a Cell<usize>>) -> J
         runs_at: Some(job.run_at.0),
         started_at: job.started_at.map(|at| at.0),
         finished_at: (!job.is_live()).then(|| finish_time(job).0),
-        data: if let Blob::InMemory(data) = &job.data { Some(Data::Packed(data, budget)) } else { None },
+        data,
         now: now.0,
     }
 }
@@ -240,6 +276,12 @@ pub fn row(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> JobR
         holder: holder(core, inspector, job),
         ..facts(job, core.now, None).row(job_key(core, job))
     }
+}
+
+/// Builds the row of a preview, which shows what the filter matched.
+pub fn sample(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job, filter: Option<&Filter<Field>>) -> JobRow {
+    let found = filter.and_then(|filter| Searched::new(core, job, None).facts().main_match(filter));
+    JobRow { found, ..row(core, inspector, job) }
 }
 
 fn holder(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> Option<JobHolder> {

@@ -75,7 +75,7 @@ fn multi_word_search_finds_large_jobs() {
     let (found, first) = search_all("queue:q");
     assert_eq!((found, &first["counted"], &first["total"]), (40, &json!(true), &json!(40)));
     let (_, first) = search_all("rua");
-    let excerpt = json!({ "place": "data", "before": "", "word": "Rua", "after": " do Ouro" });
+    let excerpt = json!({ "place": "data", "before": "\"street\": \"", "word": "Rua", "after": " do Ouro\"" });
     assert_eq!(first["rows"][0]["found"], excerpt);
 
     let matching = json!({ "by": "matching", "queue": null, "state": null, "filter": "Lisbon Rua" });

@@ -54,7 +54,7 @@ pub struct JobCounts {
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct SearchMatch {
-    /// The field that matched: `key`, `error` or `data`.
+    /// The field that matched: `key`, `error` or `data`, or in a preview any filter field.
     pub place: String,
     pub before: String,
     pub word: String,

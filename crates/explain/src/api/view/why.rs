@@ -70,6 +70,8 @@ pub struct Fix {
     pub queue: String,
     /// The job to retry or remove, or the owner of the key to release.
     pub job: String,
+    /// The state of that job. The command changes nothing once the job is in another state.
+    pub state: String,
     /// What the change does.
     pub effect: String,
     /// Whether the next add creates a job afterward.

@@ -39,7 +39,7 @@ fn code(diagnosis: &Diagnosis) -> Vec<&str> {
 fn a_stray_key_says_once_that_its_job_is_gone() {
     let diagnosis = on(System::BullMq, &key(Owner::new("1", JobState::Gone)));
     assert_eq!(serde_json::to_string(&diagnosis).unwrap().matches("no longer exists").count(), 1);
-    assert_eq!(commands(&diagnosis), ["onceoverd release db:1 --queue orders --owner 1 'order 42'"]);
+    assert_eq!(commands(&diagnosis), ["onceoverd release db:1 --queue orders --owner 1 --state gone 'order 42'"]);
     assert_eq!(code(&diagnosis), ["deduplication: { id, ttl: 3_600_000 }", "npm install bullmq@latest"]);
     assert_eq!(code(&on(System::Bull, &key(Owner::new("1", JobState::Gone)))), ["debounce: { id, ttl: 3_600_000 }"]);
 }
@@ -65,11 +65,11 @@ fn a_retained_job_is_removed_or_retried() {
     assert_eq!(failed.explanation, text);
     assert_eq!(
         commands(&failed),
-        ["remove", "retry"].map(|name| format!("onceoverd {name} db:1 --queue orders order-42"))
+        ["remove", "retry"].map(|name| format!("onceoverd {name} db:1 --queue orders --state failed order-42"))
     );
     assert_eq!((failed.stuck, code(&failed)), (true, vec!["removeOnFail: true", "deduplication: { id }"]));
     let completed = on(System::Bull, &job_id(JobState::Completed));
-    assert_eq!(commands(&completed), ["onceoverd remove db:1 --queue orders order-42"]);
+    assert_eq!(commands(&completed), ["onceoverd remove db:1 --queue orders --state completed order-42"]);
     let retry = "onceoverd retry db:1 --queue orders --state completed order-42";
     assert_eq!(commands(&on(System::BullMq, &job_id(JobState::Completed)))[1], retry);
     assert_eq!((completed.stuck, code(&completed)), (false, vec!["removeOnComplete: true", "debounce: { id }"]));
@@ -79,7 +79,7 @@ fn a_retained_job_is_removed_or_retried() {
 fn a_job_id_is_fixed_in_the_queue_that_has_the_job() {
     let diagnosis = on(System::Onceover, &Key { queue: queue("mail"), ..job_id(JobState::Waiting) });
     assert!(diagnosis.explanation.contains("is waiting in queue `mail`"), "{}", diagnosis.explanation);
-    assert_eq!(commands(&diagnosis), ["onceoverd remove db:1 --queue mail order-42"]);
+    assert_eq!(commands(&diagnosis), ["onceoverd remove db:1 --queue mail --state waiting order-42"]);
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn a_removal_that_would_be_refused_is_explained_instead_of_offered() {
     let (failed, reason) = (job_id(JobState::Failed), "The job belongs to a flow.");
     let diagnosis =
         diagnose(&failed, Context { cannot_remove: Some(reason), ..context(&failed.queue, System::BullMq) });
-    assert_eq!(commands(&diagnosis), ["onceoverd retry db:1 --queue orders order-42"]);
+    assert_eq!(commands(&diagnosis), ["onceoverd retry db:1 --queue orders --state failed order-42"]);
     assert!(diagnosis.explanation.ends_with(reason), "{}", diagnosis.explanation);
 }
 
@@ -105,7 +105,7 @@ fn only_a_failed_child_can_be_retried() {
         let blocked_by = Some(Blocker { queue: queue("steps"), id: "9".to_owned(), state, depth: 2 });
         on(System::BullMq, &key(Owner { blocked_by, ..Owner::new("1", JobState::WaitingChildren) }))
     };
-    assert_eq!(commands(&behind(JobState::Failed))[1], "onceoverd retry db:1 --queue steps 9");
+    assert_eq!(commands(&behind(JobState::Failed))[1], "onceoverd retry db:1 --queue steps --state failed 9");
     assert_eq!(code(&behind(JobState::Failed))[0], "failParentOnFailure: true");
     assert_eq!(behind(JobState::Gone).fixes.len(), 1);
 }

@@ -45,9 +45,17 @@ fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
         format!("Once the key is released, the next add will create a job.{risk}{deferred}")
     };
     let queue = key.queue.to_string();
-    let flags = [("queue", queue.as_str()), ("owner", owner.id.as_str())];
+    let flags = [("queue", queue.as_str()), ("owner", owner.id.as_str()), ("state", owner.state.as_str())];
     let command = context.server.and_then(|server| shell::command("release", server, &flags, &key.key));
-    Fix { action: FixAction::Release, queue, job: owner.id.clone(), effect, unblocks: true, command }
+    Fix {
+        action: FixAction::Release,
+        queue,
+        job: owner.id.clone(),
+        state: owner.state.to_string(),
+        effect,
+        unblocks: true,
+        command,
+    }
 }
 
 fn remove(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
@@ -81,10 +89,7 @@ fn job_fix(
 ) -> Fix {
     let (queue, unblocks) = (queue.to_string(), action == FixAction::Remove);
     let name = if unblocks { "remove" } else { "retry" };
-    let mut flags = vec![("queue", queue.as_str())];
-    if !unblocks && state == JobState::Completed {
-        flags.push(("state", state.as_str()));
-    }
+    let flags = [("queue", queue.as_str()), ("state", state.as_str())];
     let command = context.server.and_then(|server| shell::command(name, server, &flags, job));
-    Fix { action, queue, job: job.to_owned(), effect, unblocks, command }
+    Fix { action, queue, job: job.to_owned(), state: state.to_string(), effect, unblocks, command }
 }

@@ -6,7 +6,7 @@ mod testing;
 
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::{KEY_PATH, VIEWS, View};
-use crate::rest::{idempotency, ingest, why};
+use crate::rest::{idempotency, ingest, search, why};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use onceover_wire::decode::command_names;
@@ -128,6 +128,7 @@ fn view_responses(view: &View) -> Vec<(u16, Value)> {
         ("GET", KEY_PATH) => vec![ok("Key"), free],
         (_, KEY_PATH) => vec![ok("Released"), free, (409, error("Another job holds the key"))],
         (_, why::PATH) => vec![(200, success(&why::schema())), (404, error("The queue is unknown"))],
+        (_, search::PATH) => vec![(200, success(&search::schema())), invalid],
         (_, "/adds") => vec![ok("AddPage"), invalid],
         (_, "/adds/{seq}/replay") => {
             vec![ok("Added"), (404, error("The add is not in the log")), (409, error("The add cannot be replayed"))]

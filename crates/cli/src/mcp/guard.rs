@@ -1,0 +1,48 @@
+//! The optional arguments that bind a change to what the caller has seen.
+
+use crate::mcp::response::Response;
+use onceover_args::choice::parse_expected_state;
+use onceover_backend::JobState;
+use rmcp::schemars;
+use serde::Deserialize;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+#[derive(Deserialize, schemars::JsonSchema)]
+pub struct Guard {
+    /// The state in which you saw the job or the key's owner, such as failed. Nothing is changed if it is now in another state, or
+    /// if the change would delete or repeat other work that you have not previewed.
+    state: Option<String>,
+    /// Only describe the change and its effects on other work, and return its plan.
+    #[serde(default)]
+    preview: bool,
+    /// The plan from a preview. Accepts the effects that the preview named. Nothing is changed if the preview is out of date.
+    plan: Option<String>,
+}
+
+impl Guard {
+    pub fn state(&self) -> Result<Option<JobState>, String> {
+        self.state.as_ref().map(|state| parse_expected_state("state", &state.trim().to_lowercase())).transpose()
+    }
+
+    /// Returns the response if the change must not be applied. `target` identifies the change and the version of what it changes,
+    /// and `warnings` are its effects on other work.
+    pub fn intercept(&self, summary: &str, target: &impl Hash, warnings: &[String]) -> Option<Response> {
+        let mut hasher = DefaultHasher::new();
+        (target, warnings).hash(&mut hasher);
+        let plan = format!("p{:016x}", hasher.finish());
+        let preview = format!(
+            "{}\nTo apply this, repeat the call without preview and with \"plan\": \"{plan}\".",
+            with_warnings(summary, warnings)
+        );
+        let refuse = |reason: &str| Err(format!("Nothing was changed, because {reason}.\n{preview}"));
+        match &self.plan {
+            _ if self.preview => Some(Ok(format!("Preview. Nothing was changed.\n{preview}"))),
+            Some(given) => (given.trim() != plan).then(|| refuse("the plan does not match the current preview")),
+            None => (self.state.is_some() && !warnings.is_empty()).then(|| refuse("the change affects other work")),
+        }
+    }
+}
+
+pub fn with_warnings(text: &str, warnings: &[String]) -> String {
+    warnings.iter().fold(text.to_owned(), |text, warning| format!("{text}\nWarning: {warning}"))
+}

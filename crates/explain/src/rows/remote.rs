@@ -1,0 +1,118 @@
+//! Converts the jobs, keys and adds of a backend to facts, for connections, the command line and MCP.
+
+use crate::api::view::{KeyAlertCode, KeyKind, Strategy};
+use crate::rows::add::{self, AddFacts};
+use crate::rows::alert_codes::AlertCodes;
+use crate::rows::job::JobFacts;
+use crate::rows::key::KeyFacts;
+use crate::rows::values::{Data, Id, Queue};
+use onceover_backend::{Add, Content, Decision, Job, JobState, Key, KeyKind as BackendKind, Owner};
+use onceover_engine::model::key::DecisionCode;
+
+/// The alerts that can be derived from what a server reports.
+pub const REPORTED_ALERTS: [&str; 6] =
+    ["owner_missing", "owner_ended", "retained", "renewed", "blocked", "worker_gone"];
+/// The fields of an add that no backend reports.
+pub const UNREPORTED_ADD_FIELDS: [add::Field; 3] = [add::Field::Latency, add::Field::Replay, add::Field::Run];
+
+pub fn job_facts<'a>(job: &'a Job, queue: Queue<'a>, now: i64) -> JobFacts<'a> {
+    JobFacts {
+        id: Id::Remote { queue: queue.display, id: &job.id },
+        queue,
+        name: &job.name,
+        state: job.state,
+        key: job.key.as_deref(),
+        error: job.error.as_ref().map(Content::known_text),
+        is_error_partial: job.error.as_ref().is_some_and(|error| !error.is_loaded()),
+        reason: None,
+        started_attempts: job.started_attempts(),
+        priority: job.priority,
+        added_at: job.added_at,
+        runs_at: job.runs_at,
+        started_at: job.started_at,
+        finished_at: job.finished_at,
+        data: Some(Data::Json(&job.data)),
+        now,
+    }
+}
+
+/// Leaves the key's number and its counts of adds at 0. A caller that does not set them must refuse filters on those counts.
+pub fn key_facts<'a>(
+    key: &'a Key,
+    queue: Queue<'a>,
+    now: i64,
+) -> KeyFacts<'a, impl Fn() -> (JobState, Option<Strategy>)> {
+    let owner = key.owner.as_ref();
+    let mut alerts = AlertCodes::default();
+    alerts.insert_stuck(key);
+    alerts.insert_if(KeyAlertCode::WorkerGone, !alerts.is_stuck() && owner.is_some_and(|owner| owner.abandoned));
+    KeyFacts {
+        id: 0,
+        kind: if key.kind == BackendKind::JobId { KeyKind::JobId } else { KeyKind::Dedup },
+        queue,
+        key: &key.key,
+        owner_id: owner.map(|owner| Id::Remote { queue: queue.display, id: &owner.id }),
+        owner: move || {
+            let strategy = owner.filter(|_| key.kind == BackendKind::Key).and_then(strategy);
+            (owner.map_or(JobState::Gone, |owner| owner.state), strategy)
+        },
+        held_since: owner.and_then(|owner| owner.added_at),
+        ttl_ms: owner.and_then(ttl_ms),
+        expires_at: key.expires_at(),
+        last_add_at: None,
+        deduplicated: 0,
+        extended: 0,
+        replaced: 0,
+        alerts,
+        now,
+    }
+}
+
+pub fn add_facts<'a>(seq: u64, add: &'a Add, queue: Queue<'a>, now: i64) -> AddFacts<'a, impl Fn() -> Option<String>> {
+    let duplicate_id = add.job.as_ref().filter(|_| add.decision == Decision::ExistingJobId);
+    AddFacts {
+        seq,
+        at: add.at,
+        queue: Some(queue),
+        name: add.name.as_deref(),
+        key: add.key.as_deref(),
+        requested_id: add.requested_id.as_ref().or(duplicate_id).map(|id| Id::Text(id)),
+        job: add.job.as_ref().map(|id| Id::Remote { queue: queue.display, id }),
+        decision: decision_code(&add.decision),
+        client: || add.client.clone(),
+        data: add.data.as_ref().map(Data::Json),
+        data_bytes: add.data_bytes.or_else(|| add.data.as_ref()?.bytes()),
+        latency_us: None,
+        replay_of: None,
+        run: None,
+        now,
+    }
+}
+
+/// Returns the strategy of the owner's add, if the server records it.
+pub fn strategy(owner: &Owner) -> Option<Strategy> {
+    Some(match owner.dedup.filter(|dedup| !dedup.is_inferred)? {
+        dedup if dedup.keep_last => Strategy::KeepLast,
+        dedup if dedup.replace => Strategy::Replace,
+        dedup if dedup.extend => Strategy::Extend,
+        _ => Strategy::Plain,
+    })
+}
+
+pub fn ttl_ms(owner: &Owner) -> Option<i64> {
+    i64::try_from(owner.dedup?.ttl_ms?).ok()
+}
+
+/// Maps a backend's decision to the closest local one, for labels and filters.
+pub fn decision_code(decision: &Decision) -> DecisionCode {
+    match decision {
+        Decision::Created => DecisionCode::Created,
+        Decision::ExistingJobId => DecisionCode::ExistingJobId,
+        Decision::Extended => DecisionCode::Extended,
+        Decision::Replaced => DecisionCode::Replaced,
+        Decision::Deferred => DecisionCode::NextHeld,
+        Decision::DeferredUpdated => DecisionCode::NextUpdated,
+        Decision::ExistingKey | Decision::Unknown => DecisionCode::ExistingKey,
+        Decision::Other(word) => serde_json::from_value(word.as_str().into()).unwrap_or(DecisionCode::ExistingKey),
+    }
+}
