@@ -27,7 +27,7 @@ OURS = {
     "onceover-backend": set(),
     "onceover-tls": {"onceover-backend"},
     "onceover-bullmq": {"onceover-backend", "onceover-tls"},
-    "onceover-client": {"onceover-backend", "onceover-tls", "onceover-wire"},
+    "onceover-client": {"onceover-backend", "onceover-engine", "onceover-tls", "onceover-wire"},
     "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-client", "onceover-tls"},
     "onceover-hidden-chars": set(),
     "onceover-explain": {"onceover-hidden-chars", "onceover-activity", "onceover-engine", "onceover-backend", "onceover-wire"},

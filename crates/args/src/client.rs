@@ -74,7 +74,7 @@ pub enum Operation {
     Add(QueueOptions, NewJob),
     SetPaused(QueueOptions, bool),
     Clean(QueueOptions, CleanOptions),
-    Rule { action: RuleAction, json: bool },
+    Rule { action: RuleAction, yes: bool, json: bool },
     Mcp { allow_changes: bool },
 }
 
@@ -263,7 +263,7 @@ pub(crate) enum ClientCommand {
     /// Remove old jobs from a queue
     #[command(override_usage = "onceoverd clean [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
         &["clean emails --older-than 7d", "clean redis://localhost:6379 orders --state failed --limit 1000 --yes"],
-        None,
+        Some("Nothing was removed, because every job changed after the preview"),
     ))]
     Clean(CleanArgs),
     /// Show, set or remove a queue's deduplication rule
@@ -271,7 +271,7 @@ pub(crate) enum ClientCommand {
         "A rule applies deduplication to adds that have no key or job ID. Only Onceover brokers support rules.\n\n{}",
         footer(
             &["rule", "rule invoices --same invoice,event --within 10m --dry-run", "rule invoices --remove"],
-            Some("The queue has no rule to remove"),
+            Some("The queue has no rule to remove, or its rule changed after the preview"),
         ),
     ))]
     Rule(RuleArgs),
@@ -322,12 +322,16 @@ pub(crate) struct RuleArgs {
     /// Replace the waiting job with the duplicate (by default, the duplicate is discarded)
     #[arg(long)]
     replace: bool,
-    /// Log duplicates, but still create their jobs
-    #[arg(long, visible_alias = "mark")]
+    /// Set a rule that logs duplicates, but still creates their jobs. It replaces
+    /// an enforced rule and releases its keys
+    #[arg(long, visible_alias = "mark", verbatim_doc_comment)]
     dry_run: bool,
     /// Remove the rule and release its keys. Jobs are kept
     #[arg(long, visible_alias = "stop", conflicts_with_all = ["same", "all", "within", "extend", "replace", "dry_run"])]
     remove: bool,
+    /// Do not prompt before changing an enforced rule. There is no prompt without a terminal
+    #[arg(long)]
+    yes: bool,
 }
 
 pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
@@ -374,7 +378,7 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
             (Operation::Replay(ReplayOptions { queue, id, data, yes, json: server.json }), server)
         }
         ClientCommand::Rule(mut args) => {
-            (Operation::Rule { action: args.action()?, json: args.server.json }, args.server)
+            (Operation::Rule { action: args.action()?, yes: args.yes, json: args.server.json }, args.server)
         }
         ClientCommand::Mcp { allow_changes, server } => (Operation::Mcp { allow_changes }, server),
     };

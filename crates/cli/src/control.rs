@@ -1,7 +1,7 @@
 //! `onceoverd pause`, `resume` and `clean`: changes a whole queue.
 
 use crate::change::exit_code;
-use crate::{FAILURE, is_confirmed, note, print_result, progress};
+use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress};
 use onceover_actions::queues as actions;
 use onceover_args::queue::{CleanOptions, QueueOptions};
 use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Queue, SetPaused};
@@ -76,7 +76,11 @@ pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOption
     });
     print_result(args.json, &row);
     note(actions::clean_summary(state, &cleaned));
-    Ok(if cleaned.error.is_some() { FAILURE } else { 0 })
+    Ok(match cleaned {
+        Cleaned { error: Some(_), .. } => FAILURE,
+        Cleaned { removed: 0, skipped: 1.., .. } => CHANGED,
+        _ => 0,
+    })
 }
 
 /// Reads the queue, and prints the first line of the preview.

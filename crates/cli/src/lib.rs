@@ -109,7 +109,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         Operation::Add(options, job) => add::add(&connect().await?, &options, job).await,
         Operation::SetPaused(options, is_paused) => control::set_paused(&connect().await?, &options, is_paused).await,
         Operation::Clean(options, clean) => control::clean(&connect().await?, &options, &clean).await,
-        Operation::Rule { action, json } => rule::run(&address, action, json, recorder).await,
+        Operation::Rule { action, yes, json } => rule::run(&address, action, yes, json, recorder).await,
         Operation::Mcp { allow_changes } => mcp::serve(address.clone(), address_hint, allow_changes).await,
     }
 }

@@ -111,7 +111,7 @@ impl Backend for BrokerBackend {
             ServerKind::Onceover => RuleClient::new(self.client.clone()).rule(queue).await?,
             ServerKind::Bunqueue => None,
         };
-        let rule = rule.map(|rule| rule.to_string());
+        let rule = rule.map(|rule| serde_json::json!(rule).to_string());
         Ok(QueuePolicy { queue: parse::queue(queue), system: self.system(), rule, doubts: Vec::new() })
     }
 

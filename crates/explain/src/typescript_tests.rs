@@ -191,6 +191,7 @@ const TYPES: &[Exported] = &types![
     ReleasePreview,
     RepeatOptions,
     RuleOptions,
+    RulePreview,
     RuleSet,
     RuleSetView,
     ActiveRule,

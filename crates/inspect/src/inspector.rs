@@ -345,6 +345,7 @@ impl Inspector {
             BrokerQuery::KeyAlerts => Reply::Attention(alert_groups::view(broker, &self.health).await?),
             BrokerQuery::WhatIf(query) => Reply::WhatIf(Box::new(whatif::view(broker, query).await?)),
             BrokerQuery::WhatIfScenario(query) => Reply::Scenario(Box::new(whatif::scenario(broker, query).await?)),
+            BrokerQuery::RulePreview(rule) => Reply::RulePreview(rules::preview(broker, rule).await?),
             BrokerQuery::Groups(queue) => Reply::Groups(queue_limits::view(broker, queue).await?),
             BrokerQuery::Clients => {
                 let read_only = self.settings.read_only();
@@ -407,7 +408,7 @@ impl Inspector {
             BrokerAction::ActOnSchedule(request) => schedules::act(broker, request).await,
             BrokerAction::AddWebhook(new) => webhooks::add(broker, new).await,
             BrokerAction::ActOnWebhook(request) => webhooks::act(broker, request).await,
-            BrokerAction::UseRule(rule) => rules::change(broker, rule).await,
+            BrokerAction::UseRule(rule) => rules::change(broker, rule, plan).await,
             BrokerAction::ChangeLimits(change) => queue_limits::change(broker, change).await,
             BrokerAction::PauseGroup(request) => queue_limits::pause_group(broker, request).await,
             BrokerAction::StartRun(request) => runs::start(broker, request).await,

@@ -11,7 +11,7 @@ mod table;
 mod text;
 
 pub use escape::escape;
-pub use stream::{finish, is_closed, is_interactive, is_stderr_interactive};
+pub use stream::{can_prompt, finish, is_closed, is_interactive, is_stderr_interactive};
 pub use table::print_table;
 pub use text::{Style, Text};
 

@@ -123,6 +123,12 @@ pub fn is_stderr_interactive() -> bool {
     Stream::Stderr.is_terminal()
 }
 
+/// Returns whether a person can both see a prompt and answer it.
+#[must_use]
+pub fn can_prompt() -> bool {
+    io::stdin().is_terminal() && is_stderr_interactive()
+}
+
 /// Removes the progress line and returns the program's exit code: `code`, or 1 if results could not be written.
 ///
 /// A closed pipe is not an error, because a reader such as `head` closes it on purpose.

@@ -40,6 +40,7 @@ import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { QueuesView } from '../bindings/QueuesView';
 import type { ReleasePreview } from '../bindings/ReleasePreview';
 import type { Request } from '../bindings/Request';
+import type { RulePreview } from '../bindings/RulePreview';
 import type { Scenario } from '../bindings/Scenario';
 import type { ScenariosView } from '../bindings/ScenariosView';
 import type { SchedulesView } from '../bindings/SchedulesView';
@@ -79,6 +80,7 @@ interface Reads {
   schedules: SchedulesView;
   whatIf: WhatIfView;
   whatIfScenario: Scenario;
+  rulePreview: RulePreview;
   webhooks: WebhooksView;
   groups: GroupsView;
   settings: SettingsView;

@@ -158,7 +158,7 @@ fn a_rule_is_shown_set_or_removed() {
         ("--within 10 minutes mails --same user,mail.kind --extend --mark", RuleAction::Set(fields)),
         ("--all --replace mails", RuleAction::Set(all)),
     ] {
-        assert_eq!(operation(&format!("rule {args}")), Operation::Rule { action, json: false }, "{args}");
+        assert_eq!(operation(&format!("rule {args}")), Operation::Rule { action, yes: false, json: false }, "{args}");
     }
 }
 

@@ -1,7 +1,9 @@
 //! Deduplication rules, which only Onceover has. Rules are passed as the JSON objects of the protocol.
 
 use crate::Client;
-use onceover_backend::Error;
+use crate::onceover::keys::KeyPages;
+use onceover_backend::{Error, ErrorKind, Pages};
+use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_rule_key};
 use serde_json::{Value, json};
 
 /// Reads and changes the rules of one broker.
@@ -14,6 +16,11 @@ impl RuleClient {
         RuleClient { client }
     }
 
+    /// Returns the broker's name and endpoint.
+    pub fn title(&self) -> &str {
+        self.client.title()
+    }
+
     /// Returns the rules of all queues.
     pub async fn rules(&self) -> Result<Vec<Value>, Error> {
         let mut response = self.client.connection().query(json!({ "cmd": "ListDeduplicationRules" })).await?;
@@ -21,9 +28,25 @@ impl RuleClient {
     }
 
     /// Returns one queue's rule, if it has one.
-    pub async fn rule(&self, queue: &str) -> Result<Option<Value>, Error> {
+    pub async fn rule(&self, queue: &str) -> Result<Option<DeduplicationRule>, Error> {
         let request = json!({ "cmd": "GetDeduplicationRule", "queue": queue });
-        Ok(Some(self.client.connection().query(request).await?["data"]["rule"].take()).filter(|rule| !rule.is_null()))
+        let rule = self.client.connection().query(request).await?["data"]["rule"].take();
+        let unreadable = |cause| Error::new(ErrorKind::Other, format!("Cannot read the queue's rule: {cause}."));
+        serde_json::from_value(rule).map_err(unreadable)
+    }
+
+    /// Counts the keys that a queue's rule holds.
+    pub async fn count_keys(&self, queue: &str) -> Result<u64, Error> {
+        let (mut pages, mut keys, mut first_total) = (KeyPages::new(&self.client, Some(queue)), 0, None);
+        while let Some(page) = pages.next().await? {
+            keys += page.rows.iter().filter(|key| is_rule_key(&key.key)).count() as u64;
+            first_total = first_total.or(page.total);
+            // Producers can add keys faster than they are listed.
+            if first_total.is_some_and(|total| page.scanned >= total) {
+                break;
+            }
+        }
+        Ok(keys)
     }
 
     /// Sets or replaces a queue's rule, and returns the rule as stored.

@@ -13,7 +13,7 @@ use crate::model::job::Job;
 use crate::model::job_spec::Add;
 use crate::model::job_state::JobState;
 use crate::model::key::{DecisionCode, DedupWindow, FreedBy};
-use crate::model::limits::DRY_RUN_KEYS_MAX;
+use crate::model::limits::{DRY_RUN_KEYS_MAX, PAGE_SCAN_MAX};
 use crate::state::Engine;
 use crate::state::chunked::ChunkedWork;
 use crate::state::dry_run_keys::DryRunKey;
@@ -33,6 +33,14 @@ impl Engine {
         self.queues.find(queue)?.settings.rule.clone()
     }
 
+    /// Counts the rule keys among up to [`PAGE_SCAN_MAX`] of a queue's keys, starting at `from`. Also returns where to continue.
+    pub fn count_rule_keys(&self, queue: &str, from: EntryId) -> (u64, Option<EntryId>) {
+        let Some(queue) = self.queues.find(queue) else { return (0, None) };
+        let mut entries = queue.keys.slice(queue.keys.rank(&from)..queue.keys.len());
+        let keys = entries.by_ref().take(PAGE_SCAN_MAX).filter_map(|entry| self.keys.get(*entry));
+        (keys.filter(|entry| is_rule_key(&entry.key)).count() as u64, entries.next().copied())
+    }
+
     pub(crate) fn dispatch_rule(
         &mut self,
         now: Timestamp,
@@ -45,7 +53,7 @@ impl Engine {
             RuleCommand::List => Ok(Some(Reply::Rule(RuleReply::All(self.rules())))),
             RuleCommand::Set(rule) => {
                 let before = self.replace_rule(&rule.queue, Some(Arc::clone(&rule)), effects);
-                let keys_stay = before.is_some_and(|before| before.fields == rule.fields) && !rule.dry_run;
+                let keys_stay = before.is_some_and(|before| before.keeps_keys_under(&rule));
                 let (queue, response) = (Arc::clone(&rule.queue), Reply::Rule(RuleReply::One(Some(rule))));
                 if keys_stay { Ok(Some(response)) } else { self.free_rule_keys(now, origin, queue, response, effects) }
             }

@@ -1,7 +1,9 @@
 //! Describes a queue's deduplication rule.
 
-use crate::text::words::{code, join_list, period};
+use crate::text::words::{code, join_list, period, plural};
 pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
+
+pub const CHANGED_AFTER_PREVIEW: &str = "Nothing was changed, because the queue's rule changed after the preview.";
 
 /// Describes which adds the rule treats as duplicates, and what it does with them.
 #[must_use]
@@ -12,6 +14,14 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
 /// Describes a rule that has not been applied yet, and that may start as a dry run.
 pub fn proposal(rule: &DeduplicationRule) -> String {
     describe(rule, "When the rule is enforced, duplicates")
+}
+
+/// Says how many keys a change to an enforced rule releases.
+pub fn release_warning(keys: u64) -> String {
+    match keys {
+        0 => "This change releases 0 keys.".to_owned(),
+        _ => format!("This change releases {}, so duplicates of earlier adds can create jobs.", plural(keys, "key")),
+    }
 }
 
 /// Starts the sentence about the effect with `subject`, unless the rule is a dry run.

@@ -4,11 +4,12 @@ use crate::query::core_access::{execute, read_core};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, RuleCommand};
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
+use onceover_engine::model::ids::EntryId;
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::{BrokerAction, Request, RuleOptions, SetRule};
 use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{ActionResult, ActiveRule, ApiError, ApiErrorCode, RefusalCode};
-use onceover_explain::text::rule::sentence;
+use onceover_explain::api::view::{ActionResult, ActiveRule, ApiError, ApiErrorCode, RefusalCode, RulePreview};
+use onceover_explain::text::rule::{CHANGED_AFTER_PREVIEW, release_warning, sentence};
 use onceover_explain::text::words::code;
 use std::sync::Arc;
 
@@ -36,13 +37,51 @@ pub fn to_view(rule: &DeduplicationRule) -> ActiveRule {
     ActiveRule { rule: to_spec(rule), mark: rule.dry_run, text: sentence(rule) }
 }
 
+/// Describes the rule that a request would replace, and counts the keys that it would release.
+pub async fn preview(broker: &BrokerHandle, request: SetRule) -> Result<RulePreview, ApiError> {
+    let SetRule { queue, rule, mark: dry_run } = request;
+    let next = rule.map(|rule| parse(&queue, rule, dry_run)).transpose()?;
+    let current = read_core(broker, move |core| core.engine.rule_of(&queue)).await?;
+    let keys = match current.as_deref().filter(|current| !current.dry_run) {
+        Some(current) if next.is_some_and(|next| current.keeps_keys_under(&next)) => Some(0),
+        Some(current) => Some(count_keys(broker, &current.queue).await?),
+        None => None,
+    };
+    Ok(RulePreview {
+        revision: broker.revision(),
+        current: current.as_deref().map(to_view),
+        keys: keys.unwrap_or(0),
+        note: keys.map(release_warning),
+        plan: version(current.as_deref()),
+    })
+}
+
+/// Counts the keys of a queue's rule in steps, so that clients are served in between.
+async fn count_keys(broker: &BrokerHandle, queue: &Arc<str>) -> Result<u64, ApiError> {
+    let (mut total, mut position) = (0, Some(EntryId(0)));
+    while let Some(from) = position {
+        let queue = Arc::clone(queue);
+        let (keys, next) = read_core(broker, move |core| core.engine.count_rule_keys(&queue, from)).await?;
+        (total, position) = (total + keys, next);
+    }
+    Ok(total)
+}
+
+/// Returns a token that differs for any two rules.
+fn version(rule: Option<&DeduplicationRule>) -> String {
+    serde_json::json!(rule).to_string()
+}
+
 /// Sets or removes a queue's rule. The result includes a request that undoes the change.
-pub async fn change(broker: &BrokerHandle, request: SetRule) -> Outcome {
+pub async fn change(broker: &BrokerHandle, request: SetRule, plan: Option<&str>) -> Outcome {
     let SetRule { queue, rule, mark: dry_run } = request;
     let name: Arc<str> = queue.as_str().into();
     let rule = rule.map(|rule| parse(&queue, rule, dry_run)).transpose()?;
     let queue_name = Arc::clone(&name);
     let previous = read_core(broker, move |core: &CoreView<'_>| core.engine.rule_of(&queue_name)).await?;
+    if plan.is_some_and(|plan| plan != version(previous.as_deref())) {
+        return Ok(refused(RefusalCode::Changed, CHANGED_AFTER_PREVIEW.to_owned()));
+    }
     let message = match (&rule, &previous) {
         (None, None) => return Ok(refused(RefusalCode::Gone, format!("{} no longer has a rule.", code(&queue)))),
         (None, Some(_)) => format!("Removed the {} rule and released its keys. Existing jobs were kept.", code(&queue)),

@@ -171,6 +171,8 @@ pub enum BrokerQuery {
     WhatIf(WhatIfQuery),
     /// Returns a playground `Scenario` that compares sample adds with and without the rule.
     WhatIfScenario(WhatIfQuery),
+    /// Returns a `RulePreview`: the effect of this `useRule` now.
+    RulePreview(SetRule),
     /// Returns a queue's `GroupsView`.
     Groups(QueueRef),
     /// Returns a `ClientsView`.

@@ -68,7 +68,7 @@ pub use system::{
     Overview, ProtocolProblem, QueueConfig, QueueNoteKind, QueueRow, QueuesView, RedisPortView, WorkerRow,
 };
 pub use webhooks::{WebhookRow, WebhooksView};
-pub use what_if::{ActiveRule, WhatIfAdd, WhatIfField, WhatIfGroup, WhatIfQueue, WhatIfValue, WhatIfView};
+pub use what_if::{ActiveRule, RulePreview, WhatIfAdd, WhatIfField, WhatIfGroup, WhatIfQueue, WhatIfValue, WhatIfView};
 pub use why::{BlockKind, Diagnosis, Fix, FixAction, Prevention, RecentAdd, Why, WhySearch};
 
 /// Any response. It has no tag, because the request determines its type.
@@ -108,6 +108,7 @@ pub enum Reply {
     JobsPreview(JobsPreview),
     KeysPreview(KeysPreview),
     Attention(KeyAlertsView),
+    RulePreview(RulePreview),
     WhatIf(Box<WhatIfView>),
     Scenario(Box<Scenario>),
     Connections(ConnectionsView),

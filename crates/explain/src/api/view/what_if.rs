@@ -120,3 +120,19 @@ pub struct WhatIfValue {
     /// Whether the value differs from the job's payload at that time.
     pub differs: bool,
 }
+
+/// The effect of setting or removing a queue's rule now.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct RulePreview {
+    pub revision: u64,
+    /// The rule that the change replaces or removes.
+    pub current: Option<ActiveRule>,
+    /// The number of keys that the change releases.
+    pub keys: u64,
+    /// That number in a sentence, if the current rule is enforced.
+    pub note: Option<String>,
+    /// As the `plan` of a `useRule`, keeps it from replacing another rule than `current`.
+    pub plan: String,
+}
