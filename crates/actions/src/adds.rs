@@ -27,7 +27,9 @@ impl AddReport {
     /// The message names the planned losses that the decision confirms.
     fn new(result: AddResult, losses: &[Loss]) -> AddReport {
         let deleted = losses.iter().filter_map(|loss| match (loss, &result.decision) {
-            (Loss::Owner(id), Decision::Replaced) => Some(format!(" Job {} was deleted.", code(id))),
+            (Loss::Owner(id) | Loss::OwnerUnderRule(id), Decision::Replaced) => {
+                Some(format!(" Job {} was deleted.", code(id)))
+            }
             (Loss::DeferredAdd(_), Decision::Deferred | Decision::DeferredUpdated) => {
                 Some(" The earlier deferred add was overwritten.".to_owned())
             }
@@ -118,7 +120,7 @@ pub fn loss_warnings(losses: &[Loss]) -> impl Iterator<Item = String> {
 /// The payload is not valid JSON, the job cannot be replayed, or the request failed.
 pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) -> Result<Plan<ReplayJob>, Error> {
     payload.map(check_payload).transpose()?;
-    Ok(backend.plan_replay(ReplaySource::Job(Box::new(job.clone()))).await?.with_data(payload.map(str::to_owned)))
+    backend.plan_replay(ReplaySource::Job(Box::new(job.clone())), payload.map(str::to_owned)).await
 }
 
 /// Sends a planned replay. Deduplication applies as to any other add.
@@ -128,7 +130,7 @@ pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) ->
 pub async fn replay(backend: &Guarded, plan: Plan<ReplayJob>) -> Result<AddReport, ActionError> {
     let changed = match plan.source {
         ReplaySource::Job(_) => {
-            "Nothing was added. The job was edited or removed after it was loaded, or the holder of its key changed."
+            "Nothing was added. The job was edited or removed after it was loaded, or the replay would delete work that the preview did not name."
         }
         ReplaySource::Add(_) => "Nothing was added. The job that holds the key changed after the preview.",
     };

@@ -57,7 +57,7 @@ impl Guarded {
                 return Ok(None);
             }
         }
-        if !self.replay_losses(&source, replace).await?.iter().all(|loss| losses.contains(loss)) {
+        if !self.replay_losses(&source, data.as_deref(), replace).await?.iter().all(|loss| losses.contains(loss)) {
             return Ok(None);
         }
         let write = match &source {

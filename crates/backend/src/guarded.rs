@@ -4,9 +4,9 @@ use crate::budget::{CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
 use crate::pages::Failing;
 use crate::tally::ChangeCounter;
 use crate::{
-    Add, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind, IdentityCheck,
-    Job, JobAction, JobDetail, JobField, JobLinks, JobsQuery, Key, MinuteCount, NewJob, Omission, Page, Pages, Queue,
-    QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, Writer, async_trait,
+    Add, AddKey, AddSource, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind,
+    IdentityCheck, Job, JobAction, JobDetail, JobField, JobLinks, JobsQuery, Key, MinuteCount, NewJob, Omission, Page,
+    Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, Writer, async_trait,
 };
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -244,6 +244,10 @@ impl Backend for Guarded {
     async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<()> {
         self.capabilities().require(Capability::Add)?;
         self.read(self.backend.check_add(queue, job)).await
+    }
+
+    async fn key_under_rule(&self, add: AddSource<'_>) -> Result<Option<AddKey>> {
+        self.read(self.backend.key_under_rule(add)).await
     }
 
     fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {

@@ -59,7 +59,7 @@ pub use job::{Job, JobChange, JobDetail, JobField, JobSearch, JobState, JobsQuer
 pub use key::{
     Assumption, Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, StuckReason, Verdict,
 };
-pub use loss::Loss;
+pub use loss::{AddKey, AddSource, Loss};
 pub use pages::{Omission, Page, Pages};
 pub use plan::{
     AddJob, Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, ReplayJob, ReplaySource, RestoreKeys, SetPaused,
@@ -232,6 +232,11 @@ pub trait Backend: Send + Sync {
     /// Fails if [`Writer::add`] is known to reject the job. Changes nothing.
     async fn check_add(&self, _queue: &QueueName, _job: &NewJob) -> Result<()> {
         Ok(())
+    }
+
+    /// Returns the key that the queue's deduplication rule gives an add, or `None` if the add keeps its own key and options.
+    async fn key_under_rule(&self, _add: AddSource<'_>) -> Result<Option<AddKey>> {
+        Ok(None)
     }
 
     /// Lists the jobs that are old enough for a cleanup, oldest first, without their names, payloads and errors. The list may end

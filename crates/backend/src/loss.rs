@@ -1,7 +1,7 @@
 //! What an add or a replay would delete. Its plan names these losses, and is not applied if there is another one.
 
 use crate::{
-    AddJob, Backend, Dedup, ErrorKind, Guarded, JobAction, JobState, NewJob, Plan, QueueName, Refusal, ReplayJob,
+    AddJob, Backend, Dedup, ErrorKind, Guarded, Job, JobAction, JobState, NewJob, Plan, QueueName, Refusal, ReplayJob,
     ReplaySource, Result, System,
 };
 
@@ -11,12 +11,39 @@ pub enum Loss {
     /// `replace` deletes the job with this ID, which holds the key.
     #[strum(to_string = "The add has `replace`, so it deletes job `{0}`, which holds the key.")]
     Owner(String),
+    /// Like `Owner`, but the key and `replace` come from the queue's rule.
+    #[strum(to_string = "The queue's rule has `replace`, so the add deletes job `{0}`, which it duplicates.")]
+    OwnerUnderRule(String),
     /// `keepLastIfActive` overwrites the deferred add that has this [`Key::deferred_version`](crate::Key::deferred_version).
     #[strum(to_string = "The add overwrites a deferred add, whose payload has not run.")]
     DeferredAdd(Option<String>),
     /// The new job takes the ID of this finished job.
     #[strum(to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID.")]
     FinishedJob(String, JobState),
+}
+
+/// An add that has not been sent yet.
+#[derive(Clone, Copy, Debug)]
+pub enum AddSource<'a> {
+    New {
+        queue: &'a QueueName,
+        job: &'a NewJob,
+    },
+    /// The arguments of [`Writer::replay`](crate::Writer::replay).
+    Replay {
+        job: &'a Job,
+        data: Option<&'a str>,
+        replace: bool,
+    },
+}
+
+/// The key and the strategy by which the server will deduplicate an add.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AddKey {
+    pub key: Option<String>,
+    pub dedup: Dedup,
+    /// Whether an enforced rule decided them. `key` is then `None` if the rule skips the add.
+    pub is_from_rule: bool,
 }
 
 impl Plan<ReplayJob> {
@@ -42,23 +69,34 @@ impl Guarded {
         Ok(self.plan(AddJob { queue, job, losses }))
     }
 
-    /// Plans to send an add again with its own payload. Fails if its job does not allow that.
-    pub async fn plan_replay(&self, source: ReplaySource) -> Result<Plan<ReplayJob>> {
-        let losses = self.replay_losses(&source, false).await?;
-        Ok(self.plan(ReplayJob { source, data: None, replace: false, losses }))
+    /// Plans to send an add again, with `data` as its payload if given. Fails if its job does not allow that.
+    pub async fn plan_replay(&self, source: ReplaySource, data: Option<String>) -> Result<Plan<ReplayJob>> {
+        let losses = self.replay_losses(&source, data.as_deref(), false).await?;
+        Ok(self.plan(ReplayJob { source, data, replace: false, losses }))
+    }
+
+    /// Returns the key of a new add, which is its own or comes from the queue's rule.
+    pub async fn add_key(&self, queue: &QueueName, job: &NewJob) -> Result<AddKey> {
+        let dedup = Dedup { extend: job.extend, replace: job.replace, ..Dedup::default() };
+        let own = AddKey { key: job.key.clone(), dedup, is_from_rule: false };
+        Ok(self.key_under_rule(AddSource::New { queue, job }).await?.unwrap_or(own))
     }
 
     pub(crate) async fn add_losses(&self, queue: &QueueName, job: &NewJob) -> Result<Vec<Loss>> {
-        let dedup = Dedup { replace: job.replace, ..Dedup::default() };
-        match self.losses(&queue.to_string(), job.id.as_deref(), job.key.as_deref(), dedup).await {
+        match self.losses(&queue.to_string(), job.id.as_deref(), self.add_key(queue, job).await?).await {
             // The add will create its queue.
             Err(error) if error.kind == ErrorKind::InvalidInput => Ok(Vec::new()),
             losses => losses,
         }
     }
 
-    /// Returns the custom job ID and the deduplication options that a replay sends. Fails if the replay is not allowed.
-    pub async fn replay_options<'a>(&self, source: &'a ReplaySource) -> Result<(Option<&'a str>, Dedup)> {
+    /// Returns the custom job ID and the key of a replay. Fails if the replay is not allowed.
+    pub async fn replay_options<'a>(
+        &self,
+        source: &'a ReplaySource,
+        data: Option<&str>,
+        replace: bool,
+    ) -> Result<(Option<&'a str>, AddKey)> {
         let (action, capabilities) = (JobAction::Replay, self.capabilities());
         let (refusal, id, dedup) = match source {
             ReplaySource::Job(job) => {
@@ -71,16 +109,29 @@ impl Guarded {
                 (action.job_refusal(JobState::Waiting, links), add.requested_id.as_deref(), links.dedup)
             }
         };
-        refusal.map_or(Ok((id, dedup)), |refusal| Err(refusal.into()))
+        refusal.map_or(Ok(()), Err)?;
+        let under_rule = match source {
+            ReplaySource::Job(job) => self.key_under_rule(AddSource::Replay { job, data, replace }).await?,
+            // Only the Redis port records whole adds, and it has no rules.
+            ReplaySource::Add(_) => None,
+        };
+        let (key, dedup) = (source.key().map(str::to_owned), Dedup { replace: replace || dedup.replace, ..dedup });
+        Ok((id, under_rule.unwrap_or(AddKey { key, dedup, is_from_rule: false })))
     }
 
-    pub(crate) async fn replay_losses(&self, source: &ReplaySource, replace: bool) -> Result<Vec<Loss>> {
-        let (id, dedup) = self.replay_options(source).await?;
-        let dedup = Dedup { replace: replace || dedup.replace, ..dedup };
-        self.losses(&source.queue().to_string(), id, source.key(), dedup).await
+    pub(crate) async fn replay_losses(
+        &self,
+        source: &ReplaySource,
+        data: Option<&str>,
+        replace: bool,
+    ) -> Result<Vec<Loss>> {
+        let (id, key) = self.replay_options(source, data, replace).await?;
+        self.losses(&source.queue().to_string(), id, key).await
     }
 
-    async fn losses(&self, queue: &str, id: Option<&str>, key: Option<&str>, dedup: Dedup) -> Result<Vec<Loss>> {
+    async fn losses(&self, queue: &str, id: Option<&str>, key: AddKey) -> Result<Vec<Loss>> {
+        let AddKey { key, dedup, is_from_rule } = key;
+        let replaced = if is_from_rule { Loss::OwnerUnderRule } else { Loss::Owner };
         let (is_bullmq, mut losses) = (matches!(self.system(), System::BullMq | System::Bull), Vec::new());
         let key = key.filter(|_| dedup.replace || dedup.keep_last);
         if let Some(id) = id.filter(|_| !is_bullmq || key.is_some())
@@ -93,13 +144,13 @@ impl Guarded {
             losses.push(Loss::FinishedJob(id.to_owned(), existing.job.state));
         }
         let Some(key) = key else { return Ok(losses) };
-        let Some(key) = self.key(queue, key).await? else { return Ok(losses) };
+        let Some(key) = self.key(queue, &key).await? else { return Ok(losses) };
         losses.extend(key.owner.and_then(|owner| match owner.state {
             JobState::Active => {
                 (dedup.keep_last && key.has_deferred_add).then_some(Loss::DeferredAdd(key.deferred_version))
             }
-            JobState::Delayed => dedup.replace.then_some(Loss::Owner(owner.id)),
-            state => (dedup.replace && !is_bullmq && state.is_unfinished()).then_some(Loss::Owner(owner.id)),
+            JobState::Delayed => dedup.replace.then(|| replaced(owner.id)),
+            state => (dedup.replace && !is_bullmq && state.is_unfinished()).then(|| replaced(owner.id)),
         }));
         Ok(losses)
     }

@@ -6,9 +6,9 @@ use crate::onceover::adds::AddPages;
 use crate::onceover::rules::RuleClient;
 use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceover, parse, single_page};
 use onceover_backend::{
-    Add, AddResult, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup, Error, ErrorKind,
-    IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages,
-    Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, Writer, async_trait,
+    Add, AddKey, AddResult, AddSource, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
+    Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob,
+    Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -155,7 +155,14 @@ impl Backend for BrokerBackend {
     async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
         let push = self.client.add_command(queue, job)?;
         // Our decoder's rules differ from bunqueue's in details.
-        if self.client.kind() == ServerKind::Onceover { push.validate() } else { Ok(()) }
+        if self.client.kind() == ServerKind::Onceover { push.decode().map(drop) } else { Ok(()) }
+    }
+
+    async fn key_under_rule(&self, add: AddSource<'_>) -> Result<Option<AddKey>, Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => RuleClient::new(self.client.clone()).key_of(add).await,
+            ServerKind::Bunqueue => Ok(None),
+        }
     }
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {

@@ -7,6 +7,7 @@ use onceover_wire::json::{from_json, write_json};
 use onceover_wire::long_integer;
 use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Raw, Value as Packed};
+use onceover_wire::request::Request;
 use serde_json::{Value, json};
 
 /// A `PUSH` command.
@@ -18,10 +19,10 @@ pub struct Push {
 }
 
 impl Push {
-    /// Fails with the error that an Onceover broker returns if the command is invalid.
-    pub fn validate(&self) -> Result<(), Error> {
+    /// Decodes the command as an Onceover broker does, and fails with the same error if it is invalid.
+    pub fn decode(&self) -> Result<Request, Error> {
         let decoded = onceover_wire::decode(&self.encode()).result;
-        decoded.map(drop).map_err(|error| Error::new(ErrorKind::InvalidInput, explain_rejection(&error.text)))
+        decoded.map_err(|error| Error::new(ErrorKind::InvalidInput, explain_rejection(&error.text)))
     }
 
     fn encode(&self) -> BytesMut {

@@ -4,6 +4,7 @@ use crate::Client;
 use crate::packed::PackedRecord;
 use crate::push::Push;
 use onceover_backend::{Dedup, Error, ErrorKind, Job, JobAction, JobLinks, Refusal};
+use onceover_engine::model::deduplication_rule::is_rule_key;
 use serde_json::{Value, json};
 
 /// Fields of a job record that `PUSH` accepts under the same names.
@@ -46,9 +47,7 @@ impl Client {
             fields["backoff"] = record["backoffConfig"].clone();
         }
         // A key that a rule derived from the old payload does not apply to a new one.
-        if data.is_some()
-            && record["uniqueKey"].as_str().is_some_and(|key| key.starts_with("rule:[") && key.ends_with(']'))
-        {
+        if data.is_some() && record["uniqueKey"].as_str().is_some_and(is_rule_key) {
             fields["uniqueKey"] = Value::Null;
         }
         if !fields["uniqueKey"].is_null() {

@@ -6,7 +6,9 @@ use crate::control::refresh;
 use crate::new_job::convert;
 use onceover_actions::adds;
 use onceover_activity::Ending;
-use onceover_backend::{AddTarget, Backend, Capability, Error, ErrorKind, JobState, Key, Loss, NewJob, System};
+use onceover_backend::{
+    AddKey, AddTarget, Backend, Capability, Dedup, Error, ErrorKind, JobState, Key, Loss, NewJob, System,
+};
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::new_add::NewAdd;
 use onceover_explain::api::result::{Outcome, done, refused};
@@ -15,7 +17,6 @@ use onceover_explain::changes::jobs::NOT_REPLACEABLE;
 use onceover_explain::compose::check::{Invalid, invalid};
 use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::key::holder;
-use onceover_explain::text::rule::{self, DeduplicationRule};
 use onceover_explain::text::words::{chip, code};
 
 /// Sends an add. With `replaces`, the add is sent only if it would replace that job.
@@ -49,7 +50,10 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
         Ok(prepared) => prepared,
         Err(invalid) => return Ok(base(invalid)),
     };
-    let Prediction { decision, why, .. } = predict(&connection.backend, &target.queue.to_string(), &job).await?;
+    let key = connection.backend.add_key(&target.queue, &job).await?;
+    let Prediction { decision, why, held } =
+        predict(&connection.backend, &target.queue.to_string(), job.id.as_deref(), &key).await?;
+    let replaced = held.and_then(|(key, _)| key.owner).filter(|_| decision == Some(DecisionCode::Replaced));
     let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&target.queue.to_string()));
     let code = decision.unwrap_or(DecisionCode::Created);
     Ok(DryRun {
@@ -58,6 +62,7 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
         warn: false,
         data_bytes: Some(job.data.len() as u64),
         notes: (!target.exists).then_some(new_queue).into_iter().collect(),
+        replaces: replaced.map(|owner| owner.id),
         uncertain: decision.is_none().then_some(true),
         ..base(Invalid { field: None, message: why })
     })
@@ -92,40 +97,37 @@ pub struct Prediction {
     pub held: Option<(Key, System)>,
 }
 
-pub async fn predict(backend: &dyn Backend, queue: &str, job: &NewJob) -> Result<Prediction, Error> {
+pub async fn predict(backend: &dyn Backend, queue: &str, id: Option<&str>, key: &AddKey) -> Result<Prediction, Error> {
     let without_key = |decision, why| Ok(Prediction { decision, why, held: None });
-    if let Some(id) = &job.id
+    if let Some(id) = id
         && let Some(held) = if_queue_exists(backend.job_id(queue, id).await)?.flatten().filter(Key::blocks_adds)
     {
         let why = format!("This add will be deduplicated. {}", holder(&held));
         return without_key(Some(DecisionCode::ExistingJobId), why);
     }
-    let policy = if_queue_exists(backend.policy(queue).await)?;
-    if let Some(key) = &job.key
-        && let Some(held) = if_queue_exists(backend.key(queue, key).await)?.flatten().filter(Key::blocks_adds)
+    if let Some(name) = &key.key
+        && let Some(held) = if_queue_exists(backend.key(queue, name).await)?.flatten().filter(Key::blocks_adds)
     {
-        let system = policy.map_or(backend.system(), |policy| policy.system);
-        let (decision, why) = predict_duplicate(job, &held, system);
+        let system = if_queue_exists(backend.policy(queue).await)?.map_or(backend.system(), |policy| policy.system);
+        let (decision, why) = predict_duplicate(key, &held, system);
         return Ok(Prediction { decision, why, held: Some((held, system)) });
     }
-    let rule = policy.and_then(|policy| serde_json::from_str::<DeduplicationRule>(&policy.rule?).ok());
-    let reason = match (&job.key, &job.id, rule.filter(|rule| !rule.dry_run)) {
-        (Some(_), ..) => "The key is not in use.",
+    let reason = match (&key.key, id, key.is_from_rule) {
+        (Some(_), _, true) => "The add is not a duplicate under the queue's rule.",
+        (Some(_), _, false) => "The key is not in use.",
         (None, Some(_), _) => "The job ID is not in use.",
-        (None, None, None) => "The add has no key or job ID, so deduplication does not apply.",
-        (None, None, Some(rule)) => {
-            return without_key(None, format!("The decision depends on the queue's rule. {}", rule::sentence(&rule)));
-        }
+        (None, None, true) => "The queue's rule cannot be applied to this payload.",
+        (None, None, false) => "The add has no key or job ID, so deduplication does not apply.",
     };
     without_key(Some(DecisionCode::Created), format!("This add will create a job. {reason}"))
 }
 
 /// Returns the key if it would deduplicate the add.
-pub fn blocking_key(connection: &Connection, job: &NewJob, held: &Key, system: System) -> Option<BlockingKey> {
+pub fn blocking_key(connection: &Connection, key: &AddKey, held: &Key, system: System) -> Option<BlockingKey> {
     let decide =
-        |replace| predict_duplicate(&NewJob { replace, extend: job.extend, ..NewJob::default() }, held, system).0;
-    decide(job.replace).filter(|decision| *decision != DecisionCode::Replaced)?;
-    let can_replace = system != System::Bull && decide(true) == Some(DecisionCode::Replaced);
+        |replace| predict_duplicate(&AddKey { dedup: Dedup { replace, ..key.dedup }, ..key.clone() }, held, system).0;
+    decide(key.dedup.replace).filter(|decision| *decision != DecisionCode::Replaced)?;
+    let can_replace = !key.is_from_rule && system != System::Bull && decide(true) == Some(DecisionCode::Replaced);
     Some(BlockingKey {
         queue: connection.cache().names.display(&held.queue).to_owned(),
         key: held.key.clone(),
@@ -133,11 +135,11 @@ pub fn blocking_key(connection: &Connection, job: &NewJob, held: &Key, system: S
     })
 }
 
-fn predict_duplicate(job: &NewJob, held: &Key, system: System) -> (Option<DecisionCode>, String) {
+fn predict_duplicate(key: &AddKey, held: &Key, system: System) -> (Option<DecisionCode>, String) {
     let state = held.owner.as_ref().map(|owner| owner.state);
     let is_queued = matches!(state, Some(JobState::Waiting | JobState::Prioritized | JobState::Delayed));
     let is_bullmq = system == System::BullMq;
-    let (decision, outcome) = match (job.replace, job.extend) {
+    let (decision, outcome) = match (key.dedup.replace, key.dedup.extend) {
         (true, _) if state == Some(JobState::Delayed) || (is_queued && !is_bullmq) => {
             (Some(DecisionCode::Replaced), "This add will replace the job that holds the key.")
         }
@@ -145,13 +147,14 @@ fn predict_duplicate(job: &NewJob, held: &Key, system: System) -> (Option<Decisi
             Some(DecisionCode::ExistingKey),
             "This add will be deduplicated, because BullMQ replaces only delayed jobs.",
         ),
-        (false, true) if is_queued || is_bullmq => {
+        (false, true) if is_queued || is_bullmq || key.is_from_rule => {
             (Some(DecisionCode::Extended), "This add will be deduplicated, and will reset the key's TTL.")
         }
         (false, false) => (Some(DecisionCode::ExistingKey), "This add will be deduplicated."),
         _ => (None, "The decision cannot be predicted, because the job that holds the key is no longer waiting."),
     };
-    (decision, format!("{outcome} {}", holder(held)))
+    let origin = if key.is_from_rule { " The key comes from the queue's rule." } else { "" };
+    (decision, format!("{outcome}{origin} {}", holder(held)))
 }
 
 fn if_queue_exists<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {

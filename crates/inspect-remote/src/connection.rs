@@ -168,8 +168,8 @@ impl Connection {
             QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
             QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
             QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
-            QueueQuery::JobsPreview { action: Action::Replay, jobs, add } => {
-                Reply::JobsPreview(replay::preview(self, jobs, add).await?)
+            QueueQuery::JobsPreview { action: Action::Replay, jobs, add, data_text } => {
+                Reply::JobsPreview(replay::preview(self, jobs, add, data_text).await?)
             }
             QueueQuery::JobsPreview { action, jobs, .. } => {
                 Reply::JobsPreview(changes::preview(self, action, jobs).await?)

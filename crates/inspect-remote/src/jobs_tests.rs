@@ -122,7 +122,12 @@ async fn ineligible_jobs_are_skipped() {
     let all = JobSelection::Matching { queue: None, state: None, filter: String::new(), exactly: None };
     let Ok(Reply::JobsPreview(preview)) = connection
         .handle(
-            Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone(), add: None }),
+            Request::QueueQuery(QueueQuery::JobsPreview {
+                action: Action::Retry,
+                jobs: all.clone(),
+                add: None,
+                data_text: None,
+            }),
             None,
         )
         .await

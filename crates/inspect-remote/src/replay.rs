@@ -6,7 +6,7 @@ use crate::connection::Connection;
 use crate::job::read;
 use onceover_actions::adds;
 use onceover_activity::Ending;
-use onceover_backend::{self as backend, Backend, Capability, JobState, NewJob, Plan, ReplaySource};
+use onceover_backend::{self as backend, Backend, Capability, JobState, ReplaySource};
 use onceover_explain::api::request::{JobSelection, ReplayJob};
 use onceover_explain::api::result::{add_not_found, bad_request, done, refused};
 use onceover_explain::api::view::{
@@ -24,16 +24,18 @@ pub async fn preview(
     connection: &Connection,
     selection: JobSelection,
     seq: Option<u64>,
+    data: Option<String>,
 ) -> Result<JobsPreview, ApiError> {
     let id = match &selection {
         JobSelection::Ids { ids } if ids.len() == 1 => &ids[0],
         _ => return Err(bad_request("jobs: a replay takes one job ID")),
     };
-    let plan = match seq {
-        Some(seq) => plan_add(connection, seq, id).await?,
-        None => connection.backend.plan_replay(ReplaySource::Job(Box::new(read(connection, id).await?.job))).await?,
+    let source = match seq {
+        Some(seq) => source_of_add(connection, seq, id).await?,
+        None => ReplaySource::Job(Box::new(read(connection, id).await?.job)),
     };
-    let prediction = Some(predict_replay(connection, &plan.source).await?);
+    let plan = connection.backend.plan_replay(source, data).await?;
+    let prediction = Some(predict_replay(connection, &plan).await?);
     let cache = connection.cache();
     Ok(JobsPreview {
         prediction,
@@ -52,28 +54,26 @@ pub async fn preview(
     })
 }
 
-/// Plans to send a recorded add as it was sent. If the server recorded only a part of it, the rest comes from the job `id`.
-async fn plan_add(connection: &Connection, seq: u64, id: &str) -> Result<Plan<backend::ReplayJob>, ApiError> {
+/// Returns a recorded add as it was sent. If the server recorded only a part of it, the rest comes from the job `id`.
+async fn source_of_add(connection: &Connection, seq: u64, id: &str) -> Result<ReplaySource, ApiError> {
     let (backend, add) = (&connection.backend, connection.cache().log.get(seq).cloned());
     let add = add.ok_or_else(|| add_not_found(seq))?;
     if let Some(recorded) = backend.load_add(&add).await?.filter(|add| add.links.is_some()) {
-        return Ok(backend.plan_replay(ReplaySource::Add(Box::new(recorded))).await?);
+        return Ok(ReplaySource::Add(Box::new(recorded)));
     }
     let job = read(connection, id).await?.job;
     if add.name.is_some_and(|name| name != job.name) {
         let message = "The server did not record this add's options, and the job has another name.";
         return Err(ApiError::new(ApiErrorCode::Refused, message));
     }
-    Ok(backend.plan_replay(ReplaySource::Job(Box::new(job))).await?)
+    Ok(ReplaySource::Job(Box::new(job)))
 }
 
-async fn predict_replay(connection: &Connection, source: &ReplaySource) -> Result<ReplayPrediction, ApiError> {
-    let (backend, queue) = (&connection.backend, source.queue().to_string());
-    let (id, dedup) = backend.replay_options(source).await?;
-    let (id, key) = (id.map(str::to_owned), source.key().map(str::to_owned));
-    let add = NewJob { id, key, replace: dedup.replace, extend: dedup.extend, ..NewJob::default() };
-    let Prediction { decision, why, held } = predict(backend, &queue, &add).await?;
-    if dedup.keep_last && held.iter().flat_map(|(key, _)| &key.owner).any(|owner| owner.state == JobState::Active) {
+async fn predict_replay(connection: &Connection, plan: &backend::ReplayJob) -> Result<ReplayPrediction, ApiError> {
+    let (backend, queue) = (&connection.backend, plan.source.queue().to_string());
+    let (id, add) = backend.replay_options(&plan.source, plan.data.as_deref(), plan.replace).await?;
+    let Prediction { decision, why, held } = predict(backend, &queue, id, &add).await?;
+    if add.dedup.keep_last && held.iter().flat_map(|(key, _)| &key.owner).any(|owner| owner.state == JobState::Active) {
         let why = "This add will be deferred until the job that holds the key finishes.".to_owned();
         return Ok(ReplayPrediction { why, is_duplicate: false, blocking_key: None });
     }
@@ -97,7 +97,7 @@ pub async fn apply(
     }
     let plan = match connection.replay_plans.take(plan_id, &Subject::job(Action::Replay, &id))? {
         Some(plan) => plan,
-        None => match adds::plan_replay(backend, &read(connection, &id).await?.job, None).await {
+        None => match adds::plan_replay(backend, &read(connection, &id).await?.job, data_text.as_deref()).await {
             Ok(plan) => plan,
             Err(error) => return failed_change(error.into()),
         },

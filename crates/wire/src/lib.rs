@@ -30,7 +30,7 @@ pub mod timestamp;
 pub use decode::decode;
 pub use field_path::field_at;
 pub use fingerprint::fingerprint;
-pub use rule_key::rule_key;
+pub use rule_key::{assign_rule_keys, rule_key};
 pub use summary::summarize_request;
 
 #[cfg(test)]

@@ -2,9 +2,11 @@
 
 use crate::canonical::{Canonical, sha256};
 use crate::field_path::field_at;
+use crate::long_integer::exact_payload;
 use crate::msgpack::Raw;
-use onceover_engine::model::add_notes::SkipCause;
-use onceover_engine::model::deduplication_rule::{DeduplicationRule, format_rule_key};
+use onceover_engine::model::add_notes::{RuleSkipped, SkipCause};
+use onceover_engine::model::deduplication_rule::{DeduplicationRule, applies_to, format_rule_key};
+use onceover_engine::model::job_spec::Add;
 use std::sync::Arc;
 
 /// Text that is longer than its hash is replaced by the hash.
@@ -35,6 +37,20 @@ pub fn rule_key(rule: &DeduplicationRule, name: &str, data: Option<&[u8]>) -> Re
     }
     let text = if text.len() > TEXT_BYTES_MAX { sha256(&text) } else { text };
     Ok(format_rule_key(&text))
+}
+
+/// Gives each add that the rule applies to its key, or records why the rule was skipped.
+pub fn assign_rule_keys(rule: &DeduplicationRule, adds: &mut [Add]) {
+    for add in adds.iter_mut().filter(|add| applies_to(add)) {
+        let data = add.data.as_deref().map(|data| exact_payload(add, data));
+        let key = rule_key(rule, &add.spec.name, data.as_deref());
+        // A replayed job has only its rounded payload, but brings the key that the rule made of the exact digits.
+        if matches!(key, Err(SkipCause::Imprecise(_))) && add.dedup_key.is_some() {
+            continue;
+        }
+        add.dedup_key = key.as_deref().ok().map(Arc::from);
+        add.set_rule_skipped(key.err().map(|cause| RuleSkipped { cause, dry_run: rule.dry_run }));
+    }
 }
 
 fn append(text: &mut String, value: &[u8], path: Option<&Arc<str>>) -> Result<(), SkipCause> {

@@ -6,11 +6,9 @@
 use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame};
 use onceover_engine::api::command::Command;
-use onceover_engine::model::add_notes::{RuleSkipped, SkipCause};
-use onceover_engine::model::deduplication_rule::{DeduplicationRule, applies_to};
+use onceover_engine::model::deduplication_rule::DeduplicationRule;
 use onceover_engine::model::job_spec::Add;
-use onceover_wire::long_integer::exact_payload;
-use onceover_wire::rule_key;
+use onceover_wire::assign_rule_keys;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -100,18 +98,5 @@ impl RuleCache {
         let rule = self.rule_for(adds)?;
         assign_rule_keys(&rule, adds);
         Some(rule)
-    }
-}
-
-fn assign_rule_keys(rule: &DeduplicationRule, adds: &mut [Add]) {
-    for add in adds.iter_mut().filter(|add| applies_to(add)) {
-        let data = add.data.as_deref().map(|data| exact_payload(add, data));
-        let key = rule_key(rule, &add.spec.name, data.as_deref());
-        // A replayed job has only its rounded payload, but brings the key that the rule made of the exact digits.
-        if matches!(key, Err(SkipCause::Imprecise(_))) && add.dedup_key.is_some() {
-            continue;
-        }
-        add.dedup_key = key.as_deref().ok().map(Arc::from);
-        add.set_rule_skipped(key.err().map(|cause| RuleSkipped { cause, dry_run: rule.dry_run }));
     }
 }

@@ -2,8 +2,10 @@
 
 use crate::Client;
 use crate::onceover::keys::KeyPages;
-use onceover_backend::{Error, ErrorKind, Pages};
+use onceover_backend::{AddKey, AddSource, Dedup, Error, ErrorKind, Pages};
 use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_rule_key};
+use onceover_wire::assign_rule_keys;
+use onceover_wire::request::Request;
 use serde_json::{Value, json};
 
 /// Reads and changes the rules of one broker.
@@ -47,6 +49,34 @@ impl RuleClient {
             }
         }
         Ok(keys)
+    }
+
+    /// Applies the queue's rule to the add's command, with the broker's own code. Returns `None` if rules do not affect the add.
+    pub(crate) async fn key_of(&self, source: AddSource<'_>) -> Result<Option<AddKey>, Error> {
+        let (queue, key) = match source {
+            AddSource::New { queue, job } => (queue, job.key.as_deref()),
+            AddSource::Replay { job, .. } => (&job.queue, job.key.as_deref()),
+        };
+        if key.is_some_and(|key| !is_rule_key(key)) {
+            return Ok(None);
+        }
+        let rule = match self.rule(&queue.name).await? {
+            None if key.is_none() => return Ok(None),
+            Some(rule) if rule.dry_run => return Ok(Some(AddKey::default())),
+            rule => rule,
+        };
+        let push = match source {
+            AddSource::New { queue, job } => self.client.add_command(queue, job)?,
+            AddSource::Replay { job, data, replace } => self.client.replay_command(job, data, replace).await?,
+        };
+        let Request::Engine(mut command) = push.decode()? else { return Ok(None) };
+        let [add] = command.adds_mut() else { return Ok(None) };
+        if let Some(rule) = &rule {
+            assign_rule_keys(rule, std::slice::from_mut(add));
+            rule.apply_options(add);
+        }
+        let dedup = Dedup { extend: add.spec.dedup.extend, replace: add.spec.dedup.replace, ..Dedup::default() };
+        Ok(Some(AddKey { key: add.dedup_key.as_deref().map(str::to_owned), dedup, is_from_rule: rule.is_some() }))
     }
 
     /// Sets or replaces a queue's rule, and returns the rule as stored.

@@ -49,7 +49,10 @@ fn blocking_key(core: &CoreView<'_>, add: &Add, record: &AddRecord) -> Option<Bl
 
 /// Returns the ID of the job that the add would replace now.
 pub fn replaced_job(core: &CoreView<'_>, add: &Add) -> Option<String> {
-    let record = core.engine.dry_run(core.now, add);
+    replaced_owner(&core.engine.dry_run(core.now, add))
+}
+
+fn replaced_owner(record: &AddRecord) -> Option<String> {
     let owner = record.decision.owner.as_ref().filter(|_| record.decision.code == DecisionCode::Replaced)?;
     Some(owner.id.to_string())
 }
@@ -83,6 +86,7 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),
         notes: replaces.iter().cloned().chain(notes(new)).collect(),
         uncertain: None,
+        replaces: replaced_owner(record),
         blocking_key: blocking_key.clone(),
     }
 }

@@ -60,6 +60,10 @@ pub enum QueueQuery {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(test, ts(optional))]
         add: Option<u64>,
+        /// For `replay` on a connection, the edited payload, from which a rule derives the key.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        data_text: Option<String>,
     },
     /// Returns the `FlowView` of the flow that contains this job.
     Flow { id: String },

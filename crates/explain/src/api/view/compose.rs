@@ -56,6 +56,10 @@ pub struct DryRun {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub uncertain: Option<bool>,
+    /// The ID of the unfinished job that the add would delete.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub replaces: Option<String>,
     /// Set only by the local broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
