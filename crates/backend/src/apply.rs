@@ -2,10 +2,11 @@
 
 use crate::budget::BATCH_SIZE;
 use crate::tally::Counted;
+use crate::twins::Twins;
 use crate::{
-    AddJob, AddResult, Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, EditJob, Error, ErrorKind,
-    Guarded, Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, ReplayJob, ReplaySource,
-    RestoreKeys, Result, SetPaused, Target,
+    AddJob, AddResult, Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, Consequence, EditJob, Error,
+    ErrorKind, Guarded, Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, ReplayJob,
+    ReplaySource, RestoreKeys, Result, SetPaused, Target,
 };
 use std::time::Duration;
 use tokio::time::timeout;
@@ -79,12 +80,15 @@ impl Guarded {
     /// outcome, or with an error before a batch. The remaining targets get no outcome.
     pub async fn change_jobs(&self, plan: Plan<ChangeJobs>, mut on_outcome: impl FnMut(Job, Outcome)) -> Result<()> {
         let ChangeJobs { change, targets, .. } = self.open(plan, Capability::ChangeJobs).await?;
+        let action = JobAction::Change(change);
+        let jobs = targets.iter().map(|target| &target.job).collect();
+        let twins = self.counted_error(self.twins(action, jobs).await)?;
         let mut size = FIRST_JOB_BATCH;
         for mut level in targets.chunk_by(|a, b| a.level == b.level) {
             while !level.is_empty() {
                 let (started, batch) = (Instant::now(), &level[..size.min(level.len())]);
                 level = &level[batch.len()..];
-                let jobs = self.unchanged(JobAction::Change(change), batch, &mut on_outcome).await?;
+                let jobs = self.unchanged(action, &twins, batch, &mut on_outcome).await?;
                 let outcomes =
                     self.write(Capability::ChangeJobs, &jobs, |batch| self.backend.change_jobs(batch, change)).await?;
                 let has_failed = outcomes.iter().any(|outcome| outcome.error().is_some());
@@ -106,7 +110,9 @@ impl Guarded {
         let result = async {
             let CleanJobs { queue, cleanup, targets, .. } = self.open(plan, capability).await?;
             for (index, targets_of_batch) in targets.chunks(BATCH_SIZE).enumerate() {
-                let jobs = self.unchanged(JobAction::Clean, targets_of_batch, |_, _| total.skipped += 1).await?;
+                let jobs = self
+                    .unchanged(JobAction::Clean, &Twins::default(), targets_of_batch, |_, _| total.skipped += 1)
+                    .await?;
                 let is_last = (index + 1) * BATCH_SIZE >= targets.len();
                 let batch = CleanBatch {
                     queue: &queue,
@@ -145,18 +151,18 @@ impl Guarded {
     async fn unchanged(
         &self,
         action: JobAction,
+        twins: &Twins,
         targets: &[Target<Job>],
         mut on_skipped: impl FnMut(Job, Outcome),
     ) -> Result<Vec<Job>> {
         let jobs: Vec<Job> = targets.iter().map(|target| target.job.clone()).collect();
-        let (links, capabilities) = (self.counted_error(self.job_links(&jobs, &[action]).await)?, self.capabilities());
+        let (links, capabilities) =
+            (self.counted_error(self.links_with(twins, action, &jobs).await)?, self.capabilities());
         let skip_reason = |target: &Target<Job>, links: &JobLinks| {
-            let is_named = |found| target.consequences.iter().any(|named| named.is_same_kind(found));
-            let has_new_consequence = !action.consequences(links).iter().all(is_named);
-            action
-                .refusal(&capabilities, &target.job, links)
-                .map(Outcome::from)
-                .or(has_new_consequence.then_some(Outcome::Stale))
+            let is_named = |found: &Consequence| target.consequences.iter().any(|named| named.is_same_kind(found));
+            let unnamed =
+                action.consequences(links).iter().find(|found| !is_named(found)).map(Consequence::skip_reason);
+            action.refusal(&capabilities, &target.job, links).map(Outcome::from).or(unnamed.map(Outcome::Refused))
         };
         let mut unchanged = Vec::with_capacity(jobs.len());
         for ((job, target), links) in jobs.into_iter().zip(targets).zip(&links) {

@@ -27,6 +27,13 @@ pub const CALL_TIMEOUT: Duration = Duration::from_secs(300);
 /// Time spent looking for queues with a name similar to a misspelled one.
 pub const SUGGESTION_TIME: Duration = Duration::from_secs(3);
 
+/// Unfinished jobs of one queue that a [`TwinSearch`](crate::TwinSearch) lists.
+pub const TWIN_SEARCH_JOBS: usize = 200_000;
+/// Bytes that it receives. A broker cannot list jobs without their payloads.
+pub const TWIN_SEARCH_BYTES: usize = 256 * 1024 * 1024;
+/// Time after which it sends no further request.
+pub const TWIN_SEARCH_TIME: Duration = Duration::from_secs(30);
+
 const FIRST_DELAY: Duration = Duration::from_millis(50);
 const MAX_DELAY: Duration = Duration::from_millis(500);
 const PAGE_TARGET_BYTES: u64 = ROUND_TRIP_BYTES as u64 / 2;

@@ -19,6 +19,11 @@ pub enum Consequence {
     /// A retry queues the job beside another one with the same key.
     #[strum(to_string = "Job `{other_job}` has the same key, `{key}`, so the work would run twice.")]
     RunsTwice { key: String, other_job: String },
+    /// The search for such a job was incomplete. `reason` is a complete sentence.
+    #[strum(
+        to_string = "Cannot check whether another unfinished job has the key `{key}`, so the work may run twice. {reason}"
+    )]
+    MayRunTwice { key: String, reason: String },
     /// A retry runs the job although one of its children or dependencies has failed.
     #[strum(to_string = "A child of the job has failed, so the job would run without that child's result.")]
     RunsWithoutChild,
@@ -31,6 +36,16 @@ impl Consequence {
     pub fn is_same_kind(&self, other: &Consequence) -> bool {
         discriminant(self) == discriminant(other)
     }
+
+    /// Returns whether this is [`Consequence::RunsTwice`].
+    pub fn is_second_run(&self) -> bool {
+        matches!(self, Consequence::RunsTwice { .. })
+    }
+
+    /// Explains why a job that gained this consequence after the preview was skipped.
+    pub fn skip_reason(&self) -> String {
+        format!("The effect on other work changed after the preview. {self}")
+    }
 }
 
 impl JobAction {
@@ -41,7 +56,10 @@ impl JobAction {
             Consequence::DeletesDeferredAdd | Consequence::LeavesParentWaiting | Consequence::EndsSeries => {
                 self.is_removal()
             }
-            Consequence::RunsTwice { .. } | Consequence::RunsWithoutChild | Consequence::WithdrawsResult => is_retry,
+            Consequence::RunsTwice { .. }
+            | Consequence::MayRunTwice { .. }
+            | Consequence::RunsWithoutChild
+            | Consequence::WithdrawsResult => is_retry,
         };
         let without_child = (is_retry && !links.failed_children.is_empty()).then_some(Consequence::RunsWithoutChild);
         links.consequences.iter().filter(applies).cloned().chain(without_child).collect()
@@ -104,7 +122,7 @@ impl<T> Targets<T> {
                 links.failed_children.retain(|child| !planned.contains(child));
                 let mut consequences = action.consequences(&links);
                 let key = key.filter(|_| is_retry).map(|key| (queue.clone(), key));
-                let has_twin = consequences.iter().any(|known| matches!(known, Consequence::RunsTwice { .. }));
+                let has_twin = consequences.iter().any(Consequence::is_second_run);
                 if let Some(((_, key), other)) = key.as_ref().and_then(|key| planned_keys.get_key_value(key))
                     && !has_twin
                 {

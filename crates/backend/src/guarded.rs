@@ -6,7 +6,7 @@ use crate::tally::ChangeCounter;
 use crate::{
     Add, AddKey, AddSource, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind,
     IdentityCheck, Job, JobAction, JobDetail, JobField, JobLinks, JobsQuery, Key, MinuteCount, NewJob, Omission, Page,
-    Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, Writer, async_trait,
+    Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, TwinSearch, Writer, async_trait,
 };
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -239,6 +239,10 @@ impl Backend for Guarded {
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>> {
         self.read(self.backend.job_links(jobs, actions)).await
+    }
+
+    async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
+        self.read(self.backend.find_twins(queue, search)).await
     }
 
     async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<()> {

@@ -35,6 +35,7 @@ mod guarded;
 mod identity;
 mod job;
 mod key;
+mod list_cursor;
 mod loss;
 mod pages;
 mod plan;
@@ -43,6 +44,7 @@ mod refusal;
 mod system;
 mod tally;
 mod text;
+mod twins;
 mod writer;
 
 pub use add::{Add, AddResult, AddsMode, Decision};
@@ -59,6 +61,7 @@ pub use job::{Job, JobChange, JobDetail, JobField, JobSearch, JobState, JobsQuer
 pub use key::{
     Assumption, Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, StuckReason, Verdict,
 };
+pub use list_cursor::ListCursor;
 pub use loss::{AddKey, AddSource, Loss};
 pub use pages::{Omission, Page, Pages};
 pub use plan::{
@@ -74,6 +77,7 @@ pub use tally::{ChangeCounter, Tally};
 pub use text::join_list;
 /// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.
 pub use tokio::time::Instant;
+pub use twins::TwinSearch;
 pub use writer::Writer;
 
 use crate::pages::Failing;
@@ -221,6 +225,11 @@ pub trait Backend: Send + Sync {
     /// Returns the links of each job, in the same order. Links that none of the `actions` depends on may be left out.
     async fn job_links(&self, jobs: &[Job], _actions: &[JobAction]) -> Result<Vec<JobLinks>> {
         Ok(jobs.iter().map(JobLinks::of_state).collect())
+    }
+
+    /// Reports a queue's unfinished jobs that have a key to `search`, for as long as its budget lasts.
+    async fn find_twins(&self, _queue: &QueueName, _search: &mut TwinSearch) -> Result<()> {
+        Err(self.capabilities().unsupported(Capability::Keys))
     }
 
     /// Returns the queue that an add to `queue` would go to, even if it does not exist yet.

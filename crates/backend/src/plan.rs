@@ -204,7 +204,8 @@ impl Guarded {
     }
 
     async fn select(&self, action: JobAction, selection: Selection, jobs: Vec<Job>) -> Result<Targets<Job>> {
-        let links = if jobs.is_empty() { Vec::new() } else { self.job_links(&jobs, &[action]).await? };
+        let twins = self.twins(action, jobs.iter().collect()).await?;
+        let links = self.links_with(&twins, action, &jobs).await?;
         let capabilities = self.capabilities();
         let candidates = jobs.into_iter().zip(links).map(|(job, links)| Candidate {
             queue: job.queue.to_string(),

@@ -66,6 +66,7 @@ mod snapshot;
 mod socket;
 mod state;
 mod topology;
+mod twins;
 mod unreadable;
 mod value;
 mod waiting;
@@ -82,8 +83,8 @@ use crate::servers::Servers;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup, Error,
     ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind,
-    MinuteCount, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, Writer,
-    async_trait,
+    MinuteCount, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch,
+    Writer, async_trait,
 };
 use redis::cmd;
 use std::sync::{Arc, Mutex};
@@ -275,6 +276,11 @@ impl Backend for BullMq {
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         links::read(&self.servers, jobs, actions).await
+    }
+
+    async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<(), Error> {
+        let keyspace = keyspace::Keyspace::from(queue);
+        twins::find(&self.servers.for_queue(&keyspace).await?, &keyspace, search).await
     }
 
     async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {

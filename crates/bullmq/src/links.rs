@@ -178,7 +178,8 @@ async fn read_failed_children(
     Ok(())
 }
 
-/// Finds the jobs that own a key with a deferred add, and those whose key another unfinished job holds.
+/// Finds the jobs that own a key with a deferred add, and those whose key another unfinished job holds. Unlike the search in `twins`, this
+/// is cheap enough to repeat for each batch of a change.
 async fn read_key_consequences(
     conn: &Connection,
     keyspace: &Keyspace,

@@ -8,7 +8,7 @@ use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceov
 use onceover_backend::{
     Add, AddKey, AddResult, AddSource, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob,
-    Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, Writer, async_trait,
+    Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -167,6 +167,10 @@ impl Backend for BrokerBackend {
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         self.client.job_links(jobs, actions).await
+    }
+
+    async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<(), Error> {
+        self.bulk_client.find_twins(&queue.name, search).await
     }
 
     async fn now(&self) -> Result<i64, Error> {

@@ -7,6 +7,11 @@ use serde_json::json;
 pub const COMPLETED_NOT_REMOVABLE: &str =
     "Completed jobs cannot be removed individually over this connection. Use `onceoverd clean` to remove old ones.";
 
+/// Explains why the server does not retry a job.
+pub fn key_taken(owner: &str) -> String {
+    format!("Job {owner} now holds the job's key. Release the key first.")
+}
+
 impl Client {
     /// Releases `key` if it still matches `current`, which the caller has just read. If the owner exists, the server also checks that
     /// it still owns the key.
@@ -80,7 +85,7 @@ impl Client {
         let owner =
             self.connection.query(request).await.ok().and_then(|response| parse::string(&response["data"]["jobId"]));
         match owner.filter(|owner| *owner != job.id) {
-            Some(owner) => Outcome::Refused(format!("Job {owner} now holds the job's key. Release the key first.")),
+            Some(owner) => Outcome::Refused(key_taken(&owner)),
             None => Outcome::Stale,
         }
     }

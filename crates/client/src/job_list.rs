@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// Keeps an unexpected page of 1 MB jobs below the size at which bunqueue drops the connection.
-const PAGE_ROWS_MAX: u64 = 50;
+pub(crate) const PAGE_ROWS_MAX: u64 = 50;
 /// How many jobs at the start of a list are cached.
 const CACHED_ROWS_MAX: usize = 200;
 /// Cached jobs that one download confirms.
@@ -199,7 +199,7 @@ impl JobList {
     }
 }
 
-fn request(queue: &str, state: JobState, offset: u64, limit: u64) -> Value {
+pub(crate) fn request(queue: &str, state: JobState, offset: u64, limit: u64) -> Value {
     // While a queue is paused, its ready jobs are listed as `paused`.
     let states = if state == JobState::Waiting { json!(["waiting", "paused"]) } else { json!([state.as_str()]) };
     let is_oldest_first = !matches!(state, JobState::Failed | JobState::Completed);

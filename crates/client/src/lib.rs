@@ -32,6 +32,7 @@ mod replay;
 mod response;
 mod subscription;
 mod transport;
+mod twins;
 mod watch;
 
 pub use crate::address::{Address, Security};

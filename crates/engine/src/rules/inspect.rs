@@ -150,6 +150,26 @@ impl Engine {
         twins
     }
 
+    /// Visits up to [`PAGE_SCAN_MAX`] of a queue's unfinished jobs, and returns where to continue. Positions are creation times, so a
+    /// job that changes its state between two calls is not missed.
+    pub fn visit_unfinished(
+        &self,
+        queue: &str,
+        from: Option<(Timestamp, Generation)>,
+        mut visit: impl FnMut(&Job),
+    ) -> Option<(Timestamp, Generation)> {
+        let queue = self.queues.find(queue)?;
+        let sets = PAGE_ORDER.into_iter().filter(|state| state.is_live()).map(|state| queue.by_age(state));
+        let sets: Vec<_> = sets.map(|set| (set, from.map_or(0, |from| set.rank(&from)))).collect();
+        let share = PAGE_SCAN_MAX / sets.len();
+        let end = sets.iter().filter_map(|(set, start)| set.slice(start + share..set.len()).next().copied()).min();
+        for (set, start) in sets {
+            let jobs = set.slice(start..end.map_or(set.len(), |end| set.rank(&end)));
+            jobs.for_each(|(_, generation)| visit(self.job(*generation)));
+        }
+        end
+    }
+
     /// Returns whether `job` requested a key and holds it now.
     pub fn holds_key(&self, job: &Job) -> bool {
         self.owned_key(job).is_some()

@@ -6,6 +6,7 @@ use crate::jobs::bulk;
 use crate::jobs::plan::LocalPlans;
 use crate::query::core_access::{execute, read_core};
 use crate::query::data::job_data;
+use onceover_backend::Consequence;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::worker_command::Claim;
@@ -35,7 +36,7 @@ pub async fn change(
         return Ok(refused(RefusalCode::NotPossible, error));
     }
     if applied.changed == 0 {
-        return read_core(broker, move |core| explain_skipped(core, action, &job)).await;
+        return read_core(broker, move |core| explain_skipped(core, action, &job, applied.twins.get(&job))).await;
     }
     let label = short_id(&job);
     let message = match action {
@@ -47,13 +48,12 @@ pub async fn change(
     Ok(ActionResult { job_id: Some(id), detail: joined(plan.notes).filter(|_| !is_previewed), ..done(message) })
 }
 
-fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId) -> ActionResult {
+fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId, twin: Option<&Consequence>) -> ActionResult {
     let Some(job) = core.engine.job_by_id(id) else { return job_gone(id) };
     let Some(reason) = refusal(core, action, job) else {
-        return refused(
-            RefusalCode::Changed,
-            format!("Job {} changed after the preview. Nothing was changed.", short_id(id)),
-        );
+        let reason =
+            twin.map_or_else(|| format!("Job {} changed after the preview.", short_id(id)), Consequence::skip_reason);
+        return refused(RefusalCode::Changed, format!("{reason} Nothing was changed."));
     };
     if action != Action::Retry {
         return refused(RefusalCode::NotPossible, reason);

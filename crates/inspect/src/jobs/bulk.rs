@@ -5,6 +5,7 @@ use crate::jobs::actions::job_gone;
 use crate::jobs::allowed::refusal;
 use crate::jobs::plan::{Applied, LocalPlan, LocalPlans, links, planned};
 use crate::jobs::row::{self, MatchAll, ParsedQuery};
+use crate::jobs::twins::{self, Twins};
 use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
 use onceover_activity::Ending;
@@ -80,16 +81,11 @@ pub async fn plan(
     let jobs = parse_selection(jobs)?;
     let filter = if let Selection::Matching(query) = &jobs { Some(query.filter.clone()) } else { None };
     let (ids, has_more) = resolve(broker, jobs).await?;
+    let is_retry = action == Action::Retry;
+    let twins = if is_retry { twins::find(broker, ids.clone()).await? } else { Twins::new() };
     let build = move |core: &CoreView<'_>| {
         let found: Vec<&Job> = ids.iter().filter_map(|id| core.engine.job_by_id(id)).collect();
-        let candidates = found.iter().map(|job| Candidate {
-            job: *job,
-            queue: job.spec.queue.to_string(),
-            id: job.id.to_string(),
-            key: job.dedup_key.as_deref().map(str::to_owned),
-            links: links(core, job),
-            refusal: refusal(core, action, job).map(Refusal::Unsupported),
-        });
+        let candidates = found.iter().map(|job| candidate(core, action, job, &twins));
         let Targets { targets, skipped } = Targets::select(kind, selection, candidates.collect());
         let mut plan = LocalPlan {
             has_more,
@@ -100,6 +96,7 @@ pub async fn plan(
             let is_awaited = kind.is_removal() && core.engine.waiting_for(job).next().is_some();
             plan.jobs.push(planned(core, job, is_awaited || consequences.contains(&Consequence::RunsWithoutChild)));
             plan.ids.push(job.id.clone());
+            plan.without_twin.extend((is_retry && !twins.contains_key(&job.id)).then(|| job.id.clone()));
         }
         let gone =
             ids.iter().filter(|id| core.engine.job_by_id(id).is_none()).map(|id| (id.clone(), job_gone(id).message));
@@ -127,6 +124,19 @@ pub async fn plan(
     read_core(broker, build).await
 }
 
+fn candidate<'a>(core: &CoreView<'_>, action: Action, job: &'a Job, twins: &Twins) -> Candidate<&'a Job> {
+    let mut links = links(core, job);
+    links.consequences.extend(twins.get(&job.id).cloned());
+    Candidate {
+        job,
+        queue: job.spec.queue.to_string(),
+        id: job.id.to_string(),
+        key: job.dedup_key.as_deref().map(str::to_owned),
+        links,
+        refusal: refusal(core, action, job).map(Refusal::Unsupported),
+    }
+}
+
 /// Returns what the action would do, and stores its plan.
 pub async fn preview(
     broker: &BrokerHandle,
@@ -150,7 +160,7 @@ pub async fn apply(
         Some(plan) => plan,
         None => plan(broker, action, jobs).await?.0,
     };
-    let Applied { changed, stale, stale_ids, error } = plan.apply(broker).await?;
+    let Applied { changed, stale, stale_ids, twins, error } = plan.apply(broker).await?;
     if let Some(error) = error {
         let message = format!("{} The action then stopped with an error: {error}", change_message(change, changed));
         return Ok(ActionResult {
@@ -169,7 +179,9 @@ pub async fn apply(
     let list_skipped = move |core: &CoreView<'_>| {
         let reason = |id: &JobId| match core.engine.job_by_id(id) {
             None => job_gone(id).message,
-            Some(job) => refusal(core, action, job).unwrap_or_else(|| "The job changed after the preview.".to_owned()),
+            Some(job) => refusal(core, action, job)
+                .or_else(|| twins.get(id).map(Consequence::skip_reason))
+                .unwrap_or_else(|| "The job changed after the preview.".to_owned()),
         };
         let skipped = plan.skipped.into_iter().chain(stale_ids.iter().map(|id| (id.clone(), reason(id))));
         skipped

@@ -1,5 +1,6 @@
 //! Plans for the jobs of the local broker. The engine compares each job with the plan in the same step that changes it.
 
+use crate::jobs::twins::{self, Twins};
 use crate::query::core_access::execute;
 use onceover_backend::{Consequence, JobLinks};
 use onceover_broker::{BrokerHandle, CoreView};
@@ -19,6 +20,8 @@ pub struct LocalPlan {
     pub jobs: Vec<PlannedJob>,
     /// The IDs of `jobs`, for reporting the skipped ones. Empty in a plan for a whole queue.
     pub ids: Vec<JobId>,
+    /// The jobs to be retried for which the preview named no twin. Those that have gained one are skipped.
+    pub without_twin: Vec<JobId>,
     /// The selected jobs that the plan leaves out, each with the reason. Empty in a plan for a whole queue.
     pub skipped: Vec<(JobId, String)>,
     /// The number of jobs that a plan for a whole queue leaves out.
@@ -37,6 +40,8 @@ pub struct Applied {
     pub stale: u64,
     /// Their IDs, if the plan has IDs.
     pub stale_ids: Vec<JobId>,
+    /// Those of them that had gained a twin.
+    pub twins: Twins,
     /// The error that stopped the change.
     pub error: Option<String>,
 }
@@ -44,16 +49,20 @@ pub struct Applied {
 impl LocalPlan {
     pub fn new(change: PlannedChange) -> LocalPlan {
         let (jobs, ids, skipped, notes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        LocalPlan { change, jobs, ids, skipped, kept: 0, has_more: false, notes }
+        LocalPlan { change, jobs, ids, without_twin: Vec::new(), skipped, kept: 0, has_more: false, notes }
     }
 
     /// Applies the plan in batches, so that clients are served in between.
     pub async fn apply(&self, broker: &BrokerHandle) -> Result<Applied, ApiError> {
-        let mut applied = Applied::default();
+        let mut applied =
+            Applied { twins: twins::find(broker, self.without_twin.clone()).await?, ..Applied::default() };
         // An empty batch still obliterates a queue that has no jobs.
         let batches = self.jobs.chunks(BULK_BATCH_SIZE).chain(self.jobs.is_empty().then_some(&[][..]));
         for (index, jobs) in batches.enumerate() {
-            let command = JobCommand::ApplyPlan { change: self.change.clone(), jobs: jobs.to_vec() };
+            let ids = self.ids.iter().skip(index * BULK_BATCH_SIZE).take(jobs.len());
+            let (mut sent, mut sent_ids) = (jobs.to_vec(), ids.clone());
+            sent.retain(|_| sent_ids.next().is_none_or(|id| !applied.twins.contains_key(id)));
+            let command = JobCommand::ApplyPlan { change: self.change.clone(), jobs: sent };
             let changed = match execute(broker, Command::Job(command)).await {
                 Ok(Ok(Reply::Cleaned(ids))) => ids,
                 Ok(Ok(_)) => Vec::new(),
@@ -61,7 +70,6 @@ impl LocalPlan {
                 Err(error) if applied.changed > 0 => return Ok(Applied { error: Some(error.message), ..applied }),
                 Err(error) => return Err(error),
             };
-            let ids = self.ids.iter().skip(index * BULK_BATCH_SIZE).take(jobs.len());
             applied.stale_ids.extend(ids.filter(|id| !changed.contains(id)).cloned());
             applied.changed += changed.len() as u64;
             applied.stale += (jobs.len() - changed.len()) as u64;
