@@ -56,6 +56,7 @@ mod release;
 mod renewals;
 mod replay;
 mod replica;
+mod reused_owner;
 mod scan;
 mod schedule_state;
 mod schedules;

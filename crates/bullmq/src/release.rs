@@ -4,6 +4,7 @@
 use crate::connection::{Connection, Retry};
 use crate::keyspace::Keyspace;
 use crate::owners::{KeyRef, key_batches, read};
+use crate::reused_owner::ReuseCheck;
 use crate::servers::Servers;
 use crate::socket::Socket;
 use crate::value::{list, number, text};
@@ -57,13 +58,16 @@ pub async fn release(servers: &Servers, keys: &[Key], with_deferred: bool) -> Re
 async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
     // The script checks the owner's ID and version. The owner's state is checked here, because the verdict depends on it.
     let current = read_current(conn, &mut WaitingJobs::default(), keys).await?;
-    let is_unchanged = |index: &usize| {
-        let (now, planned) = (current[*index].as_ref(), &keys[*index]);
-        now.is_some_and(|now| {
-            now.is_unchanged_since(planned) && (!with_deferred || now.deferred_version == planned.deferred_version)
-        })
-    };
-    let unchanged: Vec<usize> = (0..keys.len()).filter(is_unchanged).collect();
+    let (mut unchanged, mut reuse) = (Vec::new(), ReuseCheck::new(keys));
+    for (index, (planned, now)) in keys.iter().zip(&current).enumerate() {
+        if let Some(now) = now
+            && now.is_unchanged_since(planned)
+            && (!with_deferred || now.deferred_version == planned.deferred_version)
+            && reuse.is_same_key(conn, planned, now).await?
+        {
+            unchanged.push(index);
+        }
+    }
     let (mut outcomes, mut commands) = (vec![Outcome::Stale; keys.len()], Pipeline::new());
     for &index in &unchanged {
         let Expected { owner, version, redis_keys } = Expected::new(&keys[index]);

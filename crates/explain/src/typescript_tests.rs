@@ -195,6 +195,7 @@ const TYPES: &[Exported] = &types![
     RuleSet,
     RuleSetView,
     ActiveRule,
+    SeenTtl,
     SetRule,
     Request,
     Envelope,

@@ -7,7 +7,7 @@ use crate::keys::parse_query;
 use onceover_actions::keys::{DeferredAdd, can_restore};
 use onceover_actions::{Report, SkipReason, keys as actions};
 use onceover_backend::{JobState, Key, KeyKind, Verdict};
-use onceover_explain::api::request::{KeyRef, KeySelection, KeysQuery, QueueAction, Request};
+use onceover_explain::api::request::{KeyRef, KeySelection, KeysQuery, QueueAction, Request, SeenTtl};
 use onceover_explain::api::result::{done, refused};
 use onceover_explain::api::view::{ActionResult, ApiError, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use onceover_explain::changes::keys::{
@@ -29,6 +29,7 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
             let mut refs = check_limit(keys)?;
             for key in &mut refs {
                 key.owner_state = cache.unchanged(key).map(|held| owner_state(&held.key));
+                key.seen_ttl = cache.unchanged(key).and_then(|held| seen_ttl(&held.key));
             }
             let keys = refs.iter().filter_map(|key| cache.unchanged(key)).map(|held| held.key.clone());
             (keys.filter(|key| key.kind == KeyKind::Key).collect(), refs, false)
@@ -39,7 +40,11 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
             protected = keys.extract_if(.., |key| loses_deferred_add(key)).count() as u64;
             let refs = keys
                 .iter()
-                .map(|key| KeyRef { owner_state: Some(owner_state(key)), ..reference(&cache, key) })
+                .map(|key| KeyRef {
+                    owner_state: Some(owner_state(key)),
+                    seen_ttl: seen_ttl(key),
+                    ..reference(&cache, key)
+                })
                 .collect();
             (keys, refs, more)
         }
@@ -81,11 +86,24 @@ fn reference(cache: &Cache, key: &Key) -> KeyRef {
         owner_id: key.owner.as_ref().map_or_else(String::new, |owner| owner.id.clone()),
         generation: generation(key),
         owner_state: None,
+        seen_ttl: None,
     }
 }
 
 fn owner_state(key: &Key) -> onceover_explain::api::view::JobState {
     backend_state_view(key.owner.as_ref().map_or(JobState::Gone, |owner| owner.state))
+}
+
+/// Returns the TTL that a release must be checked against, if the key's owner no longer exists.
+pub fn seen_ttl(key: &Key) -> Option<SeenTtl> {
+    let is_gone = key.owner.as_ref().is_some_and(|owner| owner.state == JobState::Gone);
+    is_gone.then_some(SeenTtl { ttl_ms: key.ttl_ms, read_at: key.read_at })
+}
+
+/// Returns a cached key with the TTL of its preview, because a poll may since have cached a new key that looks the same.
+fn as_previewed(key: &Key, seen: Option<SeenTtl>) -> Key {
+    let (ttl_ms, read_at) = seen.map_or((key.ttl_ms, key.read_at), |seen| (seen.ttl_ms, seen.read_at));
+    Key { ttl_ms, read_at, ..key.clone() }
 }
 
 fn loses_deferred_add(key: &Key) -> bool {
@@ -214,7 +232,7 @@ async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key
                 skipped.push(skipped_row(key, JOB_ID_NOT_RELEASABLE.to_owned()));
             }
             Some(held) if key.owner_state.is_none_or(|seen| seen == owner_state(&held.key)) => {
-                keys.push(held.key.clone())
+                keys.push(as_previewed(&held.key, key.seen_ttl))
             }
             _ => skipped.push(stale(&cache, key)),
         }

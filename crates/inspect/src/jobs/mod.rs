@@ -10,4 +10,4 @@ pub(crate) mod lifecycle;
 pub(crate) mod plan;
 mod record;
 pub(crate) mod row;
-pub(crate) mod twins;
+mod twins;

@@ -134,6 +134,7 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
         owner_id: request.owner_id,
         generation: request.generation,
         owner_state: None,
+        seen_ttl: None,
     };
     let lookup = key.clone();
     let (now, previous) = read_core(broker, move |core| {

@@ -104,6 +104,7 @@ fn to_key_ref(inspector: &KeyInspector<'_>, entry: &KeyEntry) -> KeyRef {
         owner_id: entry.owner_id.to_string(),
         generation: entry.owner.0,
         owner_state: None,
+        seen_ttl: None,
     }
 }
 

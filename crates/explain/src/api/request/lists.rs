@@ -167,6 +167,20 @@ pub struct KeyRef {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub owner_state: Option<JobState>,
+    /// The `seenTtl` of the preview.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub seen_ttl: Option<SeenTtl>,
+}
+
+/// A key's TTL as a preview showed it. Once the owner is removed, nothing else tells the key from a new one whose owner had the same ID.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct SeenTtl {
+    /// The remaining time at `readAt`. Null if the key never expires.
+    pub ttl_ms: Option<u64>,
+    pub read_at: i64,
 }
 
 /// A new TTL for a key, which is identified as in [`KeyRef`].

@@ -2,6 +2,7 @@
 
 use super::{ActionStatus, AddRow, Chip, Diagnosis, JobState};
 use crate::api::request::KeyRef;
+use crate::api::request::SeenTtl;
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
@@ -224,6 +225,10 @@ pub struct ReleasePreview {
     pub key: String,
     pub owner_id: String,
     pub owner_state: JobState,
+    /// Set on a connection, if the owner no longer exists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub seen_ttl: Option<SeenTtl>,
     pub generation: u64,
     /// What happens to the owner and to the next add.
     pub text: String,
