@@ -29,6 +29,10 @@ notes: Array<string>,
  */
 uncertain?: boolean, 
 /**
+ * The ID of the unfinished job that the add would delete.
+ */
+replaces?: string, 
+/**
  * Set only by the local broker.
  */
 blockingKey?: BlockingKey, };

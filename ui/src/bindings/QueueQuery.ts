@@ -19,4 +19,8 @@ export type QueueQuery = { "type": "overview" } | { "type": "adds" } & AddsQuery
 /**
  * For `replay` on a connection, the number of the add to replay. The selection is that add's job.
  */
-add?: number, } | { "type": "flow", id: string, } | { "type": "history" } & HistoryQuery | { "type": "hotspots" } & HotspotsQuery | { "type": "alerts" } | { "type": "queues" } | { "type": "schedules" } & SchedulesQuery | { "type": "readAdd", text: string, origin: number | null, } | { "type": "dryRun" } & NewAdd | { "type": "cleanPreview" } & CleanRequest;
+add?: number, 
+/**
+ * For `replay` on a connection, the edited payload, from which a rule derives the key.
+ */
+dataText?: string, } | { "type": "flow", id: string, } | { "type": "history" } & HistoryQuery | { "type": "hotspots" } & HotspotsQuery | { "type": "alerts" } | { "type": "queues" } | { "type": "schedules" } & SchedulesQuery | { "type": "readAdd", text: string, origin: number | null, } | { "type": "dryRun" } & NewAdd | { "type": "cleanPreview" } & CleanRequest;
