@@ -41,9 +41,11 @@ pub async fn clean(connection: &Connection, plan_id: Option<&str>, request: Clea
     let cleaned = backend.clean(plan).await;
     refresh(connection, &queue).await;
     let summary = clean::summary(&request.queue, cleaned.removed, cleaned.kept + cleaned.skipped);
+    let message = format!("{summary}{}{more}", leftover_note(cleaned.kept, cleaned.skipped));
     let result = match cleaned.error {
         Some(_) => refused(RefusalCode::NotPossible, actions::clean_summary(state, &cleaned)),
-        None => done(format!("{summary}{}{more}", leftover_note(cleaned.kept, cleaned.skipped))),
+        None if cleaned.removed == 0 && cleaned.skipped > 0 => refused(RefusalCode::Changed, message),
+        None => done(message),
     };
     let is_unconfirmed = cleaned.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
     Ok(ActionResult {

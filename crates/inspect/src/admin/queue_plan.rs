@@ -174,6 +174,9 @@ pub fn result(summary: String, kept: u64, applied: &Applied) -> ActionResult {
             ActionResult { ending, ..refused(RefusalCode::NotPossible, error.clone()) }
         }
         Some(error) => ActionResult { ending, ..refused(RefusalCode::NotPossible, format!("{message} {error}")) },
+        None if applied.changed == 0 && applied.stale > 0 => {
+            ActionResult { ending, ..refused(RefusalCode::Changed, message) }
+        }
         None => ActionResult { ending, ..done(message) },
     }
 }
