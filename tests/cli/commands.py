@@ -239,7 +239,6 @@ rule mail --all --same to
 rule mail --all --stop
 rule mail --same
 rule --queue mail
-rule mail --all --yes
 rule --all
 rule --stop
 mcp --allow-changes=yes
@@ -338,6 +337,9 @@ backup copy.db --data data --rename-queue a=b
 """),
     ("maintenance", "A second --queue is rejected. The first used to be ignored.", """
 move {address} --data data --queue first --queue second
+"""),
+    ("local", "rule accepts --yes, because it now asks on a terminal.", """
+rule {q} --all --yes --json
 """),
     ("local", "Every command has --help, flags can come before the command, and --remove is the new name of --stop.", """
 keys --help --unknown

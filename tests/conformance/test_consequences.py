@@ -10,19 +10,10 @@ from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover
 from conformance.session import Session
 from kit.assertions import contains, same
 from kit.prompt import Prompt
-from kit.proxy import Proxy
 
 BULLMQ = [pytest.param((BullMq, package), id=package) for package in ("bullmq5", "bullmq6")]
 ONCEOVER, BUNQUEUE, BULL = (pytest.param(args, id=args[0].__name__) for args in ((Onceover,), (Bunqueue,), (Bull, "bull4")))
 MATCHING = {"by": "matching", "queue": "q", "filter": "", "exactly": None}
-
-
-@pytest.fixture
-def t(server, running, broker):
-    driver = running(*server)
-    driver.clear()
-    with Proxy(driver.port) as proxy:
-        yield Session(broker, driver, proxy, "q")
 
 
 def ask(t, *args):
@@ -157,6 +148,21 @@ def test_waiting_parent(t):
     ui.refusal("obliterateQueue", queue="q")
     same([t.server.state("q", job) for job in (early, late, free)], ["waiting", "waiting", None])
     contains(ui.change("removeJob", id=early)["detail"], "waiting forever")
+
+
+@pytest.mark.parametrize("server", [BULLMQ[0], BULL, ONCEOVER, BUNQUEUE])
+def test_clean_that_skips_every_job(t):
+    job = t.server.add_in_state("q", "failed")
+    t.connect(allow_changes=True)
+    request = {"queue": "q", "state": "failed", "olderThanMs": 0}
+    plans = [(ui, ui.rpc("cleanPreview", **request)["plan"]) for ui in ([t, local(t)] if isinstance(t.server, Onceover) else [t])]
+    prompt = ask(t, "clean", "--state", "failed")
+    t.cli("retry", job, "--yes")
+    code, output, _ = prompt.confirm()
+    same((code, json.loads(output)["skipped"]), (3, 1))
+    for ui, plan in plans:
+        same(ui.refusal("cleanQueue", **request, plan=plan), "changed")
+    same((t.cli("clean", "--state", "failed", "--yes")[0]["removed"], t.server.state("q", job)), (0, "waiting"))
 
 
 @pytest.mark.parametrize("server", [BULL])
