@@ -18,7 +18,7 @@ OURS = {
     "onceover-engine": set(),
     "onceover-keyspace": set(),
     "onceover-lua": {"onceover-keyspace"},
-    "onceover-redis-server": {"onceover-broker", "onceover-engine", "onceover-keyspace", "onceover-lua", "onceover-wire"},
+    "onceover-redis-server": {"onceover-backend", "onceover-broker", "onceover-engine", "onceover-keyspace", "onceover-lua", "onceover-wire"},
     "onceover-wire": {"onceover-engine"},
     "onceover-store": {"onceover-engine", "onceover-keyspace"},
     "onceover-broker": {"onceover-engine", "onceover-keyspace", "onceover-wire", "onceover-store"},

@@ -40,6 +40,7 @@ mod loss;
 mod pages;
 mod plan;
 mod queue;
+mod queue_identity;
 mod refusal;
 mod system;
 mod tally;
@@ -68,15 +69,16 @@ pub use plan::{
     AddJob, Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, ReplayJob, ReplaySource, RestoreKeys, SetPaused,
 };
 pub use queue::{
-    Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause,
-    Throttle,
+    Limits, MinuteCount, Queue, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle,
 };
+pub use queue_identity::{NameMatch, QueueIdentity, QueueName, QueueSystem, resolve_queue};
 pub use refusal::{FAILED_NOT_EDITABLE, JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
 pub use text::join_list;
 /// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.
 pub use tokio::time::Instant;
+pub use tokio::time::sleep;
 pub use twins::TwinSearch;
 pub use writer::Writer;
 

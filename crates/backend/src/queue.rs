@@ -1,35 +1,7 @@
 //! Queues and schedules.
 
-use crate::{JobState, Omission, Page, Pages, Result, async_trait};
+use crate::{JobState, Omission, Page, Pages, QueueName, Result, async_trait};
 use std::collections::BTreeMap;
-use std::fmt;
-
-/// The name of a queue.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct QueueName {
-    /// Separates the queues of applications that share a server; `None` if the server has no prefixes.
-    pub prefix: Option<String>,
-    pub name: String,
-}
-
-impl QueueName {
-    /// The prefix that BullMQ and Bull use unless another one is configured.
-    pub const DEFAULT_PREFIX: &str = "bull";
-
-    /// Returns the name with its prefix, unless that is the default. The activity log names queues in this way.
-    pub fn short(&self) -> String {
-        if self.prefix.as_deref() == Some(QueueName::DEFAULT_PREFIX) { self.name.clone() } else { self.to_string() }
-    }
-}
-
-impl fmt::Display for QueueName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.prefix {
-            Some(prefix) => write!(f, "{prefix}:{}", self.name),
-            None => f.write_str(&self.name),
-        }
-    }
-}
 
 /// The current state of a queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 
 /// The prefix that BullMQ uses unless another is configured.
-pub const DEFAULT_PREFIX: &str = "bull";
+pub const DEFAULT_PREFIX: &str = QueueName::DEFAULT_PREFIX;
 
 /// Builds the Redis keys of one queue. Two keyspaces are equal if their bases are.
 #[derive(Clone, Debug)]

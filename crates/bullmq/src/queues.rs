@@ -9,7 +9,7 @@ use crate::scan::Scanner;
 use crate::servers::Servers;
 use crate::value::text;
 use crate::workers::Workers;
-use onceover_backend::{Error, ErrorKind, Omission, Page, Pages, Queue, async_trait};
+use onceover_backend::{Error, ErrorKind, Omission, Page, Pages, Queue, async_trait, resolve_queue};
 use redis::{Pipeline, cmd};
 
 /// Looks up a queue by its full name, or under the default prefix, without scanning.
@@ -76,6 +76,8 @@ pub async fn find(servers: &Servers, queue: &str) -> Result<Option<(Connection, 
     for (conn, base) in others.iter().filter(|_| found.is_empty()) {
         check_access(conn, base).await?;
     }
+    let closest = resolve_queue(queue, found.iter().map(|(_, keyspace)| keyspace.queue()));
+    found.retain(|(_, keyspace)| closest.contains(&keyspace.queue()));
     found.sort_by(|(_, a), (_, b)| a.cmp(b));
     found.dedup_by(|(_, a), (_, b)| a == b);
     let fail = |text| Err(Error::new(ErrorKind::InvalidInput, text));

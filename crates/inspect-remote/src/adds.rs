@@ -13,7 +13,7 @@ use onceover_explain::payload;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
 use onceover_explain::rows::add::{AddFacts, build_filter};
 use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, decision_code};
-use onceover_explain::rows::values::{Queue, payload_text};
+use onceover_explain::rows::values::payload_text;
 use onceover_explain::text::content::{text_or_size, undecided_note};
 use onceover_explain::text::decision::logged_remote_sentence;
 use onceover_explain::text::key::{expiry, stuck_cause};
@@ -46,7 +46,11 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
         counts.collapsed += count(AddsChip::Collapsed);
         counts.rejected += count(AddsChip::Rejected);
         counts.data_differs += count(AddsChip::DataDiffers);
-        let matches = if is_in(add, query.chip) { filter.decide(&cache.add_facts(seq, add, now)) } else { Some(false) };
+        let matches = if is_in(add, query.chip) {
+            filter.decide(&cache.add_facts(seq, add, &add.queue.id(), now))
+        } else {
+            Some(false)
+        };
         unsearched += u64::from(matches.is_none());
         if matches != Some(true) {
             continue;
@@ -203,8 +207,14 @@ fn is_in(add: &Add, selected: AddsChip) -> bool {
 }
 
 impl Cache {
-    fn add_facts<'a>(&'a self, seq: u64, add: &'a Add, now: i64) -> AddFacts<'a, impl Fn() -> Option<String>> {
-        add_facts(seq, add, Queue { display: self.names.display(&add.queue), name: &add.queue.name }, now)
+    fn add_facts<'a>(
+        &'a self,
+        seq: u64,
+        add: &'a Add,
+        queue: &'a str,
+        now: i64,
+    ) -> AddFacts<'a, impl Fn() -> Option<String>> {
+        add_facts(seq, add, self.names.label(&add.queue, queue), now)
     }
 
     fn add_row(&self, seq: u64, add: &Add) -> AddRow {
@@ -220,7 +230,8 @@ impl Cache {
             warn: true,
             kind: Some(FactKind::PayloadDiscarded),
         });
-        let facts = self.add_facts(seq, add, self.now());
+        let queue = add.queue.id();
+        let facts = self.add_facts(seq, add, &queue, self.now());
         let may_lack_key =
             (add.data.is_none() && add.client.is_none()) || facts.decision == DecisionCode::RejectedInvalid;
         let short = logged_remote_sentence(&Add { key: None, data: None, ..add.clone() });

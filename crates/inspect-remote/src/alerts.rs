@@ -49,6 +49,17 @@ impl Connection {
         self.cache().alerts.tracker = tracker;
     }
 
+    /// Records that every queue has been listed, which shows what the queue names in older alerts and samples refer to.
+    pub fn record_all_queues(&self) {
+        let (tracker, former_names) = {
+            let mut cache = self.cache();
+            cache.names.is_complete = true;
+            cache.revision += 1;
+            (cache.alerts.tracker.clone(), cache.names.former_names())
+        };
+        tracker.lock().rename_queues(&former_names);
+    }
+
     /// Reads the schedules of a few queues that may have changed.
     pub async fn check_schedules(&self) -> Result<(), Error> {
         let mut due: Vec<(Option<Instant>, QueueName)> = Vec::new();
@@ -186,7 +197,7 @@ fn check(cache: &Cache) -> Check {
         let count = |state| reported(state).unwrap_or_default();
         let waiting = count(JobState::Waiting) + count(JobState::Prioritized);
         QueueMetrics {
-            queue: cache.names.display(&queue.name).to_owned(),
+            queue: queue.name.id().into_owned(),
             waiting: reported(JobState::Waiting).and(reported(JobState::Prioritized)).map(|_| waiting),
             ready: if queue.is_paused == Some(true) { 0 } else { waiting },
             // Workers that the server does not report can run short jobs without ever being seen.

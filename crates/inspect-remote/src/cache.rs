@@ -2,6 +2,7 @@
 
 use crate::activity::Activity;
 use crate::alerts::ConnectionAlerts;
+use crate::first_read::FirstRead;
 use crate::key_limits::{KeyLimits, Tally};
 use crate::log::Log;
 use crate::names::Names;
@@ -58,6 +59,8 @@ pub struct CachedKey {
     /// Unique number that breaks ties when sorting.
     pub id: u64,
     pub key: Key,
+    /// Stored so that sorting can borrow it.
+    pub queue_id: Box<str>,
     pub read_at: Instant,
     /// The scan during which the key was last read.
     scan: u32,
@@ -111,6 +114,7 @@ pub struct Cache {
     clock: Option<(i64, Instant)>,
     /// When the poll in progress started.
     pub polling_since: Option<Instant>,
+    pub first_read: FirstRead,
     outage: Option<Outage>,
     pub keys: BTreeMap<KeyName, CachedKey>,
     pub limits: KeyLimits,
@@ -140,6 +144,10 @@ impl Cache {
     pub fn now(&self) -> i64 {
         let since = |at: Instant| i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX);
         self.clock.map_or(0, |(server_time, at)| server_time.saturating_add(since(at)))
+    }
+
+    pub fn has_clock(&self) -> bool {
+        self.clock.is_some()
     }
 
     /// Records the server's time and ends any outage.
@@ -232,7 +240,7 @@ impl Cache {
         *self.limits.cached.of(&key) += 1;
         self.last_id += 1;
         self.revision += 1;
-        self.keys.insert(name, CachedKey { id: self.last_id, key, read_at, scan });
+        self.keys.insert(name, CachedKey { id: self.last_id, queue_id: key.queue.id().into(), key, read_at, scan });
     }
 
     /// Removes a key without reporting it as freed.
@@ -273,7 +281,7 @@ impl Cache {
         self.named(&target.queue, &target.key).find(|held| generation(&held.key) == target.generation)
     }
 
-    /// Returns the cached key and then the cached job ID with this text. `queue` is the name that the UI displays.
+    /// Returns the cached key and then the cached job ID with this text.
     pub fn named(&self, queue: &str, text: &str) -> impl Iterator<Item = &CachedKey> {
         let find = |kind| self.keys.get(&(self.names.find(queue)?.clone(), text.to_owned(), kind));
         [KeyKind::Key, KeyKind::JobId].map(find).into_iter().flatten()

@@ -4,6 +4,7 @@ use crate::connection::{Connection, locked};
 use crate::history::record_removed;
 use crate::job::read;
 use crate::jobs::{backend_query, missing_jobs_note, parse_filter};
+use crate::names;
 use onceover_actions::jobs::CompletedJobs;
 use onceover_actions::{ActionError, Report, jobs as actions};
 use onceover_activity::{Ending, Outcome};
@@ -17,7 +18,6 @@ use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note}
 use onceover_explain::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::job::add_to_counts;
-use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::plan::{joined, notes};
 use onceover_explain::text::words::{backend_state_view, count};
 use serde_json::Value;
@@ -88,9 +88,8 @@ pub async fn apply(
     }
     let has_failed = report.has_failed() || (report.applied.is_empty() && !report.skipped.is_empty());
     let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };
-    let cache = connection.cache();
     let skipped = report.skipped.iter().take(SKIPPED_ROWS_MAX).map(|(job, reason)| Skipped {
-        id: qualified_id(cache.names.display(&job.queue), &job.id),
+        id: names::job_id(&job.queue, &job.id),
         queue: String::new(),
         reason: reason.message("job"),
     });
@@ -206,7 +205,8 @@ async fn find(connection: &Connection, selection: JobSelection) -> Result<Matche
     while let Some(batch) = pages.next().await? {
         let cache = connection.cache();
         for job in batch.rows {
-            let facts = cache.job_facts(&job);
+            let queue = job.queue.id();
+            let facts = cache.job_facts(&job, &queue);
             match filter.decide(&facts) {
                 Some(true) => {
                     matches.found.extend((matches.jobs.len() < SAMPLE_ROWS).then(|| facts.main_match(&filter)));
@@ -227,7 +227,6 @@ async fn find(connection: &Connection, selection: JobSelection) -> Result<Matche
 
 fn cached_job(connection: &Connection, name: &str) -> Option<Job> {
     let searches = locked(&connection.searches);
-    let cache = connection.cache();
     let mut rows = searches.iter().flat_map(|search| &search.rows);
-    rows.find(|job| qualified_id(cache.names.display(&job.queue), &job.id) == name).cloned()
+    rows.find(|job| names::job_id(&job.queue, &job.id) == name).cloned()
 }

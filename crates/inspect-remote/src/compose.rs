@@ -3,6 +3,7 @@
 use crate::changes::failed_change;
 use crate::connection::Connection;
 use crate::control::refresh;
+use crate::names;
 use crate::new_job::convert;
 use onceover_actions::adds;
 use onceover_activity::Ending;
@@ -15,7 +16,6 @@ use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{ActionResult, ApiError, BlockingKey, DryRun, RefusalCode};
 use onceover_explain::changes::jobs::NOT_REPLACEABLE;
 use onceover_explain::compose::check::{Invalid, invalid};
-use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::key::holder;
 use onceover_explain::text::words::{chip, code};
 
@@ -36,7 +36,7 @@ pub async fn send(connection: &Connection, add: &NewAdd, replaces: Option<&str>)
     };
     connection.cache().names.register(&target.queue);
     refresh(connection, &target.queue).await;
-    let job_id = Some(qualified_id(connection.cache().names.display(&target.queue), &report.result.job));
+    let job_id = Some(names::job_id(&target.queue, &report.result.job));
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
     Ok(ActionResult { job_id, ending, ..done(report.message) })
 }
@@ -123,13 +123,13 @@ pub async fn predict(backend: &dyn Backend, queue: &str, id: Option<&str>, key: 
 }
 
 /// Returns the key if it would deduplicate the add.
-pub fn blocking_key(connection: &Connection, key: &AddKey, held: &Key, system: System) -> Option<BlockingKey> {
+pub fn blocking_key(key: &AddKey, held: &Key, system: System) -> Option<BlockingKey> {
     let decide =
         |replace| predict_duplicate(&AddKey { dedup: Dedup { replace, ..key.dedup }, ..key.clone() }, held, system).0;
     decide(key.dedup.replace).filter(|decision| *decision != DecisionCode::Replaced)?;
     let can_replace = !key.is_from_rule && system != System::Bull && decide(true) == Some(DecisionCode::Replaced);
     Some(BlockingKey {
-        queue: connection.cache().names.display(&held.queue).to_owned(),
+        queue: held.queue.id().into_owned(),
         key: held.key.clone(),
         replaceable: held.owner.as_ref().filter(|_| can_replace).map(|owner| owner.id.clone()),
     })

@@ -152,6 +152,7 @@ impl Connection {
     }
 
     async fn query_queues(&self, query: QueueQuery) -> Result<Reply, ApiError> {
+        self.finish_first_read().await;
         Ok(match query {
             QueueQuery::Overview => Reply::Overview(Box::new(self.overview())),
             QueueQuery::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
@@ -210,12 +211,15 @@ impl Connection {
     }
 
     async fn poll(&self) -> PollResult {
-        let again_ms = match PollGuard::take(self) {
-            Some(guard) => guard.read().await,
-            None => CONTENDED_POLL_MS,
-        };
+        self.cache().first_read.record_poll_request();
+        let again_ms = self.try_poll().await.unwrap_or(CONTENDED_POLL_MS);
         let cache = self.cache();
         PollResult { revision: cache.revision, now: cache.now(), again_ms }
+    }
+
+    /// Polls, and returns the delay until the next poll in ms. Returns `None` if another request is polling.
+    pub async fn try_poll(&self) -> Option<u32> {
+        Some(PollGuard::take(self)?.read().await)
     }
 
     /// Rereads cached keys, and removes those that are no longer held.
@@ -291,7 +295,7 @@ impl Connection {
                 logged: cache.log.len() as u64,
                 keys: cache.keys.len() as u64,
                 jobs,
-                queues: cache.names.len() as u64,
+                queues: cache.queues.len() as u64,
                 attention: view.stuck.as_ref().map_or(0, |stuck| stuck.keys),
                 ..NavCounts::default()
             },

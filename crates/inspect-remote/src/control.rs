@@ -96,7 +96,7 @@ fn backend_state(request: &CleanRequest) -> Result<JobState, ApiError> {
     Ok(found.expect("the broker and the backends clean the same states"))
 }
 
-/// Reads a queue by its display name. Some servers forget a queue that has no jobs, so one that is still displayed counts.
+/// Reads a queue by its name. Some servers forget a queue that has no jobs, so one that is still displayed counts.
 async fn find(connection: &Connection, name: &str) -> Result<Option<Queue>, ApiError> {
     let displayed = connection.cache().names.find(name).map(ToString::to_string);
     let read = async {

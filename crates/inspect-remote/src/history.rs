@@ -40,17 +40,14 @@ pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<Hist
     let (mut curve, mut with_metrics) = (Series::new(period(query.period), now), BTreeSet::new());
     for queue in &sample.queues {
         let Some(counts) = counts_per_minute(connection, queue, curve.from.0).await? else { continue };
-        with_metrics.insert(connection.cache().names.display(queue).to_owned());
+        with_metrics.insert(queue.id().into_owned());
         for MinuteCount { at, failed, jobs } in counts {
             curve
                 .count(Timestamp(at), |tally| *(if failed { &mut tally.failed } else { &mut tally.completed }) += jobs);
         }
     }
     connection.refresh_alerts();
-    let name = query.queue.as_ref().map(|name| {
-        let names = &connection.cache().names;
-        names.find(name).map_or(name.as_str(), |queue| names.display(queue)).to_owned()
-    });
+    let name = query.queue.as_ref().map(|name| connection.cache().names.id(name));
     let (query, (tracker, _)) = (HistoryQuery { queue: name, ..query }, connection.tracker());
     let observed = tracker.lock().samples(&query);
     count_observed(&mut curve, &observed, &sample.retained, &with_metrics);
@@ -67,7 +64,7 @@ pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<Hist
     for add in cache.log.since(curve.from.0).filter(|add| query.queue.is_none() || sample.queues.contains(&add.queue)) {
         curve.count(Timestamp(add.at), |tally| tally.count_adds(decision_code(&add.decision), add.count));
     }
-    let queues = cache.queues.keys().map(|queue| cache.names.display(queue).to_owned()).collect();
+    let queues = cache.queues.keys().map(|queue| queue.id().into_owned()).collect();
     let uncounted = (sample.queues.len() - with_metrics.len()) as u64;
     let (mut view, adds_since) =
         (build_view(&curve, now, queues, notes(&cache, &sample, uncounted)), adds_since(connection, &cache));
@@ -117,7 +114,7 @@ fn finished_samples<'a>(cache: &Cache, jobs: impl Iterator<Item = &'a Job>, one:
             _ => continue,
         };
         if let Some(at) = job.finished_at {
-            samples.record(at, now + CLOCK_MARGIN_MS, cache.names.display(&job.queue), sample);
+            samples.record(at, now + CLOCK_MARGIN_MS, &job.queue.id(), sample);
         }
     }
     samples
@@ -156,11 +153,13 @@ async fn counts_per_minute(
 
 pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
     let (from, sample) = (query.from, sample(connection, query.queue.as_deref()).await?);
-    let (cache, mut hotspots) = (connection.cache(), Hotspots::new(query));
+    let cache = connection.cache();
+    let queue = query.queue.as_ref().map(|name| cache.names.id(name));
+    let mut hotspots = Hotspots::new(HotspotsQuery { queue, ..query });
     for job in &sample.jobs {
         let error = job.error.as_ref().map(text_or_size);
         hotspots.record_job(&FinishedJob {
-            queue: cache.names.display(&job.queue),
+            queue: &job.queue.id(),
             name: &job.name,
             started_at: job.started_at,
             finished_at: job.finished_at.unwrap_or_default(),
@@ -170,7 +169,7 @@ pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<H
     }
     for add in cache.log.since(from.min(cache.now())).filter(|add| is_deduplicated(decision_code(&add.decision))) {
         if let Some((_, name, kind)) = name_of_add(add) {
-            hotspots.record_duplicate(cache.names.display(&add.queue), &name, kind, add.at);
+            hotspots.record_duplicate(&add.queue.id(), &name, kind, add.at);
         }
     }
     Ok(hotspots.view())

@@ -4,6 +4,7 @@ use crate::adds::{chip_of, text};
 use crate::cache::Cache;
 use crate::connection::{Connection, locked};
 use crate::edit::data_mark;
+use crate::names;
 use onceover_actions::jobs::refusals;
 use onceover_backend::{Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState};
 use onceover_explain::api::request::JobPart;
@@ -14,7 +15,7 @@ use onceover_explain::api::view::{
 };
 use onceover_explain::query::limits::JOB_ADDS_MAX;
 use onceover_explain::rows::lifecycle::{attempt_outcome, split_at_due, wait_span};
-use onceover_explain::rows::values::{qualified_id, split_qualified_id};
+use onceover_explain::rows::values::split_qualified_id;
 use onceover_explain::text::blocker::{FailedJob, describe};
 use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::decision::logged_remote_sentence;
@@ -91,10 +92,9 @@ async fn blocker(connection: &Connection, job: &Job) -> Result<Option<BlockingJo
         _ => backend.job(&blocker.queue.to_string(), &blocker.id).await?,
     };
     let failed = child.map(|BackendJob { job, errors: attempts, .. }| {
-        let mut cache = connection.cache();
-        cache.names.register(&job.queue);
+        connection.cache().names.register(&job.queue);
         let error = errors(&attempts).into_iter().chain(errors(job.error.as_slice())).next();
-        FailedJob { id: qualified_id(cache.names.display(&job.queue), &job.id), name: job.name, error }
+        FailedJob { id: names::job_id(&job.queue, &job.id), name: job.name, error }
     });
     Ok(Some(describe(&blocker, failed)))
 }

@@ -2,6 +2,7 @@
 
 use crate::cache::Cache;
 use crate::connection::{Connection, locked};
+use crate::names;
 use onceover_backend::{
     Backend, Instant, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages, Queue,
 };
@@ -11,7 +12,6 @@ use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, REMOTE_SORTED_JOBS_MAX, SEARCH_TIME_MAX};
 use onceover_explain::rows::job::{Field, JobFacts, add_to_counts, count_in_state};
 use onceover_explain::rows::remote::{job_facts, strategy, ttl_ms};
-use onceover_explain::rows::values::{Queue as QueueLabel, qualified_id};
 use onceover_explain::text::content::{incomplete_note, text_or_size};
 use onceover_explain::text::words::{backend_state_view, count};
 use serde_json::Value;
@@ -65,10 +65,12 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
             search.rest = None;
             break;
         };
-        let cache = connection.cache();
+        let mut cache = connection.cache();
         search.scanned += batch.rows.len() as u64;
         for job in batch.rows {
-            let facts = cache.job_facts(&job);
+            cache.names.register(&job.queue);
+            let queue = job.queue.id();
+            let facts = cache.job_facts(&job, &queue);
             match filter.decide(&facts) {
                 Some(true) => {
                     search.found.push(facts.excerpt(&filter));
@@ -173,10 +175,10 @@ impl Cache {
 
     /// Sorts jobs as the local broker does.
     fn sort_jobs<T>(&self, rows: &mut [(&Job, T)], sort: JobsSort, reverse: bool) {
-        rows.sort_by_key(|&(job, _)| {
+        rows.sort_by_cached_key(|&(job, _)| {
             let state =
                 JobState::LISTED.iter().position(|state| *state == job.state).filter(|_| sort == JobsSort::State);
-            let queue = (sort == JobsSort::Queue).then(|| self.names.display(&job.queue));
+            let queue = (sort == JobsSort::Queue).then(|| job.queue.id());
             let failed_at = job.finished_at.filter(|_| sort == JobsSort::Failed && job.state == JobState::Failed);
             // Of two numeric IDs, the longer one is newer.
             (state, queue, Reverse((failed_at.or(job.added_at), job.id.len(), &job.id)))
@@ -191,7 +193,9 @@ impl Cache {
         let is_partial = |queue: &Queue| JobState::LISTED.iter().any(|state| !queue.counts.contains_key(state));
         match queue {
             Some(queue) => self.names.find(queue).and_then(|name| self.queues.get(name)).is_none_or(is_partial),
-            None => self.missing_queues_note().is_some() || self.queues.values().any(is_partial),
+            None => {
+                !self.names.is_complete || self.missing_queues_note().is_some() || self.queues.values().any(is_partial)
+            }
         }
     }
 
@@ -246,14 +250,15 @@ impl Cache {
         }
     }
 
-    pub fn job_facts<'a>(&'a self, job: &'a Job) -> JobFacts<'a> {
-        job_facts(job, QueueLabel { display: self.names.display(&job.queue), name: &job.queue.name }, self.now())
+    /// `queue` is the ID of the job's queue.
+    pub fn job_facts<'a>(&'a self, job: &'a Job, queue: &'a str) -> JobFacts<'a> {
+        job_facts(job, self.names.label(&job.queue, queue), self.now())
     }
 
     /// Builds a job's row. `options` is null in lists, where they are not loaded.
     pub fn job_row(&self, job: &Job, options: &Value) -> JobRow {
-        let error = job.error.as_ref().map(text_or_size);
-        let facts = JobFacts { error: error.as_deref(), ..self.job_facts(job) };
+        let (error, queue) = (job.error.as_ref().map(text_or_size), job.queue.id());
+        let facts = JobFacts { error: error.as_deref(), ..self.job_facts(job, &queue) };
         JobRow {
             attempts_max: options
                 .is_object()
@@ -273,7 +278,7 @@ impl Cache {
         JobKey {
             key: key.to_owned(),
             held: is_owner,
-            holder_id: owner.filter(|_| !is_owner).map(|owner| qualified_id(self.names.display(&job.queue), &owner.id)),
+            holder_id: owner.filter(|_| !is_owner).map(|owner| names::job_id(&job.queue, &owner.id)),
             ttl_ms: owner.filter(|_| is_owner).and_then(ttl_ms),
             expires_at: held.filter(|_| is_owner).and_then(Key::expires_at),
             strategy: owner.filter(|_| is_owner).and_then(strategy),

@@ -17,7 +17,6 @@ use onceover_explain::query::paging::Rank;
 use onceover_explain::rows::alert_codes::stuck_alert;
 use onceover_explain::rows::key::{self, Field, KeyFacts, ParsedQuery};
 use onceover_explain::rows::remote::{REPORTED_ALERTS, key_facts};
-use onceover_explain::rows::values::Queue as QueueLabel;
 use onceover_explain::text::content::undecided_note;
 use onceover_explain::text::key::{holder, missing_owner};
 use onceover_explain::text::queue::Obstacle;
@@ -161,7 +160,7 @@ fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
 
 fn freed_keys(cache: &Cache) -> Vec<ReleasedKey> {
     let convert = |freed: &FreedKey| ReleasedKey {
-        queue: cache.names.display(&freed.name.0).to_owned(),
+        queue: freed.name.0.id().into_owned(),
         key: freed.name.1.clone(),
         generation: freed.generation,
         reason: freed.reason.to_owned(),
@@ -176,14 +175,14 @@ impl Cache {
         held: &'a CachedKey,
         now: i64,
     ) -> KeyFacts<'a, impl Fn() -> (BackendState, Option<Strategy>)> {
-        let (key, stats, queue) = (&held.key, self.stats(name), self.names.display(&name.0));
+        let (key, stats) = (&held.key, self.stats(name));
         KeyFacts {
             id: held.id,
             last_add_at: Some(stats.last_at),
             deduplicated: stats.duplicates_of(key).map_or(stats.deduplicated, |adds| adds.count),
             extended: stats.extended,
             replaced: stats.replaced,
-            ..key_facts(key, QueueLabel { display: queue, name: &key.queue.name }, now)
+            ..key_facts(key, self.names.label(&key.queue, &held.queue_id), now)
         }
     }
 

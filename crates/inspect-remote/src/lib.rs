@@ -14,6 +14,7 @@ mod connection;
 mod connections;
 mod control;
 mod edit;
+mod first_read;
 mod flow;
 mod history;
 mod job;

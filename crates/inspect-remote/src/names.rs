@@ -1,40 +1,43 @@
-//! Display names of queues and jobs. A queue's prefix is shown only if another queue has the same name.
+//! Resolves the queue names in requests and filters. Rows never depend on this module, because they use [`QueueName::id`].
 
-use onceover_backend::QueueName;
-use std::collections::{BTreeMap, HashMap};
+use onceover_backend::{NameMatch, QueueName, resolve_queue};
+use onceover_explain::rows::values::{Queue as QueueLabel, qualified_id};
+use std::collections::HashMap;
 
-/// The display name of every queue seen so far.
+/// Returns the ID by which the UI refers to a job.
+pub fn job_id(queue: &QueueName, id: &str) -> String {
+    qualified_id(&queue.id(), id)
+}
+
+/// Every queue seen so far. A deleted queue remains, so that the ID in one of its rows cannot resolve to a namesake.
 #[derive(Debug, Default)]
 pub struct Names {
-    display: BTreeMap<QueueName, String>,
-    /// The first queue with each name.
-    first: HashMap<String, QueueName>,
+    /// Each queue and its qualified name, by its ID.
+    queues: HashMap<String, (QueueName, String)>,
+    /// The number of queues with each name.
+    namesakes: HashMap<String, usize>,
+    /// Whether the server's queues have all been listed once.
+    pub is_complete: bool,
 }
 
 impl Names {
-    /// Adds a queue, and updates the display names of queues with the same name.
     pub fn register(&mut self, queue: &QueueName) {
-        if self.display.contains_key(queue) {
-            return;
-        }
-        let first = self.first.entry(queue.name.clone()).or_insert_with(|| queue.clone());
-        if first == queue {
-            self.display.insert(queue.clone(), queue.name.clone());
-        } else {
-            self.display.extend([&*first, queue].map(|namesake| (namesake.clone(), namesake.to_string())));
+        let id = queue.id();
+        if !self.queues.contains_key(&*id) {
+            self.queues.insert(id.into_owned(), (queue.clone(), queue.to_string()));
+            *self.namesakes.entry(queue.name.clone()).or_default() += 1;
         }
     }
 
-    /// Returns an empty string for an unregistered queue.
-    pub fn display(&self, queue: &QueueName) -> &str {
-        self.display.get(queue).map_or("", String::as_str)
-    }
-
-    /// Finds a queue by its display name or its qualified name.
+    /// Returns the one queue that the text refers to, or `None` if only the backend can decide that.
     pub fn find(&self, text: &str) -> Option<&QueueName> {
-        let found =
-            self.display.iter().find(|(queue, display_name)| **display_name == text || queue.to_string() == text);
-        found.map(|(queue, _)| queue)
+        if let Some((queue, _)) = self.queues.get(text) {
+            return Some(queue);
+        }
+        let [queue] = resolve_queue(text, self.queues.values().map(|(queue, _)| queue))[..] else { return None };
+        // A queue that has not been listed yet could be a closer match.
+        let loosest = if self.is_complete { NameMatch::OtherPrefix } else { NameMatch::Qualified };
+        (queue.match_name(text)? <= loosest).then_some(queue)
     }
 
     /// Returns the qualified name to pass to the backend. An unknown name is returned unchanged.
@@ -42,8 +45,31 @@ impl Names {
         self.find(text).map_or_else(|| text.to_owned(), ToString::to_string)
     }
 
-    pub fn len(&self) -> usize {
-        self.display.len()
+    /// Returns the queue's ID. An unknown name is returned unchanged.
+    pub fn id(&self, text: &str) -> String {
+        self.find(text).map_or_else(|| text.to_owned(), |queue| queue.id().into_owned())
+    }
+
+    /// Returns a queue's ID, and the other name that selects it in a filter. That is never another queue's ID.
+    pub fn label<'a>(&'a self, queue: &'a QueueName, id: &'a str) -> QueueLabel<'a> {
+        let name = match self.queues.get(&queue.name) {
+            None => &queue.name,
+            Some((owner, qualified)) if owner == queue && self.has_namesakes(queue) => qualified,
+            Some(_) => id,
+        };
+        QueueLabel { display: id, name }
+    }
+
+    /// Returns the name under which version 0.3 saved each queue's alerts and history, with the queue's ID, where they differ.
+    pub fn former_names(&self) -> Vec<(String, String)> {
+        let names = self.queues.iter().map(|(id, (queue, qualified))| {
+            (if self.has_namesakes(queue) { qualified.clone() } else { queue.name.clone() }, id.clone())
+        });
+        names.filter(|(former, _)| !self.queues.contains_key(former)).collect()
+    }
+
+    fn has_namesakes(&self, queue: &QueueName) -> bool {
+        self.namesakes.get(&queue.name).is_some_and(|queues| *queues > 1)
     }
 }
 

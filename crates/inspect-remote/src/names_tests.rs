@@ -1,4 +1,4 @@
-//! Display names of queues, and qualified job IDs.
+//! Resolving queue names, and qualified job IDs.
 
 use super::*;
 use onceover_explain::rows::values::{qualified_id, split_qualified_id};
@@ -8,17 +8,27 @@ fn queue(prefix: &str, name: &str) -> QueueName {
 }
 
 #[test]
-fn a_prefix_is_shown_only_for_ambiguous_names() {
+fn a_bare_name_reaches_another_prefix_only_if_no_closer_queue_can_exist() {
     let mut names = Names::default();
-    names.register(&queue("bull", "orders"));
-    assert_eq!(names.display(&queue("bull", "orders")), "orders");
     names.register(&queue("shop:{eu}", "orders"));
-    names.register(&queue("bull", "mails"));
-    assert_eq!(names.display(&queue("bull", "orders")), "bull:orders");
-    assert_eq!((names.display(&queue("bull", "mails")), names.len()), ("mails", 3));
-    assert_eq!(names.find("shop:{eu}:orders"), Some(&queue("shop:{eu}", "orders")));
-    assert_eq!((names.qualified("mails").as_str(), names.qualified("new").as_str()), ("bull:mails", "new"));
     assert_eq!(names.find("orders"), None);
+    names.is_complete = true;
+    assert_eq!(names.id("orders"), "shop:{eu}:orders");
+    names.register(&queue("other", "orders"));
+    assert_eq!(names.find("orders"), None);
+    names.register(&queue("bull", "orders"));
+    assert_eq!([names.qualified("orders"), names.id("bull:orders"), names.id("new")], ["bull:orders", "orders", "new"]);
+}
+
+#[test]
+fn former_names_have_a_prefix_only_among_namesakes() {
+    let mut names = Names::default();
+    for (prefix, name) in [("bull", "orders"), ("shop", "orders"), ("shop", "mail"), ("bull", "sync")] {
+        names.register(&queue(prefix, name));
+    }
+    let mut renamed: Vec<_> = names.former_names().iter().map(|(former, id)| format!("{former} {id}")).collect();
+    renamed.sort();
+    assert_eq!(renamed, ["bull:orders orders", "mail shop:mail"]);
 }
 
 #[test]

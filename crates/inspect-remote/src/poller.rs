@@ -101,6 +101,7 @@ impl Poller {
     pub async fn poll(&mut self, connection: &Connection) -> u32 {
         let result = self.read(connection).await;
         connection.cache().record_poll(result.is_ok() && self.sees_changes());
+        connection.cache().first_read.record_poll(result.is_ok() && self.is_busy());
         match result {
             Ok(()) if self.is_busy() => BUSY_MS,
             Ok(()) => IDLE_MS,
@@ -211,6 +212,7 @@ impl Poller {
         if self.has_all_queues != had_all_queues {
             // Keys that were read before their queue was first reported could have changed unnoticed.
             self.keys_checked_at = None;
+            connection.record_all_queues();
         }
         Ok(())
     }

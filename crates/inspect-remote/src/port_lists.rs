@@ -3,12 +3,12 @@
 use crate::Connections;
 use onceover_backend::{
     Add, AddsMode, Backend, Content, Error, ErrorKind, Guarded, Job, JobField, JobState, JobsQuery, Key, KeyKind,
-    Omission, Pages, QueueName, Result,
+    Omission, Pages, QueueName, QueueSystem, Result,
 };
 use onceover_connect::ServerUrl;
 use onceover_explain::text::content::incomplete_note;
 use onceover_explain::text::decision::remote_sentence;
-use onceover_redis_server::{RedisPort, has_name};
+use onceover_redis_server::RedisPort;
 use serde_json::{Value, json};
 
 /// Each list is oldest first, and fails unless it is complete.
@@ -28,8 +28,8 @@ impl<'a> PortLists<'a> {
     /// Part of the log cannot be read.
     pub async fn adds(&self) -> Result<Vec<Value>> {
         let mut adds = Vec::new();
-        for backend in self.connect().await? {
-            adds.extend(self.read(backend.adds(None, AddsMode::Past), "add", |add| &add.queue).await?);
+        for database in self.connect().await? {
+            adds.extend(database.read(database.backend.adds(None, AddsMode::Past), "add", |add| &add.queue).await?);
         }
         adds.sort_by_key(|add| add.id.parse::<u64>().ok());
         Ok(adds.iter().map(add_row).collect())
@@ -39,8 +39,8 @@ impl<'a> PortLists<'a> {
     /// Part of the data cannot be read.
     pub async fn keys(&self) -> Result<Vec<Value>> {
         let mut keys = Vec::new();
-        for backend in self.connect().await? {
-            keys.extend(self.read(backend.keys(None), "key", |key| &key.queue).await?);
+        for database in self.connect().await? {
+            keys.extend(database.read(database.backend.keys(None), "key", |key| &key.queue).await?);
         }
         keys.sort_by_cached_key(|key| key.owner.as_ref().map(|owner| (owner.added_at, owner.id.parse::<u64>().ok())));
         Ok(keys.iter().filter(|key| key.kind == KeyKind::Key).filter_map(key_row).collect())
@@ -50,8 +50,8 @@ impl<'a> PortLists<'a> {
     /// Part of the data cannot be read.
     pub async fn jobs(&self) -> Result<Vec<Value>> {
         let mut rows = Vec::new();
-        for backend in self.connect().await? {
-            let mut jobs = self.read(backend.jobs(JobsQuery::default()), "job", |job| &job.queue).await?;
+        for database in self.connect().await? {
+            let mut jobs = database.read(database.backend.jobs(JobsQuery::default()), "job", |job| &job.queue).await?;
             jobs.sort_by_cached_key(|job| (job.added_at, job.id.parse::<u64>().ok()));
             for job in jobs {
                 let is_loaded = job.error.iter().chain([&job.data]).all(Content::is_loaded);
@@ -60,7 +60,7 @@ impl<'a> PortLists<'a> {
                     continue;
                 }
                 let fields = [JobField::Data, JobField::Result, JobField::Errors];
-                let detail = backend.load_job(&job.queue.to_string(), &job.id, &fields).await?;
+                let detail = database.backend.load_job(&job.queue.to_string(), &job.id, &fields).await?;
                 rows.extend(detail.map(|detail| job_row(&detail.job, detail.result.as_ref())));
             }
         }
@@ -68,18 +68,34 @@ impl<'a> PortLists<'a> {
     }
 
     /// Connects to each database that has received an add.
-    async fn connect(&self) -> Result<Vec<Guarded>> {
-        let (status, mut backends) = (self.port.status(), Vec::new());
-        let Some(address) = status.address else { return Ok(backends) };
+    async fn connect(&self) -> Result<Vec<Database>> {
+        let (status, mut databases) = (self.port.status(), Vec::new());
+        let Some(address) = status.address else { return Ok(databases) };
+        let name = self.queue.map(str::to_owned);
+        let named = self.port.call(move |server| name.map(|name| server.queues_named(&name))).await;
+        let Some(named) = named else { return Ok(databases) };
         for database in status.usage.databases {
+            let queues = named.as_ref().map(|queues| {
+                let stored = queues.iter().filter(|queue| queue.system == QueueSystem::BullMq { database });
+                stored.map(|queue| queue.name.to_string()).collect()
+            });
             let url = ServerUrl::parse(&format!("redis://{address}/{database}"))?;
-            backends.push(onceover_connect::open(&url.or_password(self.port.password())).await?);
+            let backend = onceover_connect::open(&url.or_password(self.port.password())).await?;
+            databases.push(Database { backend, queues });
         }
-        Ok(backends)
+        Ok(databases)
     }
+}
 
+struct Database {
+    backend: Guarded,
+    /// The qualified names of the queues to list, or `None` for all.
+    queues: Option<Vec<String>>,
+}
+
+impl Database {
     async fn read<T>(&self, mut pages: Box<dyn Pages<T>>, noun: &str, queue: fn(&T) -> &QueueName) -> Result<Vec<T>> {
-        let is_wanted = |row: &T| self.queue.is_none_or(|name| has_name(queue(row).to_string().as_bytes(), name));
+        let is_wanted = |row: &T| self.queues.as_ref().is_none_or(|names| names.contains(&queue(row).to_string()));
         let mut rows = Vec::new();
         while let Some(page) = pages.next().await? {
             rows.extend(page.rows.into_iter().filter(is_wanted));

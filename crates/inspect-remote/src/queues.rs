@@ -55,7 +55,7 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     };
     let rate = queue.limits.rate.map(|rate| RateLimit { max: rate.max, duration_ms: rate.duration_ms });
     QueueRow {
-        name: cache.names.display(&queue.name).to_owned(),
+        name: queue.name.id().into_owned(),
         waiting,
         active: jobs_in(JobState::Active),
         delayed: jobs_in(JobState::Delayed),
@@ -118,7 +118,7 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
     // A server need not list a queue that has a schedule but no jobs yet.
     schedules.iter().for_each(|schedule| cache.names.register(&schedule.queue));
     let all = schedules.len() as u64;
-    let mut rows: Vec<ScheduleRow> = schedules.iter().map(|schedule| schedule_row(&cache, schedule)).collect();
+    let mut rows: Vec<ScheduleRow> = schedules.iter().map(schedule_row).collect();
     rows.retain(|row| word.is_in(row.name.as_bytes()) || word.is_in(row.queue.as_bytes()));
     match query.sort {
         SchedulesSort::Name => rows.sort_by(|a, b| a.name.cmp(&b.name)),
@@ -170,11 +170,11 @@ async fn read_schedules(connection: &Connection) -> Result<(Vec<Schedule>, Vec<O
     Ok((schedules, omissions))
 }
 
-fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
+fn schedule_row(schedule: &Schedule) -> ScheduleRow {
     let every = schedule.every_ms.and_then(|every| i64::try_from(every).ok());
     ScheduleRow {
         name: schedule.id.clone(),
-        queue: cache.names.display(&schedule.queue).to_owned(),
+        queue: schedule.queue.id().into_owned(),
         job_name: schedule.name.clone().unwrap_or_default(),
         pattern: schedule.pattern.clone(),
         words: every.map_or_else(String::new, |every| describe(&Timing::Every(Millis(every)))),

@@ -40,11 +40,7 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
             protected = keys.extract_if(.., |key| loses_deferred_add(key)).count() as u64;
             let refs = keys
                 .iter()
-                .map(|key| KeyRef {
-                    owner_state: Some(owner_state(key)),
-                    seen_ttl: seen_ttl(key),
-                    ..reference(&cache, key)
-                })
+                .map(|key| KeyRef { owner_state: Some(owner_state(key)), seen_ttl: seen_ttl(key), ..reference(key) })
                 .collect();
             (keys, refs, more)
         }
@@ -79,9 +75,9 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
     })
 }
 
-fn reference(cache: &Cache, key: &Key) -> KeyRef {
+fn reference(key: &Key) -> KeyRef {
     KeyRef {
-        queue: cache.names.display(&key.queue).to_owned(),
+        queue: key.queue.id().into_owned(),
         key: key.key.clone(),
         owner_id: key.owner.as_ref().map_or_else(String::new, |owner| owner.id.clone()),
         generation: generation(key),
@@ -212,9 +208,8 @@ pub async fn release_many(
     let message = released.message() + &report.unknown_note("key");
     let has_failed = report.has_failed() || (report.applied.is_empty() && !skipped.is_empty());
     let result = if has_failed { refused(RefusalCode::Changed, message) } else { done(message) };
-    let cache = connection.cache();
     let undoable = report.applied.iter().filter(|key| can_restore(&connection.backend, key));
-    let undo: Vec<KeyRef> = undoable.map(|key| reference(&cache, key)).collect();
+    let undo: Vec<KeyRef> = undoable.map(reference).collect();
     let undo = (!undo.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: undo })));
     skipped.truncate(SKIPPED_ROWS_MAX);
     Ok(ActionResult { ending: Some(report.ending(!skipped.is_empty())), left_alone: skipped, undo, ..result })
@@ -245,8 +240,8 @@ async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key
     refresh(connection, outdated(&report)).await;
     let cache = connection.cache();
     skipped.extend(report.skipped.iter().map(|(key, reason)| match reason {
-        SkipReason::Stale => stale(&cache, &reference(&cache, key)),
-        SkipReason::Refused(reason) => skipped_row(&reference(&cache, key), reason.clone()),
+        SkipReason::Stale => stale(&cache, &reference(key)),
+        SkipReason::Refused(reason) => skipped_row(&reference(key), reason.clone()),
     }));
     Ok((report, skipped))
 }
@@ -280,7 +275,7 @@ pub async fn restore(connection: &Connection, refs: Vec<KeyRef>) -> Result<Actio
     changed.extend(report.unknown.iter().map(|(key, _)| key.clone()));
     refresh(connection, changed).await;
     for (key, reason) in &report.skipped {
-        skipped.push(skipped_row(&reference(&connection.cache(), key), actions::restore_skip_message(key, reason)));
+        skipped.push(skipped_row(&reference(key), actions::restore_skip_message(key, reason)));
     }
     let error = report.error.as_ref().map(|error| error.message.as_str());
     let message = match &skipped[..] {

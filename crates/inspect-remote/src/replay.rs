@@ -4,6 +4,7 @@ use crate::changes::failed_change;
 use crate::compose::{Prediction, blocking_key, predict};
 use crate::connection::Connection;
 use crate::job::read;
+use crate::names;
 use onceover_actions::adds;
 use onceover_activity::Ending;
 use onceover_backend::{self as backend, Backend, Capability, JobState, ReplaySource};
@@ -13,7 +14,6 @@ use onceover_explain::api::view::{
     Action, ActionResult, ApiError, ApiErrorCode, JobCounts, JobsPreview, RefusalCode, ReplayPrediction,
 };
 use onceover_explain::query::plan_store::Subject;
-use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::plan::joined;
 use onceover_explain::text::words::is_deduplicated;
 use serde_json::Value;
@@ -77,7 +77,7 @@ async fn predict_replay(connection: &Connection, plan: &backend::ReplayJob) -> R
         let why = "This add will be deferred until the job that holds the key finishes.".to_owned();
         return Ok(ReplayPrediction { why, is_duplicate: false, blocking_key: None });
     }
-    let blocking_key = held.and_then(|(key, system)| blocking_key(connection, &add, &key, system));
+    let blocking_key = held.and_then(|(key, system)| blocking_key(&add, &key, system));
     Ok(ReplayPrediction { why, is_duplicate: decision.is_some_and(is_deduplicated), blocking_key })
 }
 
@@ -112,7 +112,7 @@ pub async fn apply(
         Err(error) => return failed_change(error),
     };
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
-    let job_id = Some(qualified_id(connection.cache().names.display(&queue), &report.result.job));
+    let job_id = Some(names::job_id(&queue, &report.result.job));
     let result =
         if report.is_created { done(report.message) } else { refused(RefusalCode::NotPossible, report.message) };
     Ok(ActionResult { job_id, ending, ..result })

@@ -8,7 +8,7 @@ use onceover_explain::api::view::{ApiError, Diagnosis, WhySearch};
 use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::diagnosis::{Context, add_doubts, diagnose, needs_fix, shorten};
 
-/// Answers for one queue, or for the queues in which the text is in use. The answers name queues as the UI displays them.
+/// Answers for one queue, or for the queues in which the text is in use. The answers name queues by their IDs.
 pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) -> Result<WhySearch, ApiError> {
     let backend = &connection.backend;
     let mut found = match queue {
@@ -22,7 +22,7 @@ pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) ->
     for why in &mut found.answers {
         let queue = QueueName { prefix: why.prefix.take(), name: why.queue.clone() };
         cache.names.register(&queue);
-        cache.names.display(&queue).clone_into(&mut why.queue);
+        why.queue = queue.id().into_owned();
     }
     Ok(found)
 }
@@ -34,7 +34,7 @@ async fn likely_queues(connection: &Connection, text: &str) -> Result<Vec<QueueN
         queues = connection.backend.known_queues().await?;
     }
     let cache = connection.cache();
-    queues.sort_by_cached_key(|queue| cache.named(&queue.to_string(), text).next().is_none());
+    queues.sort_by_cached_key(|queue| cache.named(&queue.id(), text).next().is_none());
     Ok(queues)
 }
 
@@ -66,10 +66,11 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
     add_doubts(&mut diagnosis, &doubts);
     let names = flow_names(connection, key).await?;
     shorten(&mut diagnosis, key, names.as_ref().map(|names| names.each_ref().map(String::as_str)));
-    let cache = connection.cache();
+    let mut cache = connection.cache();
+    let child = key.owner.as_ref().and_then(|owner| owner.blocked_by.as_ref());
+    child.iter().map(|child| &child.queue).chain([&key.queue]).for_each(|queue| cache.names.register(queue));
     for fix in &mut diagnosis.fixes {
-        let queue = cache.names.find(&fix.queue).map_or(fix.queue.as_str(), |queue| cache.names.display(queue));
-        fix.job = qualified_id(queue, &fix.job);
+        fix.job = qualified_id(&cache.names.id(&fix.queue), &fix.job);
     }
     Ok(Some(diagnosis))
 }

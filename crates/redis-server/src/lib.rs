@@ -25,7 +25,7 @@ pub use crate::limits::Limits;
 pub use crate::listener::{Listener, StartError};
 pub use crate::port::{PortStatus, RedisPort};
 pub use crate::server::{Progress, Server};
-pub use crate::testing::{RedisWorkload, has_name};
+pub use crate::testing::RedisWorkload;
 
 #[cfg(test)]
 mod listener_tests;

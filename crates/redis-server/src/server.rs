@@ -10,6 +10,7 @@ use crate::recovery::Storage;
 use crate::resp::ParseError;
 use crate::state::State;
 use crate::testing::RedisWorkload;
+use onceover_backend::QueueIdentity;
 use onceover_broker::testing::PendingFault;
 use onceover_keyspace::{Change, Error, Keyspace, Reply};
 use onceover_lua::Scripts;
@@ -304,6 +305,11 @@ impl Server {
         state.keyspace.set_time(now);
         drop(state);
         self.release_if_committed();
+    }
+
+    /// Returns the queues that a test means by this name.
+    pub fn queues_named(&mut self, name: &str) -> Vec<QueueIdentity> {
+        self.executor.state().queues_named(name)
     }
 
     /// Returns the unfinished work in one queue or in all queues.

@@ -1,5 +1,6 @@
 <!-- @component Jobs of all queues or of one, by state. Failed jobs are the dead letters. -->
 <script lang="ts">
+  import { untrack } from 'svelte';
   import type { JobCounts } from '../bindings/JobCounts';
   import type { JobRow } from '../bindings/JobRow';
   import type { JobState } from '../bindings/JobState';
@@ -156,6 +157,11 @@
       limit: PAGE_ROWS,
     }),
   );
+  // A link can name a queue with or without its prefix, but the queue's strip and its navigation entry need its ID.
+  $effect(() => {
+    const id = pager.rows[0]?.queue;
+    untrack(() => queue && id && id !== queue && !pager.isResetting && setParams({ queue: id }));
+  });
   const unsorted = $derived(pager.last?.unsorted);
   const counts = $derived(pager.last?.countsUnknown ? undefined : pager.last?.counts);
   const chips = $derived([

@@ -159,7 +159,7 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
     }
 
     fn has_word(&self, word: &Needle) -> bool {
-        any_has_word([self.queue.map(|queue| queue.display), self.key, self.name], word)
+        any_has_word([self.queue.map(Queue::shortest), self.key, self.name], word)
             || self.ids().any(|id| id.has_word(word))
             || self.data.is_some_and(|data| data.has_word(word))
     }

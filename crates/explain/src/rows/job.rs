@@ -171,7 +171,7 @@ impl JobFacts<'_> {
 
     /// Returns the queue name unless the word is from `--find`, which does not search it.
     fn searched_queue(&self, word: &Needle) -> Option<&str> {
-        (!word.is_plain()).then_some(self.queue.display)
+        (!word.is_plain()).then_some(self.queue.shortest())
     }
 
     fn shows(&self, word: &Needle) -> bool {

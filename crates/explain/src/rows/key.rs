@@ -177,7 +177,7 @@ impl<O: Fn() -> (JobState, Option<Strategy>)> Row<Field> for KeyFacts<'_, O> {
     }
 
     fn has_word(&self, word: &Needle) -> bool {
-        any_has_word([Some(self.key), Some(self.queue.display)], word)
+        any_has_word([Some(self.key), Some(self.queue.shortest())], word)
             || self.owner_id.is_some_and(|id| id.has_word(word))
     }
 

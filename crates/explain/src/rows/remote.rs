@@ -17,7 +17,7 @@ pub const UNREPORTED_ADD_FIELDS: [add::Field; 3] = [add::Field::Latency, add::Fi
 
 pub fn job_facts<'a>(job: &'a Job, queue: Queue<'a>, now: i64) -> JobFacts<'a> {
     JobFacts {
-        id: Id::Remote { queue: queue.display, id: &job.id },
+        id: Id::Remote { queue, id: &job.id },
         queue,
         name: &job.name,
         state: job.state,
@@ -51,7 +51,7 @@ pub fn key_facts<'a>(
         kind: if key.kind == BackendKind::JobId { KeyKind::JobId } else { KeyKind::Dedup },
         queue,
         key: &key.key,
-        owner_id: owner.map(|owner| Id::Remote { queue: queue.display, id: &owner.id }),
+        owner_id: owner.map(|owner| Id::Remote { queue, id: &owner.id }),
         owner: move || {
             let strategy = owner.filter(|_| key.kind == BackendKind::Key).and_then(strategy);
             (owner.map_or(JobState::Gone, |owner| owner.state), strategy)
@@ -77,7 +77,7 @@ pub fn add_facts<'a>(seq: u64, add: &'a Add, queue: Queue<'a>, now: i64) -> AddF
         name: add.name.as_deref(),
         key: add.key.as_deref(),
         requested_id: add.requested_id.as_ref().or(duplicate_id).map(|id| Id::Text(id)),
-        job: add.job.as_ref().map(|id| Id::Remote { queue: queue.display, id }),
+        job: add.job.as_ref().map(|id| Id::Remote { queue, id }),
         decision: decision_code(&add.decision),
         client: || add.client.clone(),
         data: add.data.as_ref().map(Data::Json),

@@ -16,8 +16,9 @@ pub type Predicate<'a> = &'a mut dyn FnMut(&str) -> bool;
 
 #[derive(Clone, Copy)]
 pub struct Queue<'a> {
-    /// The name in lists, which has a prefix if another queue has the same name.
+    /// The queue's ID, which lists show.
     pub display: &'a str,
+    /// Another name that selects the queue in a filter.
     pub name: &'a str,
 }
 
@@ -25,6 +26,11 @@ impl<'a> Queue<'a> {
     #[must_use]
     pub fn named(name: &'a str) -> Queue<'a> {
         Queue { display: name, name }
+    }
+
+    /// Returns the name in which words are searched. A prefix that all queues share would match every row.
+    pub(crate) fn shortest(self) -> &'a str {
+        if self.name.len() < self.display.len() { self.name } else { self.display }
     }
 
     pub(crate) fn matches(self, is: Predicate<'_>) -> bool {
@@ -37,7 +43,7 @@ impl<'a> Queue<'a> {
 pub enum Id<'a> {
     Local(&'a JobId),
     Text(&'a str),
-    Remote { queue: &'a str, id: &'a str },
+    Remote { queue: Queue<'a>, id: &'a str },
 }
 
 impl Id<'_> {
@@ -52,7 +58,7 @@ impl Id<'_> {
             }
             Id::Text(id) => is(id),
             // Links in the UI use the qualified ID, and users type the plain one.
-            Id::Remote { queue, id } => is(id) || is(&qualified_id(queue, id)),
+            Id::Remote { queue, id } => is(id) || queue.matches(&mut |name| is(&qualified_id(name, id))),
         }
     }
 
@@ -79,7 +85,7 @@ impl fmt::Display for Id<'_> {
         match self {
             Id::Local(id) => id.fmt(formatter),
             Id::Text(id) => formatter.write_str(id),
-            Id::Remote { queue, id } => formatter.write_str(&qualified_id(queue, id)),
+            Id::Remote { queue, id } => formatter.write_str(&qualified_id(queue.display, id)),
         }
     }
 }

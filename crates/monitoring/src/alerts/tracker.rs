@@ -15,7 +15,7 @@ use onceover_explain::api::view::{
     RefusalCode,
 };
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use strum::VariantArray;
 
@@ -58,6 +58,8 @@ pub struct Tracker {
     file: AlertFile,
     /// The local broker counts its finished jobs itself, and keeps its muted causes in its database.
     is_local: bool,
+    /// The queue names that a remote server's part of the file had before the first check.
+    stored_queues: HashSet<String>,
     monitor: Monitor,
     log: AlertLog,
     sampler: Sampler,
@@ -86,8 +88,9 @@ impl Tracker {
         Tracker { file, is_local: true, ..Tracker::default() }
     }
 
-    pub fn remote(file: AlertFile) -> Tracker {
-        Tracker { file, ..Tracker::default() }
+    pub fn remote(mut file: AlertFile) -> Tracker {
+        // Reading the alerts reports any error.
+        Tracker { stored_queues: file.queues().unwrap_or_default(), file, ..Tracker::default() }
     }
 
     /// Processes a check, and saves if an alert started or ended or a save is due.
@@ -162,6 +165,16 @@ impl Tracker {
         if !samples.is_empty() {
             self.sampler.unsaved.merge(samples);
             self.save();
+        }
+    }
+
+    /// Moves saved alerts, mutes and samples from each former queue name to the current one. If both names were in the file, they
+    /// belong to different queues.
+    pub fn rename_queues(&mut self, names: &[(String, String)]) {
+        let stored = std::mem::take(&mut self.stored_queues);
+        for (old, new) in names.iter().filter(|(old, new)| stored.contains(old) && !stored.contains(new)) {
+            self.save_error = self.file.rename_queue(old, new).err().map(|error| error.to_string());
+            self.load_mutes();
         }
     }
 

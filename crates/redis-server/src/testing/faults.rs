@@ -1,14 +1,17 @@
 //! Injects faults into the scripts that add and complete jobs.
 
-use super::{QueueKeys, has_name};
+use super::QueueKeys;
 use crate::state::State;
 use onceover_engine::model::fault::Fault;
 
 impl State {
     /// Uses up one of a queue's faults, and returns whether there was one.
     pub(crate) fn take_fault(&mut self, queue: &[u8], fault: Fault) -> bool {
+        let db = self.client().db;
+        let mut pending: Vec<_> = self.testing.iter().flat_map(|testing| testing.faults.keys().cloned()).collect();
+        pending.retain(|(name, kind)| *kind == fault && self.is_named(db, queue, name));
         let mut faults = self.testing.iter_mut().flat_map(|testing| &mut testing.faults);
-        let found = faults.find(|((name, kind), count)| *kind == fault && **count > 0 && has_name(queue, name));
+        let found = faults.find(|(key, count)| **count > 0 && pending.contains(key));
         found.map(|(_, count)| *count -= 1).is_some()
     }
 

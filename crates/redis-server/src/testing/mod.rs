@@ -4,6 +4,7 @@
 
 mod clock_step;
 mod faults;
+mod names;
 mod workload;
 
 pub use workload::RedisWorkload;
@@ -82,10 +83,4 @@ impl QueueKeys<'_> {
     fn is_locked(&mut self, id: &[u8]) -> bool {
         self.count("exists", [id, b":lock"].concat(), &[]) > 0
     }
-}
-
-/// Returns whether a test's name for a queue refers to `queue`, such as `bull:mail` or `bull:mail:`. The name may leave out `bull`.
-pub fn has_name(queue: &[u8], name: &str) -> bool {
-    let before = queue.strip_suffix(b":").unwrap_or(queue).strip_suffix(name.as_bytes());
-    before.is_some_and(|before| before.is_empty() || before.ends_with(b":"))
 }

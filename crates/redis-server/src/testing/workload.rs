@@ -1,8 +1,9 @@
 //! Finds the jobs that workers have yet to process, and the next time at which more become due.
 
-use super::{QueueKeys, has_name};
+use super::QueueKeys;
 use crate::client::Client;
 use crate::state::State;
+use onceover_backend::{QueueIdentity, resolve_queue};
 use onceover_broker::testing::{ACTIVE_IDS_MAX, BusyQueue, Obstacle, Workload};
 use onceover_engine::time::Millis;
 use onceover_keyspace::{Bytes, Reply};
@@ -15,14 +16,14 @@ pub struct RedisWorkload {
     pub jobs: Workload,
     /// A reply is unsent, or a worker or `QueueEvents` has not returned to waiting, so its listeners may not have run.
     pub is_settling: bool,
-    /// The key prefix of each worker's queue.
-    workers: Vec<Bytes>,
+    /// The queues that have a worker.
+    workers: Vec<QueueIdentity>,
 }
 
 impl RedisWorkload {
     #[must_use]
     pub fn has_worker(&self, queue: &str) -> bool {
-        self.workers.iter().any(|prefix| has_name(prefix, queue))
+        !resolve_queue(queue, &self.workers).is_empty()
     }
 }
 
@@ -30,10 +31,11 @@ impl State {
     /// Also wakes the workers of due jobs, because their clock may have moved after the broker's.
     pub(crate) fn workload(&mut self, only: Option<&str>) -> RedisWorkload {
         let queues = self.testing.as_ref().map(|testing| testing.queues.clone()).unwrap_or_default();
-        let awaited = self.clients.values().filter_map(|client| client.last_wait.as_deref());
-        let workers = awaited.filter_map(|key| key.strip_suffix(b"marker").or(key.strip_suffix(b"wait")));
-        let mut found = RedisWorkload { workers: workers.map(Bytes::from).collect(), ..RedisWorkload::default() };
+        let only = only.map(|name| self.queues_named(name));
+        let workers = self.worker_prefixes().iter().map(|(db, prefix)| self.identify(*db, prefix)).collect();
+        let mut found = RedisWorkload { workers, ..RedisWorkload::default() };
         for ((db, prefix), was_limited) in queues {
+            let is_selected = only.as_ref().is_none_or(|named| named.contains(&self.identify(db, &prefix)));
             let followers = |names: &[&str]| -> Vec<&Client> {
                 let is_followed = |key: &Bytes| {
                     key.strip_prefix(&*prefix).is_some_and(|name| names.iter().any(|wanted| wanted.as_bytes() == name))
@@ -46,7 +48,7 @@ impl State {
             let was_limited = was_limited && queue.is_bullmq();
             let jobs = Jobs::read(&mut queue, self.now, was_limited);
             jobs.next_due.into_iter().for_each(|wait| found.jobs.record_due(wait));
-            if only.is_some_and(|name| !has_name(&prefix, name)) {
+            if !is_selected {
                 continue;
             }
             // A worker that has reached its rate limit sleeps instead of waiting on the server.

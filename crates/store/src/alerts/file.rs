@@ -5,6 +5,7 @@ use crate::connect::create_folder;
 use crate::lock_file::{owner_only_options, with_suffix};
 use onceover_engine::model::history::Period;
 use rusqlite::{Connection, ErrorCode, OpenFlags, Row, TransactionBehavior, params};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -209,6 +210,24 @@ impl AlertFile {
             let row = params![server, mute.scope == MuteScope::Cause, mute.name, mute.until];
             conn.execute("REPLACE INTO mutes VALUES (?1, ?2, ?3, ?4)", row)?;
             conn.execute("DELETE FROM mutes WHERE server = ?1 AND until_ms <= ?2", [server, now]).map(drop)
+        })
+    }
+
+    /// Returns the queues that have an alert, a sample or a mute.
+    pub fn queues(&mut self) -> Result<HashSet<String>, AlertFileError> {
+        let select = "SELECT queue FROM alerts WHERE server = ?1 UNION SELECT queue FROM samples WHERE server = ?1
+            UNION SELECT name FROM mutes WHERE server = ?1 AND NOT is_cause";
+        self.read(|conn, server| conn.prepare(select)?.query_map([server], |row| row.get(0))?.collect())
+    }
+
+    pub fn rename_queue(&mut self, old: &str, new: &str) -> Result<(), AlertFileError> {
+        let updates = [
+            "UPDATE OR REPLACE alerts SET queue = ?3 WHERE server = ?1 AND queue = ?2",
+            "UPDATE OR REPLACE samples SET queue = ?3 WHERE server = ?1 AND queue = ?2",
+            "UPDATE OR REPLACE mutes SET name = ?3 WHERE server = ?1 AND name = ?2 AND NOT is_cause",
+        ];
+        self.write(|conn, server| {
+            updates.iter().try_for_each(|update| conn.execute(update, params![server, old, new]).map(drop))
         })
     }
 

@@ -1,0 +1,110 @@
+//! What identifies a queue, and which queues a name refers to.
+
+use std::borrow::Cow;
+use std::fmt;
+
+/// Identifies a queue on a server that has several systems or databases.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct QueueIdentity {
+    pub system: QueueSystem,
+    pub name: QueueName,
+}
+
+/// Where a queue is stored. BullMQ and Bull are one system, because they use the same Redis keys for a name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum QueueSystem {
+    Bunqueue,
+    BullMq { database: u8 },
+}
+
+/// Identifies a queue within one system and database, which is all that one [`Backend`](crate::Backend) reaches.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct QueueName {
+    /// Separates the queues of applications that share a server; `None` if the server has no prefixes.
+    pub prefix: Option<String>,
+    pub name: String,
+}
+
+/// How a text refers to a queue, from the closest match to the loosest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum NameMatch {
+    /// `shop:mail` for that queue.
+    Qualified,
+    /// `mail` for `bull:mail`, or for a queue without a prefix.
+    Exact,
+    /// `mail` for `shop:mail`.
+    OtherPrefix,
+    /// `mail` for a Bull queue that is listed as `eu:mail`. Redis keys do not show where the prefix ends.
+    Suffix,
+}
+
+impl QueueName {
+    /// The prefix that BullMQ and Bull use unless another one is configured.
+    pub const DEFAULT_PREFIX: &str = "bull";
+
+    pub fn has_default_prefix(&self) -> bool {
+        self.prefix.as_deref() == Some(QueueName::DEFAULT_PREFIX)
+    }
+
+    /// Returns the name with its prefix, unless that is the default. The activity log names queues in this way.
+    pub fn short(&self) -> String {
+        if self.has_default_prefix() { self.name.clone() } else { self.to_string() }
+    }
+
+    /// Returns the shortest text that resolves to this queue, whichever other queues exist. Rows and links use it.
+    pub fn id(&self) -> Cow<'_, str> {
+        let needs_no_prefix = self.prefix.is_none() || (self.has_default_prefix() && !self.name.contains(':'));
+        if needs_no_prefix { Cow::Borrowed(&self.name) } else { Cow::Owned(self.to_string()) }
+    }
+
+    /// Returns `None` if the text cannot refer to this queue.
+    pub fn match_name(&self, text: &str) -> Option<NameMatch> {
+        let Some(prefix) = &self.prefix else { return (self.name == text).then_some(NameMatch::Exact) };
+        // This rules out most queues without allocating.
+        if !text.ends_with(&self.name) && !self.name.ends_with(text) {
+            return None;
+        }
+        let qualified = self.to_string();
+        if qualified == text {
+            return Some(NameMatch::Qualified);
+        }
+        Some(match qualified.strip_suffix(text)?.strip_suffix(':')? {
+            QueueName::DEFAULT_PREFIX => NameMatch::Exact,
+            omitted if omitted == prefix => NameMatch::OtherPrefix,
+            _ => NameMatch::Suffix,
+        })
+    }
+}
+
+impl fmt::Display for QueueName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.prefix {
+            Some(prefix) => write!(f, "{prefix}:{}", self.name),
+            None => f.write_str(&self.name),
+        }
+    }
+}
+
+impl AsRef<QueueName> for QueueName {
+    fn as_ref(&self) -> &QueueName {
+        self
+    }
+}
+
+impl AsRef<QueueName> for QueueIdentity {
+    fn as_ref(&self) -> &QueueName {
+        &self.name
+    }
+}
+
+/// Returns the queues that match the text most closely. More than one means that the text is ambiguous.
+pub fn resolve_queue<Q: AsRef<QueueName>>(text: &str, queues: impl IntoIterator<Item = Q>) -> Vec<Q> {
+    let matches: Vec<(NameMatch, Q)> =
+        queues.into_iter().filter_map(|queue| Some((queue.as_ref().match_name(text)?, queue))).collect();
+    let closest = matches.iter().map(|(found, _)| *found).min();
+    matches.into_iter().filter(|(found, _)| Some(*found) == closest).map(|(_, queue)| queue).collect()
+}
+
+#[cfg(test)]
+#[path = "queue_identity_tests.rs"]
+mod queue_identity_tests;
