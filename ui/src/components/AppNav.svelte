@@ -52,7 +52,7 @@
   $effect(() => {
     void [queueCount, screen];
     if (hasQueues) void queues.load(() => ask({ type: 'queues' }), false);
-    else queues.value = null;
+    else queues.clear();
   });
 
   const isSelected = (queue: string) =>

@@ -211,7 +211,13 @@
 
   async function askNewer() {
     try {
-      newer = (await p.countNewer?.()) ?? 0;
+      const firstRow = p.pager.rows[0];
+      const counted = (await p.countNewer?.()) ?? 0;
+      if (p.pager.isResetting) return;
+      // The count is relative to the first row, and the user may have returned to the top in the meantime.
+      if (firstRow !== p.pager.rows[0]) return void askNewer();
+      if (held || view.first > 0 || live.paused) newer = counted;
+      else if (counted > 0) refresh();
     } catch {
       // The next pulse asks again.
     }

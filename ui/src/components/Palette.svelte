@@ -30,7 +30,7 @@
   let found = $state.raw<Found[]>([]);
   /** Lists that can be searched for the text, those with something in them first. */
   let searches = $state.raw<Search[]>([]);
-  let queues: string[] = [];
+  let queues = Promise.resolve<string[]>([]);
   let asked = 0;
   let hasNavigated = false;
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -73,9 +73,9 @@
 
   $effect(() => {
     if (!open) return;
-    void ask({ type: 'queues' }).then(
-      (view) => (queues = view.rows.map((row) => row.name)),
-      () => (queues = []),
+    queues = ask({ type: 'queues' }).then(
+      (view) => view.rows.map((row) => row.name),
+      () => [],
     );
   });
 
@@ -109,13 +109,14 @@
 
   async function look(wanted: string, mine: number) {
     const keysQuery = { filter: `key:*${quoted(wanted)}*`, chip: 'all', sort: 'attention', reverse: false } as const;
-    const [job, keys, why] = await Promise.all([
+    const [job, keys, why, names] = await Promise.all([
       ask({ type: 'job', id: wanted }).catch(() => null),
       ask({ type: 'keys', ...keysQuery, after: null, limit: FOUND_MAX }).catch(() => null),
       ask({ type: 'why', queue: null, key: wanted }).catch(() => null),
+      queues,
     ]);
     if (mine !== asked) return;
-    const named = queues.filter((name) => name.toLowerCase().includes(wanted.toLowerCase())).slice(0, FOUND_MAX);
+    const named = names.filter((name) => name.toLowerCase().includes(wanted.toLowerCase())).slice(0, FOUND_MAX);
     found = [
       ...(job
         ? [

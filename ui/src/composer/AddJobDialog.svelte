@@ -58,6 +58,8 @@
   }
 
   async function submit(): Promise<void> {
+    await composer.parsed;
+    if (!composer.open) return;
     if (problem || !canSend || !live.canAct || isConfirming || isSending) return;
     if (isSeries && composer.times > CONFIRM_ABOVE) isConfirming = true;
     else {

@@ -11,30 +11,34 @@
 
   let text = $state(untrack(() => commandText($state.snapshot(composer.draft))));
   let ignored = $state<string[]>([]);
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  let isMounted = true;
 
   function typed(next: string) {
     text = next;
-    clearTimeout(timer);
-    timer = setTimeout(() => void read(next), PAUSE_MS);
+    composer.parsed = read(next);
   }
 
   async function read(from: string) {
-    try {
-      const found = await ask({ type: 'readAdd', text: from, origin: composer.draft.origin });
-      if (from !== text) return;
-      ignored = found.ignored;
-      if (found.add) {
-        composer.draft = found.add;
-        delete composer.problems[NAME];
-      } else composer.problems[NAME] = found.error ?? 'This JSON is not a valid add.';
-    } catch (reason) {
-      composer.problems[NAME] = reason instanceof Error ? reason.message : String(reason);
-    }
+    const { edition } = composer;
+    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    if (from !== text) return;
+    const found = await ask({ type: 'readAdd', text: from, origin: composer.draft.origin }).catch((reason: Error) => ({
+      add: null,
+      ignored: [],
+      error: reason.message,
+    }));
+    if (from !== text || edition !== composer.edition) return;
+    ignored = found.ignored;
+    if (found.add) {
+      composer.draft = found.add;
+      delete composer.problems[NAME];
+      // Another tab is already showing the previous draft.
+      if (!isMounted) composer.renew();
+    } else if (isMounted) composer.problems[NAME] = found.error ?? 'This JSON is not a valid add.';
   }
 
   $effect(() => () => {
-    clearTimeout(timer);
+    isMounted = false;
     // What could not be read is left behind; the form shows the last draft that could.
     delete composer.problems[NAME];
   });

@@ -4,6 +4,7 @@
   import type { WhySearch } from '../bindings/WhySearch';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import { Detail } from '../lib/detail.svelte';
   import { KEYS_FIELDS } from '../lib/filter';
   import { ask, followPulse } from '../lib/live.svelte';
   import { go, quoted, setParams } from '../lib/route.svelte';
@@ -21,8 +22,8 @@
   const REFRESH_MS = 5_000;
   const FIELD_NAMES = [...KEYS_FIELDS.map((field) => field.name), 'id', 'attention', 'absorbed', 'collapsed'];
   const question = $derived(questionOf(filter, FIELD_NAMES));
-  let response = $state.raw<({ filter: string } & WhySearch) | null>(null);
-  const result = $derived(response?.filter === filter ? response : null);
+  const response = new Detail<{ filter: string } & WhySearch>();
+  const result = $derived(response.value?.filter === filter ? response.value : null);
   /** Whether to say that nothing was found. */
   const showsMisses = $derived(isListEmpty && !question?.isAmbiguous);
   const rows = $derived(
@@ -36,11 +37,11 @@
   async function load() {
     const asked = filter;
     if (!question) return;
-    const found = await ask({ type: 'why', key: question.key, queue: question.queue }).catch((reason: Error) => ({
+    const found = ask({ type: 'why', key: question.key, queue: question.queue }).catch((reason: Error) => ({
       answers: [],
       note: reason.message,
     }));
-    if (asked === filter) response = { filter, ...found };
+    await response.load(async () => ({ filter: asked, ...(await found) }), false);
   }
 
   $effect(() => {

@@ -33,6 +33,8 @@ class Composer {
   dry = $state.raw<DryRun | null>(null);
   /** Counts the drafts, so that fields forget the text of the one before. */
   edition = $state(0);
+  /** Resolves once the draft has what was typed in the JSON tab, which the host parses. */
+  parsed = Promise.resolve();
   times = $state(1);
   gapMs = $state(0);
   connections = $state(1);
@@ -77,7 +79,7 @@ class Composer {
     if (origin === null || dataText !== null) return;
     const edition = this.edition;
     const data = await ask({ type: 'addData', seq: origin, plain: false });
-    if (edition === this.edition && data.complete) this.draft.dataText = data.text;
+    if (edition === this.edition && data.complete) this.draft.dataText ??= data.text;
   }
 
   /** Follows a run until its end, wherever the user goes meanwhile. */

@@ -65,13 +65,14 @@ class Live {
   private steppedAt = 0;
   /** The time of the last pulse, and the newest revision that was known then. */
   private pulsed = { at: 0, revision: 0 };
-  private busy = false;
+  /** The overview request in flight, and whether another one is due after it. */
+  private loading: { again: boolean } | undefined;
   /** Counts the finished actions. An overview that was requested before the latest one may not show its effect. */
   private actions = 0;
   /** Where the window looked last. */
   private at: string | undefined;
-  /** The place that is being read for this window. */
-  private looking: string | undefined;
+  /** The poll in flight. The response to any other poll is ignored. */
+  private looking: symbol | undefined;
   private lookTimer: ReturnType<typeof setTimeout> | undefined;
 
   /** Whether what is on the screen is what is true now. */
@@ -142,7 +143,7 @@ class Live {
     this.closed = false;
     this.paused = false;
     this.newest = 0;
-    this.looking = undefined;
+    this.looking = this.loading = undefined;
     forgetClock();
     if (!this.listens) return;
     this.steppedAt = 0;
@@ -154,6 +155,7 @@ class Live {
   /** The place that is looked at was opened, for the first time or anew. */
   opened(): void {
     this.closed = false;
+    this.looking = this.loading = undefined;
     this.refreshAll();
     void this.look();
   }
@@ -162,30 +164,31 @@ class Live {
   async look(): Promise<void> {
     const at = route.place.at;
     clearTimeout(this.lookTimer);
-    if (!at || !this.listens || this.looking === at || document.hidden) return;
-    this.looking = at;
+    if (!at || !this.listens || this.looking || document.hidden) return;
+    const poll = (this.looking = Symbol());
     let againMs = LOOK_AGAIN_MS;
     try {
       const looked = await ask({ type: 'look' });
       againMs = looked.againMs;
-      if (this.looking === at && looked.revision !== this.newest) {
+      if (this.looking === poll && looked.revision !== this.newest) {
         this.newest = looked.revision;
         this.stepIn(0);
       }
     } catch (reason) {
-      if (this.looking === at) this.closed = reason instanceof HostError && reason.code === 'notOpen';
+      if (this.looking === poll) this.closed = reason instanceof HostError && reason.code === 'notOpen';
     }
     // The window may have gone elsewhere meanwhile.
-    if (this.looking !== at) return;
+    if (this.looking !== poll) return;
     this.looking = undefined;
     if (!this.closed) this.lookTimer = setTimeout(() => void this.look(), againMs);
   }
 
   private async loadHome(): Promise<void> {
     // The link tells when that does not work.
-    this.home = await theHost()
+    const home = await theHost()
       .rpc({ type: 'overview' })
       .catch(() => null);
+    this.home ??= home;
   }
 
   setPaused(paused: boolean): void {
@@ -243,14 +246,15 @@ class Live {
   }
 
   private async loadOverview(): Promise<void> {
-    if (this.busy) return;
-    this.busy = true;
+    if (this.loading) return void (this.loading.again = true);
+    const request = (this.loading = { again: false });
     const [asked, at, actions] = [this.newest, route.place.at, this.actions];
     try {
       const before = this.overview;
       const now = await ask({ type: 'overview' }, at ?? LOCAL);
+      if (this.loading !== request) return;
       if (at !== route.place.at || actions !== this.actions) {
-        this.busy = false;
+        this.loading = undefined;
         return void this.loadOverview();
       }
       this.overview = now;
@@ -264,8 +268,9 @@ class Live {
     } catch {
       // The link tells why; the last overview stays.
     }
-    this.busy = false;
-    if (this.newest !== asked) this.stepIn(0);
+    if (this.loading !== request) return;
+    this.loading = undefined;
+    if (request.again || this.newest !== asked) this.stepIn(0);
   }
 }
 

@@ -44,6 +44,8 @@ export class Pager<Row, P extends Page<Row>> {
   private busy = false;
   /** Whether the next page is on its way. */
   private grows = false;
+  /** Whether the next page was requested while another request was in flight. */
+  private growsNext = false;
   private again: (() => void) | null = null;
 
   constructor(private readonly fetch: (after: string | null) => Promise<P>) {}
@@ -57,6 +59,7 @@ export class Pager<Row, P extends Page<Row>> {
   reset(): void {
     this.isResetting = true;
     this.query += 1;
+    this.growsNext = false;
     this.run(async () => {
       const first = await this.load(null);
       if (first) this.pages = [first];
@@ -65,6 +68,8 @@ export class Pager<Row, P extends Page<Row>> {
 
   /** Asks again for the pages that hold rows `first` to `last`. */
   refresh(first: number, last: number): void {
+    // A waiting reset also refreshes. Replacing it would keep pages of the previous query.
+    if (this.isResetting && this.again) return;
     this.run(async () => {
       let start = 0;
       let index = 0;
@@ -96,7 +101,7 @@ export class Pager<Row, P extends Page<Row>> {
   grow(): void {
     if (this.grows || !this.more) return;
     if (this.busy) {
-      this.again ??= () => this.grow();
+      this.growsNext = !this.isResetting;
       return;
     }
     this.grows = true;
@@ -114,6 +119,7 @@ export class Pager<Row, P extends Page<Row>> {
   end(): void {
     this.query += 1;
     this.again = null;
+    this.growsNext = false;
   }
 
   private clear(): void {
@@ -163,8 +169,10 @@ export class Pager<Row, P extends Page<Row>> {
       )
       .finally(() => {
         this.busy = false;
-        const next = this.again;
+        const [next, grows] = [this.again, this.growsNext];
         this.again = null;
+        this.growsNext = false;
+        if (grows) this.grow();
         next?.();
       });
   }

@@ -17,6 +17,8 @@
   let most = $state('');
   let max = $state('');
   let time = $state('');
+  /** Whether the fields show the current limits. Until then they are empty, and confirming would remove the limits. */
+  let isFilled = $state(false);
 
   const isOpen = () => queueAsking.what === 'limits';
   const isWrong = (text: string) => text !== '' && (parseInteger(text) ?? -1) < 0;
@@ -29,24 +31,26 @@
   });
 
   $effect(() => {
-    if (isOpen()) void open();
+    if (isOpen()) open();
   });
   followPulse(1000, () => {
     if (isOpen()) void groups.load(fetchGroups, false);
   });
 
-  async function open() {
-    const asked = fetchGroups();
-    await groups.load(() => asked, true);
-    // Not what `groups` has: a pulse may have asked again meanwhile, and then it is still empty.
-    const now = await asked.then(
-      (view) => view.limits,
-      () => null,
-    );
-    most = String(now?.concurrency ?? '');
-    max = String(now?.rate?.max ?? '');
-    time = formatDuration(now?.rate?.durationMs ?? 1000);
+  function open() {
+    isFilled = false;
+    most = max = time = '';
+    void groups.load(fetchGroups, true);
   }
+
+  $effect(() => {
+    const limits = groups.value?.limits;
+    if (isFilled || !limits) return;
+    most = String(limits.concurrency ?? '');
+    max = String(limits.rate?.max ?? '');
+    time = formatDuration(limits.rate?.durationMs ?? 1000);
+    isFilled = true;
+  });
 
   function set(send: Perform) {
     const rate = starts === null ? null : { max: starts, durationMs };
@@ -72,25 +76,37 @@
     }
   }
   title={`Limits for queue "${queueAsking.queue}"`}
-  verb={most + max === '' ? 'Remove limits' : 'Set limits'}
+  verb={isFilled && most + max === '' ? 'Remove limits' : 'Set limits'}
   danger={false}
-  off={wrong}
+  off={isFilled ? wrong : (groups.error ?? 'Loading the current limits…')}
   testid="{TESTID}.dialog"
   run={set}
 >
   <p>
     <label
-      >Run at most <input {...FIELD} data-testid="{TESTID}.most" aria-invalid={isWrong(most)} bind:value={most} /> jobs at
-      a time</label
+      >Run at most <input
+        {...FIELD}
+        readonly={!isFilled}
+        data-testid="{TESTID}.most"
+        aria-invalid={isWrong(most)}
+        bind:value={most}
+      /> jobs at a time</label
     >
   </p>
   <p>
     <label
-      >Start at most <input {...FIELD} data-testid="{TESTID}.max" aria-invalid={isWrong(max)} bind:value={max} /> jobs</label
+      >Start at most <input
+        {...FIELD}
+        readonly={!isFilled}
+        data-testid="{TESTID}.max"
+        aria-invalid={isWrong(max)}
+        bind:value={max}
+      /> jobs</label
     >
     <label
       >every <input
         {...FIELD}
+        readonly={!isFilled}
         inputmode="text"
         data-testid="{TESTID}.time"
         aria-invalid={timeWrong}

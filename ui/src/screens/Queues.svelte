@@ -42,7 +42,7 @@
   const all = $derived(queues.value?.rows ?? []);
   const named = $derived(all.filter((row) => row.name.toLowerCase().includes(filter)));
   const rows = $derived.by(() => {
-    if (!pinned) return ordered(named.filter((row) => tab?.matches(row) ?? true));
+    if (!pinned?.length) return ordered(named.filter((row) => tab?.matches(row) ?? true));
     const byName = new Map(all.map((row) => [row.name, row]));
     return pinned.flatMap((name) => byName.get(name) ?? []);
   });

@@ -25,7 +25,7 @@
 
   const GROUPS_PAGE = 50;
 
-  const result = new Detail<WhatIfView>();
+  const result = new Detail<WhatIfView & { question: string }>();
   const queues = new Detail<QueuesView>();
   let limit = $state(GROUPS_PAGE);
   let applying = $state(false);
@@ -41,12 +41,18 @@
       .filter((name) => name !== '')
       .map((name) => ({ value: name, label: `Queue: ${visible(name)}` })),
   );
-  /** The result is that of an earlier rule while the form has an error. */
-  const isOutdated = $derived(ttlInvalid || result.error !== null);
+  const question = $derived(JSON.stringify([params.queue, params.rule]));
+  /** The rule that is being simulated. A further edit must build on it, and not on the displayed result. */
+  const pendingRule = $derived(view?.question === question || result.error ? null : readRule(params.rule));
+  /** The result is that of an earlier rule while the form has an error, and until the response arrives. */
+  const isOutdated = $derived(ttlInvalid || result.error !== null || view?.question !== question);
 
   function simulate(): Promise<void> {
     const [queue, rule] = [params.queue || null, readRule(params.rule)];
-    return result.load(() => ask({ type: 'whatIf', queue, rule, withOwn, after: 0, limit }), false);
+    return result.load(
+      async () => ({ question, ...(await ask({ type: 'whatIf', queue, rule, withOwn, after: 0, limit })) }),
+      false,
+    );
   }
   const loadQueues = (): Promise<void> => queues.load(() => ask({ type: 'queues' }), false);
 
@@ -61,14 +67,16 @@
     if (view && view.adds < 2) void simulate();
   });
 
-  const change = (rule: RuleOptions): void => setParams({ queue: view?.queue ?? '', rule: JSON.stringify(rule) });
+  const change = (rule: RuleOptions): void =>
+    setParams({ queue: params.queue || (view?.queue ?? ''), rule: JSON.stringify(rule) });
 
   function exclude(fields: string[]): void {
     if (!view) return;
-    const chosen = chosenParts(view.rule, view.parts);
+    const rule = pendingRule ?? view.rule;
+    const chosen = chosenParts(rule, view.parts);
     const compared = chosen.length > 0 ? chosen : view.parts.map((field) => field.name);
     const same = compared.filter((field) => !fields.includes(field));
-    if (same.length > 0) change({ ...view.rule, same });
+    if (same.length > 0) change({ ...rule, same });
   }
 </script>
 
@@ -129,7 +137,12 @@
   {/if}
   {#if view?.queue}
     <div class="columns" class:dimmed={!live.connected}>
-      {#key view.queue}<RuleForm rule={view.rule} parts={view.parts} bind:ttlInvalid onchange={change} />{/key}
+      {#key view.queue}<RuleForm
+          rule={pendingRule ?? view.rule}
+          parts={view.parts}
+          bind:ttlInvalid
+          onchange={change}
+        />{/key}
       <div class="result">
         <Answer {view} own={withOwn} onleaveout={exclude} onown={() => setParams({ own: withOwn ? '' : '1' })}>
           {#if view.adds > 0}

@@ -1,0 +1,54 @@
+"""What the user does while a response is outstanding is neither lost nor applied to outdated values."""
+from playwright.sync_api import expect
+
+from browser.waits import requests_held
+from kit.assertions import same, until
+
+
+def test_an_add_is_sent_with_the_json_that_was_just_typed(page):
+    page.show("adds")
+    page.page.keyboard.press("n")
+    page.at("composer.queue").fill("before")
+    page.at("composer.tab.json").click()
+    page.at("composer.json").get_by_test_id("editor").click()
+    page.page.keyboard.press("ControlOrMeta+a")
+    with requests_held(page.page, "readAdd"):
+        page.page.keyboard.insert_text('{"cmd": "PUSH", "queue": "after", "data": {}}')
+        page.page.keyboard.press("Control+Enter")
+    same(until("the job is added", lambda: [row["name"] for row in page.broker.rpc({"type": "queues"})["rows"]]), ["after"])
+
+
+def test_limits_cannot_be_confirmed_before_they_are_loaded(page):
+    page.add("mails")
+    page.wire.call("SetConcurrency", queue="mails", limit=2)
+    page.show("queues")
+    page.at("queues.row", queue="mails").click(button="right")
+    with requests_held(page.page, "groups"):
+        page.at("queues.menu.limits").click()
+        expect(page.at("queues.limits.dialog.confirm")).to_be_disabled()
+        expect(page.at("queues.limits.most")).not_to_be_editable()
+    expect(page.at("queues.limits.most")).to_have_value("2")
+    expect(page.at("queues.limits.dialog.confirm")).to_be_enabled()
+
+
+def test_two_quick_edits_of_a_rule_both_count(page):
+    page.add("mails")
+    page.add("mails")
+    page.show("whatif", queue="mails")
+    expect(page.at("whatif.use")).to_be_enabled()
+    with requests_held(page.page, "whatIf"):
+        page.at("whatif.repeat", repeat="replace").check()
+        page.at("whatif.ttl").fill("7m")
+        expect(page.at("whatif.use")).to_be_disabled()
+    page.at("whatif.use").click()
+    expect(page.at("whatif.use.dialog")).to_contain_text("7m")
+    expect(page.at("whatif.repeat", repeat="replace")).to_be_checked()
+
+
+def test_the_palette_finds_a_queue_that_is_listed_late(page):
+    page.add("mails")
+    with requests_held(page.page, "queues"):
+        page.page.keyboard.press("Control+k")
+        page.at("palette.input").fill("mail")
+        expect(page.at("palette.search").first).to_contain_text("1")
+    expect(page.at("palette.found", kind="Queue")).to_be_visible()
