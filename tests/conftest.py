@@ -17,6 +17,12 @@ NODE_CERTIFICATES = os.environ.pop("NODE_EXTRA_CA_CERTS", None)
 # Node 22 and newer, including the copy that Playwright starts, keep compiled scripts here.
 os.environ["NODE_COMPILE_CACHE"] = os.path.join(TARGET, "node-cache")
 FAILED = pytest.StashKey[bool]()
+DELAY_SEED = os.environ.get("DELAY_SEED")
+
+
+def pytest_itemcollected(item):
+    if "chromium" in item.fixturenames:
+        item.add_marker("browser")
 
 
 def pytest_addoption(parser):
@@ -120,7 +126,7 @@ def browser(chromium, request):
     """Fails the test if a page threw an exception. A failed test leaves screenshots in target/browser."""
     from kit.page import Browser
 
-    own = Browser(chromium)
+    own = Browser(chromium, DELAY_SEED and f"{DELAY_SEED} {request.node.name}")
     yield own
     try:
         if request.node.stash.get(FAILED, False):

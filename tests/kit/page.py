@@ -1,4 +1,7 @@
 """The web UI in Chromium, for one test."""
+import json
+from pathlib import Path
+
 from playwright.sync_api import expect
 
 from .assertions import PATIENCE_S
@@ -6,18 +9,24 @@ from .assertions import PATIENCE_S
 expect.set_options(timeout=PATIENCE_S * 1000)
 
 WINDOW = {"ttl": 600_000}
+DELAYS = Path(__file__).with_name("delays.js").read_text()
 
 
 class Browser:
-    """One test's view of a shared Chromium. Each context has its own cookies and storage. `exceptions` collects uncaught errors."""
+    """One test's view of a shared Chromium. Each context has its own cookies and storage. `exceptions` collects uncaught errors.
 
-    def __init__(self, chromium):
-        self.chromium, self.exceptions = chromium, []
+    With a `delay_seed`, every page's requests and responses are delayed.
+    """
+
+    def __init__(self, chromium, delay_seed=None):
+        self.chromium, self.delay_seed, self.exceptions = chromium, delay_seed, []
 
     def new_context(self, **options):
         context = self.chromium.new_context(**options)
         context.set_default_timeout(PATIENCE_S * 1000)
         context.on("weberror", lambda error: self.exceptions.append(str(error.error)))
+        if self.delay_seed:
+            context.add_init_script(f"{DELAYS}delayRequests({json.dumps(self.delay_seed)});")
         return context
 
     def pages(self):

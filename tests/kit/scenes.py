@@ -86,11 +86,14 @@ class Stage:
 
         This cannot foresee a request that a timer will start, such as a filter's. Wait for that request's result first.
         """
+        def has_requests():
+            return self.page.evaluate("window.delayedRequests") or self.asking
+
         def is_idle():
-            was_idle = not self.asking
+            was_idle = not has_requests()
             # A response can cause further requests. They have started by the time that it is drawn.
             drawn(self.page)
-            return was_idle and self.page.locator(LOADING).count() == 0 and not self.asking
+            return was_idle and self.page.locator(LOADING).count() == 0 and not has_requests()
 
         until("the page has finished loading", is_idle)
 
