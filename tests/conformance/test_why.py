@@ -161,8 +161,11 @@ class Trial:
         data = {"probe": next(self.numbers)}
         return self.server.data(queue, self.server.add(queue, data, **{"key" if kind == "key" else "jobId": text})) == data
 
+    def ask(self, queue, text):
+        return json.loads(self.run([program(), "why", self.server.driver.address(), "--queue", queue, "--json", "--", text]))
+
     def check(self, queue, text):
-        why = json.loads(self.run([program(), "why", self.server.driver.address(), "--queue", queue, "--json", "--", text]))
+        why = self.ask(queue, text)
         answers = {answer["kind"]: answer for answer in (why, why["also"]) if answer and answer["kind"]}
         blocked = {kind: answer for kind, answer in answers.items() if answer["blocked"]}
         self.seen.update((kind, answer["ownerState"], answer["stuck"]) for kind, answer in answers.items())
@@ -188,6 +191,9 @@ class Trial:
         for fix in answer["fixes"]:
             if not fix["unblocks"] and next(self.numbers) % 2:
                 self.run(["bash", "-c", fix["command"]], input="y\n")
+                # The other commands expect the state before the retry.
+                why = self.ask(queue, text)
+                answer = why if why["kind"] == answer["kind"] else why["also"]
         if not answer["fixes"] or not answer["fixes"][0]["unblocks"]:
             assert answer["kind"] == "job-id" and answer["ownerState"] in UNFINISHED, "no fix is offered"
             assert "cannot be removed" in answer["explanation"], "no reason is given for the lack of a fix"
