@@ -129,6 +129,7 @@ fn every_php_client_command_is_supported() {
     let mut broker = TestBroker::new();
     let mut token = String::new();
     let mut sent = 0;
+    let mut not_found = Vec::new();
     for frame in frames().into_iter().chain(frames_of_queues()) {
         let frame = as_php(with_token(frame, &token));
         let decoded = decode(&pack(&frame));
@@ -140,14 +141,17 @@ fn every_php_client_command_is_supported() {
             Err(error) => panic!("{frame}: {error}"),
         }
         let response = broker.send(&frame);
-        // bunqueue 2.9.5 also returns "not found" errors, and the client tolerates them.
-        let not_there = text(&response["error"]).to_lowercase().contains("not found");
-        assert!(response["ok"] == true || not_there, "{frame}: {response}");
+        if response["ok"] != true {
+            assert!(text(&response["error"]).to_lowercase().contains("not found"), "{frame}: {response}");
+            not_found.push(frame["cmd"].clone());
+        }
         if let Some(given) = response["tokens"][0].as_str() {
             token = given.to_owned();
         }
         sent += 1;
     }
+    // These name a webhook that never existed and a job that was drained. bunqueue 2.9.5 returns the same errors.
+    assert_eq!(not_found, ["SetWebhookEnabled", "RemoveWebhook", "UpdateParent"]);
     assert!(sent > 45, "{sent}");
     assert_eq!(broker.ok(&json!({"cmd": "ListQueues"}))["queues"], json!([]));
 }
