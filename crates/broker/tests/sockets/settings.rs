@@ -11,7 +11,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::thread::JoinHandle;
-use tokio::net::TcpSocket;
 
 fn tokens(tokens: &[&str]) -> Vec<String> {
     tokens.iter().map(|token| (*token).to_owned()).collect()
@@ -50,8 +49,19 @@ fn the_same_port_can_be_opened_to_other_machines_and_closed_again() {
 #[test]
 fn an_unavailable_port_leaves_the_old_one_open() {
     let broker = start(&SimDisk::default(), &["secret"]);
+    let (before, occupied) = (addr(&broker), TcpListener::bind("127.0.0.1:0").unwrap());
+    assert!(matches!(broker.listen(occupied.local_addr().unwrap()), Err(ListenError::InUse { .. })));
+    assert_eq!(addr(&broker), before);
+    assert_eq!(Client::new(before).call("Auth", json!({"token": "secret"}))["ok"], true);
+}
+
+/// Only on Linux does a listener on one address keep others from binding its port on all addresses.
+#[cfg(target_os = "linux")]
+#[test]
+fn the_old_address_is_reopened_if_its_port_is_unavailable_on_all_addresses() {
+    let broker = start(&SimDisk::default(), &["secret"]);
     // The broker closes and reopens its port. This socket keeps the system from giving the port to another test in between.
-    let reservation = TcpSocket::new_v4().unwrap();
+    let reservation = tokio::net::TcpSocket::new_v4().unwrap();
     reservation.set_reuseaddr(true).unwrap();
     reservation.bind(SocketAddr::from(([0, 0, 0, 0], 0))).unwrap();
     let before = broker.listen(SocketAddr::from(([127, 0, 0, 1], reservation.local_addr().unwrap().port()))).unwrap();
