@@ -1,7 +1,7 @@
 """A retry notices another unfinished job with the same key, whether or not that job owns the key."""
 import pytest
 
-from conformance.drivers import BullMq, Onceover
+from conformance.drivers import HOUR, BullMq, Onceover
 from conformance.test_consequences import BULL, BULLMQ, BUNQUEUE, MATCHING, ONCEOVER, ask, local
 from conformance.test_redis_port import BullMqOnOnceover
 from kit.assertions import contains, same
@@ -76,6 +76,14 @@ def test_twin_that_appears_after_the_preview(t):
     same((code, t.server.state("q", failed)), (3, "failed"))
     with t.mcp("--allow-changes") as mcp:
         contains(mcp.call("retry_job", queue="q", id=failed)[1], warning)
+
+
+@pytest.mark.parametrize("server", [BULLMQ[0], ONCEOVER])
+def test_job_that_reuses_the_owners_id_is_no_twin(t):
+    t.server.add_in_state("q", "failed", key=KEY)
+    t.server.add_in_state("q", "completed", key=KEY, ttl=HOUR, jobId="order-1", removeOnComplete=True)
+    t.server.add("q", jobId="order-1")
+    same([row["retried"] for row in t.cli("retry", "--all", "--yes")], [True])
 
 
 @pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])

@@ -196,8 +196,8 @@ async fn read_key_consequences(
     for ((job, key, links), responses) in keyed.into_iter().zip(responses.chunks(2)) {
         match list(&responses[0]).first().and_then(text) {
             Some(owner) if owner != job.id && !job.state.is_unfinished() => {
-                owners.cmd("HMGET").arg(keyspace.key(&owner)).arg(&["timestamp", "finishedOn"]);
-                twins.push((links, Consequence::RunsTwice { key: key.clone(), other_job: owner }));
+                owners.cmd("HMGET").arg(keyspace.key(&owner)).arg(&["timestamp", "finishedOn", "deid"]);
+                twins.push((links, key, Consequence::RunsTwice { key: key.clone(), other_job: owner }));
             }
             Some(owner) if owner == job.id && number(&responses[1]) == Some(1) => {
                 links.consequences.push(Consequence::DeletesDeferredAdd);
@@ -205,8 +205,10 @@ async fn read_key_consequences(
             _ => {}
         }
     }
-    for ((links, runs_twice), owner) in twins.into_iter().zip(query_if_any(conn, &owners).await?) {
-        links.consequences.extend(is_unfinished(&owner).then_some(runs_twice));
+    for ((links, key, runs_twice), owner) in twins.into_iter().zip(query_if_any(conn, &owners).await?) {
+        // A job without the key may have reused the owner's ID.
+        let has_key = list(&owner).get(2).and_then(text).as_ref() == Some(key);
+        links.consequences.extend((has_key && is_unfinished(&owner)).then_some(runs_twice));
     }
     Ok(())
 }

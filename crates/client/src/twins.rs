@@ -8,16 +8,23 @@ use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingC
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, JobState, ListCursor, TwinSearch};
 use serde_json::json;
+use std::collections::BTreeSet;
 
 /// In the order in which jobs pass through them. An active job can return to any of the others, so it is looked for first too.
 const STATES: [JobState; 6] = [Active, WaitingChildren, Delayed, Prioritized, Waiting, Active];
 /// Onceover rejects a page that is too large, so its pages can be longer than bunqueue's.
 const ONCEOVER_PAGE_ROWS_MAX: u64 = 250;
+/// Jobs that are read one by one on bunqueue. A preview and its confirmation together stay below the default rate limit.
+const LOOKUPS_MAX: usize = 4_000;
 
 impl Client {
     pub async fn find_twins(&self, queue: &str, search: &mut TwinSearch) -> Result<(), Error> {
+        let mut without_key = BTreeSet::new();
         for state in STATES {
-            self.search_state(queue, state, search).await?;
+            without_key.extend(self.search_state(queue, state, search).await?);
+        }
+        if self.kind() == ServerKind::Bunqueue {
+            self.find_released_keys(&without_key, search).await?;
         }
         // The server does not retry a job whose key another unfinished job owns.
         for (key, twin) in search.found().clone() {
@@ -30,8 +37,9 @@ impl Client {
         Ok(())
     }
 
-    async fn search_state(&self, queue: &str, state: JobState, search: &mut TwinSearch) -> Result<(), Error> {
-        let mut cursor = ListCursor::default();
+    /// Searches the jobs in one state, and returns the IDs of those that are listed without a key.
+    async fn search_state(&self, queue: &str, state: JobState, search: &mut TwinSearch) -> Result<Vec<String>, Error> {
+        let (mut cursor, mut without_key) = (ListCursor::default(), Vec::new());
         let mut size = PageSize::new(match self.kind() {
             ServerKind::Onceover => ONCEOVER_PAGE_ROWS_MAX,
             ServerKind::Bunqueue => job_list::PAGE_ROWS_MAX,
@@ -50,9 +58,36 @@ impl Client {
                 Some((parse::string(&job["id"])?, parse::string(&job["uniqueKey"])))
             })?;
             for (id, key) in &jobs {
-                key.iter().for_each(|key| search.record(key, id));
+                match key {
+                    Some(key) => search.record(key, id),
+                    None => without_key.push(id.clone()),
+                }
             }
             search.spend(cursor.advance(&jobs, rows(page.limit) as usize), size_of_value(&page.response));
+        }
+        Ok(without_key)
+    }
+
+    /// Reads jobs by their IDs. bunqueue erases a released key from the rows that it lists, but not from the job in its memory.
+    async fn find_released_keys(&self, ids: &BTreeSet<String>, search: &mut TwinSearch) -> Result<(), Error> {
+        if ids.len() > LOOKUPS_MAX {
+            search.mark_incomplete(
+                "bunqueue does not list released keys, and the queue has too many jobs to read each one.",
+            );
+            return Ok(());
+        }
+        for id in ids {
+            if !search.may_read() {
+                break;
+            }
+            let response = match self.connection.try_query(json!({ "cmd": "GetJob", "id": id })).await? {
+                Err(rejection) if rejection.is_not_found() => continue,
+                response => response?,
+            };
+            search.spend(0, size_of_value(&response));
+            if let Some(key) = response["job"]["uniqueKey"].as_str() {
+                search.record(key, id);
+            }
         }
         Ok(())
     }
