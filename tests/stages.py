@@ -135,7 +135,7 @@ EXTENDED = [
           files("install", "npm npm_bullmq")),
     Stage("codegen", "Code copied from the UI reproduces the original add", ["codegen"]),
     Stage("plan-effects", "Previews cover rules, other jobs with the same key, and reused job IDs",
-          files("conformance", "reused_ids rule_plans twins")),
+          files("conformance", "reused_ids rule_plans twins") + files("attach", "plan_dialogs")),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
     Stage("frameworks", "NestJS and Bull Board run on --redis-port", ["frameworks"]),
     Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", ["rule_sets"]),

@@ -1,4 +1,6 @@
 """A release tells the key of its preview from a new one, although both owners had the same ID and have been removed."""
+import re
+
 import pytest
 
 from conformance.drivers import HOUR, BullMq
@@ -17,6 +19,13 @@ def open_preview(t, front_end):
         prompt = ask(t, "release", "sync")
         assert prompt.is_open, prompt.preview
         return lambda: {0: True, 3: False}[prompt.confirm()[0]]
+    if front_end == "mcp":
+        def call(**guard):
+            with t.mcp("--allow-changes") as mcp:
+                return mcp.call("release_key", queue="q", key="sync", owner="order-1", **guard)
+
+        plan = re.search(r'"plan": "(\w+)"', call(preview=True)[1])[1]
+        return lambda: call(plan=plan)[0]
     if not t.at:
         t.connect(allow_changes=True)
     if front_end == "bulk":
@@ -33,7 +42,7 @@ def open_preview(t, front_end):
     return confirm
 
 
-@pytest.mark.parametrize("front_end", ["cli", "ui", "bulk"])
+@pytest.mark.parametrize("front_end", ["cli", "mcp", "ui", "bulk"])
 @pytest.mark.parametrize("server", [*BULLMQ, BULL, PORT, ONCEOVER])
 def test_new_key_is_kept(t, front_end):
     hold_key(t, HOUR)
@@ -49,7 +58,7 @@ def test_new_key_is_kept(t, front_end):
     same((open_preview(t, front_end)(), t.server.owner("q", "sync")), (True, None))
 
 
-@pytest.mark.parametrize("front_end", ["cli", "ui"])
+@pytest.mark.parametrize("front_end", ["cli", "mcp", "ui"])
 @pytest.mark.parametrize("server", [*BULLMQ, PORT, ONCEOVER])
 def test_renewed_key_is_released(t, front_end):
     hold_key(t, HOUR)

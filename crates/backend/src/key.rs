@@ -219,6 +219,11 @@ impl Key {
         self.ttl_ms.map(|ttl| self.read_at.saturating_add_unsigned(ttl))
     }
 
+    /// Returns whether the key is held for a job that no longer exists.
+    pub fn is_owner_gone(&self) -> bool {
+        self.owner.as_ref().is_some_and(|owner| owner.state == JobState::Gone)
+    }
+
     /// Returns whether the key is the same as `before`, apart from its remaining TTL and its counts.
     pub fn is_unchanged_since(&self, before: &Key) -> bool {
         let facts = |key: &Key| key.owner.as_ref().map(|owner| (owner.id.clone(), owner.version.clone(), owner.state));

@@ -92,8 +92,7 @@ fn owner_state(key: &Key) -> onceover_explain::api::view::JobState {
 
 /// Returns the TTL that a release must be checked against, if the key's owner no longer exists.
 pub fn seen_ttl(key: &Key) -> Option<SeenTtl> {
-    let is_gone = key.owner.as_ref().is_some_and(|owner| owner.state == JobState::Gone);
-    is_gone.then_some(SeenTtl { ttl_ms: key.ttl_ms, read_at: key.read_at })
+    key.is_owner_gone().then_some(SeenTtl { ttl_ms: key.ttl_ms, read_at: key.read_at })
 }
 
 /// Returns a cached key with the TTL of its preview, because a poll may since have cached a new key that looks the same.

@@ -82,12 +82,12 @@
 
   /**
    * Returns whether `add`, a copy of the draft, may be sent. It may not if it is shown as a duplicate and is no longer one, or if it
-   * replaces a job and that has not been shown.
+   * replaces a job that has not been shown.
    */
   export async function confirm(add: NewAdd): Promise<boolean> {
     wasWithheld = false;
     const shown = isStale || !isCertain ? null : dry;
-    const [wasDuplicate, wasReplacing] = [shown && isDuplicate(shown), dry?.chip === 'replaced'];
+    const [wasDuplicate, namedJob] = [shown && isDuplicate(shown), dry?.replaces];
     // The user has seen that there is no prediction.
     if (error && !isStale) return true;
     // The request for permission can stay open for any time, so it comes before the check.
@@ -95,7 +95,7 @@
     const latest = await ask({ type: 'dryRun', ...add });
     if (!isMounted) return false;
     composer.dry = latest;
-    wasWithheld = wasDuplicate ? !isDuplicate(latest) : latest.chip === 'replaced' && !wasReplacing;
+    wasWithheld = wasDuplicate ? !isDuplicate(latest) : !!latest.replaces && latest.replaces !== namedJob;
     return !wasWithheld;
   }
 

@@ -46,7 +46,7 @@
     const [{ id, add }, shown] = [replaying, preview.value];
     if (id === null) return;
     try {
-      const found = await previewReplay(id, add?.seq);
+      const found = await previewReplay(id, add?.seq, dataText);
       if (isStillShown(shown)) latest = found;
     } catch (reason) {
       if (!(reason instanceof HostError && reason.code === 'notFound')) throw reason;
@@ -74,8 +74,8 @@
     if (!isStillShown(shown)) return;
     if (result?.jobId) replaying.id = null;
     else {
-      // A plan can be sent only once.
-      await preview.load(() => previewReplay(id, add?.seq), false);
+      // A plan can be sent only once. Under a rule, the edited payload decides which job the next one names.
+      await preview.load(() => previewReplay(id, add?.seq, dataText), false);
       latest = null;
     }
   }

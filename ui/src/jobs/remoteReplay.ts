@@ -26,8 +26,14 @@ export function openReplay(replay: Replay): void {
   Object.assign(replaying, replay, { originalText: replay.text });
 }
 
-export function previewReplay(id: string, add: number | undefined): Promise<JobsPreview> {
-  return ask({ type: 'jobsPreview', action: 'replay', jobs: { by: 'ids', ids: [id] }, add });
+export function previewReplay(id: string, add: number | undefined, dataText?: string | null): Promise<JobsPreview> {
+  return ask({
+    type: 'jobsPreview',
+    action: 'replay',
+    jobs: { by: 'ids', ids: [id] },
+    add,
+    dataText: dataText ?? undefined,
+  });
 }
 
 /** Loads a job's payload and opens the dialog with it. */

@@ -59,7 +59,8 @@
     try {
       current = await ask({ type: 'releasePreview', queue: preview.queue, key: preview.key });
       gone = false;
-      if (seen && isSameOwner(seen, current)) seen = current;
+      // The server needs the first TTL to recognize a new key whose removed owner had the same ID.
+      if (seen && isSameOwner(seen, current)) seen = { ...current, seenTtl: seen.seenTtl ?? current.seenTtl };
     } catch (reason) {
       // Any other error says nothing about the key. A release still checks its owner and generation.
       if (reason instanceof HostError && reason.code === 'notFound') gone = true;
@@ -75,9 +76,9 @@
 
   async function release(send: Perform): Promise<void> {
     if (!seen) return;
-    const { queue, key, ownerId, generation, ownerState } = seen;
+    const { queue, key, ownerId, generation, ownerState, seenTtl } = seen;
     const result = await send(
-      { type: 'releaseKey', queue, key, ownerId, generation, ownerState },
+      { type: 'releaseKey', queue, key, ownerId, generation, ownerState, seenTtl },
       !!replay || 'changed',
     );
     if (result?.ok && alsoReturn) await send({ type: 'returnJob', id: ownerId });

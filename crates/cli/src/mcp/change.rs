@@ -58,19 +58,20 @@ impl McpServer {
     )]
     async fn release_key(&self, Parameters(args): Parameters<ReleaseArgs>) -> Response {
         let state = args.guard.state()?;
-        let key = keys::find(&*self.backend, &self.address, &args.queue, &args.key, Some(&args.owner))
+        let mut key = keys::find(&*self.backend, &self.address, &args.queue, &args.key, Some(&args.owner))
             .await
             .and_then(|key| keys::require_state(key, state))
             .map_err(error_message)?;
         let (queue, owner) =
-            (key.queue.to_string(), key.owner.as_ref().map(|owner| (&owner.id, owner.state, owner.added_at)));
+            (key.queue.to_string(), key.owner.as_ref().map(|owner| (owner.id.clone(), owner.state, owner.added_at)));
         let summary = format!(
             "Key {} in {} would be released. {}",
             visible(&key.key),
             visible(&queue),
             keys::preview(&key, DeferredAdd::Keep)
         );
-        if let Some(response) = args.guard.intercept(&summary, &(queue, &key.key, owner, key.has_deferred_add), &[]) {
+        let target = (queue, &args.key, owner, key.has_deferred_add);
+        if let Some(response) = args.guard.intercept_release(&summary, &target, &mut key) {
             return response;
         }
         let plan = keys::plan_release(&self.backend, &[key], DeferredAdd::Keep);
