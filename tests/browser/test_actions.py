@@ -65,7 +65,7 @@ class Tour:
         ])""")
         is_revealed = True
         for label, identity, _ in found:
-            if self.is_repeated_link(entry, label):
+            if self.is_covered(entry, label):
                 continue
             if not is_revealed:
                 reveal()
@@ -75,9 +75,9 @@ class Tour:
         self.close_popups()
         return {label: key for label, _, key in found if key}
 
-    def is_repeated_link(self, entry, label):
-        """Links are followed once for each entry point. Other actions run on every row, because they can depend on its state."""
-        return label.startswith(("Show", "View", "Copy")) and (entry, label) in self.triggered
+    def is_covered(self, entry, label):
+        """An action can depend on its row's state, so the context menu repeats everything but links on each row."""
+        return (entry, label) in self.triggered and (entry != "context menu" or label.startswith(("Show", "View", "Copy")))
 
     def visit_row(self, screen, row, query=""):
         stage = self.stage
@@ -96,7 +96,7 @@ class Tour:
         shortcuts = self.click_each("context menu", after_focus(press("Shift+F10", f"{screen}.menu")), MENU_ITEMS)
         self.click_each("palette", after_focus(press("Control+k", "palette")), '[data-testid="palette.item"][data-key^="row."]')
         for label, key in shortcuts.items():
-            if not self.is_repeated_link("shortcut", label):
+            if not self.is_covered("shortcut", label):
                 after_focus()()
                 stage.press(key.lower() if len(key) == 1 else key.replace(" ", "+"))
                 self.cancel("shortcut", label)

@@ -80,6 +80,18 @@ def test_all_matching_jobs(page):
     same(states(page, [*seen, later]), ["unknown", "unknown", "waiting"])
 
 
+def test_a_bulk_preview_shows_what_matched(page):
+    for shop in ("north", "south"):
+        page.add("mail", data={"shop": shop})
+    page.show("jobs", q="north")
+    expect(page.at("jobs.row")).to_have_count(1)
+    page.at("jobs.table").focus()
+    for _ in range(2):
+        page.page.keyboard.press("Control+a")
+    page.at("jobs.bulk.remove").click()
+    expect(page.at("jobs.bulk.match").locator("mark")).to_have_text(["north"])
+
+
 @pytest.mark.parametrize(("action", "verb", "result"), [
     ("drain", "Drain 1 job", "Drained mail: 1 job removed."),
     ("obliterate", "Obliterate queue (1 job)", "The queue was kept"),

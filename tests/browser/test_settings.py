@@ -164,5 +164,5 @@ def test_reset_of_another_database(page):
         same(wire.call("PUSH", queue="q", data={})["ok"], True)
     expect(page.at("settings.dataFile")).not_to_contain_text(page.broker.data)
     page.at("settings.startAfresh.dialog.confirm").click()
-    expect(page.at("settings.startAfresh.done")).to_contain_text("Nothing was changed")
+    expect(page.at("settings.startAfresh.dialog.error")).to_contain_text("Nothing was changed")
     same(count_jobs(page), 1)

@@ -73,8 +73,10 @@ def absorbs(page):
 def stops(page):
     """a stopped rule frees its keys; one press brings it back"""
     page.show("whatif", queue=QUEUE)
-    page.at("whatif.rule.stop").click()
-    page.at("whatif.use.dialog.confirm").click()
+    for button, answer in (("whatif.use", "cancel"), ("whatif.rule.stop", "confirm")):
+        page.at(button).click()
+        expect(page.at("whatif.use.keys")).to_contain_text("1 key")
+        page.at(f"whatif.use.dialog.{answer}").click()
     expect(page.at("whatif.rule")).to_have_count(0)
     assert send(page, "C-1", 1) != send(page, "C-1", 2)
     page.at("toast").filter(has_text="Removed the invoices rule").get_by_role("button", name="Undo").click()

@@ -13,6 +13,7 @@
   import { ask } from '../lib/live.svelte';
   import { STATES } from '../lib/words';
   import { bulk } from './jobActions.svelte';
+  import MatchText from './MatchText.svelte';
 
   const STATES_SHOWN: [keyof JobCounts, JobState][] = [
     ['waiting', 'waiting'],
@@ -90,6 +91,7 @@
       {#snippet row(row)}
         <Ident text={row.id} id /> <span class="t2 cut">{row.queue}</span>
         <span class="cut">{visible(row.name)}</span>
+        {#if row.found}<span class="match" data-testid="jobs.bulk.match"><MatchText match={row.found} /></span>{/if}
       {/snippet}
     </SampleList>
   {:else if !preview.error}<p>Counting…</p>{/if}
@@ -101,7 +103,10 @@
     flex-wrap: wrap;
     gap: 4px 16px;
   }
-
+  .match {
+    grid-column: 1 / -1;
+    margin: -8px 0 4px;
+  }
   p {
     margin-top: 8px;
   }

@@ -20,6 +20,7 @@
   import { JOB_ACTIONS, askForMany, byState, jobName, matching } from '../jobs/jobActions.svelte';
   import JobDetails from '../jobs/JobDetails.svelte';
   import LeaseLeft from '../jobs/LeaseLeft.svelte';
+  import MatchText from '../jobs/MatchText.svelte';
   import ReplayDialog from '../jobs/ReplayDialog.svelte';
   import { supports } from '../lib/capabilities';
   import { bytes, capitalized, plural, shortId, visible } from '../lib/format';
@@ -287,13 +288,7 @@
         </span>
       {/if}
     {:else if column === 'found'}
-      {#if row.found}
-        {@const { place, before, word, after } = row.found}
-        <span title="{place}: {visible(before + word + after)}"
-          ><span class="t3">{place}</span>
-          <code class="t2">{visible(before)}<mark>{visible(word)}</mark>{visible(after)}</code></span
-        >
-      {/if}
+      {#if row.found}<MatchText match={row.found} />{/if}
     {:else if column === 'size'}
       {#if row.largeBytes !== null}<span class="t2 num" data-testid="jobs.size">{bytes(row.largeBytes)}</span>{/if}
     {:else if column === 'attempts'}
@@ -362,10 +357,5 @@
     -webkit-box-orient: vertical;
     -webkit-line-clamp: 2;
     line-clamp: 2;
-  }
-  mark {
-    border-radius: 2px;
-    background: color-mix(in srgb, var(--warn-fill) 30%, transparent);
-    color: var(--text);
   }
 </style>
