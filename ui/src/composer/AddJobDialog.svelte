@@ -71,10 +71,9 @@
 
   async function startRun(send: Perform): Promise<void> {
     const { times, gapMs, connections } = composer;
-    const started = await send(
-      { type: 'startRun', add: $state.snapshot(composer.draft), times, gapMs, connections },
-      'ok',
-    );
+    const add = $state.snapshot(composer.draft);
+    if (!(await prediction?.confirm(add))) return;
+    const started = await send({ type: 'startRun', add, times, gapMs, connections }, 'ok');
     if (started?.ok) composer.follow(true);
   }
 
