@@ -32,6 +32,12 @@ def open_replay(stage, redis):
     expect(stage.at("jobs.replay.dialog")).to_contain_text("will be deduplicated")
 
 
+def write_payload(stage, text):
+    """`fill` selects the old text in the DOM, and the editor can reset that selection when it gets the focus."""
+    stage.at("jobs.replay.data").get_by_role("textbox").press("ControlOrMeta+a")
+    stage.page.keyboard.insert_text(text)
+
+
 def test_release_and_replay(stage, redis, call):
     call("send", options=KEY)
     open_replay(stage, redis)
@@ -61,12 +67,11 @@ def test_a_replay_that_was_shown_as_a_duplicate_creates_no_job(stage, redis, cal
 def test_an_invalid_payload_stays_in_the_dialog_and_releases_no_key(stage, redis, call):
     call("send", options=KEY)
     open_replay(stage, redis)
-    editor = stage.at("jobs.replay.data").get_by_role("textbox")
-    editor.fill('{"to": "ann",}')
+    write_payload(stage, '{"to": "ann",}')
     expect(stage.at("jobs.replay.invalid")).to_contain_text("The payload is not valid JSON")
     expect(stage.at("jobs.replay.dialog.confirm")).to_have_attribute("aria-disabled", "true")
     expect(stage.at("replay.release")).to_have_count(0)
-    editor.fill('{"to": "ann"}')
+    write_payload(stage, '{"to": "ann"}')
     stage.click("replay.release")
     stage.click("keys.release.confirm")
     expect(stage.at("jobs.row")).to_have_count(2)
@@ -78,8 +83,7 @@ def test_an_invalid_payload_stays_in_the_dialog_and_releases_no_key(stage, redis
 def test_a_refused_replay_keeps_its_payload_and_can_be_sent_again(stage, redis, call, releases):
     call("send", options=KEY)
     open_replay(stage, redis)
-    editor = stage.at("jobs.replay.data").get_by_role("textbox")
-    editor.fill('{"to": "ann"}')
+    write_payload(stage, '{"to": "ann"}')
     # Redis now refuses adds, but still releases keys.
     redis("CONFIG", "SET", "maxmemory", 1)
     for testid in ("replay.release", "keys.release.confirm") if releases else ("jobs.replay.dialog.confirm",):

@@ -111,3 +111,10 @@
     {#if prediction?.blockingKey && !invalid}<UnblockButtons held={prediction.blockingKey} replay={run} />{/if}
   </div>
 </ConfirmDialog>
+
+<style>
+  /* Leaves room for a warning and an error in a small window. */
+  div :global(.editor) {
+    height: clamp(96px, 100vh - 500px, 280px);
+  }
+</style>

@@ -43,6 +43,8 @@
 >
   {@render children()}
   <p class="gap" class:warn={preview.error ?? preview.value?.keys} role="status" data-testid="whatif.use.keys">
-    <Sentence text={preview.value ? (preview.value.note ?? 'No keys are released.') : (preview.error ?? 'Counting keys…')} />
+    <Sentence
+      text={preview.value ? (preview.value.note ?? 'No keys are released.') : (preview.error ?? 'Counting keys…')}
+    />
   </p>
 </ConfirmDialog>
