@@ -151,7 +151,9 @@ def local_tour(stage):
     for queue, is_dry_run in (("paused", True), ("delayed", False)):
         stage.broker.rpc({"type": "useRule", "queue": queue, "mark": is_dry_run, "rule": {"ttlMs": HOUR, "extend": False, "replace": False}})
     wire.close()
-    fields = {"jobs": ("id", "state"), "keys": ("key", "ownerId", "ttlMs"), "queues": ("name", "paused", "rule"), "adds": ("seq",), "schedules": ("name",)}
+    fields = {
+        "jobs": ("id", "state"), "keys": ("key", "ownerId", "ttlMs"), "queues": ("name", "paused", "rule"), "adds": ("seq",), "schedules": ("name",),
+    }
 
     def snapshot():
         rows = {name: stage.broker.rpc({"type": name, "limit": 100})["rows"] for name in fields}

@@ -147,3 +147,20 @@ def test_storage(local, tmp_path):
         same(broker.rpc({"type": "sendAdd", "queue": "stored"})["ok"], True)
         contains(broker.rpc({"type": "activity"})["notice"], "Cannot write the activity log")
         until("the broker warns", lambda: "Cannot write the activity log" in broker.tail())
+
+
+@pytest.mark.parametrize("delimiter", [",", ";", "\t"])
+def test_no_exported_cell_is_a_formula(broker, delimiter):
+    wire, payload = broker.connect(), {"amounts": [-1], "@type": "order"}
+    for key in ("a;=1+1;", "a\t+1+1", "a\n@1+1", 'a;"=1+1"', "a; -1+1", "a,=1+1"):
+        wire.call("PUSH", queue="mail", name=key, data=payload, uniqueKey=key)
+        seen = broker.rpc({"type": "releasePreview", "queue": "mail", "key": key})
+        broker.rpc({"type": "releaseKey", **{name: seen[name] for name in ("queue", "key", "ownerId", "generation")}})
+    wire.close()
+    exports = ({"type": "exportAdds", "query": {}}, {"type": "exportActivity"})
+    adds, activity = (broker.rpc({**request, "format": "csv"})["text"] for request in exports)
+    for text in (adds, activity):
+        assert "a;'=1+1;" in text
+        cells = [cell.lstrip(' "') for row in csv.reader(io.StringIO(text), delimiter=delimiter) for cell in row]
+        same([cell for cell in cells if cell.startswith(("=", "+", "-", "@"))], [])
+    same(json.loads(next(csv.DictReader(io.StringIO(adds)))["data"]), payload)
