@@ -2,6 +2,9 @@
 import sys
 from dataclasses import dataclass, field
 
+# Cargo's integration test targets. The slow ones belong to `make test-all`.
+RUST_TESTS, SLOW_RUST_TESTS = ["args", "protocol", "sockets"], ["corpus", "memory", "model", "worlds"]
+
 
 @dataclass
 class Stage:
@@ -24,6 +27,10 @@ def cargo(words):
     return ["cargo", *words.split()]
 
 
+def cargo_test(targets, *flags):
+    return ["cargo", "test", *flags, *(f"--test={name}" for name in targets), "--no-fail-fast", "--", "--quiet"]
+
+
 BUILD = [
     Stage("ui-build", "Build the UI that the executables embed", commands=[["make", "--silent", "ui/dist/index.html"]]),
     Stage("build", "Build the executables", commands=[["make", "--silent", "ui/dist/index.html"], cargo("build --bin onceover --bin onceoverd")]),
@@ -33,10 +40,10 @@ BUILD = [
 MAIN = [
     *BUILD,
     Stage("unit", "Rust unit and integration tests", commands=[
-        ["make", "--silent", "ui/dist/index.html"], cargo("test --tests --no-fail-fast -- --quiet"),
+        ["make", "--silent", "ui/dist/index.html"], cargo_test(RUST_TESTS, "--lib", "--bin=onceoverd"),
     ]),
     Stage("ui-test", "UI unit tests", commands=[["npm", "--prefix", "ui", "run", "--silent", "test"]]),
-    Stage("sdk-rust", "The official Rust client's methods and its own test suite", ["sdk/rust"]),
+    Stage("sdk-rust", "The official Rust client's methods", ["sdk/rust/test_rust.py::test_client"]),
     Stage("sdk-python", "Every method of the official Python client", ["sdk/python"]),
     Stage("sdk-npm", "Every method of the official TypeScript client, the bunqueue CLI, and MCP", ["sdk/npm"]),
     Stage("kill", "Acknowledged changes survive kill -9", ["kill"]),
@@ -63,6 +70,11 @@ LINT = [
 
 # Wide matrices, slow tests, and tests that need Linux or more programs.
 EXTENDED = [
+    Stage("simulations", "The engine's model test, crash simulations, memory limits and the fuzz corpus", commands=[
+        ["make", "--silent", "ui/dist/index.html"], cargo_test(SLOW_RUST_TESTS),
+    ]),
+    Stage("redis-stress", "BullMQ and Bull on --redis-port with large queues and storage errors", files("redis_server", "large_queues outages")),
+    Stage("sdk-rust-suite", "The official Rust client's own test suite and conformance driver", ["sdk/rust"]),
     Stage("rustdoc", "Rust documentation examples pass, and the documentation builds without warnings", commands=[
         ["make", "--silent", "ui/dist/index.html"], cargo("test --quiet --doc"),
         ["env", "RUSTDOCFLAGS=--deny warnings", *cargo("doc --quiet --no-deps --document-private-items")],

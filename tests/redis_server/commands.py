@@ -1,4 +1,5 @@
 """Generates random commands, and removes from replies what two correct servers may disagree on."""
+import functools
 import re
 
 from redis_server.client import Typed
@@ -60,6 +61,7 @@ UNORDERED = {"KEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF", "SPOP", "HKEYS", "
 REWORDED_ERRORS = re.compile(rb"arguments must be strings or integers|can not be nested|inside MULTI|inside a transaction")
 
 
+@functools.cache
 def templates(text):
     return [template.strip() for template in re.split(r"[;\n]", text) if template.strip()]
 

@@ -1,10 +1,11 @@
 """The stages together run every test, and each test once."""
+import json
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from stages import STAGES, stage_of
+from stages import RUST_TESTS, SLOW_RUST_TESTS, STAGES, stage_of
 
 TESTS = Path(__file__).resolve().parents[1]
 PATHS = [path for stage in STAGES for path in stage.tests]
@@ -15,6 +16,12 @@ def test_every_test_file_has_a_stage():
     files = [path for path in listed if Path(path).match("test_*.py") and (TESTS / path).exists()]
     assert files
     assert [file for file in files if stage_of(file) is None] == [], "list each test file in tests/stages.py"
+
+
+def test_every_rust_test_target_has_a_stage():
+    packages = json.loads(subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=TESTS))["packages"]
+    targets = {target["name"] for package in packages for target in package["targets"] if target["test"] and target["kind"] != ["lib"]}
+    assert targets == {"onceoverd", *RUST_TESTS, *SLOW_RUST_TESTS}, "list each test target in tests/stages.py"
 
 
 def test_no_path_is_listed_twice():
