@@ -2,7 +2,7 @@
 from playwright.sync_api import expect
 
 from browser.waits import requests_held
-from kit.assertions import same, until
+from kit.assertions import same
 
 
 def test_an_add_is_sent_with_the_json_that_was_just_typed(page):
@@ -15,7 +15,8 @@ def test_an_add_is_sent_with_the_json_that_was_just_typed(page):
     with requests_held(page.page, "readAdd"):
         page.page.keyboard.insert_text('{"cmd": "PUSH", "queue": "after", "data": {}}')
         page.page.keyboard.press("Control+Enter")
-    same(until("the job is added", lambda: [row["name"] for row in page.broker.rpc({"type": "queues"})["rows"]]), ["after"])
+    expect(page.at("adds.row")).to_have_count(1)
+    same([row["name"] for row in page.broker.rpc({"type": "queues"})["rows"]], ["after"])
 
 
 def test_limits_cannot_be_confirmed_before_they_are_loaded(page):
@@ -41,7 +42,7 @@ def test_two_quick_edits_of_a_rule_both_count(page):
         page.at("whatif.ttl").fill("7m")
         expect(page.at("whatif.use")).to_be_disabled()
     page.at("whatif.use").click()
-    expect(page.at("whatif.use.dialog")).to_contain_text("7m")
+    expect(page.at("whatif.use.dialog")).to_contain_text("7 minutes")
     expect(page.at("whatif.repeat", repeat="replace")).to_be_checked()
 
 

@@ -2,7 +2,7 @@
 // A delay depends on the seed, the request's type and its number, so an extra poll does not change the other delays.
 /* global window, history, addEventListener */
 window.delayRequests = (seed) => {
-  const DELAY_MAX_MS = 400;
+  const DELAY_MAX_MS = 1000;
   // A test may replace both functions later, to count requests or to stop the clock.
   const [send, startTimer] = [window.fetch.bind(window), window.setTimeout.bind(window)];
   const pageLoad = history.length;
@@ -21,10 +21,10 @@ window.delayRequests = (seed) => {
     return (hash >>> 0) / 2 ** 32;
   }
 
-  /** Half of the delays are under 50ms. The longest ones outlast the UI's refresh interval and its debounce timers. */
+  /** Half of the delays are under 65ms. The longest ones outlast the UI's refresh interval and its debounce timers. */
   function delay(event) {
     counts.set(event, (counts.get(event) ?? 0) + 1);
-    const ms = DELAY_MAX_MS * fraction(`${counts.get(event)} ${pageLoad} ${event} ${seed}`) ** 3;
+    const ms = DELAY_MAX_MS * fraction(`${counts.get(event)} ${pageLoad} ${event} ${seed}`) ** 4;
     return new Promise((resolve) => startTimer(resolve, ms));
   }
 
