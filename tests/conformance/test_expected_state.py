@@ -6,20 +6,10 @@ import shlex
 import pytest
 
 from conformance.drivers import HOUR, BullMq, Onceover
-from conformance.session import Session
 from conformance.test_consequences import add_deferred
 from kit.assertions import contains, same
-from kit.proxy import Proxy
 
 pytestmark = pytest.mark.parametrize("server", [(BullMq, "bullmq6"), (Onceover,)], ids=["bullmq6", "onceover"])
-
-
-@pytest.fixture
-def t(server, running, broker):
-    driver = running(*server)
-    driver.clear()
-    with Proxy(driver.port) as proxy:
-        yield Session(broker, driver, proxy, "q")
 
 
 @pytest.fixture

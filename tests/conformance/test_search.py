@@ -64,7 +64,7 @@ def ids(rows):
 
 
 def listed_by(mcp, t, **search):
-    is_ok, text = mcp.call("list_jobs", queue=t.queue, **search)
+    is_ok, text = mcp.call("list_jobs", **{"queue": t.queue, **search})
     assert is_ok, text
     return sorted(line.split()[0] for line in text.splitlines() if ", added " in line)
 
@@ -169,3 +169,15 @@ def test_invalid_searches_change_nothing(t):
     with pytest.raises(urllib.error.HTTPError, match="400"):
         over_http(t, filter="age:soon")
     same(ids(t.cli("jobs", "--filter", "priority:3")), [job])
+
+
+@on([(BullMq, "bullmq6")])
+def test_queue_terms_tell_prefixes_apart(t):
+    for prefix, queue in (("bull", "mail"), ("shop", "mail"), ("shop", "sync")):
+        t.server.program.ask("send", t.server.package, prefix, queue, options={"jobId": f"{prefix}-{queue}"})
+    t.connect()
+    t.wait("the queues are listed", lambda: len(t.rpc("queues")["rows"]) == 3)
+    with t.mcp() as mcp:
+        for name, job in {"mail": "bull-mail", "bull:mail": "bull-mail", "shop:mail": "shop-mail", "sync": "shop-sync"}.items():
+            shown = ids(row for page in t.pages("jobs", filter=f"queue:{name}", limit=9) for row in page["rows"])
+            same((name, shown, listed_by(mcp, t, queue=None, filter=f"queue:{name}")), (name, [job], [job]))

@@ -2,13 +2,13 @@
 
 use crate::listing::Listing;
 use onceover_args::jobs::SearchText;
-use onceover_backend::{Add, AddsMode, Backend, Error, Instant, Job, JobSearch, JobsQuery, Key, QueueName, System};
+use onceover_backend::{Add, AddsMode, Backend, Error, Instant, Job, JobSearch, JobsQuery, Key, System};
 use onceover_explain::api::view::{ApiError, SearchMatch};
 use onceover_explain::query::filter::{Filter, Row, exact_key_filter};
 use onceover_explain::query::filter_times::{TimeZone, with_utc_offsets};
-use onceover_explain::rows::values::Queue;
 use onceover_explain::rows::{add, job, key, remote};
 use onceover_explain::text::visible;
+use onceover_inspect::Names;
 use std::sync::Arc;
 
 /// The [`Error::field`] of an invalid search, which is a usage error.
@@ -20,6 +20,8 @@ const LOCAL_ONLY: &str = "this field is available only in the UI of the local br
 struct Search<F> {
     filter: Filter<F>,
     now: i64,
+    /// Empty unless the filter has a `queue:` term, whose meaning depends on the other queues.
+    names: Names,
     /// Why the text is not a filter. `filter` then selects the key with that text.
     invalid: Option<Error>,
 }
@@ -34,19 +36,18 @@ impl<F> Search<F> {
             "" => (0, String::new()),
             _ => backend.now().await.map(|now| (now, with_utc_offsets(text, now, &TimeZone::system())))?,
         };
+        let mut names = Names::default();
+        if text.to_lowercase().contains("queue:") {
+            backend.known_queues().await?.iter().for_each(|queue| names.register(queue));
+        }
         let invalid = |error: ApiError| Error::invalid(FIELD, format!("Invalid filter: {}", error.message));
         Ok(match parse(&completed).map_err(invalid) {
-            Ok(filter) => Search { filter, now, invalid: None },
+            Ok(filter) => Search { filter, now, names, invalid: None },
             Err(error) => {
-                Search { filter: parse(&exact_key_filter(text)).map_err(invalid)?, now, invalid: Some(error) }
+                Search { filter: parse(&exact_key_filter(text)).map_err(invalid)?, now, names, invalid: Some(error) }
             }
         })
     }
-}
-
-/// Calls `read` with the names that `queue:` accepts. As in the UI, a search word does not match the prefix.
-fn with_queue<T>(queue: &QueueName, read: impl FnOnce(Queue<'_>) -> T) -> T {
-    read(Queue { display: &queue.name, name: &queue.to_string() })
 }
 
 /// Lists the keys that match a filter.
@@ -59,8 +60,8 @@ pub async fn keys<'a>(backend: &'a dyn Backend, queue: Option<&'a str>, text: &s
         filter.check_reported("alert", key::Field::Alert, &alerts).map_err(|error| ApiError { message, ..error })?;
         Ok(filter)
     };
-    let Search { filter, now, invalid } = Search::new(backend, text, parse).await?;
-    let decide = move |key: &Key| with_queue(&key.queue, |queue| filter.decide(&remote::key_facts(key, queue, now)));
+    let Search { filter, now, names, invalid } = Search::new(backend, text, parse).await?;
+    let decide = move |key: &Key| filter.decide(&remote::key_facts(key, names.label(&key.queue, &key.queue.id()), now));
     Ok(Listing::new(backend, queue, "key", backend.keys(queue)).filtered(decide).failing_if_empty(invalid))
 }
 
@@ -72,12 +73,13 @@ pub async fn adds<'a>(
     text: &str,
 ) -> Result<Listing<'a, Add>, Error> {
     let parse = |text: &str| Filter::parse(text, add::FIELDS)?.refuse(&remote::UNREPORTED_ADD_FIELDS, LOCAL_ONLY);
-    let (Search { filter, now, mut invalid }, started) = (Search::new(backend, text, parse).await?, Instant::now());
+    let (Search { filter, now, names, mut invalid }, started) =
+        (Search::new(backend, text, parse).await?, Instant::now());
     // A live list has no end at which to report the error.
     invalid.take_if(|_| mode != AddsMode::Past).map_or(Ok(()), Err)?;
     let decide = move |add: &Add| {
         let now = now.saturating_add(i64::try_from(started.elapsed().as_millis()).unwrap_or(i64::MAX));
-        with_queue(&add.queue, |queue| filter.decide(&remote::add_facts(0, add, queue, now)))
+        filter.decide(&remote::add_facts(0, add, names.label(&add.queue, &add.queue.id()), now))
     };
     Ok(Listing::new(backend, queue, "add", backend.adds(queue, mode)).filtered(decide).failing_if_empty(invalid))
 }
@@ -123,17 +125,17 @@ impl JobMatcher {
 
     /// Returns what matched in a listed job.
     pub fn matches(&self, job: &Job) -> Matches {
-        let Search { filter, now, .. } = &self.search;
-        with_queue(&job.queue, |queue| {
-            let facts = remote::job_facts(job, queue, *now);
-            Matches { found: facts.matches(filter), has_unloaded: filter.words().any(|word| !facts.has_word(word)) }
-        })
+        let Search { filter, now, names, .. } = &self.search;
+        let queue = job.queue.id();
+        let facts = remote::job_facts(job, names.label(&job.queue, &queue), *now);
+        Matches { found: facts.matches(filter), has_unloaded: filter.words().any(|word| !facts.has_word(word)) }
     }
 }
 
 impl JobSearch for JobMatcher {
     fn decide(&self, job: &Job) -> Option<bool> {
-        with_queue(&job.queue, |queue| self.search.filter.decide(&remote::job_facts(job, queue, self.search.now)))
+        let Search { filter, now, names, .. } = &self.search;
+        filter.decide(&remote::job_facts(job, names.label(&job.queue, &job.queue.id()), *now))
     }
 
     fn reads_data(&self) -> bool {

@@ -34,6 +34,7 @@ mod saved;
 mod why;
 
 pub use connections::Connections;
+pub use names::Names;
 pub use saved::fields::{build_address, parse_address};
 pub use saved::{Editor, Keychain, KeychainFuture};
 

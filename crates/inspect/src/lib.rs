@@ -25,6 +25,7 @@ pub use crate::inspector::Inspector;
 pub use crate::jobs::row::page as search_jobs;
 pub use crate::query::local_key::are_stuck;
 pub use crate::why::ask_broker;
+pub use onceover_inspect_remote::Names;
 
 #[cfg(test)]
 mod testing;
