@@ -36,6 +36,8 @@ pub struct Add {
     pub options: Option<Content>,
     /// The payload that the existing job had at the time, if this add's different one was discarded.
     pub existing_data: Option<Content>,
+    /// The state of the existing job when this add was deduplicated, if the server recorded it.
+    pub existing_state: Option<crate::JobState>,
     /// The client that sent the add.
     pub client: Option<String>,
     /// The current state of the key, if [`Add::job`] still holds it.

@@ -199,6 +199,7 @@ impl Record<'_> {
             options: self.content("options"),
             is_payload_discarded: existing_data.is_some(),
             existing_data,
+            existing_state: self.text("existingState").map(|state| JobState::parse(&state).unwrap_or(JobState::Gone)),
             client: Some(self.text("clientName").map_or(address.clone(), |name| format!("{name} ({address})"))),
             explanation,
             fault: self.text("fault"),

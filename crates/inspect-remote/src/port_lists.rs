@@ -7,9 +7,10 @@ use onceover_backend::{
 };
 use onceover_connect::ServerUrl;
 use onceover_explain::text::content::incomplete_note;
-use onceover_explain::text::decision::remote_sentence;
+use onceover_explain::text::decision::{timing_advice, timing_sentence};
 use onceover_redis_server::RedisPort;
 use serde_json::{Value, json};
+use std::collections::HashSet;
 
 /// Each list is oldest first, and fails unless it is complete.
 pub struct PortLists<'a> {
@@ -32,7 +33,12 @@ impl<'a> PortLists<'a> {
             adds.extend(database.read(database.backend.adds(None, AddsMode::Past), "add", |add| &add.queue).await?);
         }
         adds.sort_by_key(|add| add.id.parse::<u64>().ok());
-        Ok(adds.iter().map(add_row).collect())
+        let mut seen = HashSet::new();
+        let rows = adds.iter().map(|add| {
+            let identity = add.key.as_ref().or(add.requested_id.as_ref());
+            add_row(add, identity.is_some_and(|identity| !seen.insert((add.queue.to_string(), identity))))
+        });
+        Ok(rows.collect())
     }
 
     /// # Errors
@@ -111,7 +117,7 @@ fn parse(content: Option<&Content>) -> Option<Value> {
     content?.text().map(|text| text.parse().unwrap_or_else(|_| text.into()))
 }
 
-fn add_row(add: &Add) -> Value {
+fn add_row(add: &Add, is_repeat: bool) -> Value {
     let options = parse(add.options.as_ref()).unwrap_or_default();
     let mut row = json!({
         "seq": add.id.parse::<u64>().ok(),
@@ -122,13 +128,13 @@ fn add_row(add: &Add) -> Value {
         "deduplicationId": add.key,
         "customId": options["jobId"],
         "decision": add.decision.as_str(),
-        // Without the key's current state, the text does not depend on when it is read.
-        "why": remote_sentence(&Add { held_key: None, ..add.clone() }),
+        "why": timing_sentence(add),
         "jobId": add.job,
     });
     let optional = [
         ("data", parse(add.data.as_ref())),
         ("replaced", add.replaced_job.as_deref().map(Value::from)),
+        ("advice", timing_advice(add, is_repeat).map(Value::from)),
         ("fault", add.fault.as_deref().map(Value::from)),
         ("payloadDiscarded", add.is_payload_discarded.then_some(Value::Bool(true))),
     ];

@@ -16,6 +16,19 @@ impl Data<'_> {
         if let Reply::Bulk(bytes) = self.read(args) { Some(bytes) } else { None }
     }
 
+    /// Returns a job's state without searching a list, so an active job that has lost its lock counts as waiting.
+    fn job_state(&mut self, prefix: &[u8], id: &[u8]) -> &'static str {
+        if self.0.kind(self.1, &[prefix, id].concat()).is_none() {
+            return "gone";
+        }
+        if self.0.kind(self.1, &[prefix, id, b":lock"].concat()).is_some() {
+            return "active";
+        }
+        let has_job =
+            |set: &&str| matches!(self.read(&[b"zscore", &[prefix, set.as_bytes()].concat(), id]), Reply::Double(_));
+        ["delayed", "completed", "failed", "waiting-children"].into_iter().find(has_job).unwrap_or("waiting")
+    }
+
     fn watch(&mut self, parts: &[&[u8]]) -> Watched {
         let name = Bytes::from(parts.concat());
         Watched { version: self.0.observe(self.1, &name), existed: self.0.kind(self.1, &name).is_some(), name }
@@ -147,6 +160,8 @@ impl<'a> PendingAdd<'a> {
         let mut record = Record::new(request.prefix, decision);
         record.allows_faults = error.is_none() && matches!(reply, Reply::Bulk(_));
         record.is_owner_gone = matches!(decision, "extended" | "existing.key") && existing_data.is_none();
+        let existing = returned.filter(|_| matches!(decision, "extended" | "existing.key" | "existing.job_id"));
+        record.set("existingState", existing.map(|id| data.job_state(request.prefix, id).as_bytes()));
         record.set("name", request.name);
         record.set("key", request.key);
         record.set("data", Some(request.data));

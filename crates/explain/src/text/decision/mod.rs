@@ -7,12 +7,14 @@ mod details;
 mod local;
 mod phrases;
 mod remote;
+mod timing;
 
 pub use details::{facts, key_states, predicted_facts, steps, warns};
 pub use local::{logged_sentence, sentence};
 pub use local::{prediction, short_rejection, short_sentence};
 pub use remote::logged_remote_sentence;
 pub use remote::{add_result_sentence, remote_sentence};
+pub use timing::{timing_advice, timing_sentence};
 
 #[cfg(test)]
 mod long_tests;
