@@ -144,6 +144,8 @@ def test_invalid_input(broker):
         ("clock?advanceMs=1", {}, "query"),
         ("clock", [], "object"),
         ("reset", {"queue": "q"}, "Unknown field `queue`"),
+        ("reset", {"now": "2030-01-01"}, "now must be an integer"),
+        ("reset", {"frozen": 1}, "frozen must be true or false"),
         ("idle", {"timeout": 1}, "timeoutMs"),
         ("idle", {"timeoutMs": 600_001}, "600000"),
         ("faults", {"queue": "q", "fault": "slow"}, "duplicate-add, drop-response, redeliver"),
@@ -316,3 +318,17 @@ def test_redeliver(broker):
     same(api.good("GET", f"/jobs/{job}/result")["result"], 7)
     timeline = broker.rpc({"type": "job", "id": job})["timeline"]
     same([entry["label"] for entry in timeline if "redeliver" in entry["text"]], ["waiting (injected fault)"] * 2)
+
+
+def test_stall(broker):
+    """stall expires the lock of each acknowledged job, which uses an attempt"""
+    api = Api(broker)
+    first, second = api.add()["id"], api.add()["id"]
+    api.testing("faults", queue="q", fault="stall", count=2)
+    deliveries = []
+    with broker.connect() as wire:
+        while (pulled := wire.call("PULL", queue="q", owner="w")).get("job"):
+            deliveries.append((pulled["job"]["id"], pulled["job"]["attempts"]))
+            wire.call("ACK", id=pulled["job"]["id"], token=pulled["token"])
+    same(deliveries, [(first, 0), (first, 1), (second, 0), (second, 1)])
+    same((api.state(first), api.state(second), api.testing("status")["faults"]), ("completed", "completed", []))

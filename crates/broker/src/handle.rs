@@ -388,7 +388,7 @@ impl BrokerHandle {
     /// Returns the broker's time without asking the core.
     #[must_use]
     pub fn now(&self) -> Timestamp {
-        self.0.time.now().plus(self.0.clock_offset.get())
+        self.0.clock_offset.apply(self.0.time.now())
     }
 
     pub(crate) fn down(&self) -> BrokerDown {

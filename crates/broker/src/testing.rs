@@ -8,20 +8,14 @@ use crate::core::message::{Control, Message};
 use crate::handle::BrokerHandle;
 use crate::observe::core_view::CoreView;
 use crate::outbox::Outbox;
-use onceover_engine::model::fault::Fault;
+use onceover_engine::model::fault::{Fault, FaultCount};
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-pub const ACTIVE_IDS_MAX: usize = 10;
+pub use crate::common::clock::{ClockStart, ClockState};
 
-/// The broker's clock after a reset or a step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ClockState {
-    pub now: Timestamp,
-    /// How far the clock is ahead of real time.
-    pub offset: Millis,
-}
+pub const ACTIVE_IDS_MAX: usize = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PendingFault {
@@ -57,6 +51,8 @@ pub enum Obstacle {
     OtherLibrary,
     /// An active job has no lock, so it waits for the stall check of a BullMQ or Bull worker.
     LostWorker,
+    /// The workers of all active jobs have disconnected, but their locks have not expired.
+    CrashedWorker,
 }
 
 /// The work that is left for workers.
@@ -65,6 +61,8 @@ pub struct Workload {
     pub busy: Vec<BusyQueue>,
     /// The time until a job in any queue may become ready. At least 1ms.
     pub next_due: Option<Millis>,
+    /// Changes whenever a client sends a request, other than to wait for jobs.
+    pub activity: u64,
 }
 
 impl Workload {
@@ -87,17 +85,16 @@ impl BrokerHandle {
         self.is_ephemeral().then(|| self.0.clock_offset.get())
     }
 
-    /// Deletes all data and returns the clock to real time. Clients stay connected.
+    /// Deletes all data and restarts the clock. Clients stay connected.
     ///
     /// # Errors
     /// The broker is not ephemeral, or has stopped.
-    pub async fn reset_in_memory(&self) -> Result<ClockState, TestingError> {
+    pub async fn reset_in_memory(&self, start: ClockStart) -> Result<ClockState, TestingError> {
         let _exclusive = self.0.switching.lock().await;
         let announce = self.data_replacer();
-        self.control(|core, now, outbox| {
-            let state = ClockState { now: now.minus(core.clock_offset.get()), offset: Millis(0) };
+        self.control(move |core, now, outbox| {
             // Announced last, so that the emptied Redis keyspace never sees the old clock.
-            Ok(core.reset(now, random_seed(), outbox)?.map(|()| announce()).map(|()| state))
+            Ok(core.reset(now, start, random_seed(), outbox)?.inspect(|_| announce()))
         })
         .await
     }
@@ -114,16 +111,24 @@ impl BrokerHandle {
         .await
     }
 
-    /// Replaces the remaining count of a fault in a queue, and returns all pending faults.
+    /// Replaces the remaining count of a fault in a queue.
     ///
     /// # Errors
     /// Too many faults are pending, or the broker is not ephemeral or has stopped.
-    pub async fn set_fault(&self, new: PendingFault) -> Result<Vec<PendingFault>, TestingError> {
-        self.control(move |core, _, _| {
+    pub async fn set_fault(&self, queue: Arc<str>, fault: Fault, count: FaultCount) -> Result<(), TestingError> {
+        self.control(move |core, _, _| Ok(core.set_fault(queue, fault, count))).await
+    }
+
+    /// Returns the faults that have yet to be injected, ordered by queue.
+    ///
+    /// # Errors
+    /// The broker has stopped.
+    pub async fn pending_faults(&self) -> Result<Vec<PendingFault>, TestingError> {
+        let list = self.view(|core| {
             let pending = |(queue, fault, count)| PendingFault { queue: Arc::clone(queue), fault, count };
-            Ok(core.set_fault(new.queue, new.fault, new.count).map(|()| core.engine().faults().map(pending).collect()))
-        })
-        .await
+            core.engine.faults().map(pending).collect()
+        });
+        Ok(list.await?)
     }
 
     /// Returns the unfinished work in one queue or in all queues.
@@ -159,7 +164,8 @@ impl BrokerHandle {
 }
 
 fn workload(core: &CoreView<'_>, only: Option<&str>) -> Workload {
-    let mut found = Workload::default();
+    let activity = core.connections.iter().map(|info| info.commands.saturating_sub(info.pulls)).sum();
+    let mut found = Workload { activity, ..Workload::default() };
     core.engine.next_job_due().into_iter().for_each(|at| found.record_due(at.since(core.now)));
     for queue in core.engine.queues() {
         let (ready, active) = (queue.counts.waiting + queue.counts.prioritized, queue.counts.active);

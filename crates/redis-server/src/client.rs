@@ -50,6 +50,8 @@ pub(crate) struct Client {
     pub(crate) is_expected: bool,
     /// The clock was moved after the client's last wait, so a worker's next one ends at once.
     pub(crate) must_not_wait: bool,
+    /// The last stall check that this client sent for each key prefix. Kept only by an ephemeral broker.
+    pub(crate) stall_checks: HashMap<Bytes, Vec<Bytes>>,
     /// Channels, then patterns.
     pub(crate) subscriptions: [BTreeSet<Bytes>; 2],
     /// The estimated memory of the subscriptions and watched keys.

@@ -175,6 +175,11 @@ async fn commit_until_stopped<H: Host>(shared: &Shared<H>, mut requests: Unbound
             () = shared.changed.notified() => None,
             () = async { sleep(LOAD_RETRY).await }, if !is_loaded => None,
         };
+        if request.is_some() {
+            // The request must see what clients sent before it. The first yield polls the sockets, and the second runs their tasks.
+            tokio::task::yield_now().await;
+            tokio::task::yield_now().await;
+        }
         let committed = commit(shared).await;
         if shared.is_replaced() && shared.host.skipped().is_some() && !shared.has_panicked.get() {
             shared.loaded_version.set(*shared.stored_version.borrow());

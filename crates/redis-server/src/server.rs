@@ -11,11 +11,12 @@ use crate::resp::ParseError;
 use crate::state::State;
 use crate::testing::RedisWorkload;
 use onceover_backend::QueueIdentity;
-use onceover_broker::testing::PendingFault;
+use onceover_engine::model::fault::{Fault, FaultCount};
 use onceover_keyspace::{Change, Error, Keyspace, Reply};
 use onceover_lua::Scripts;
 use std::cell::RefCell;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Why [`Server::process`] returned.
@@ -312,9 +313,15 @@ impl Server {
         self.executor.state().queues_named(name)
     }
 
-    /// Returns the unfinished work in one queue or in all queues.
-    pub fn workload(&mut self, queue: Option<&str>) -> RedisWorkload {
-        let workload = self.executor.state().workload(queue);
+    /// Runs the stall checks that would find a lost lock, unless their workers will do so soon.
+    pub fn run_stall_checks(&mut self) {
+        self.executor.run_stall_checks();
+        self.release_if_committed();
+    }
+
+    /// Returns the unfinished work in one queue or in all queues, without the runs of schedules that are due after `due_by`.
+    pub fn workload(&mut self, queue: Option<&str>, due_by: Option<i64>) -> RedisWorkload {
+        let workload = self.executor.state().workload(queue, due_by);
         self.release_if_committed();
         workload
     }
@@ -324,18 +331,12 @@ impl Server {
         self.executor.state().clients.values_mut().for_each(|client| client.is_expected = false);
     }
 
-    /// Replaces the remaining count of a fault. Lowers the counts in `all` by the faults that were injected here.
-    pub fn set_fault(&mut self, new: PendingFault, all: &mut Vec<PendingFault>) {
+    /// Replaces the remaining count of a fault.
+    pub fn set_fault(&mut self, queue: Arc<str>, fault: Fault, count: FaultCount) {
         let mut state = self.executor.state();
         let faults = &mut state.testing.get_or_insert_default().faults;
-        faults.insert((new.queue, new.fault), new.count);
-        // A fault that the broker's own queue has used up is over.
-        faults.retain(|(queue, fault), _| all.iter().any(|other| (&other.queue, other.fault) == (queue, *fault)));
-        all.retain_mut(|pending| {
-            pending.count =
-                pending.count.min(*faults.get(&(pending.queue.clone(), pending.fault)).unwrap_or(&u32::MAX));
-            pending.count > 0
-        });
+        faults.insert((queue, fault), count);
+        faults.retain(|_, count| count.get() > 0);
     }
 
     /// Passes a client's released output to `send`, which returns how many bytes it took.

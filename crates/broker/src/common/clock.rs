@@ -120,17 +120,55 @@ impl Clock {
     }
 }
 
+/// How the clock starts after a reset. The default is real time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ClockStart {
+    pub at: Option<Timestamp>,
+    /// Only steps move the clock.
+    pub is_frozen: bool,
+}
+
+/// The broker's clock after a reset or a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClockState {
+    pub now: Timestamp,
+    /// How far the clock is ahead of real time.
+    pub offset: Millis,
+}
+
 /// How far the broker's clock is ahead of the wall clock. Always zero unless the broker is ephemeral. Clones share the value.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ClockOffset(Arc<AtomicI64>);
+pub(crate) struct ClockOffset {
+    offset: Arc<AtomicI64>,
+    /// The wall-clock time at which the clock was frozen, or 0 while it runs.
+    frozen_at: Arc<AtomicI64>,
+}
 
 impl ClockOffset {
     pub(crate) fn get(&self) -> Millis {
-        Millis(self.0.load(Ordering::Relaxed))
+        Millis(self.offset.load(Ordering::Relaxed))
     }
 
     pub(crate) fn set(&self, offset: Millis) {
-        self.0.store(offset.0, Ordering::Relaxed);
+        self.offset.store(offset.0, Ordering::Relaxed);
+    }
+
+    pub(crate) fn freeze(&self, at: Option<Timestamp>) {
+        self.frozen_at.store(at.map_or(0, |at| at.0), Ordering::Relaxed);
+    }
+
+    fn frozen_at(&self) -> Option<Timestamp> {
+        Some(Timestamp(self.frozen_at.load(Ordering::Relaxed))).filter(|at| at.0 != 0)
+    }
+
+    /// Converts wall-clock time to the broker's time.
+    pub(crate) fn apply(&self, wall: Timestamp) -> Timestamp {
+        self.frozen_at().unwrap_or(wall).plus(self.get())
+    }
+
+    /// Returns the wall-clock time, given the broker's current time.
+    pub(crate) fn wall_time(&self, now: Timestamp) -> Timestamp {
+        if self.frozen_at().is_some() { wall_now() } else { now.minus(self.get()) }
     }
 }
 

@@ -2,6 +2,7 @@
 //! change.
 
 use super::AnyCore;
+use crate::common::clock::{ClockStart, ClockState};
 use crate::common::error::{BrokerDown, CoreError, TestingError};
 use crate::common::limits::{CLOCK_OFFSET_MAX, CLOCK_STEP_MAX, FAULTS_MAX};
 use crate::core::turn::Turn;
@@ -9,7 +10,7 @@ use crate::observe::health::HealthNotices;
 use crate::observe::history::History;
 use crate::observe::last_minute::{LastMinute, SECONDS};
 use crate::outbox::Outbox;
-use onceover_engine::model::fault::Fault;
+use onceover_engine::model::fault::{Fault, FaultCount};
 use onceover_engine::model::history::Period;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_engine::{ClockStep, TooManyRuns};
@@ -20,17 +21,26 @@ use std::sync::Arc;
 const DEADLINES_PER_COMMIT: usize = 4_096;
 
 /// The outer error stops the broker. The inner one refuses the request.
-type Outcome = Result<Result<(), TestingError>, CoreError>;
+type Outcome<T = ()> = Result<Result<T, TestingError>, CoreError>;
 
 impl AnyCore {
-    /// Deletes all data and returns the clock to real time. Connections, subscriptions, workers and waiting pulls are kept.
-    pub(crate) fn reset(&mut self, before: Timestamp, seed: u64, outbox: &mut Outbox) -> Outcome {
+    /// Deletes all data and restarts the clock. Connections, subscriptions, workers and waiting pulls are kept.
+    pub(crate) fn reset(
+        &mut self,
+        before: Timestamp,
+        start: ClockStart,
+        seed: u64,
+        outbox: &mut Outbox,
+    ) -> Outcome<ClockState> {
         self.storage = match MemoryStore::new() {
             Ok(storage) => Box::new(storage),
             Err(error) => return Ok(Err(BrokerDown::Storage { message: error.to_string() }.into())),
         };
-        let now = before.minus(self.clock_offset.get());
-        self.clock_offset.set(Millis(0));
+        let wall = self.clock_offset.wall_time(before);
+        let now = start.at.unwrap_or(wall);
+        let offset = Millis(now.0 - wall.0);
+        self.clock_offset.set(offset);
+        self.clock_offset.freeze(start.is_frozen.then_some(wall));
         self.publisher.discard(&self.engine);
         self.publisher.metrics.reset();
         let mut turn = self.new_turn();
@@ -41,7 +51,7 @@ impl AnyCore {
         self.conns.reset(now);
         (self.last_minute, self.history) = (LastMinute::default(), History::new(now));
         self.notices = HealthNotices::default();
-        self.complete_turn(now, turn, outbox).map(Ok)
+        self.complete_turn(now, turn, outbox).map(|()| Ok(ClockState { now, offset }))
     }
 
     /// Moves the clock forward, and runs everything that becomes due at its own time.
@@ -83,9 +93,9 @@ impl AnyCore {
     }
 
     /// Replaces the remaining count of a fault.
-    pub(crate) fn set_fault(&mut self, queue: Arc<str>, fault: Fault, count: u32) -> Result<(), TestingError> {
+    pub(crate) fn set_fault(&mut self, queue: Arc<str>, fault: Fault, count: FaultCount) -> Result<(), TestingError> {
         let others = self.engine.faults().filter(|(name, other, _)| (*name, *other) != (&queue, fault)).count();
-        if count > 0 && others >= FAULTS_MAX {
+        if count.get() > 0 && others >= FAULTS_MAX {
             return Err(TestingError::TooManyFaults);
         }
         self.engine.set_fault(queue, fault, count);

@@ -137,7 +137,8 @@ impl TurnRunner {
 
     /// Returns the broker's time, which includes the time that an ephemeral broker has skipped.
     fn now(&mut self) -> Timestamp {
-        self.clock.now().plus(self.core.as_ref().map_or(Millis(0), |core| core.clock_offset.get()))
+        let wall = self.clock.now();
+        self.core.as_ref().map_or(wall, |core| core.clock_offset.apply(wall))
     }
 
     /// Returns whether chunked work is ready to run.

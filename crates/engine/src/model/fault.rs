@@ -3,6 +3,8 @@
 use crate::model::job::TimelineEntry;
 use crate::model::job_state::JobState;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The message of the timeline entry that [`Fault::Redeliver`] adds.
 pub(crate) const REDELIVERY_MESSAGE: &str = "Injected fault: redeliver";
@@ -17,15 +19,39 @@ pub enum Fault {
     DropResponse,
     /// Confirms an acknowledgment, but returns the job to its queue.
     Redeliver,
+    /// Makes a job lose its lock just before it would complete.
+    Stall,
 }
 
 impl Fault {
-    pub const ALL: [Fault; 3] = [Fault::DuplicateAdd, Fault::DropResponse, Fault::Redeliver];
+    pub const ALL: [Fault; 4] = [Fault::DuplicateAdd, Fault::DropResponse, Fault::Redeliver, Fault::Stall];
 
     /// Returns the name used in the HTTP API.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.into()
+    }
+}
+
+/// How many more times a fault is injected. Clones share the count, so the engine and the Redis port cannot both use one occurrence.
+#[derive(Clone, Debug)]
+pub struct FaultCount(Arc<AtomicU32>);
+
+impl FaultCount {
+    #[must_use]
+    pub fn new(count: u32) -> FaultCount {
+        FaultCount(Arc::new(AtomicU32::new(count)))
+    }
+
+    #[must_use]
+    pub fn get(&self) -> u32 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    /// Uses up one occurrence. Returns false if none is left.
+    #[must_use]
+    pub fn take(&self) -> bool {
+        self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)).is_ok()
     }
 }
 

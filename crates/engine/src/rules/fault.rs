@@ -1,6 +1,7 @@
-//! Counts pending faults and injects `redeliver`. The broker injects the faults of adds, because they involve connections.
+//! Counts pending faults and injects `redeliver` and `stall`. The broker injects the faults of adds, because they involve connections.
 
-use crate::model::fault::{Fault, REDELIVERY_MESSAGE};
+use crate::api::effects::Effects;
+use crate::model::fault::{Fault, FaultCount, REDELIVERY_MESSAGE};
 use crate::model::ids::Generation;
 use crate::model::job_state::JobState;
 use crate::state::Engine;
@@ -9,11 +10,9 @@ use std::sync::Arc;
 
 impl Engine {
     /// Replaces the number of times that a fault is still to be injected into a queue. 0 cancels the fault.
-    pub fn set_fault(&mut self, queue: Arc<str>, fault: Fault, count: u32) {
-        match count {
-            0 => self.faults.remove(&(queue, fault)),
-            _ => self.faults.insert((queue, fault), count),
-        };
+    pub fn set_fault(&mut self, queue: Arc<str>, fault: Fault, count: FaultCount) {
+        self.faults.insert((queue, fault), count);
+        self.faults.retain(|_, count| count.get() > 0);
     }
 
     #[inline]
@@ -23,13 +22,27 @@ impl Engine {
 
     /// Returns the pending faults with their remaining counts, ordered by queue.
     pub fn faults(&self) -> impl Iterator<Item = (&Arc<str>, Fault, u32)> {
-        self.faults.iter().map(|((queue, fault), count)| (queue, *fault, *count))
+        self.faults.iter().map(|((queue, fault), count)| (queue, *fault, count.get())).filter(|(.., count)| *count > 0)
     }
 
     /// Uses up one occurrence of a fault. Returns false if none is pending.
     pub fn take_fault(&mut self, queue: &Arc<str>, fault: Fault) -> bool {
-        let Some(&count) = self.faults.get(&(Arc::clone(queue), fault)) else { return false };
-        self.set_fault(Arc::clone(queue), fault, count - 1);
+        self.faults.get(&(Arc::clone(queue), fault)).is_some_and(FaultCount::take)
+    }
+
+    /// Expires the lock of an acknowledged job if `stall` is pending. A job stalls again only if its queue has no other job to
+    /// stall. Returns whether the fault was injected.
+    #[cold]
+    pub(crate) fn inject_stall(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) -> bool {
+        let name = Arc::clone(self.queue_name(self.job(generation).queue));
+        let is_spared = self.job(generation).stall_count > 0
+            && self.queues().iter().any(|queue| {
+                queue.name == name && queue.counts.waiting + queue.counts.prioritized + queue.counts.active > 1
+            });
+        if is_spared || !self.take_fault(&name, Fault::Stall) {
+            return false;
+        }
+        self.lose_lock(generation, now, effects);
         true
     }
 

@@ -71,6 +71,9 @@ impl Engine {
             DeliveryStatus::Current(generation) if self.has_faults() && self.redeliver(generation, now) => {
                 Ok(Reply::Ok)
             }
+            DeliveryStatus::Current(generation) if self.has_faults() && self.inject_stall(generation, now, effects) => {
+                Ok(Reply::AlreadyFinalized)
+            }
             DeliveryStatus::Current(generation) | DeliveryStatus::Late(generation) => {
                 self.complete(generation, now, ack, effects);
                 Ok(Reply::Ok)

@@ -124,7 +124,7 @@ impl Engine {
 
     /// Handles an expired lock, which uses one attempt and one stall. The job returns to its previous position immediately and keeps its
     /// key, or fails permanently if it has reached either limit.
-    fn lose_lock(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+    pub(crate) fn lose_lock(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
         if self.drop_lost(generation, now, effects) {
             return;
         }

@@ -26,7 +26,7 @@ pub(crate) mod workers;
 use crate::api::reply::Totals;
 use crate::collections::ranked_set::RankedSet;
 use crate::collections::seeded_hash::SeededHasher;
-use crate::model::fault::Fault;
+use crate::model::fault::{Fault, FaultCount};
 use crate::model::ids::{ConnId, Generation, JobId, QueueId};
 use crate::model::key::DedupWindow;
 use crate::model::rule_set::RuleSet;
@@ -130,8 +130,8 @@ pub struct Engine {
     pub(crate) completed_ids: CompletedIds,
     pub(crate) totals: Totals,
     pub(crate) chunked: ChunkedRuns,
-    /// How many more times each fault is injected into each queue. Contains no zeros.
-    pub(crate) faults: BTreeMap<(Arc<str>, Fault), u32>,
+    /// How many more times each fault is injected into each queue.
+    pub(crate) faults: BTreeMap<(Arc<str>, Fault), FaultCount>,
     /// Queues to check for parked pulls that can be served before the step ends.
     pub(crate) queues_to_serve: Vec<QueueId>,
     pub(crate) deliveries: u64,

@@ -54,6 +54,7 @@ pub fn fault(fault: Fault) -> String {
         Fault::DuplicateAdd => "repeated the client's add",
         Fault::DropResponse => "closed the connection before the client received the response",
         Fault::Redeliver => "discarded the worker's acknowledgment, so the job is delivered again",
+        Fault::Stall => "made the job lose its lock",
     };
     format!("The {} fault {effect}.", code(fault.as_str()))
 }

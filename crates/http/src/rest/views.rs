@@ -96,6 +96,7 @@ pub const VIEWS: &[View] = &[
     post_view(testing::REDIS_ADDS, "The logged adds of BullMQ and Bull", || post(testing::redis_adds)),
     post_view(testing::REDIS_KEYS, "The held keys of BullMQ and Bull", || post(testing::redis_keys)),
     post_view(testing::FAULTS, "Injects a fault into a queue's next adds or acknowledgments", || post(testing::faults)),
+    post_view(testing::STATUS, "The pending faults, and the activity of clients", || post(testing::status)),
     get_view("/openapi.json", &[], "The OpenAPI document for these routes", || get(openapi::document)),
 ];
 

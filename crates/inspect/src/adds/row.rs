@@ -145,7 +145,7 @@ fn format_response(entry: &AddEntry) -> String {
     match record.add.fault() {
         Some(Fault::DuplicateAdd) => return "none (injected duplicate)".to_owned(),
         Some(Fault::DropResponse) => return "none (connection closed)".to_owned(),
-        Some(Fault::Redeliver) | None => {}
+        Some(Fault::Redeliver | Fault::Stall) | None => {}
     }
     let decision = &record.decision;
     if let Some(refusal) = &decision.rejection {

@@ -1,6 +1,7 @@
 //! The UI's actions on an ephemeral broker.
 
 use crate::query::core_access::{broker_error, read_core};
+use onceover_broker::testing::ClockStart;
 use onceover_broker::{BrokerHandle, TestingError};
 use onceover_engine::time::Millis;
 use onceover_explain::api::result::{Outcome, done, refused};
@@ -16,7 +17,7 @@ pub async fn skip_ahead(broker: &BrokerHandle, redis: &RedisPort, ms: u64) -> Ou
 }
 
 pub async fn reset(broker: &BrokerHandle) -> Outcome {
-    let result = broker.reset_in_memory().await;
+    let result = broker.reset_in_memory(ClockStart::default()).await;
     report(
         broker,
         result.map(|_| "Reset the broker. All data was deleted, and the clock is back to real time.".to_owned()),

@@ -177,6 +177,7 @@ impl State {
             return Err(OUT_OF_MEMORY);
         }
         let handler = if let Target::Server(ServerCommand { handler, .. }) = target { Some(handler) } else { None };
+        self.observe_request(target.name(), args);
         let is_subscription = matches!(handler, Some(Handler::Subscription(_)));
         let (client, name) = (self.client(), target.name());
         (client.last_command, client.is_expected) = (name, true);

@@ -51,7 +51,7 @@ impl Executor {
 
     fn run_script(&self, id: &ScriptId, (keys, args): (Args, Args), is_read_only: bool) -> Reply {
         let db = self.state().client().db;
-        if !is_read_only && self.state().redeliver(db, keys, args) {
+        if !is_read_only && self.state().inject_completion_fault(db, keys, args) {
             return Reply::Integer(0);
         }
         let (reply, record) = self.run_and_decide(id, (keys, args), is_read_only);

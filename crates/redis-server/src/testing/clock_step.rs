@@ -19,10 +19,11 @@ impl State {
             let mut job = QueueKeys { keyspace: &mut self.keyspace, db: *db, prefix };
             let expires_at = job.count("pexpiretime", ":lock", &[]).cast_signed();
             // An application's own lock has no job, and expires as usual.
-            expires_at > 0
-                && self.clients.contains_key(holder)
-                && job.count("hexists", "", &[b"processedOn"]) > 0
-                && job.count("pexpireat", ":lock", &[expires_at.saturating_add(step).to_string().as_bytes()]) > 0
+            let is_job = job.count("hexists", "", &[b"processedOn"]) > 0;
+            if is_job && expires_at > 0 && self.clients.contains_key(holder) {
+                job.call("pexpireat", ":lock", &[expires_at.saturating_add(step).to_string().as_bytes()]);
+            }
+            is_job
         });
         // A wait that is on its way was calculated before the step.
         self.clients.values_mut().for_each(|client| client.must_not_wait = client.blocked.is_none());

@@ -5,13 +5,15 @@
 mod clock_step;
 mod faults;
 mod names;
+mod stalls;
 mod workload;
 
 pub use workload::RedisWorkload;
 
 use crate::client::ClientId;
+use crate::state::State;
 use hashbrown::HashMap;
-use onceover_engine::model::fault::Fault;
+use onceover_engine::model::fault::{Fault, FaultCount};
 use onceover_keyspace::{Bytes, Command, Keyspace, Reply};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,10 +24,37 @@ pub(crate) struct Testing {
     skipped: i64,
     /// The database and key prefix of each queue that has received an add, and whether a worker has reached its rate limit.
     queues: BTreeMap<(u8, Bytes), bool>,
-    /// The client that last set each lock.
+    /// The client that last set each lock. An entry outlives a lock that was lost, until its job leaves the active list.
     locks: HashMap<(u8, Bytes), ClientId>,
     /// The remaining count of each fault, by the queue name that the test gave.
-    pub(crate) faults: BTreeMap<(Arc<str>, Fault), u32>,
+    pub(crate) faults: BTreeMap<(Arc<str>, Fault), FaultCount>,
+    /// The requests of clients, other than those that an idle worker repeats.
+    requests: u64,
+    /// The jobs that BullMQ workers have taken.
+    deliveries: u64,
+}
+
+impl State {
+    /// Notes a request of the current client.
+    pub(crate) fn observe_request(&mut self, command: &str, args: &[&[u8]]) {
+        if self.testing.is_none() || self.client().is_inspector || self.remember_stall_check(command, args) {
+            return;
+        }
+        self.testing.iter_mut().for_each(|testing| testing.requests += u64::from(!is_poll(command, args)));
+    }
+}
+
+/// Returns whether a worker is only checking for a job. It does so continuously if a frozen clock stops just before a due time.
+fn is_poll(command: &str, args: &[&[u8]]) -> bool {
+    let has_key = |name: &[u8]| args.iter().any(|key| key.ends_with(name));
+    match (command, args) {
+        ("bzpopmin" | "brpoplpush", _) => true,
+        // The first keys of Bull's `updateDelaySet` and BullMQ's `moveToActive`. Only `moveToFinished` starts like the latter.
+        ("eval" | "evalsha", [_, _, _, first, second, ..]) if second.ends_with(b":active") => {
+            first.ends_with(b":delayed") || (has_key(b":limiter") && !has_key(b":completed") && !has_key(b":failed"))
+        }
+        _ => false,
+    }
 }
 
 impl Testing {
@@ -38,6 +67,14 @@ impl Testing {
         match command {
             "set" if key.ends_with(b":lock") => _ = self.locks.insert((db, key.into()), client),
             "del" if key.ends_with(b":lock") => _ = self.locks.remove(&(db, Bytes::from(key))),
+            "lrem" => {
+                if let (Some(prefix), Some(id)) = (key.strip_suffix(b"active"), args.get(3)) {
+                    self.locks.remove(&(db, Bytes::from([prefix, id, b":lock"].concat())));
+                }
+            }
+            "xadd" if key.ends_with(b":events") => {
+                self.deliveries += u64::from(args.windows(2).any(|pair| matches!(pair, [b"event", b"active"])));
+            }
             // BullMQ counts each delivery, and reads the counter's TTL only when the limit is reached.
             "incr" | "pttl" => {
                 if let Some(queue) = queue("id").filter(|_| command == "incr") {
@@ -69,6 +106,12 @@ impl QueueKeys<'_> {
     /// Returns 0 for a negative result, or for a key of another type, which belongs to no queue.
     fn count(&mut self, command: &str, name: impl AsRef<[u8]>, rest: &[&[u8]]) -> u64 {
         if let Reply::Integer(count) = self.call(command, name, rest) { count.try_into().unwrap_or(0) } else { 0 }
+    }
+
+    /// Returns the job IDs that a range command lists.
+    fn ids(&mut self, command: &str, name: &str, rest: &[&[u8]]) -> Vec<Bytes> {
+        let Reply::Array(ids) = self.call(command, name, rest) else { return Vec::new() };
+        ids.into_iter().filter_map(|id| if let Reply::Bulk(id) = id { Some(id) } else { None }).collect()
     }
 
     fn is_paused(&mut self) -> bool {

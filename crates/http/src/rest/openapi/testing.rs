@@ -4,7 +4,7 @@ use super::fields;
 use super::responses::{as_json, done, error, success};
 use crate::rest::testing::{
     CLOCK, FAULT_COUNT_MAX, FAULTS, IDLE, IDLE_TIMEOUT_DEFAULT_MS, IDLE_TIMEOUT_MAX_MS, JOBS, NEXT_DUE, REDIS_ADDS,
-    REDIS_KEYS, RESET,
+    REDIS_KEYS, RESET, START_TIME_MAX, STATUS, TIMESTAMP_MAX,
 };
 use onceover_broker::common::limits::CLOCK_STEP_MAX;
 use onceover_engine::model::fault::Fault;
@@ -16,8 +16,14 @@ pub fn describe(path: &str, operation: &mut Value) {
     let (integer, queue, fault) =
         (json!({ "type": "integer" }), fields::kind(&Kind::Queue), json!({ "enum": Fault::ALL }));
     let clock = done(json!({ "now": integer, "offsetMs": integer }), &["now", "offsetMs"]);
+    let pending = list_of(&json!({ "queue": queue, "fault": fault, "count": integer }));
+    let time = |maximum: i64| json!({ "type": "integer", "minimum": 0, "maximum": maximum });
     let (properties, required, response): (Value, &[&str], Value) = match path {
-        RESET => (json!({}), &[], clock),
+        RESET => (json!({ "now": time(START_TIME_MAX), "frozen": { "type": "boolean" } }), &[], clock),
+        STATUS => {
+            let status = json!({ "activity": integer, "faults": pending, "redis": { "type": "object" } });
+            (json!({}), &[], done(status, &["activity", "faults", "redis"]))
+        }
         CLOCK => {
             let advance = json!({ "type": "integer", "minimum": 0, "maximum": CLOCK_STEP_MAX });
             (json!({ "advanceMs": advance }), &["advanceMs"], clock)
@@ -25,11 +31,14 @@ pub fn describe(path: &str, operation: &mut Value) {
         IDLE | NEXT_DUE => {
             operation["responses"]["408"] = not_idle();
             let timeout = up_to(IDLE_TIMEOUT_MAX_MS, IDLE_TIMEOUT_DEFAULT_MS);
-            let response = match path {
-                IDLE => done(json!({ "idle": { "const": true } }), &["idle"]),
-                _ => done(json!({ "nextDueMs": { "type": ["integer", "null"] } }), &["nextDueMs"]),
-            };
-            (json!({ "timeoutMs": timeout, "queue": queue }), &[], response)
+            let mut properties = json!({ "timeoutMs": timeout, "queue": queue });
+            if path == IDLE {
+                (properties, &[], done(json!({ "idle": { "const": true } }), &["idle"]))
+            } else {
+                properties["dueBy"] = time(TIMESTAMP_MAX);
+                let due = json!({ "nextDueMs": { "type": ["integer", "null"] }, "now": integer, "activity": integer });
+                (properties, &[], done(due, &["nextDueMs"]))
+            }
         }
         JOBS | REDIS_ADDS | REDIS_KEYS => {
             operation["responses"]["500"] = error("The list could not be read completely");
@@ -40,7 +49,6 @@ pub fn describe(path: &str, operation: &mut Value) {
             )
         }
         FAULTS => {
-            let pending = list_of(&json!({ "queue": queue, "fault": fault, "count": integer }));
             let properties = json!({ "queue": queue, "fault": fault, "count": up_to(FAULT_COUNT_MAX, 1) });
             (properties, &["queue", "fault"], done(json!({ "faults": pending }), &["faults"]))
         }

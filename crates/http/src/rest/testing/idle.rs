@@ -1,6 +1,6 @@
 //! Waits for the workers of the broker's own queues and of those on its Redis port.
 
-use super::{Fields, IDLE_TIMEOUT_DEFAULT_MS, IDLE_TIMEOUT_MAX_MS, Result};
+use super::{Fields, IDLE_TIMEOUT_DEFAULT_MS, IDLE_TIMEOUT_MAX_MS, Result, TIMESTAMP_MAX, pending_faults};
 use crate::rest::call::JsonResponse;
 use crate::rest::deduplication::{Rejection, success};
 use crate::rest::{Rest, respond};
@@ -25,23 +25,46 @@ const QUEUES_LISTED_MAX: usize = 100;
 const QUEUES_NAMED_MAX: usize = 3;
 
 pub async fn idle(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
-    wait(&rest, request, |_| true).await?;
+    let fields = Fields::read(&rest, request, &["timeoutMs", "queue"]).await?;
+    wait(&rest, &fields, |_| true).await?;
     success(json!({ "idle": true }))
 }
 
 pub async fn next_due(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
-    let workload = wait(&rest, request, |queue| queue.obstacle != Some(Obstacle::RateLimit)).await?;
-    success(json!({ "nextDueMs": workload.next_due }))
+    let fields = Fields::read(&rest, request, &["timeoutMs", "queue", "dueBy"]).await?;
+    let can_run = |queue: &BusyQueue| !matches!(queue.obstacle, Some(Obstacle::RateLimit | Obstacle::CrashedWorker));
+    let workload = wait(&rest, &fields, can_run).await?;
+    success(json!({ "nextDueMs": workload.next_due, "now": rest.broker.now(), "activity": workload.activity }))
+}
+
+/// Reports the pending faults and the work on the Redis port, without waiting.
+pub async fn status(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
+    Fields::read(&rest, request, &[]).await?;
+    let own = rest.broker.workload(None).await?;
+    let redis = rest.connections.redis_port().call(|server| server.workload(None, None)).await.unwrap_or_default();
+    let row = |BusyQueue { queue, ready, obstacle, .. }: &BusyQueue| json!({ "queue": **queue, "ready": ready, "hasLostLock": *obstacle == Some(Obstacle::LostWorker) });
+    success(json!({
+        "activity": own.activity + redis.jobs.activity,
+        "faults": pending_faults(&rest).await?,
+        "redis": {
+            "isSettling": redis.is_settling,
+            "deliveries": redis.deliveries,
+            "nextDueMs": redis.jobs.next_due,
+            "nextUnscheduledMs": redis.next_unscheduled,
+            "workerQueues": redis.worker_queues,
+            "busy": redis.jobs.busy.iter().map(row).collect::<Vec<_>>(),
+        },
+    }))
 }
 
 /// Waits until no busy queue satisfies `counts`.
-async fn wait(rest: &Rest, request: Request, counts: fn(&BusyQueue) -> bool) -> Result<Workload> {
-    let fields = Fields::read(rest, request, &["timeoutMs", "queue"]).await?;
+async fn wait(rest: &Rest, fields: &Fields, counts: fn(&BusyQueue) -> bool) -> Result<Workload> {
+    let due_by = fields.integer("dueBy", TIMESTAMP_MAX)?;
     let timeout_ms = fields.integer("timeoutMs", IDLE_TIMEOUT_MAX_MS)?.unwrap_or(IDLE_TIMEOUT_DEFAULT_MS);
     let (queue, timeout) = (fields.queue(rest)?, Duration::from_millis(timeout_ms.into()));
     let (started, mut busy_until) = (Instant::now(), Duration::ZERO);
     loop {
-        let (mut workload, is_settling) = read_workload(rest, queue.as_ref()).await?;
+        let (mut workload, is_settling) = read_workload(rest, queue.as_ref(), due_by).await?;
         workload.busy.retain(counts);
         let waited = started.elapsed();
         if !workload.busy.is_empty() {
@@ -61,11 +84,13 @@ async fn wait(rest: &Rest, request: Request, counts: fn(&BusyQueue) -> bool) -> 
 }
 
 /// Also returns whether Redis clients have yet to handle a reply.
-async fn read_workload(rest: &Rest, queue: Option<&Arc<str>>) -> Result<(Workload, bool)> {
+async fn read_workload(rest: &Rest, queue: Option<&Arc<str>>, due_by: Option<i64>) -> Result<(Workload, bool)> {
     let (mut workload, name) = (rest.broker.workload(queue.cloned()).await?, queue.cloned());
-    let Some(redis) = rest.connections.redis_port().call(move |server| server.workload(name.as_deref())).await else {
-        return Ok((workload, false));
-    };
+    let redis = rest.connections.redis_port().call(move |server| {
+        server.run_stall_checks();
+        server.workload(name.as_deref(), due_by)
+    });
+    let Some(redis) = redis.await else { return Ok((workload, false)) };
     // A BullMQ job may have added one of the broker's own jobs between the two reads.
     if workload.busy.is_empty() && redis.jobs.busy.is_empty() {
         workload = rest.broker.workload(queue.cloned()).await?;
@@ -73,6 +98,7 @@ async fn read_workload(rest: &Rest, queue: Option<&Arc<str>>) -> Result<(Workloa
     for queue in workload.busy.iter_mut().filter(|queue| queue.active == 0 && redis.has_worker(&queue.queue)) {
         queue.obstacle.get_or_insert(Obstacle::OtherLibrary);
     }
+    workload.activity += redis.jobs.activity;
     workload.busy.extend(redis.jobs.busy);
     redis.jobs.next_due.into_iter().for_each(|wait| workload.record_due(wait));
     Ok((workload, redis.is_settling))
@@ -122,6 +148,9 @@ fn advise(BusyQueue { queue, obstacle, .. }: &BusyQueue) -> Option<String> {
         Obstacle::LostWorker => format!(
             " An active job of {queue} has lost its lock. Another worker finds it with a real timer, \
              so create that worker with stalledInterval: 50."
+        ),
+        Obstacle::CrashedWorker => format!(
+            " A worker of {queue} disconnected during a job. Skip time with runFor(), so that the job's lock expires."
         ),
     })
 }

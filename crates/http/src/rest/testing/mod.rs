@@ -5,7 +5,7 @@
 mod idle;
 mod lists;
 
-pub use idle::{idle, next_due};
+pub use idle::{idle, next_due, status};
 pub use lists::{jobs, redis_adds, redis_keys};
 
 use crate::rest::Rest;
@@ -17,9 +17,9 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use onceover_broker::TestingError;
 use onceover_broker::common::limits::CLOCK_STEP_MAX;
-use onceover_broker::testing::{ClockState, PendingFault};
-use onceover_engine::model::fault::Fault;
-use onceover_engine::time::Millis;
+use onceover_broker::testing::{ClockStart, ClockState, PendingFault};
+use onceover_engine::model::fault::{Fault, FaultCount};
+use onceover_engine::time::{Millis, Timestamp};
 use onceover_wire::decode;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
@@ -32,17 +32,27 @@ pub const JOBS: &str = "/testing/jobs";
 pub const REDIS_ADDS: &str = "/testing/redis/adds";
 pub const REDIS_KEYS: &str = "/testing/redis/keys";
 pub const FAULTS: &str = "/testing/faults";
+pub const STATUS: &str = "/testing/status";
 
 pub const IDLE_TIMEOUT_DEFAULT_MS: u32 = 5_000;
 pub const IDLE_TIMEOUT_MAX_MS: u32 = 600_000;
 pub const FAULT_COUNT_MAX: u32 = 10_000;
+/// The start of the year 2100.
+pub const START_TIME_MAX: i64 = 4_102_444_800_000;
+/// The last time that a JavaScript `Date` can hold.
+pub const TIMESTAMP_MAX: i64 = 8_640_000_000_000_000;
 const REDIS_QUEUE_BYTES_MAX: usize = 1_024;
 
 type Result<T> = std::result::Result<T, Rejection>;
 
 pub async fn reset(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
-    Fields::read(&rest, request, &[]).await?;
-    clock_response(&rest, rest.broker.reset_in_memory().await?).await
+    let fields = Fields::read(&rest, request, &["now", "frozen"]).await?;
+    let is_frozen = fields.0.get("frozen").map_or(Some(false), Value::as_bool);
+    let start = ClockStart {
+        at: fields.integer("now", START_TIME_MAX)?.map(Timestamp),
+        is_frozen: is_frozen.ok_or_else(|| invalid("frozen must be true or false"))?,
+    };
+    clock_response(&rest, rest.broker.reset_in_memory(start).await?).await
 }
 
 pub async fn clock(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
@@ -58,17 +68,15 @@ pub async fn faults(State(rest): State<Arc<Rest>>, request: Request) -> Result<R
     let fault = Fault::ALL.into_iter().find(|fault| name == fault.as_str());
     let fault =
         fault.ok_or_else(|| invalid(&format!("fault must be one of: {}", Fault::ALL.map(Fault::as_str).join(", "))))?;
-    let count = fields.integer("count", FAULT_COUNT_MAX)?.unwrap_or(1);
-    let new = PendingFault { queue, fault, count };
-    let pending = rest.broker.set_fault(new.clone()).await?;
-    let mut remaining = pending.clone();
-    let in_redis = rest.connections.redis_port().call(move |server| {
-        server.set_fault(new, &mut remaining);
-        remaining
-    });
-    let pending = in_redis.await.unwrap_or(pending);
+    let count = FaultCount::new(fields.integer("count", FAULT_COUNT_MAX)?.unwrap_or(1));
+    rest.broker.set_fault(Arc::clone(&queue), fault, count.clone()).await?;
+    rest.connections.redis_port().call(move |server| server.set_fault(queue, fault, count)).await;
+    success(json!({ "faults": pending_faults(&rest).await? }))
+}
+
+async fn pending_faults(rest: &Rest) -> Result<Value> {
     let row = |PendingFault { queue, fault, count }: &PendingFault| json!({ "queue": **queue, "fault": fault, "count": count });
-    success(json!({ "faults": pending.iter().map(row).collect::<Value>() }))
+    Ok(rest.broker.pending_faults().await?.iter().map(row).collect())
 }
 
 async fn clock_response(rest: &Rest, ClockState { now, offset }: ClockState) -> Result<Response> {
