@@ -126,6 +126,14 @@ def bullmq():
     return json.loads(subprocess.check_output(["node", script, ONCEOVERD, REDIS_SERVER, str(STARTS), str(RESETS), str(JOBS)]))
 
 
+def explore_costs():
+    here, package = Path(__file__).parent, Path(__file__).parents[2] / "packaging/npm"
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run([package / "node_modules/.bin/tsc", "--project", package, "--outDir", folder], check=True)
+        command = ["node", here / "ephemeral_explore.cjs", Path(folder, "packaging/npm/src/index.js"), str(RESETS)]
+        return json.loads(subprocess.check_output(command, env={**os.environ, "ONCEOVERD": ONCEOVERD}))
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         onceover, redis = zip(*[(start_onceover(), start_redis(folder)) for _ in range(STARTS)], strict=True)
@@ -141,6 +149,7 @@ def main():
         ("Startup and first BullMQ add", times["onceover"], statistics.median, round(1.5 * on_redis, 1), "ms"),
         ("The same with `redis-server`", times["redis"], statistics.median, None, "ms"),
         (f"Reset of {JOBS:,} BullMQ jobs", times["reset"], statistics.median, round(start, 1), "ms"),
+        ("One order of `explore()`, relative to an ordinary run", explore_costs(), statistics.median, 2, "×"),
         (f"{DAYS} days of a per-minute schedule", [skip_month() for _ in range(SKIPS)], statistics.median, 1000, "ms"),
         (f"Memory of each of {BROKERS} brokers (PSS)", proportional, max, 20, " MB"),
         ("Resident set of each (RSS)", resident, max, None, " MB"),

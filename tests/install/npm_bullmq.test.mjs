@@ -4,6 +4,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { after, afterEach, beforeEach, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { startBroker } from 'onceover';
 
 const HOUR = 3_600_000;
@@ -43,9 +44,9 @@ after(() => broker.stop());
 test('Date follows the broker until a reset, and stays a Date', async () => {
   const [before, started] = [new Date(), performance.now()];
   const now = await broker.advance('1d');
-  const skipped = (time) => Math.round((time - before - (performance.now() - started)) / HOUR);
+  const skipped = (time) => Math.floor((time - before - (performance.now() - started)) / HOUR + 0.5);
   assert.deepEqual([now, Date.now(), new Date(), new Date(Date()), new (class extends Date {})()].map(skipped), [24, 24, 24, 24, 24]);
-  assert.ok(before instanceof Date && new Date(5).getTime() === 5 && Date.UTC(1970, 0) === 0);
+  assert.ok(before instanceof Date && before.constructor === Date && new Date(5).getTime() === 5 && Date.UTC(1970, 0) === 0);
   await assert.rejects(broker.advance('9999d'), /advanceMs must be/);
   assert.equal(skipped(Date.now()), 24);
   await broker.reset();
@@ -187,6 +188,113 @@ test("idle names a worker's own clock, library and timers", async () => {
   await explains(/The rate limit of q holds its jobs back/);
   await broker.advance('2h');
   await explains(/maximumRateLimitDelay: 50/);
+});
+
+test('runFor waits for a listener that only talks to the broker', async () => {
+  const [queue, hours] = [createQueue('q'), []];
+  work('q', timed(hours)).on('completed', async ({ id }) => {
+    for (let i = 0; i < 10; i++) await (await queue.getJob(id)).getState();
+    if (hours.length < 4) await add(queue, {}, { delay: HOUR });
+  });
+  await add(queue, {});
+  await broker.runFor('1d');
+  assert.deepEqual(hours, [0, 1, 2, 3]);
+});
+
+test('trackListeners waits for a listener that awaits something else, and names one that hangs', async () => {
+  const [queue, hours] = [createQueue('q'), []];
+  const worker = work('q', timed(hours)).on('completed', async () => (await sleep(100), hours.length < 3 && add(queue, {}, { delay: HOUR })));
+  broker.trackListeners(library);
+  await add(queue, {});
+  await broker.runFor('1d');
+  assert.deepEqual(hours, [0, 1, 2]);
+  worker.once('custom', () => new Promise(() => {})).emit('custom');
+  await assert.rejects(broker.idle({ timeout: 0 }), /a 'custom' listener of q has not finished/);
+  assert.throws(() => broker.trackListeners({}), /source must be a queue library/);
+});
+
+test('the clock can start in the past, and can be frozen for BullMQ', async () => {
+  await broker.reset({ startDate: new Date(2001, 5) });
+  assert.deepEqual([new Date(), await broker.advance(0)].map((date) => date.getFullYear()), [2001, 2001]);
+  for (const startDate of ['03/04/2030', '2030-02-30', -1, null]) await assert.rejects(broker.reset({ startDate }), /startDate must be/);
+  if (isBull) return;
+  await broker.reset({ startDate: '2021-03-28T00:59:55Z', freezeTime: true });
+  work('q', async () => (await sleep(20), new Date().toISOString()));
+  await add(createQueue('q'), {}, { delay: 5_000 });
+  await broker.runFor(4_999);
+  assert.deepEqual(await states(), ['delayed']);
+  assert.equal((await broker.runFor(1)).toISOString(), '2021-03-28T01:00:00.000Z');
+  assert.equal((await broker.jobs())[0].result, '2021-03-28T01:00:00.000Z');
+});
+
+test("the time that handlers take counts toward runFor's duration, even if a schedule never lets them rest", async () => {
+  const [queue, start] = [createQueue('q'), Date.now()];
+  const worker = work('q', () => broker.advance('3h'));
+  await add(queue, {});
+  await add(queue, {}, { delay: 5 * HOUR });
+  await broker.idle();
+  assert.equal(Math.round(((await broker.runFor('10h')) - start) / HOUR), 13);
+  await worker.close();
+  const ticks = createQueue('ticks');
+  work('ticks', () => sleep(150));
+  await (isBull ? ticks.add({}, { repeat: { every: 100 } }) : ticks.upsertJobScheduler('tick', { every: 100 }));
+  await broker.runFor(500);
+  assert.ok((await ticks.getCompletedCount()) > 0);
+});
+
+test("runFor lets a crashed worker's lock expire", async () => {
+  const child = fork('npm_worker.cjs', [broker.redisUrl, 'crash']);
+  const [exited, hours] = [once(child, 'exit'), []];
+  await add(createQueue('q'), {});
+  await exited;
+  work('q', timed(hours));
+  await broker.runFor('1d');
+  assert.deepEqual([hours, await states()], [[2], ['completed']]);
+});
+
+test('stall runs each job again and completes it once, until the limit on stalls fails it', async () => {
+  const [queue, runs, completed] = [createQueue('q'), [], []];
+  await broker.fault('q', 'stall', 3);
+  for (let n = 0; n < 3; n++) await add(queue, {});
+  work('q', async (job) => runs.push(job.id), { settings: { retryProcessDelay: 50 } }).on('completed', (job) => completed.push(job.id)).on('error', () => {});
+  await broker.idle();
+  assert.deepEqual([runs.sort().join(''), completed.sort().join(''), await broker.unusedFaults()], ['112233', '123', []]);
+  await broker.reset();
+  await broker.fault('q', 'stall', 2);
+  await add(queue, {});
+  await broker.idle();
+  assert.deepEqual((await broker.jobs()).map((job) => job.error), ['job stalled more than allowable limit']);
+});
+
+test('a fault fires once, although a bunqueue queue has the same name', async () => {
+  const adders = [() => add(createQueue('q'), {}), () => broker.add('q', 'job')];
+  for (const total of [3, 6]) {
+    await broker.fault('q', 'duplicate-add');
+    for (const adder of adders.reverse()) await adder();
+    assert.deepEqual([(await broker.adds()).length, await broker.unusedFaults()], [total, []]);
+  }
+});
+
+test('stop warns of faults that never fired, also before a reset', async (t) => {
+  const [other, warn] = [await startBroker(), t.mock.method(console, 'warn', () => {})];
+  await other.fault('email', 'stall', 2);
+  assert.deepEqual(await other.unusedFaults(), [{ queue: 'email', fault: 'stall', count: 2 }]);
+  await other.reset();
+  await other.fault('sms', 'redeliver');
+  await other.stop();
+  assert.match(warn.mock.calls[0].arguments[0], /stall on 'email' \(2 left\), redeliver on 'sms'/);
+});
+
+test('explore finds a job that starts before its row is saved, and refuses Bull', async () => {
+  const search = broker.explore(library, async (run) => {
+    let [isSaved, seen] = [false];
+    work('q', async () => (seen = isSaved));
+    await add(createQueue('q'), {});
+    isSaved = true;
+    await run.settle();
+    assert.ok(seen);
+  });
+  await assert.rejects(search, isBull ? /Pass the whole BullMQ module/ : /fails if job 1 is active when queue.add/);
 });
 
 test('a worker in another process follows the clock', async () => {

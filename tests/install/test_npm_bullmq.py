@@ -14,8 +14,8 @@ HERE = Path(__file__).parent
 TIMEOUT_MS = f"{PATIENCE_S * 1000:.0f}"
 # Each runner's command, and what it prints if all its tests ran.
 RUNNERS = {
-    "vitest": (f"../node_modules/.bin/vitest run vitest --testTimeout {TIMEOUT_MS} --hookTimeout {TIMEOUT_MS}", "3 passed"),
-    "jest": (f"../node_modules/.bin/jest --config '{{}}' --transform '{{}}' --testTimeout {TIMEOUT_MS} jest.test", "3 passed"),
+    "vitest": (f"../node_modules/.bin/vitest run vitest --testTimeout {TIMEOUT_MS} --hookTimeout {TIMEOUT_MS}", "4 passed"),
+    "jest": (f"../node_modules/.bin/jest --config '{{}}' --transform '{{}}' --testTimeout {TIMEOUT_MS} jest.test", "7 passed"),
     "node": ("node --test node.test.cjs", "pass 4"),
     "bun": ("bun test bun.test" + BUN_TIMEOUT, " 1 pass"),
     "nest": ("node --test nest.test.mjs", "pass 1"),
@@ -41,7 +41,7 @@ def test_api(project, library):
 def test_skipped_time_matches_real_time_on_redis(project):
     shutil.copy(HERE / "npm_scenarios.cjs", project.folder)
     skipped = json.loads(project.call("node npm_scenarios.cjs"))
-    same({name: len(result["runs"]) for name, result in skipped.items()}, {"retries": 5, "delays": 3, "schedule": 4, "key": 2})
+    same({name: len(result["runs"]) for name, result in skipped.items()}, {"retries": 5, "delays": 3, "schedule": 4, "stall": 2, "key": 2})
     with Redis() as redis:
         same(skipped, json.loads(project.call(f"node npm_scenarios.cjs {redis.port}")))
 

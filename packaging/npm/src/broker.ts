@@ -1,12 +1,14 @@
 // `startBroker()`, and the methods of the broker that it returns.
+import { Api } from './api.js';
 import { ClientClock } from './clock.js';
-import { send, type Response } from './http.js';
+import { Control } from './control.js';
+import { currentAttempt, explore } from './explore/search.js';
+import { Faults } from './faults.js';
+import type { Response } from './http.js';
 import { BrokerProcess } from './process.js';
-import type { Broker, BrokerOptions, Decision, DecisionCode, HeldKey, IdleOptions, Job, LoggedAdd } from './types.js';
-import { checkAddOptions, checkBrokerOptions, checkIdleOptions, checkInteger, checkQueueInPath, checkString, toMilliseconds } from './validate.js';
+import type { Broker, BrokerOptions, Decision, DecisionCode, HeldKey, Job, LoggedAdd } from './types.js';
+import { checkAddOptions, checkBrokerOptions, checkIdleOptions, checkQueueInPath, checkResetOptions, checkString, toClockStart, toMilliseconds } from './validate.js';
 
-/** Just under the 5s that Bun and Jest allow a test, so that the broker's error is shown instead of theirs. */
-const IDLE_TIMEOUT = '4s';
 const PAGE_SIZE = 1_000;
 
 interface AddResponse {
@@ -21,11 +23,16 @@ interface AddResponse {
  */
 export async function startBroker(options: BrokerOptions = {}): Promise<Broker> {
   checkBrokerOptions(options);
+  const start = toClockStart(options);
   const child = new BrokerProcess(options);
   const { host, port, httpUrl, uiUrl, redisUrl } = await child.ready(options.startTimeoutMs);
   const token = options.env?.AUTH_TOKENS?.split(',').map((part) => part.trim()).find(Boolean);
   const api = new Api(child, httpUrl, token);
-  const clock = options.shiftDate ? ClientClock.start() : undefined;
+  const control = new Control(api);
+  const faults = new Faults(control);
+  const hasOwnTime = start.now !== undefined || start.frozen;
+  if (options.shiftDate ?? hasOwnTime) control.clock = ClientClock.start(options.shiftDate !== 'now');
+  if (hasOwnTime) await control.reset(start);
   const redis = new URL(redisUrl);
   if (token) redis.password = encodeURIComponent(token);
   return {
@@ -35,30 +42,39 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Broker> 
     httpUrl,
     uiUrl,
     pid: child.pid,
-    async reset() {
-      if (clock) clock.offsetMs = 0;
-      await api.call('/testing/reset', {});
-    },
-    advance: async (duration) => advance(api, clock, toMilliseconds('duration', duration)),
-    async runFor(duration, options = {}) {
-      const wait = toWait(options);
-      let remainingMs = toMilliseconds('duration', duration);
-      for (;;) {
-        const { nextDueMs } = await api.call<{ nextDueMs: number | null }>('/testing/next-due', wait);
-        if (remainingMs === 0) return advance(api, clock, 0);
-        const stepMs = Math.min(nextDueMs ?? remainingMs, remainingMs);
-        await advance(api, clock, stepMs);
-        remainingMs -= stepMs;
+    async reset(overrides = {}) {
+      checkResetOptions(overrides);
+      if (!control.clock && options.shiftDate === undefined && (overrides.startDate !== undefined || overrides.freezeTime)) {
+        throw new Error('startDate and freezeTime need a broker that was started with { shiftDate: true }.');
       }
+      if (currentAttempt(control)) throw new Error("Cannot reset the broker while explore() is running, which resets it for each order. If a test timed out, raise the runner's timeout.");
+      await faults.noteUnused();
+      await control.reset({ ...start, ...toClockStart(overrides) });
+    },
+    async advance(duration) {
+      const ms = toMilliseconds('duration', duration);
+      currentAttempt(control)?.noteSkip(ms);
+      return new Date(await control.advance(ms));
+    },
+    async runFor(duration, options = {}) {
+      checkIdleOptions(options);
+      const [ms, attempt] = [toMilliseconds('duration', duration), currentAttempt(control)];
+      return new Date(await (attempt ? attempt.settle(ms).then(() => control.advance(0)) : control.runFor(ms, options)));
     },
     async idle(options = {}) {
-      await api.call('/testing/idle', toWait(options));
+      checkIdleOptions(options);
+      await (currentAttempt(control)?.settle(0) ?? control.idle(options));
     },
-    async fault(queue, fault, count = 1) {
-      checkString('queue', queue);
-      checkInteger('count', count, 0);
-      await api.call('/testing/faults', { queue, fault, count });
+    trackListeners(source) {
+      child.assertRunning();
+      control.listeners.track(source);
     },
+    async explore(bullmq, body, options = {}) {
+      await faults.noteUnused();
+      return explore(control, start, bullmq, body, options);
+    },
+    fault: (queue, fault, count = 1) => faults.set(queue, fault, count),
+    unusedFaults: () => faults.unused(),
     async add(queue, name, data = null, options = {}) {
       checkQueueInPath(queue);
       checkString('name', name);
@@ -75,68 +91,16 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Broker> 
     jobs: (queue) => listRows<Job>(api, '/testing/jobs', queue),
     workerEnv() {
       child.assertRunning();
-      if (!clock) throw new Error('workerEnv() needs a broker that was started with { shiftDate: true }.');
-      return clock.workerEnv();
+      if (!control.clock) throw new Error('workerEnv() needs a broker that was started with { shiftDate: true }.');
+      return control.clock.workerEnv();
     },
-    stop() {
-      clock?.stop();
-      return child.stop();
+    async stop() {
+      control.clock?.stop();
+      control.listeners.stop();
+      await faults.warnOfUnused();
+      await child.stop();
     },
   };
-}
-
-async function advance(api: Api, clock: ClientClock | undefined, advanceMs: number): Promise<Date> {
-  api.assertRunning();
-  clock?.assertInEffect();
-  // Date moves first, because the broker wakes the workers before it responds.
-  if (clock) clock.offsetMs += advanceMs;
-  try {
-    const { now, offsetMs } = await api.call<{ now: number; offsetMs: number }>('/testing/clock', { advanceMs });
-    // The broker is further ahead if time was also skipped in the web UI.
-    if (clock && clock.offsetMs < offsetMs) clock.offsetMs = offsetMs;
-    return new Date(now);
-  } catch (error) {
-    if (clock) clock.offsetMs = Math.max(0, clock.offsetMs - advanceMs);
-    throw error;
-  }
-}
-
-function toWait(options: IdleOptions): { queue?: string; timeoutMs: number } {
-  checkIdleOptions(options);
-  const { queue, timeout = process.env.ONCEOVER_IDLE_TIMEOUT || IDLE_TIMEOUT } = options;
-  return { queue, timeoutMs: toMilliseconds('timeout', timeout) };
-}
-
-/** The HTTP API of one broker. */
-class Api {
-  constructor(
-    private readonly child: BrokerProcess,
-    private readonly url: string,
-    private readonly token: string | undefined,
-  ) {}
-
-  assertRunning(): void {
-    this.child.assertRunning();
-  }
-
-  /** Returns the response, even if it reports an error. */
-  async send<T>(path: string, body?: object): Promise<Response & T> {
-    this.child.assertRunning();
-    const json = body && JSON.stringify(body);
-    try {
-      return await send<T>(this.url + path, this.token, json);
-    } catch (cause) {
-      this.child.assertRunning();
-      throw new Error(`The request to ${this.url}${path} failed: ${(cause as Error).message}`, { cause });
-    }
-  }
-
-  /** Returns a successful response, or throws the broker's error. */
-  async call<T>(path: string, body?: object): Promise<T> {
-    const response = await this.send<T>(path, body);
-    if (!response.ok) throw new Error(response.error);
-    return response;
-  }
 }
 
 function outcomeOf(code: DecisionCode): Decision['outcome'] {

@@ -3,7 +3,14 @@
 /** Milliseconds, or a string with units such as `'500ms'`, `'45s'`, `'1h 30m'` or `'3d'`. */
 export type Duration = number | string;
 
-export interface BrokerOptions {
+export interface ResetOptions {
+  /** The time at which the clock starts: a `Date`, milliseconds since the epoch, or an ISO 8601 string. The default is now. */
+  startDate?: Date | number | string;
+  /** Stops the clock, so that only `advance()` and `runFor()` move it. For BullMQ only. */
+  freezeTime?: boolean;
+}
+
+export interface BrokerOptions extends ResetOptions {
   /** The port for clients. The default is a free port. */
   port?: number;
   /** The port for the web UI and the HTTP API. The default is a free port. */
@@ -16,8 +23,11 @@ export interface BrokerOptions {
   binary?: string;
   /** How long to wait for the broker to start, in milliseconds. The default is 30,000. */
   startTimeoutMs?: number;
-  /** Makes `Date` in this process follow the broker's clock, as BullMQ and Bull need in order to skip time. Timers stay real. */
-  shiftDate?: boolean;
+  /**
+   * Makes `Date` in this process follow the broker's clock, as BullMQ and Bull need in order to skip time. Timers stay real.
+   * `'now'` moves only `Date.now()`, and does not replace `Date` itself. The default is true with `startDate` or `freezeTime`.
+   */
+  shiftDate?: boolean | 'now';
 }
 
 /** The `connection` option for BullMQ, or the `redis` option for Bull. */
@@ -47,14 +57,23 @@ export interface Broker {
   /** A link to the web UI. */
   readonly uiUrl: string;
   readonly pid: number;
-  /** Removes all jobs, keys, rules, schedules, faults and logged adds, and returns the clock to real time. Clients stay connected. */
-  reset(): Promise<void>;
+  /** Removes all jobs, keys, rules, schedules, faults and logged adds, and restarts the clock. Clients stay connected. */
+  reset(options?: ResetOptions): Promise<void>;
   /** Moves the broker's clock forward and returns the new time. Does not wait for workers, so call `idle()` next. */
   advance(duration: Duration): Promise<Date>;
   /** Moves the clock forward like `advance()`, but stops whenever a job is due and waits for the workers. The options apply to each wait. */
   runFor(duration: Duration, options?: IdleOptions): Promise<Date>;
   /** Waits until no job is ready or active. After the timeout, rejects with an error that names the busy queues. */
   idle(options?: IdleOptions): Promise<void>;
+  /** Makes `idle()` and `runFor()` wait for the promises that event listeners return. Pass the BullMQ or Bull module, or a worker. */
+  trackListeners(source: object): void;
+  /**
+   * Reruns `body` with BullMQ's workers at each stage after each producer call, and resets the broker around each run.
+   * Rejects with a description of the shortest failing order, whose `cause` is the error that `body` threw.
+   */
+  explore(bullmq: BullMQ, body: ExploreBody, options?: ExploreOptions): Promise<ExploreResult>;
+  /** Returns the faults that have not fired yet. */
+  unusedFaults(): Promise<UnusedFault[]>;
   /** Injects a fault into the next `count` adds or acknowledgments in a queue. The default is 1, and 0 cancels the fault. */
   fault(queue: string, fault: Fault, count?: number): Promise<void>;
   /** Adds a job to a bunqueue queue and returns the decision. An add that `extend` or `replace` rejects is a decision too; an invalid add throws. */
@@ -67,7 +86,7 @@ export interface Broker {
   jobs(queue?: string): Promise<Job[]>;
   /** Returns the environment variables that make `Date` in a worker's own process follow this broker. Needs `shiftDate`. */
   workerEnv(): Record<string, string>;
-  /** Stops the broker and waits for its process to exit. Can be called more than once. */
+  /** Stops the broker and waits for its process to exit. Warns of faults that never fired. Can be called more than once. */
   stop(): Promise<void>;
 }
 
@@ -76,14 +95,73 @@ export interface IdleOptions {
   queue?: string;
   /** How long to wait in real time. The default is `$ONCEOVER_IDLE_TIMEOUT`, or else 4s. */
   timeout?: Duration;
+  /** Also wait until no client has sent a request for this long. For listeners in other processes. */
+  quiet?: Duration;
+}
+
+/** The BullMQ module that the application uses, as in `import * as bullmq from 'bullmq'`. */
+export type BullMQ = Record<'Queue' | 'QueueEvents' | 'Worker' | 'Job' | 'FlowProducer', { prototype: object }>;
+
+/** Starts the application with fresh state, uses it, and throws if the result is wrong. */
+export type ExploreBody = (run: ExploreRun) => unknown;
+
+export interface ExploreRun {
+  /** Registers a cleanup for the end of this run. Cleanups run in reverse order, even after a failure. */
+  after(cleanup: () => unknown): void;
+  /** Lets workers and their listeners finish, and skips up to 1h of delays. With a duration, lets exactly that time pass, and runs schedules. */
+  settle(duration?: Duration): Promise<void>;
+  /** Settles, then retries an assertion until it passes or `timeout` ends. For work that no handler or listener awaits. */
+  eventually<T>(assertion: () => T | Promise<T>): Promise<T>;
+}
+
+/**
+ * - `stall`, `redeliver` and `duplicate-add` work as in `fault()`.
+ * - `overlap` runs a handler twice at the same time.
+ * - `late-duplicate` repeats an add after its job has finished.
+ * - `fail` fails a job permanently, if a later add has the same key or job ID.
+ */
+export type ExploreFault = 'stall' | 'redeliver' | 'overlap' | 'duplicate-add' | 'late-duplicate' | 'fail';
+
+export interface ExploreOptions {
+  /** The faults to try as well. The default is none. */
+  faults?: readonly ExploreFault[];
+  /** How many timing changes and faults one order may combine. The default is 1. */
+  maxDeviations?: number;
+  /** Stop after this many orders. The default is 200. */
+  maxOrders?: number;
+  /** How much time may be skipped between two calls, so that a delayed job starts. The default is 1h. */
+  maxGap?: Duration;
+  /** How long to wait for a handler or listener before assuming that it is blocked. The default is 2s. */
+  handlerTimeout?: Duration;
+  /** How long a run may make no progress. The default is `$ONCEOVER_IDLE_TIMEOUT`, or else 4s. */
+  timeout?: Duration;
+  /** Run only this order, as printed by a failure. */
+  only?: string;
+}
+
+export interface ExploreResult {
+  /** How many orders ran. */
+  orders: number;
+  /** Whether `maxOrders` stopped the search. */
+  limitReached: boolean;
+  /** The orders that could not be set up, because a handler exceeded `handlerTimeout` or a delay exceeded `maxGap`. */
+  notReached: string[];
+}
+
+export interface UnusedFault {
+  queue: string;
+  fault: Fault;
+  /** How many more times the fault would fire. */
+  count: number;
 }
 
 /**
  * - `duplicate-add` applies an add twice.
  * - `drop-response` applies an add, and closes the connection before responding.
  * - `redeliver` delivers a job again after it was acknowledged.
+ * - `stall` makes a job lose its lock just before it would complete.
  */
-export type Fault = 'duplicate-add' | 'drop-response' | 'redeliver';
+export type Fault = 'duplicate-add' | 'drop-response' | 'redeliver' | 'stall';
 
 /** Set one of `id`, `key` and `hash`. */
 export interface Deduplication {
@@ -172,6 +250,18 @@ export interface LoggedAdd extends Decision {
   fault?: Fault;
   /** Options that the broker does not know. */
   ignored?: string[];
+  /** True if the add was deduplicated although its payload differed from that of the existing job. */
+  payloadDiscarded?: boolean;
+  /** Which options would have changed the decision. BullMQ only. */
+  advice?: string;
+  /** The size of the payload. bunqueue only, as are the remaining fields. */
+  dataBytes?: number | null;
+  /** Why the add was invalid. */
+  error?: string;
+  /** The field of the queue's rule that the payload lacked. */
+  missingRuleField?: string;
+  /** The first payload field whose number was rounded. */
+  roundedField?: string;
 }
 
 /** A deduplication key that is held. Times are in milliseconds, on the broker's clock. */
@@ -190,6 +280,17 @@ export interface HeldKey {
   /** The number of adds that this key has deduplicated. */
   hits: number;
   stuck: boolean;
+  /** How the key handles a duplicate. bunqueue only, as are the remaining fields. */
+  strategy?: string;
+  /** How many duplicates have reset the TTL, and when the last one did. */
+  extended?: number;
+  renewedAt?: number;
+  /** When the job finished. */
+  finishedAt?: number;
+  /** Whether `keepLastIfActive` has deferred an add. */
+  hasDeferredAdd?: boolean;
+  /** The failed or missing job that keeps the key's job from running. */
+  blockedBy?: { queue: string; jobId: string; state: string; depth: number };
 }
 
 /** A job that the broker still has. Times are in milliseconds since the epoch. */

@@ -1,10 +1,12 @@
 // Checks the arguments that the broker cannot check: those that JSON would change, and options that it would ignore.
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 import { expectedDuration, parseDuration } from '../../../ui/src/lib/durations.js';
-import type { AddOptions, BrokerOptions, Deduplication, Duration, IdleOptions } from './types.js';
+import type { ClockStart } from './control.js';
+import type { AddOptions, BrokerOptions, Deduplication, Duration, IdleOptions, ResetOptions } from './types.js';
 
-const BROKER_OPTIONS: (keyof BrokerOptions)[] = ['port', 'uiPort', 'args', 'env', 'binary', 'startTimeoutMs', 'shiftDate'];
-const IDLE_OPTIONS: (keyof IdleOptions)[] = ['queue', 'timeout'];
+const RESET_OPTIONS: (keyof ResetOptions)[] = ['startDate', 'freezeTime'];
+const BROKER_OPTIONS: (keyof BrokerOptions)[] = ['port', 'uiPort', 'args', 'env', 'binary', 'startTimeoutMs', 'shiftDate', ...RESET_OPTIONS];
+const IDLE_OPTIONS: (keyof IdleOptions)[] = ['queue', 'timeout', 'quiet'];
 const DEDUPLICATION_OPTIONS: (keyof Deduplication)[] = ['id', 'key', 'hash', 'ttl', 'extend', 'replace', 'keepLastIfActive'];
 const ADD_OPTIONS: (keyof AddOptions)[] = [
   'deduplication',
@@ -22,8 +24,11 @@ const ADD_OPTIONS: (keyof AddOptions)[] = [
 const BACKOFF_OPTIONS: string[] = ['type', 'delay', 'maxDelay'];
 /** The longest delay that `setTimeout` supports. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+/** Just under the 5s that Bun and Jest allow a test, so that the broker's error is shown instead of theirs. */
+const IDLE_TIMEOUT = '4s';
+const START_DATE_MAX_MS = Date.UTC(2100, 0);
 
-function check(isValid: boolean, name: string, expected: string, value: unknown): void {
+export function check(isValid: boolean, name: string, expected: string, value: unknown): void {
   if (!isValid) throw new TypeError(`${name} must be ${expected}, but is ${inspect(value, { depth: 1, maxStringLength: 80 })}.`);
 }
 
@@ -31,7 +36,7 @@ function checkObject(name: string, value: unknown): void {
   check(typeof value === 'object' && value !== null && !Array.isArray(value), name, 'an object', value);
 }
 
-function checkOptions(name: string, options: object, known: string[]): void {
+export function checkOptions(name: string, options: object, known: string[]): void {
   checkObject(name, options);
   for (const [option, value] of Object.entries(options)) {
     if (!known.includes(option)) throw new TypeError(`Unknown option '${option}' in ${name}. Use ${known.join(', ')}.`);
@@ -67,7 +72,30 @@ export function checkBrokerOptions(options: BrokerOptions): void {
   checkObject('env', env);
   if (binary !== undefined) checkString('binary', binary);
   checkInteger('startTimeoutMs', startTimeoutMs, 1, MAX_TIMEOUT_MS);
-  check(typeof shiftDate === 'boolean', 'shiftDate', 'true or false', shiftDate);
+  check(typeof shiftDate === 'boolean' || shiftDate === 'now', 'shiftDate', "true or false, or 'now'", shiftDate);
+}
+
+export function checkResetOptions(options: ResetOptions): void {
+  checkOptions('options', options, RESET_OPTIONS);
+}
+
+export function toClockStart({ startDate, freezeTime }: ResetOptions): ClockStart {
+  check(freezeTime === undefined || typeof freezeTime === 'boolean', 'freezeTime', 'true or false', freezeTime);
+  const start = freezeTime === undefined ? {} : { frozen: freezeTime };
+  if (startDate === undefined) return start;
+  const now = types.isDate(startDate) || typeof startDate === 'number' || isIsoDate(startDate) ? new Date(startDate).getTime() : NaN;
+  check(now >= 0 && now < START_DATE_MAX_MS, 'startDate', "a date from 1970 to 2099, such as '2030-03-31T00:30:00Z'", startDate);
+  return { ...start, now };
+}
+
+/** Rejects the strings that `Date` would guess at, such as '03/04/2030' and '2030-02-30'. */
+function isIsoDate(value: unknown): boolean {
+  const day = typeof value === 'string' && /^\d{4}-\d\d-\d\d(?=$|[T ]\d)/.exec(value)?.[0];
+  return Boolean(day && new Date(day).toJSON()?.startsWith(day));
+}
+
+export function toTimeout(timeout: Duration = process.env.ONCEOVER_IDLE_TIMEOUT || IDLE_TIMEOUT): number {
+  return toMilliseconds('timeout', timeout);
 }
 
 export function checkIdleOptions(options: IdleOptions): void {

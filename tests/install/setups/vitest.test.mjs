@@ -1,5 +1,7 @@
+import * as bullmq from 'bullmq';
 import { startBroker } from 'onceover';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import race from './race.cjs';
 import retry from './scenario.cjs';
 
 const broker = await startBroker({ shiftDate: true });
@@ -16,4 +18,9 @@ test('fake timers', () => {
 test('a fake Date is refused', async () => {
   vi.useFakeTimers();
   await expect(broker.advance('1h')).rejects.toThrow(/fake timers have replaced it/);
+});
+
+test('explore, even with fake timers', () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  return race(broker, bullmq, (queue) => queue.add('import', {}), 'vitest.test.mjs:25');
 });

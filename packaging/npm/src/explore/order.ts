@@ -1,0 +1,57 @@
+// An order is one way in which a test's calls and its workers can interleave. It is named by its deviations from the default order, in
+// which workers take no job until the test waits for them.
+import { isAbsolute, join, relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { ExploreFault } from '../types.js';
+
+export const ADD_FAULTS: ExploreFault[] = ['duplicate-add', 'late-duplicate', 'fail'];
+export const DELIVERY_FAULTS: ExploreFault[] = ['stall', 'redeliver', 'overlap'];
+const DEFAULT_ORDER = 'default';
+const STACK_FRAMES_MAX = 50;
+
+/**
+ * The choice at each point that deviates. A choice is a fault, or how far the workers get: `active` or `active:N` stops while the first
+ * or Nth job is active, `finished:N` stops after the Nth job, and `finished` runs all jobs.
+ */
+export type Order = ReadonlyMap<string, string>;
+
+/** A place where an order can deviate: the end of a call, named `FILE:LINE#N`, or the delivery of a job, named `delivery#N`. */
+export interface Point {
+  name: string;
+  kind: 'add' | 'call' | 'delivery' | 'redelivery';
+  /** The keys and custom IDs of the jobs that the call added. */
+  identities: string[];
+}
+
+export function formatOrder(order: Order): string {
+  return [...order].map(([point, choice]) => `${point}=${choice}`).join(', ') || DEFAULT_ORDER;
+}
+
+export function parseOrder(text: string): Order {
+  if (text === DEFAULT_ORDER) return new Map();
+  const deviations = text.split(/(?<=#\d+=[\w:-]+), */).map((part): [string, string] => {
+    const [, point = '', choice = ''] = /^(.+#\d+)=(.+)$/.exec(part) ?? [];
+    const isValid = point.startsWith('delivery#')
+      ? DELIVERY_FAULTS.includes(choice as ExploreFault)
+      : ADD_FAULTS.includes(choice as ExploreFault) || /^(active|finished)(:[1-9]\d*)?$/.test(choice);
+    if (!isValid) throw new TypeError(`Invalid only '${text}'. Copy the value from a failure, such as 'app.js:14#1=active'.`);
+    return [point, choice];
+  });
+  return new Map(deviations);
+}
+
+/** Returns the file and line of the user's code that is calling. Reads the stack as text, because only the text has source maps applied. */
+export function callSite(): string | undefined {
+  const limit = Error.stackTraceLimit;
+  Error.stackTraceLimit = STACK_FRAMES_MAX;
+  const { stack = '' } = new Error();
+  Error.stackTraceLimit = limit;
+  for (const frame of stack.split('\n')) {
+    const [, location, line] = /^\s*at .*? \((.+):(\d+):\d+\)$/.exec(frame) ?? /^\s*at (?:async )?(.+):(\d+):\d+$/.exec(frame) ?? [];
+    const path = location?.startsWith('file:') ? fileURLToPath(location) : location;
+    if (path && isAbsolute(path) && !/[\\/]node_modules[\\/]/.test(path) && !path.startsWith(join(__dirname, '..'))) {
+      return `${relative(process.cwd(), path).replaceAll(sep, '/')}:${line}`;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,168 @@
+// Runs jobs one step at a time, and skips to the next due time when none is ready.
+import { QUIET_CHECKS_MAX, type Control, type Status } from '../control.js';
+import { caller, describeListener } from '../listeners.js';
+import { resolvesWithin } from '../timers.js';
+import type { Job } from './bullmq.js';
+import type { Settings } from './settings.js';
+import type { Trace } from './trace.js';
+import type { Delivery, Workers } from './workers.js';
+
+const JOBS_MAX = 2_000;
+
+export interface Goal {
+  /** How much time may be skipped. */
+  horizonMs: number;
+  /** Skip all of that time, and also stop for schedules. */
+  isExact?: boolean;
+  /** The choice at which to stop. It is set only while a call is paused, so a handler may be waiting for the caller. */
+  choice?: string;
+  isInHandler?: boolean;
+  failing?: Job[];
+  isReached?: () => boolean;
+}
+
+export interface Progress {
+  /** The last job that started or finished. */
+  job?: Job;
+  /** A handler or listener is overdue, or the first job is due only after the horizon. */
+  isBlocked: boolean;
+  /** The choices that were passed. */
+  stops: string[];
+}
+
+export class Scheduler {
+  /** Calls to BullMQ that are not choice points and have not returned. */
+  readonly backgroundCalls = new Set<Promise<unknown>>();
+  status: Status | undefined;
+  isStopped = false;
+  hasQueueEvents = false;
+  #depth = 0;
+  /** The number of events when their listeners were last known to have finished. */
+  #quietEvents: number;
+  /** The listeners and calls that exceeded `handlerTimeout`. */
+  readonly #overdue = new WeakSet<Promise<unknown>>();
+
+  constructor(
+    private readonly control: Control,
+    private readonly workers: Workers,
+    private readonly trace: Trace,
+    private readonly settings: Settings,
+    private readonly onProgress: () => void,
+  ) {
+    this.#quietEvents = control.listeners.events;
+  }
+
+  get isRunning(): boolean {
+    return this.#depth > 0;
+  }
+
+  /** Names the handler or listener that has not returned. */
+  get obstacle(): string | undefined {
+    const job = [...this.workers.active].find((delivery) => !delivery.returned.isSet)?.job;
+    const [listener] = this.control.listeners.pending;
+    return job ? `the handler of job ${job.id} in ${job.queueName}` : listener && describeListener(listener);
+  }
+
+  async run(goal: Goal): Promise<Progress> {
+    this.#depth++;
+    try {
+      return await caller.run('library', () => this.#run(goal));
+    } finally {
+      this.#depth--;
+      this.onProgress();
+    }
+  }
+
+  async #run(goal: Goal): Promise<Progress> {
+    const progress: Progress = { isBlocked: false, stops: [] };
+    const stopsAt = (choice: string): boolean => (progress.stops.push(choice), choice === goal.choice);
+    let [started, finished, remainingMs] = [0, 0, goal.horizonMs];
+    let checkedStallsAt: number | undefined;
+    while (!this.isStopped) {
+      if (this.#mayHaveFollowUps() || goal.isReached) await this.#awaitFollowUps();
+      this.onProgress();
+      if (goal.isReached?.()) break;
+      if (started > JOBS_MAX) throw new Error(`The workers ran ${JOBS_MAX} jobs without finishing. Limit the skipped time with maxGap and run.settle('1m').`);
+      const { held } = this.workers;
+      const first = held.find((delivery) => !delivery.finishesLast);
+      const { length } = this.trace.steps;
+      const delivery = first ? undefined : await this.workers.startJob(goal.failing ?? []);
+      const finishing = first ?? held[0];
+      if (delivery) {
+        progress.job = delivery.job;
+        if (!(await this.#awaitHandler(delivery)) && goal.choice) return { ...progress, isBlocked: true };
+        if (!stopsAt(++started === 1 ? 'active' : `active:${started}`)) continue;
+        delivery.finishesLast = Boolean(goal.isInHandler);
+        if (this.#mayHaveFollowUps()) await this.#awaitFollowUps();
+        break;
+      } else if (finishing) {
+        progress.job = finishing.job;
+        await this.workers.finish(finishing);
+        finished++;
+      } else if (this.#unfinished().length > 0) {
+        if (goal.choice && this.#unfinished().some((work) => this.#overdue.has(work))) return { ...progress, isBlocked: true };
+        if (!goal.choice) await Promise.race(this.#unfinished());
+      } else {
+        const { busy, nextDueMs, nextUnscheduledMs } = (await this.#awaitFollowUps()).redis;
+        // Since the workers found no job, an overdue handler may have returned, or a listener may have added one.
+        if (this.workers.held.length > 0 || (busy.length > 0 && this.trace.steps.length > length)) continue;
+        if (busy.some((queue) => queue.hasLostLock) && checkedStallsAt !== length) {
+          checkedStallsAt = length;
+          for (const worker of this.workers.all) await worker.moveStalledJobsToWait();
+          continue;
+        }
+        if (nextDueMs !== null && this.control.clock?.driftMs) {
+          await this.control.advance(0);
+          continue;
+        }
+        const dueMs = goal.isExact ? Math.min(nextDueMs ?? Infinity, remainingMs) : nextUnscheduledMs;
+        progress.isBlocked = !progress.job && dueMs !== null && dueMs > remainingMs;
+        if (!dueMs || dueMs > remainingMs || (finished > 0 && stopsAt(`finished:${finished}`))) break;
+        await this.control.advance(dueMs);
+        this.trace.steps.push({ kind: 'skip', ms: dueMs, isBetweenCalls: Boolean(goal.choice) });
+        remainingMs -= dueMs;
+      }
+    }
+    return progress;
+  }
+
+  /** Returns false if the handler is overdue. The time during which one of its calls is paused does not count. */
+  async #awaitHandler(delivery: Delivery): Promise<boolean> {
+    for (;;) {
+      const deviations = this.trace.deviations.size;
+      await resolvesWithin(delivery.returned.promise, this.settings.handlerTimeoutMs);
+      while (delivery.calls.isHeld) await delivery.calls.released;
+      if (delivery.returned.isSet) return true;
+      if (deviations === this.trace.deviations.size) break;
+    }
+    delivery.isOverdue = true;
+    this.#overdue.add(delivery.returned.promise);
+    return false;
+  }
+
+  #mayHaveFollowUps(): boolean {
+    return this.hasQueueEvents || this.control.listeners.events !== this.#quietEvents || this.#unfinished().length > 0;
+  }
+
+  /** Waits until the listeners have finished, and the clients send no more requests. */
+  async #awaitFollowUps(): Promise<Status> {
+    for (let checks = 1; ; checks++) {
+      const timely = () => this.#unfinished().filter((work) => !this.#overdue.has(work));
+      const awaited = timely();
+      if (!(await resolvesWithin(Promise.all(awaited), this.settings.handlerTimeoutMs))) awaited.forEach((work) => this.#overdue.add(work));
+      const previous = this.status?.activity;
+      const status = (this.status = await this.control.status());
+      this.onProgress();
+      const isQuiet = (status.activity === previous || !this.#mayHaveFollowUps()) && !status.redis.isSettling && timely().length === 0;
+      if (!isQuiet && checks < QUIET_CHECKS_MAX && !this.isStopped) continue;
+      this.#quietEvents = this.control.listeners.events;
+      return status;
+    }
+  }
+
+  #unfinished(): Promise<unknown>[] {
+    const handlers = [...this.workers.active].filter(({ isOverdue, returned }) => isOverdue && !returned.isSet);
+    const listeners = [...this.control.listeners.pending];
+    return [...handlers.map(({ returned }) => returned.promise), ...listeners.map(({ done }) => done), ...this.backgroundCalls];
+  }
+}

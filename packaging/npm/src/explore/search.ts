@@ -1,0 +1,187 @@
+// `broker.explore()`: reruns a test's body in each order, with the fewest deviations first.
+import { ClientClock } from '../clock.js';
+import type { ClockStart, Control } from '../control.js';
+import type { BullMQ, ExploreBody, ExploreOptions, ExploreResult, LoggedAdd } from '../types.js';
+import { check } from '../validate.js';
+import { Attempt } from './attempt.js';
+import { checkLibrary, wrapLibrary, type Hooks } from './bullmq.js';
+import { checkProducers, checkSame, checkWorkers, nothingTested } from './guards.js';
+import { ADD_FAULTS, DELIVERY_FAULTS, formatOrder, type Order, type Point } from './order.js';
+import { toSettings, type Settings } from './settings.js';
+import { matchAdds, tellStory } from './story.js';
+
+const MINUTE_MS = 60_000;
+
+/** An order that has one more deviation than an earlier attempt. */
+interface Candidate {
+  parent: Attempt;
+  point: string;
+  choice: string;
+}
+
+/** BullMQ's prototypes and `Date` belong to the whole process, so only one search can run at a time. */
+let running: { control: Control; attempt?: Attempt } | undefined;
+
+const HOOKS: Hooks = {
+  call: (call) => running?.attempt?.call(call) ?? call.proceed(),
+  startWorker: (worker, proceed) => running?.attempt?.workers.start(worker, proceed) ?? proceed(),
+  stopWorker: (worker, how, isForced, proceed) => running?.attempt?.workers.stop(worker, how, isForced, proceed) ?? proceed(),
+  startQueueEvents() {
+    if (running?.attempt) running.attempt.scheduler.hasQueueEvents = true;
+  },
+  runHandler: (job, proceed) => running?.attempt?.workers.runHandler(job, proceed) ?? proceed(),
+};
+
+export function currentAttempt(control: Control): Attempt | undefined {
+  return running?.control === control ? running.attempt : undefined;
+}
+
+/** `start` is how the broker's clock starts outside the search. */
+export async function explore(control: Control, start: ClockStart, bullmq: BullMQ, body: ExploreBody, options: ExploreOptions): Promise<ExploreResult> {
+  checkLibrary(bullmq);
+  check(typeof body === 'function', 'body', 'a function', body);
+  const settings = toSettings(options);
+  if (running) throw new Error("Another explore() is still running in this process. Run such tests one at a time, and raise the test runner's timeout.");
+  const { clock } = control;
+  if (!clock && ClientClock.isInUse()) throw new Error('explore() needs to move Date, which follows another broker. Stop that broker first.');
+  const undo: (() => void)[] = [];
+  running = { control };
+  try {
+    control.clock ??= ClientClock.start(true);
+    control.clock.assertInEffect();
+    undo.push(control.listeners.track(bullmq));
+    wrapLibrary(bullmq, HOOKS, undo);
+    // A whole minute gives schedules and time-based IDs the same phase in every search.
+    const now = start.now ?? Math.floor(control.clock.realMs() / MINUTE_MS) * MINUTE_MS;
+    return await new Search(control, settings, body, now).run();
+  } finally {
+    undo.reverse().forEach((restore) => restore());
+    if (!clock) control.clock?.stop();
+    control.clock = clock;
+    // If the broker has stopped, the search's own error says so.
+    await control.reset(start).catch(() => {});
+    running = undefined;
+  }
+}
+
+class Search {
+  #deliveries = 0;
+  readonly #stories = new WeakMap<Attempt, string>();
+
+  constructor(
+    private readonly control: Control,
+    private readonly settings: Settings,
+    private readonly body: ExploreBody,
+    private readonly startMs: number,
+  ) {}
+
+  async run(): Promise<ExploreResult> {
+    const { only } = this.settings;
+    const first = await this.#attempt(only ?? new Map(), true);
+    const result = only ? this.#checkOnly(first) : await this.#search(first);
+    if (this.#deliveries === 0) throw nothingTested(first);
+    return result;
+  }
+
+  #checkOnly(attempt: Attempt): ExploreResult {
+    const { order, deviations, points } = attempt.trace;
+    const missed = [...order.keys()].find((point) => !deviations.has(point));
+    if (missed) {
+      const reached = points.slice(0, 10).map(({ name }) => name);
+      throw new Error(
+        `The body never reached ${missed}, which the option only names. It reached ${reached.join(', ') || 'no call'}. If the code has moved, remove only.`,
+        attempt.failure && { cause: attempt.failure.error },
+      );
+    }
+    if (attempt.failure) throw this.#toError(attempt);
+    const isReached = [...deviations.values()].every(({ effect }) => effect === 'applied');
+    return { orders: 1, limitReached: false, notReached: isReached ? [] : [formatOrder(order)] };
+  }
+
+  async #search(first: Attempt): Promise<ExploreResult> {
+    const second = await this.#attempt(first.trace.order, false);
+    // Reported first, because a body that polls until it fails also makes a varying number of calls.
+    if (first.failure && second.failure) throw this.#toError(first);
+    checkSame(first, second);
+    const result: ExploreResult = { orders: 1, limitReached: false, notReached: [] };
+    let candidates = this.#extend(first);
+    while (candidates.length > 0) {
+      const deeper: Candidate[] = [];
+      // The list grows during the loop, because an attempt shows where else the workers could have stopped.
+      for (const { parent, point, choice } of candidates) {
+        if (result.orders === this.settings.maxOrders) return { ...result, limitReached: true };
+        const order = new Map([...parent.trace.order, [point, choice]]);
+        const attempt = await this.#attempt(order, false);
+        result.orders++;
+        checkSame(parent, attempt, point);
+        if (attempt.failure) {
+          // State that leaks between runs would also fail the default order by now.
+          for (const earlier of [attempt, first]) checkSame(earlier, await this.#attempt(earlier.trace.order, false));
+          throw this.#toError(attempt);
+        }
+        const { effect, stops = [] } = attempt.trace.deviations.get(point) ?? {};
+        if (effect === 'blocked') result.notReached.push(formatOrder(order));
+        if (effect !== 'applied') continue;
+        if (choice === 'active' && stops.includes('active')) candidates.push({ parent, point, choice: 'finished' });
+        if (choice === 'finished') for (const stop of new Set(stops)) if (stop !== 'active') candidates.push({ parent, point, choice: stop });
+        if (order.size < this.settings.maxDeviations) deeper.push(...this.#extend(attempt));
+      }
+      candidates = deeper;
+    }
+    return result;
+  }
+
+  /** Lists the first choices at each point after the attempt's last deviation. */
+  #extend(parent: Attempt): Candidate[] {
+    const { points, order } = parent.trace;
+    const later = points.slice(points.map(({ name }) => order.has(name)).lastIndexOf(true) + 1);
+    return later.flatMap((point, index) => this.#choices(point, later.slice(index + 1)).map((choice) => ({ parent, point: point.name, choice })));
+  }
+
+  #choices({ kind, identities }: Point, later: Point[]): string[] {
+    // No program can make up for a permanent failure unless the same work is added again.
+    const isAddedAgain = later.some((point) => point.identities.some((identity) => identities.includes(identity)));
+    const faults = this.settings.faults.filter((fault) => fault !== 'fail' || isAddedAgain);
+    switch (kind) {
+      case 'call':
+        return ['active'];
+      case 'add':
+        return ['active', ...ADD_FAULTS.filter((fault) => faults.includes(fault))];
+      case 'delivery':
+        return DELIVERY_FAULTS.filter((fault) => faults.includes(fault));
+      case 'redelivery':
+        return [];
+    }
+  }
+
+  /** Reading the add log is slow, so it is checked only for the first order and for failures. */
+  async #attempt(order: Order, isFirst: boolean): Promise<Attempt> {
+    const { control } = this;
+    await control.reset({ now: this.startMs, frozen: true });
+    const attempt = new Attempt(control, this.settings, order);
+    running = { control, attempt };
+    try {
+      await attempt.run(this.body);
+      attempt.scheduler.status = await control.status();
+      if (!attempt.fatal) checkWorkers(attempt, attempt.scheduler.status);
+      if (!attempt.fatal && (isFirst || attempt.failure)) {
+        const adds = matchAdds(attempt.trace.steps, (await control.api.call<{ rows: LoggedAdd[] }>('/testing/redis/adds', {})).rows);
+        checkProducers(attempt, adds);
+        if (attempt.failure) this.#stories.set(attempt, tellStory(attempt, adds));
+      }
+    } finally {
+      await attempt.cleanUp();
+    }
+    if (attempt.fatal && order.size === 0) throw attempt.fatal.error;
+    if (attempt.fatal) {
+      const { error } = attempt.fatal;
+      throw new Error(`${(error as Error | undefined)?.message}\nTo repeat this order, pass { only: '${formatOrder(order)}' }.`, { cause: error });
+    }
+    this.#deliveries += attempt.workers.deliveries;
+    return attempt;
+  }
+
+  #toError(attempt: Attempt): Error {
+    return new Error(this.#stories.get(attempt), { cause: attempt.failure?.error });
+  }
+}

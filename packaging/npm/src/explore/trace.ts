@@ -1,0 +1,38 @@
+// What happened in one order.
+import type { Job } from './bullmq.js';
+import type { Order, Point } from './order.js';
+
+export type Step =
+  | { kind: 'call'; site: string; text: string }
+  | { kind: 'add'; site: string; job: Job }
+  | { kind: 'job'; job: Job; text: string }
+  | { kind: 'skip'; ms: number; isBetweenCalls: boolean };
+
+/** The effect of a choice. */
+export interface Deviation {
+  /** Completes "The test fails if …". */
+  condition: string;
+  /** `none` if there was no job to run, and `blocked` if `handlerTimeout` or `maxGap` ended the pause. */
+  effect: 'applied' | 'none' | 'blocked';
+  /** The choices at which the workers could have stopped earlier. */
+  stops: string[];
+}
+
+export class Trace {
+  readonly steps: Step[] = [];
+  readonly points: Point[] = [];
+  readonly deviations = new Map<string, Deviation>();
+  hasFailedAdd = false;
+  readonly #counts = new Map<string, number>();
+
+  constructor(readonly order: Order) {}
+
+  /** Records a point, and returns it with the order's choice. */
+  reach(site: string, kind: Point['kind']): { point: Point; count: number; choice: string | undefined } {
+    const count = (this.#counts.get(site) ?? 0) + 1;
+    this.#counts.set(site, count);
+    const point: Point = { name: `${site}#${count}`, kind, identities: [] };
+    this.points.push(point);
+    return { point, count, choice: this.order.get(point.name) };
+  }
+}

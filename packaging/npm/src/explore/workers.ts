@@ -1,0 +1,174 @@
+// Replaces the main loops of BullMQ's workers, so that a job starts and finishes only when the current order says so.
+// BullMQ's own code still takes, processes and completes each job.
+import { AsyncResource } from 'node:async_hooks';
+import { randomUUID } from 'node:crypto';
+import type { Control } from '../control.js';
+import { caller } from '../listeners.js';
+import { unknownInternals, type Job, type Proceed, type Worker } from './bullmq.js';
+import { Mutex, Signal } from './sync.js';
+import type { Trace } from './trace.js';
+
+const FAULT_EFFECTS: Record<string, string> = {
+  stall: 'loses its lock and runs again',
+  redeliver: 'is delivered twice',
+  overlap: 'runs twice at the same time',
+};
+/** The errors with which a handler reports that it has moved its job. */
+const POSTPONED = /^(Delayed|Waiting|WaitingChildren|RateLimit)Error$/;
+
+/** One run of one job. */
+export class Delivery {
+  /** The handler has returned or thrown. The job stays active until it is released. */
+  readonly returned = new Signal();
+  readonly released = new Signal();
+  /** Orders the calls that the handler makes. */
+  readonly calls = new Mutex();
+  done: Promise<void> = Promise.resolve();
+  /** The handler exceeded `handlerTimeout`, so it now runs beside everything else. */
+  isOverdue = false;
+  /** The job stays active for as long as other jobs can run. */
+  finishesLast = false;
+  hasRunHandler = false;
+  failure: { error: unknown } | undefined;
+
+  constructor(
+    readonly worker: Worker,
+    readonly job: Job,
+    readonly fault: string | undefined,
+  ) {}
+}
+
+export class Workers {
+  readonly active = new Set<Delivery>();
+  /** The queues that have had a worker. */
+  readonly queues: string[] = [];
+  deliveries = 0;
+  hasSandbox = false;
+  /** Each open worker, with the asynchronous context in which it was started. */
+  readonly #workers = new Map<Worker, AsyncResource>();
+
+  constructor(
+    private readonly control: Control,
+    private readonly trace: Trace,
+    private readonly abort: (error: unknown) => void,
+  ) {}
+
+  get all(): Worker[] {
+    return [...this.#workers.keys()];
+  }
+
+  /** Returns the workers that may start another job. */
+  get free(): Worker[] {
+    return this.all.filter((worker) => this.#activeOf(worker).length < (worker.concurrency ?? worker.opts.concurrency));
+  }
+
+  /** Returns the active jobs that could finish now. */
+  get held(): Delivery[] {
+    return [...this.active].filter(({ returned, calls }) => returned.isSet && !calls.isHeld);
+  }
+
+  /** Stands in for `worker.run()`. */
+  async start(worker: Worker, proceed: Proceed): Promise<unknown> {
+    // BullMQ throws its own errors for these.
+    if (worker.running || !worker.processFn) return proceed();
+    worker.running = true;
+    this.queues.push(worker.name);
+    this.hasSandbox ||= Boolean(worker.childPool);
+    this.#workers.set(worker, new AsyncResource('onceover.worker'));
+    await new Promise((resolve) => worker.once('closed', resolve));
+    worker.running = false;
+    return undefined;
+  }
+
+  /** Lets a worker's active jobs finish, as its main loop would before a close or a pause. */
+  async stop(worker: Worker, how: 'close' | 'pause', isForced: boolean, proceed: Proceed): Promise<unknown> {
+    const deliveries = this.#activeOf(worker);
+    if (how === 'close') this.#workers.delete(worker);
+    if (how === 'close' && isForced) deliveries.forEach((delivery) => this.active.delete(delivery));
+    if (!isForced) for (const delivery of deliveries) await this.finish(delivery);
+    return proceed();
+  }
+
+  /** Starts the next job of the first worker that has one. The jobs in `failing` fail permanently instead of running. */
+  async startJob(failing: Job[]): Promise<Delivery | undefined> {
+    for (const worker of this.free) {
+      const context = this.#workers.get(worker);
+      const delivery = await context?.runInAsyncScope(() => caller.run('library', () => this.#take(worker, failing)));
+      if (delivery) return delivery;
+    }
+    return undefined;
+  }
+
+  /** Stands in for `worker.callProcessJob()`. */
+  async runHandler(job: Job, proceed: Proceed): Promise<unknown> {
+    const delivery = [...this.active].find((candidate) => candidate.job === job);
+    if (!delivery) return proceed();
+    delivery.hasRunHandler = true;
+    const run = async (): Promise<unknown> => caller.run(delivery, proceed);
+    try {
+      if (delivery.fault === 'fail') throw Object.assign(new Error('Injected fault: fail'), { name: 'UnrecoverableError' });
+      if (delivery.fault !== 'overlap') return await run();
+      // Only the second run would hold the lock, so only its result counts.
+      const runs = [run(), run()];
+      await Promise.allSettled(runs);
+      return await runs[1];
+    } catch (error) {
+      delivery.failure = { error };
+      throw error;
+    } finally {
+      delivery.returned.set();
+      await delivery.released.promise;
+    }
+  }
+
+  async finish(delivery: Delivery): Promise<void> {
+    const { worker, fault } = delivery;
+    await delivery.returned.promise;
+    if ((fault === 'stall' || fault === 'redeliver') && delivery.hasRunHandler && !delivery.failure && !delivery.released.isSet) {
+      await this.control.api.call('/testing/faults', { queue: worker.qualifiedName, fault });
+      // Without a listener, BullMQ would print the error about the missing lock.
+      const ignore = (): void => {};
+      worker.on('error', ignore);
+      void delivery.done.then(() => worker.off('error', ignore));
+    }
+    delivery.released.set();
+    await delivery.done;
+  }
+
+  async #take(worker: Worker, failing: Job[]): Promise<Delivery | undefined> {
+    const token = randomUUID();
+    await worker.waitUntilReady();
+    const job = await worker.getNextJob(token, { block: false });
+    if (!job) return undefined;
+    this.deliveries++;
+    const { point, choice } = this.trace.reach('delivery', job.stalledCounter ? 'redelivery' : 'delivery');
+    if (choice) this.trace.deviations.set(point.name, { condition: `job ${job.id} ${FAULT_EFFECTS[choice]}`, effect: 'applied', stops: [] });
+    const mustFail = failing.some(({ id, queueName }) => id === job.id && queueName === job.queueName);
+    const delivery = new Delivery(worker, job, mustFail ? 'fail' : choice);
+    this.trace.steps.push({ kind: 'job', job, text: choice === 'overlap' ? 'started twice (injected fault)' : 'started' });
+    this.active.add(delivery);
+    delivery.done = this.#process(delivery, token).catch(this.abort);
+    return delivery;
+  }
+
+  async #process(delivery: Delivery, token: string): Promise<void> {
+    const { worker, job } = delivery;
+    const next = await worker.processJob(job, token, () => false, new Set());
+    if (next) throw unknownInternals('Worker.processJob() took another job');
+    if (!delivery.hasRunHandler && !job.failedReason) throw unknownInternals('a job ran without Worker.callProcessJob()');
+    this.trace.steps.push({ kind: 'job', job, text: describeEnd(delivery) });
+    this.active.delete(delivery);
+    delivery.returned.set();
+  }
+
+  #activeOf(worker: Worker): Delivery[] {
+    return [...this.active].filter((delivery) => delivery.worker === worker);
+  }
+}
+
+function describeEnd({ job, fault, failure, hasRunHandler }: Delivery): string {
+  if (failure && POSTPONED.test((failure.error as Error | undefined)?.name ?? '')) return 'was postponed by its handler';
+  if (failure || !hasRunHandler) return `failed${job.finishedOn ? '' : ', and will be retried'} (${job.failedReason?.split('\n', 1)[0]})`;
+  if (fault === 'redeliver') return 'returned to the queue (injected fault)';
+  return job.finishedOn ? 'completed' : `lost its lock${fault === 'stall' ? ' (injected fault)' : ''}`;
+}
