@@ -7,7 +7,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test setup-lint setup-test-all run dev headless test lint test-all test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
+.PHONY: help setup setup-headless setup-test setup-lint setup-test-all run dev headless test lint test-all test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -127,15 +127,20 @@ screenshots: setup-test test-programs ## Save screenshots of every screen to tar
 build: setup ui/dist/index.html ## Build optimized onceover and onceoverd executables in target/release
 	cargo build --release --package onceover --package onceover-headless --bins
 
-package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows, and the npm tarball
+package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows, the npm tarball and the wheel
 	@scripts/package
 	@scripts/setup npm
 	@scripts/package-npm
+	@python3 packaging/python/build_wheel.py
 
 package-npm: setup-headless ui/dist/index.html ## Build only the npm tarball, in target/release/bundle/npm
 	cargo build --release --package onceover-headless --bin onceoverd
 	@scripts/setup npm
 	@scripts/package-npm
+
+package-python: setup-headless ui/dist/index.html ## Build only the Python wheel, in target/release/bundle/python
+	cargo build --release --package onceover-headless --bin onceoverd
+	@python3 packaging/python/build_wheel.py
 
 check-install: setup-test-all ## Install the last commit with `cargo install --git`, and run it
 	@$(PYTHON) -m pytest --quiet --timeout 0 tests/install/from_repository.py

@@ -63,7 +63,7 @@ LINT = [
     Stage("ui-check", "UI type check", files("lint", "ui_types")),
     Stage("format", "Formatting (rustfmt and Prettier)", files("lint", "format")),
     Stage("linters", "Lints (ruff and ESLint)", files("lint", "linters browser_assertions")),
-    Stage("types", "Type checks of the npm package and the examples (tsc and ty)", files("lint", "types")),
+    Stage("types", "Type checks of the packages and the examples (tsc and ty)", files("lint", "types")),
     Stage("tidy", "Dependency rules, file sizes, documentation links, and the build and test setup", ["tooling"]),
     Stage("clients", "Lints of the programs that use the official Rust client", files("lint", "rust_client")),
 ]
@@ -145,6 +145,8 @@ EXTENDED = [
     Stage("docs", "Shell commands in the manual run as written", files("docs", "commands")),
     Stage("npm-package", "The npm package works with each test runner and package manager, as do the examples and the testing guide",
           files("install", "npm npm_bullmq")),
+    Stage("explore", "broker.explore() finds known races on BullMQ 5 and 6, and passes correct programs", files("install", "explore")),
+    Stage("wheel", "The Python wheel installs, and its pytest plugin runs the guide and the example", files("install", "wheel")),
     Stage("codegen", "Code copied from the UI reproduces the original add", ["codegen"]),
     Stage("plan-effects", "Previews cover rules, other jobs with the same key, and reused job IDs",
           files("conformance", "reused_ids rule_plans twins") + files("attach", "plan_dialogs")),
@@ -163,7 +165,7 @@ GROUPS = {
     "lint": [stage.name for stage in LINT],
     "extended": [stage.name for stage in EXTENDED],
     "quick": ["build", "clippy", "unit", "format", "tidy", "dedup"],
-    "npm": ["npm-api", "npm-package"],
+    "npm": ["npm-api", "npm-package", "explore"],
     "attach": ["attach-fixes", "attach-reads", "attach-verdicts", "attach-ui", "attach-setup"],
 }
 

@@ -84,7 +84,7 @@ jobs:
         if: matrix.container
         run: |
           apt-get -q update
-          apt-get -qq install -y --no-install-recommends ca-certificates curl git make
+          apt-get -qq install -y --no-install-recommends ca-certificates curl git make python3
           curl --proto '=https' -sSf https://sh.rustup.rs | sh -s -- -y --default-toolchain none
           echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -109,3 +109,4 @@ jobs:
             target/release/bundle/dmg/*.dmg
             target/release/bundle/msi/*.msi
             target/release/bundle/npm/*.tgz
+            target/release/bundle/python/*.whl

@@ -12,6 +12,8 @@ let services;
 const broker = await startBroker({ shiftDate: true });
 const queue = new Queue('payments', { connection: broker.redis });
 const worker = new Worker('payments', (job) => handler(services, job.data), { connection: broker.redis });
+// The stall fault makes the worker report a missing lock.
+worker.on('error', () => {});
 
 beforeEach(async () => {
   await broker.reset();
@@ -43,7 +45,7 @@ test('the key is held for a day', async () => {
 });
 
 test('a job that is delivered twice charges once', async () => {
-  await broker.fault('payments', 'redeliver');
+  await broker.fault('payments', 'stall');
   await requestCharge(queue, ORDER);
   await broker.idle();
 

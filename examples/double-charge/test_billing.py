@@ -3,7 +3,7 @@ from datetime import timedelta
 
 from billing import PaymentProvider, charge_once, charge_unsafely, request_charge
 from bunqueue import Job, Queue, Worker
-from conftest import Broker
+from onceover import Broker
 
 
 def checkout(broker: Broker, handler: Callable[[PaymentProvider, Job], None]) -> list[int]:

@@ -19,9 +19,9 @@ from kit.wire import Wire
 NPX = "npx onceover --ephemeral"
 # The guide's programs by language: the file name, how the command begins, and its expected output.
 GUIDE_PROGRAMS = {
-    "mjs": ("retry.test.mjs", "node --test", "pass 1"),
+    "mjs": ("retry.test.mjs", "node --test retry", "pass 1"),
     "ts": ("worker.test.ts", "bun test", " 1 pass"),
-    "python": ("test_reminder.py", "ONCEOVERD=", " 1 passed"),
+    "js": ("search.test.mjs", "node --test search", "pass 1"),
 }
 
 
@@ -109,20 +109,19 @@ def test_examples(project):
     """the examples pass"""
     folder = project.clone / "examples"
     shutil.copytree(EXAMPLES, folder, ignore=shutil.ignore_patterns("node_modules", ".*", "__pycache__"))
-    # These two stand in for the README's installations from npm and PyPI.
+    # This link stands in for the README's installation from npm.
     contains(command(EXAMPLES / "README.md", "npm install"), f"../{TARBALLS}/*.tgz")
     (folder / "node_modules").symlink_to(project.folder / "node_modules")
-    (folder / ".venv").mkdir()
-    (folder / ".venv/bin").symlink_to(project.env["PATH"])
     same(json.loads((folder / "package.json").read_text())["dependencies"],
          {path.name: json.loads((path / "package.json").read_text())["version"]
           for path in (FRAMEWORK_MODULES / "bullmq", SDK_MODULES / "bunqueue", FRAMEWORK_MODULES / "ioredis")})
     assert set((folder / "double-charge/requirements.txt").read_text().split()) <= set(Path(ROOT, "tests/requirements.txt").read_text().split())
 
-    contains(project.call(command(EXAMPLES / "README.md", "node --test"), cwd=folder), "pass 4")
-    contains(project.call(command(EXAMPLES / "README.md", "BUG=1"), cwd=folder, code=1), "pass 2", "fail 2")
+    contains(project.call(command(EXAMPLES / "README.md", "node --test"), cwd=folder), "pass 5")
+    failures = project.call(command(EXAMPLES / "README.md", "BUG=1"), cwd=folder, code=1)
+    [story] = blocks(Path(ROOT, "README.md"), "text")
+    contains(failures.replace("bullmq-search/", ""), "pass 2", "fail 3", *map(str.strip, story.splitlines()))
     contains(project.call(command(EXAMPLES / "README.md", "bun test") + BUN_TIMEOUT, cwd=folder), " 7 pass", "across 2 files")
-    contains(project.call(command(EXAMPLES / "README.md", "ONCEOVERD="), cwd=folder), " 4 passed")
 
 
 @pytest.mark.parametrize("language", GUIDE_PROGRAMS)
@@ -131,7 +130,7 @@ def test_guide(project, language):
     name, start, expected = GUIDE_PROGRAMS[language]
     [source] = blocks(GUIDE, language)
     (project.folder / name).write_text(source)
-    shutil.copy(EXAMPLES / "double-charge/conftest.py", project.folder)
+    shutil.copy(EXAMPLES / "bullmq-search/search.mjs", project.folder)
     contains(project.call(command(GUIDE, start) + (BUN_TIMEOUT if language == "ts" else "")), expected)
 
 
@@ -142,6 +141,6 @@ def test_package_readme(project):
 
 
 def test_every_guide_command_is_run():
-    """the tests above run every command in the guide, except the `make` commands, which tests/docs checks, and the installation of BullMQ"""
-    run = {command(GUIDE, start) for start in (INSTALL, NPX, *(start for _, start, _ in GUIDE_PROGRAMS.values()))}
+    """these tests and test_wheel.py run every command in the guide, except `make`, which tests/docs checks, and the installation of BullMQ"""
+    run = {command(GUIDE, start) for start in (INSTALL, NPX, "pip install", "pytest", *(start for _, start, _ in GUIDE_PROGRAMS.values()))}
     same([line for line in commands(GUIDE) if line not in run and not line.startswith("make ")], ["npm install bullmq ioredis"])

@@ -1,4 +1,4 @@
-"""Checks the types of the npm package and the examples: TypeScript with tsc, and Python with ty."""
+"""Checks the types of the packages and the examples: TypeScript with tsc, and Python with ty."""
 import sys
 
 import pytest
@@ -11,5 +11,7 @@ def test_typescript(project):
     assert_passes("packaging/npm/node_modules/.bin/tsc", "--noEmit", "--project", f"packaging/npm/{project}")
 
 
-def test_python_example():
-    assert_passes(sys.executable, "-m", "ty", "check", "--error-on-warning", "--python", sys.prefix, "--project", "examples/double-charge")
+@pytest.mark.parametrize("project", ["packaging/python", "examples/double-charge"])
+def test_python(project):
+    assert_passes(sys.executable, "-m", "ty", "check", "--error-on-warning", "--python", sys.prefix, "--extra-search-path", "packaging/python",
+                  "--project", project)

@@ -1,0 +1,116 @@
+// Programs with a known race, and their corrections. REPEATS=N also checks that N searches give the same result.
+// FAULTS=1 tries the faults on every correction.
+const assert = require('node:assert/strict');
+const { test } = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { KEEP_LAST, KEY, bullmq, debounce, explore, failure, sync } = require('./setup.cjs');
+
+const FAULTS = ['stall', 'redeliver', 'overlap', 'duplicate-add', 'late-duplicate'];
+const REMOVED = { jobId: 'doc', delay: 5_000, removeOnComplete: true, removeOnFail: true };
+const DAY = { deduplication: { id: 'mail', ttl: 86_400_000 } };
+
+async function updateOrAdd({ queue }, data) {
+  const job = await queue.getJob('doc');
+  await (job ? job.updateData(data) : queue.add('sync', data, REMOVED));
+}
+
+async function updateIfWaiting({ queue }, data) {
+  const job = await queue.getJob('1');
+  await ((await job?.getState()) === 'waiting' ? job.updateData(data) : queue.add('sync', data));
+}
+
+const commit = (isFixed, add = (run) => run.queue.add('import', {})) => async (run) => {
+  let [row, missing] = [isFixed, 0];
+  run.work(async () => void (missing += Number(!row)));
+  await add(run);
+  row = true;
+  await run.settle();
+  assert.equal(missing, 0);
+};
+
+const status = (isFixed) => async (run) => {
+  let state = 'queued';
+  run.work(async () => void (state = 'done'));
+  await run.queue.add('run', {});
+  if (!isFixed) state = 'queued';
+  await run.settle();
+  assert.equal(state, 'done');
+};
+
+const email = (guard, options, adds = 1) => async (run) => {
+  let sent = 0;
+  const marks = new Set();
+  run.work(async (job) => {
+    if (guard !== 'none' && marks.has(job.id)) return;
+    if (guard === 'claim') marks.add(job.id);
+    await sleep(1);
+    sent++;
+    marks.add(job.id);
+  });
+  for (let i = 0; i < adds; i++) await run.queue.add('send', {}, options);
+  await run.settle();
+  assert.equal(sent, 1);
+};
+
+const pipeline = (options) => async (run) => {
+  let [rows, total] = [0, 0];
+  const totals = run.open(new bullmq.Queue('totals', { connection: run.connection }));
+  run.work(async () => void (rows++, await totals.add('sum', {}, options)));
+  run.work(async () => void (total = rows), { name: 'totals' });
+  await run.queue.addBulk([{ name: 'import' }, { name: 'import' }]);
+  await run.settle();
+  assert.equal(total, 2);
+};
+
+const secondInBulk = (options) => async (run) => {
+  const [source, copy] = [{ a: 1, b: 1 }, {}];
+  run.work(async ({ name }) => void (copy[name] = source[name]));
+  await run.queue.addBulk([{ name: 'a' }, { name: 'b', opts: options }]);
+  source.b = 2;
+  await run.queue.add('b', {}, options);
+  await run.settle();
+  assert.deepEqual(copy, source);
+};
+
+const exportOnce = (removeOnFail) => async (run) => {
+  let isExported = false;
+  run.work(async () => void (isExported = true));
+  for (let i = 0; i < 2; i++) await run.queue.add('export', {}, { jobId: 'report', removeOnFail });
+  await run.settle();
+  assert.ok(isExported);
+};
+
+const addFlow = ({ open, connection }) => open(new bullmq.FlowProducer({ connection })).add({ name: 'parent', queueName: 'q', children: [{ name: 'child', queueName: 'q' }] });
+
+// The buggy program, its correction, what the failure must say, and the faults that it needs.
+const CASES = {
+  'job ID, add while active': [sync(REMOVED), sync({ ...KEEP_LAST, delay: 5_000 }), /Skipped 5s.*already started.*replace `jobId`/s],
+  'key, add while active': [sync(KEY), sync(KEEP_LAST), /already started.*set `keepLastIfActive: true`/s],
+  'completed job keeps its ID': [sync({ jobId: 'doc', delay: 5_000 }), sync(KEEP_LAST), /replace `jobId`/],
+  'update of a started job': [sync(updateOrAdd, true), sync(debounce(5_000), true), /Job doc started.*getJob\(\) returned job doc.*updateData/s],
+  'TTL longer than delay': [sync(debounce(60_000), true), sync(debounce(4_000), true), /make `ttl` shorter than `delay`/],
+  'TTL 5ms longer than delay': [sync(debounce(15, 10), true), sync(debounce(10, 10), true), /Skipped 10ms/],
+  'add before commit': [commit(false), commit(true), /job 1 is active when queue.add\(\) at bugs.test.cjs:\d+ returns/],
+  'status written after add': [status(false), status(true), /Save what it needs before the add/],
+  'handler repeats its effect': [email('none', DAY), email('claim', DAY), /lost its lock.*safe to repeat.*delivery#1=stall/s, FAULTS],
+  'check, send, then mark': [email('check', DAY), email('claim', DAY), /delivery#1=overlap/, FAULTS],
+  'key without TTL, late duplicate': [email('claim', KEY), email('claim', DAY, 2), /with a `ttl`.*=late-duplicate/s, FAULTS],
+  'job starts between getState and updateData': [sync(updateIfWaiting, true), sync({}, true), /getState\(\) returned 'waiting'.\s+Job 1 started/],
+  'flow before commit': [commit(false, addFlow), commit(true, addFlow), /flowProducer.add\(\)/],
+  'second job of a bulk add': [secondInBulk(KEY), secondInBulk(KEEP_LAST), /=active:2/],
+  "a handler's add": [pipeline(KEY), pipeline(KEEP_LAST), /\[totals\] Deduplicated.*already started/],
+  'failed job keeps its ID': [exportOnce(false), exportOnce(true), /already failed.*=fail/s, ['fail']],
+  'jobId overrides keepLastIfActive': [sync({ ...KEEP_LAST, jobId: 'doc' }), sync(KEEP_LAST), /^(?!.*keepLastIfActive).*remove `jobId`/s],
+};
+
+for (const [name, [buggy, fixed, story, faults]] of Object.entries(CASES)) {
+  test(name, async () => {
+    const withoutUuids = (text) => text.replace(/\w{8}-[\w-]{27}/g, 'UUID');
+    const search = async () => [withoutUuids(await failure(buggy, { faults })), await explore(fixed, { faults: faults ?? (process.env.FAULTS && FAULTS) })];
+    const [message, result] = await search();
+    assert.match(message, story);
+    assert.deepEqual([result.orders > 2, result.limitReached, result.notReached], [true, false, []]);
+    assert.equal(withoutUuids(await failure(buggy, { only: /only: '(.*)'/.exec(message)[1] })), message);
+    for (let i = 1; i < (process.env.REPEATS ?? 1); i++) assert.deepEqual(await search(), [message, result]);
+  });
+}
