@@ -174,7 +174,7 @@ def test_older_versions(redis, broker):
     same([(key["prefix"], key["queue"]) for key in rows("keys", redis.url, "--queue", "jobs:daily")], [("bull", "jobs:daily")])
     same(rows("jobs", redis.url, "--queue", "jobs:daily"), [])
     ui = open_ui(broker, redis)
-    same([(row["name"], row["waiting"]) for row in ui.ask("queues")["rows"]], [("jobs:daily", 0)])
+    same([(row["name"], row["waiting"]) for row in ui.ask("queues")["rows"]], [("bull:jobs:daily", 0)])
     schedules = [(row["jobName"], row["pattern"], row["zone"], row["words"]) for row in ui.ask("schedules", limit=5)["rows"]]
     same(schedules, [("ping", None, "", "Every 5 seconds"), ("report", "25 * * * *", "Europe/Berlin", "")])
 

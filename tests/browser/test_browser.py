@@ -9,9 +9,9 @@ from contextlib import nullcontext
 import pytest
 from playwright.sync_api import expect
 
-from browser.waits import expect_connected, expect_focus_within, expect_parts, requests_held
+from browser.waits import expect_focus_within, expect_parts, requests_held
 from kit.assertions import same, until
-from kit.page import WINDOW
+from kit.page import WINDOW, expect_connected
 from kit.ports import reserve_port
 
 

@@ -11,8 +11,9 @@ import tempfile
 import pytest
 from playwright.sync_api import expect
 
-from browser.waits import expect_connected, expect_focus_within, requests_held
+from browser.waits import expect_focus_within, requests_held
 from kit.assertions import same, until
+from kit.page import expect_connected
 
 
 @pytest.fixture(autouse=True)

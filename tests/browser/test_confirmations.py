@@ -2,8 +2,9 @@
 import pytest
 from playwright.sync_api import expect
 
-from browser.waits import expect_connected, requests_held
+from browser.waits import requests_held
 from kit.assertions import same, until
+from kit.page import expect_connected
 
 HOUR = 3_600_000
 

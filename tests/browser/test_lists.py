@@ -9,10 +9,10 @@ import sys
 
 from playwright.sync_api import expect
 
-from browser.waits import expect_connected, expect_focus_within, expect_parts, requests_held
+from browser.waits import expect_focus_within, expect_parts, requests_held
 from kit.assertions import same, until
 from kit.broker import closed_port
-from kit.page import WINDOW
+from kit.page import WINDOW, expect_connected
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 

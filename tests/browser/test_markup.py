@@ -5,8 +5,9 @@ Every text that a client or a worker can set holds markup that would add an elem
 import pytest
 from playwright.sync_api import expect
 
-from browser.waits import expect_connected, expect_focus_within
+from browser.waits import expect_focus_within
 from kit.assertions import same
+from kit.page import expect_connected
 
 EVIL = "\"'></script></style></textarea><x-ran id=ran></x-ran><img src=x onerror=ran()><script>ran()</script><svg onload=ran()>{{ran()}}${ran()}\u202e"
 LINK = "javascript:ran()"

@@ -13,6 +13,7 @@ from browser.playground import Play
 from kit.assertions import contains, same, until
 from kit.axe import COLOURS, WCAG, finish_animations, grave, set_theme
 from kit.controls import choose
+from kit.page import expect_connected
 from kit.scenes import SIZES, THEMES
 
 # So many ticks of a run's clock are looked at. Each may touch so many nodes: the clock's text and a few edges in each lane.
@@ -28,7 +29,7 @@ FILE = {"title": "A file", "queue": "q", "key": "k", "worker": {"auto": True, "d
 def play(page):
     """Fails the test if the broker logged an add."""
     # The token has become a session, which other tabs need.
-    page.at("header.address").wait_for()
+    expect_connected(page.page)
     yield Play(page)
     same(page.broker.rpc({"type": "overview"})["counts"]["adds"], 0)
 

@@ -4,11 +4,6 @@ from contextlib import contextmanager
 from playwright.sync_api import expect
 
 
-def expect_connected(page):
-    """Waits for the broker's first response. Until then, the UI allows no actions."""
-    expect(page.get_by_test_id("header.address")).to_be_visible()
-
-
 def expect_parts(locator, *parts):
     """Waits until the element's visible text contains each part, ignoring case."""
     for part in parts:

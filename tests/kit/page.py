@@ -12,6 +12,11 @@ WINDOW = {"ttl": 600_000}
 DELAYS = Path(__file__).with_name("delays.js").read_text()
 
 
+def expect_connected(page):
+    """Waits for the broker's first response. Until then, the header has no address, and the UI has no session and allows no actions."""
+    expect(page.get_by_test_id("header.address")).to_contain_text(":")
+
+
 class Browser:
     """One test's view of a shared Chromium. Each context has its own cookies and storage. `exceptions` collects uncaught errors.
 
@@ -47,7 +52,7 @@ class Page:
         self.page.on("console", self._console)
         self.page.on("request", self._request)
         self.page.goto(f"{broker.url}/#token={broker.token}")
-        self.page.get_by_test_id("header.address").wait_for()
+        expect_connected(self.page)
 
     def _console(self, message):
         # A broken connection to a stopped broker is reported by the browser itself.

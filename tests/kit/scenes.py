@@ -10,6 +10,7 @@ from .axe import drawn
 from .assertions import PATIENCE_S, until
 from .connections import show_editor, show_switcher
 from .history_scenes import HISTORY_SCENES
+from .page import expect_connected
 from .programs import find_program
 from .traffic import LONG_QUEUE
 
@@ -42,7 +43,7 @@ class Stage:
     def sign_in(self):
         self.page.goto(f"{self.broker.url}/#token={self.broker.token}")
         # The first answer: the token has become a session, which the pages after this one need.
-        self.page.get_by_test_id("header.address").wait_for()
+        expect_connected(self.page)
 
     def close(self):
         self.context.close()
