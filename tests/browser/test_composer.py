@@ -132,6 +132,8 @@ def test_send_button_stays_in_place(page, width, height):
     with requests_held(page.page, "dryRun") as predictions:
         with requests_held(page.page, "addData"):
             page.at("adds.replay").click()
+            # The dialog waits for its first prediction, and opens without one only after an error.
+            until("the first prediction is requested", predictions.take).abort()
             expect(page.at("composer.untouched")).to_be_visible()
             expect(prediction).to_contain_text("Checking…")
             box = send.bounding_box()
