@@ -1,5 +1,4 @@
 // Programs with a known race, and their corrections. REPEATS=N also checks that N searches give the same result.
-// FAULTS=1 tries the faults on every correction.
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
@@ -106,7 +105,7 @@ const CASES = {
 for (const [name, [buggy, fixed, story, faults]] of Object.entries(CASES)) {
   test(name, async () => {
     const withoutUuids = (text) => text.replace(/\w{8}-[\w-]{27}/g, 'UUID');
-    const search = async () => [withoutUuids(await failure(buggy, { faults })), await explore(fixed, { faults: faults ?? (process.env.FAULTS && FAULTS) })];
+    const search = async () => [withoutUuids(await failure(buggy, { faults })), await explore(fixed, { faults })];
     const [message, result] = await search();
     assert.match(message, story);
     assert.deepEqual([result.orders > 2, result.limitReached, result.notReached], [true, false, []]);

@@ -59,6 +59,12 @@ impl State {
         locks
     }
 
+    /// A Bull worker stores its error about a missing lock in the job, which must not overwrite the result of the stall check.
+    fn is_bull_worker_busy(&mut self, db: u8, prefix: &[u8]) -> bool {
+        let is_waiting = self.waiters.contains_key(&(db, Bytes::from([prefix, b"wait"].concat())));
+        !is_waiting && !QueueKeys { keyspace: &mut self.keyspace, db, prefix }.is_bullmq()
+    }
+
     /// Returns the stall check of one of a queue's workers, unless a worker will soon send its own.
     fn slow_stall_check(&self, db: u8, prefix: &[u8]) -> Option<(ClientId, Vec<Bytes>)> {
         let clients = self.clients.iter().filter(|(_, client)| client.db == db && !client.is_closing);
@@ -79,6 +85,9 @@ impl Executor {
         let queues = self.state().testing.as_ref().map(|testing| testing.queues.clone()).unwrap_or_default();
         for (db, prefix) in queues.into_keys() {
             if self.state().check_locks(db, &prefix).lost.is_empty() {
+                continue;
+            }
+            if self.state().is_bull_worker_busy(db, &prefix) {
                 continue;
             }
             let Some((client, check)) = self.state().slow_stall_check(db, &prefix) else { continue };
