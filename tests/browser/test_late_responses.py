@@ -53,3 +53,14 @@ def test_the_palette_finds_a_queue_that_is_listed_late(page):
         page.at("palette.input").fill("mail")
         expect(page.at("palette.search").first).to_contain_text("1")
     expect(page.at("palette.found", kind="Queue")).to_be_visible()
+
+
+def test_edit_stays_open_when_the_chosen_scenario_arrives(page):
+    page.show("playground")
+    expect(page.at("playground.run")).to_be_visible()
+    with requests_held(page.page, "playground"):
+        page.show("playground", s="replace-without-delay")
+        expect(page.at("playground.title")).to_contain_text("replacing a waiting job")
+        page.at("playground.edit").click()
+    expect(page.at("playground.text").first).to_contain_text("saves a draft")
+    expect(page.at("playground.log")).to_be_visible()

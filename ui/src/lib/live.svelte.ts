@@ -66,7 +66,7 @@ class Live {
   /** The time of the last pulse, and the newest revision that was known then. */
   private pulsed = { at: 0, revision: 0 };
   /** The overview request in flight, and whether another one is due after it. */
-  private loading: { again: boolean } | undefined;
+  private loading: { again: boolean; response: Promise<Overview> } | undefined;
   /** Counts the finished actions. An overview that was requested before the latest one may not show its effect. */
   private actions = 0;
   /** Where the window looked last. */
@@ -245,13 +245,18 @@ class Live {
     together = null;
   }
 
+  /** Waits for the current server's first overview, if it is in flight. Rows that appeared before it would allow no actions. */
+  async awaitFirstOverview(): Promise<void> {
+    if (!this.overview) await this.loading?.response.catch(() => null);
+  }
+
   private async loadOverview(): Promise<void> {
     if (this.loading) return void (this.loading.again = true);
-    const request = (this.loading = { again: false });
     const [asked, at, actions] = [this.newest, route.place.at, this.actions];
+    const request = (this.loading = { again: false, response: ask({ type: 'overview' }, at ?? LOCAL) });
     try {
       const before = this.overview;
-      const now = await ask({ type: 'overview' }, at ?? LOCAL);
+      const now = await request.response;
       if (this.loading !== request) return;
       if (at !== route.place.at || actions !== this.actions) {
         this.loading = undefined;
@@ -312,6 +317,7 @@ async function transmit<R extends Request>(request: R, target?: Target): Promise
     others.push(answer);
     const reply = await answer;
     await Promise.allSettled(others);
+    if (given === undefined && request.type !== 'look') await live.awaitFirstOverview();
     if (at !== currentTarget()) {
       if (given === undefined) throw new HostError('refused', SWITCHED);
     } else if ('now' in reply) learnClock(reply.now);

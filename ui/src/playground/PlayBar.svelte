@@ -38,6 +38,7 @@
       class:ghost={!editing}
       type="button"
       aria-pressed={editing}
+      disabled={!play.run}
       title="Change the lanes, or add jobs by hand"
       data-testid="playground.edit"
       onclick={() => (editing = !editing)}>Edit</button

@@ -36,6 +36,8 @@
   let next = $state<NextAdd>({ v: '', key: '', queue: '' });
   /** The scenario that the address named last. */
   let opened: string | null = null;
+  /** The scenario that is loading. The bar already shows its title, so a click on Edit applies to it. */
+  let loadingId: string | null = null;
 
   const run = $derived(play.run);
   const system = $derived(connectedSystem());
@@ -46,7 +48,10 @@
 
   // A scenario opens as a lesson, unless it is played by hand.
   $effect(() => {
-    if (scenarioId) editing = untrack(() => run?.scenario.script.length === 0 || run?.played.length !== 0);
+    if (!scenarioId) return;
+    if (scenarioId !== loadingId) editing = false;
+    loadingId = null;
+    untrack(() => (editing ||= run?.scenario.script.length === 0 || run?.played.length !== 0));
   });
 
   $effect(() => {
@@ -64,6 +69,7 @@
     const isStale = opened === null && play.needsReload(scenario);
     if (scenario && (isStale || scenario.id !== run.scenario.id || (opened !== null && scenario.id === wanted))) {
       next.v = '';
+      if (scenario.id !== run.scenario.id) [editing, loadingId] = [false, scenario.id];
       void play.act({ do: 'show', scenario });
     }
     tell(scenario?.id ?? run.scenario.id);

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { Request } from '../bindings/Request';
 import { Detail } from '../lib/detail.svelte';
-import { live } from '../lib/live.svelte';
+import { ask, live } from '../lib/live.svelte';
 import { Pager, type Page } from '../lib/pager.svelte';
 import { goAt, LOCAL } from '../lib/route.svelte';
 import { HostError } from '../platform';
@@ -94,4 +94,16 @@ it('does not wait for the overview of a server that it has left', async () => {
   host.handlers.overview = () => ({ ...overview(), revision: 77 });
   await visit(LOCAL);
   expect(live.overview?.revision).toBe(77);
+});
+
+it('delivers rows only with the first overview, which decides what they allow', async () => {
+  const host = new FakeHost({ queues: () => ({ revision: 1, now: 0, rows: [] }) });
+  const rpc = host.rpc.bind(host);
+  host.rpc = (request) =>
+    new Promise((resolve) => setTimeout(() => resolve(rpc(request)), request.type === 'overview' ? 100 : 0));
+  onTestFinished(live.start());
+  await visit('redis://slow:6379');
+  const canAct = ask({ type: 'queues' }).then(() => live.canAct);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(await canAct).toBe(true);
 });
