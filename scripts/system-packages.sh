@@ -17,6 +17,7 @@ full-browser         | Full Chrome or Chromium | chromium                       
 curl                 | curl                    | curl                                      | curl                     | curl
 sqlite3              | The SQLite shell        | sqlite3                                   | sqlite                   | sqlite
 unshare              | unshare                 | util-linux                                | util-linux               |
+ip                   | iproute2                | iproute2                                  | iproute                  |
 Xvfb                 | Xvfb                    | xvfb                                      | xorg-x11-server-Xvfb     |
 xdotool              | xdotool                 | xdotool                                   | xdotool                  |
 dbus-daemon          | D-Bus                   | dbus                                      | dbus-daemon              |

@@ -151,6 +151,7 @@ EXTENDED = [
     Stage("plan-effects", "Previews cover rules, other jobs with the same key, and reused job IDs",
           files("conformance", "reused_ids rule_plans twins") + files("attach", "plan_dialogs")),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
+    Stage("compose", "The Compose example works across network namespaces", files("redis_server", "compose")),
     Stage("frameworks", "NestJS and Bull Board run on --redis-port", ["frameworks"]),
     Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", ["rule_sets"]),
     Stage("bad-input", "Invalid requests are rejected with specific errors", files("badinput", "wire")),

@@ -34,7 +34,7 @@ DATA_FOLDER = "Library/Application Support/onceover" if sys.platform == "darwin"
 # Names the broker reads from the environment; a test sets them itself or not at all.
 NAMES = ["TCP_PORT", "HTTP_PORT", "HOST", "BUNQUEUE_DATA_PATH", "DATA_PATH", "AUTH_TOKENS", "TLS_CERT_FILE", "TLS_KEY_FILE", "BEHIND_PROXY", "MAX_CONNECTIONS",
          "MAX_COMPLETED_JOBS", "TCP_IDLE_TIMEOUT_MS", "RATE_LIMIT_MAX_REQUESTS", "RATE_LIMIT_WINDOW_MS", "CORS_ALLOW_ORIGIN", "WEBHOOK_STRICT",
-         "WEBHOOK_MAX_RETRIES", "WEBHOOK_RETRY_DELAY_MS"]
+         "WEBHOOK_MAX_RETRIES", "WEBHOOK_RETRY_DELAY_MS", "ONCEOVER_REDIS_HOST", "ONCEOVER_REDIS_PORT"]
 
 
 def program(name="onceoverd"):

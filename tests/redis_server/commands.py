@@ -43,7 +43,10 @@ LPUSH list m [m m]; RPUSH list m [m m]; RPUSH list m m m m; LPUSHX list m; RPUSH
 LINDEX list n; LSET list n m; LRANGE list n n; LTRIM list n n; LREM list n m; LINSERT list BEFORE|AFTER m m; RPOPLPUSH list list
 LPOS list m [RANK n] [COUNT count] [MAXLEN count]; LMOVE list list LEFT|RIGHT LEFT|RIGHT
 SADD set m [m m]; SREM set m [m]; SCARD set; SISMEMBER set m; SMISMEMBER set m m; SMEMBERS set; SMOVE set set m; SPOP set 0|100
-SUNION set set; SINTER set set; SDIFF set set; SSCAN set 0 COUNT 1000
+SUNION set set; SINTER set set; SDIFF set set; SSCAN set 0 COUNT 1000; SUNIONSTORE|SINTERSTORE|SDIFFSTORE set set [set]
+COPY key key [DB db] [REPLACE]; ZDIFF 2 zset zset|set [WITHSCORES]; ZDIFFSTORE zset 2 zset zset; SPUBLISH m m
+ZUNION|ZINTER 2 zset zset|set [WEIGHTS 1 2] [AGGREGATE MIN|AGGREGATE MAX] [WITHSCORES]
+ZUNIONSTORE|ZINTERSTORE zset 2 ordered|set ordered|set [WEIGHTS count count] [AGGREGATE SUM|AGGREGATE MAX]
 ZADD zset score m [score m]; ZADD zset score m score m score m; ZADD zset [NX|XX] [GT|LT] [CH] [INCR] score m; ZINCRBY zset n m
 ZREM zset m [m]; ZCARD zset; ZSCORE zset m; ZMSCORE zset m m; ZRANK zset m; ZREVRANK zset m; ZCOUNT zset bound bound; ZSCAN zset 0
 ZRANGE zset n n [REV] [WITHSCORES]; ZREVRANGE zset n n [WITHSCORES]; ZRANGE zset bound bound BYSCORE [REV] [LIMIT n n] [WITHSCORES]

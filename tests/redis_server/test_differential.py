@@ -84,7 +84,7 @@ def test_random_commands(server, clients, protocol, seed):
 def test_every_data_command_is_generated(clients):
     """the commands that are not generated concern connections, or have results that depend on the server"""
     others = """auth client command config dbsize discard eval eval_ro evalsha evalsha_ro exec flushall flushdb hello info memory multi
-        onceover psubscribe pubsub punsubscribe quit reset script subscribe time unsubscribe unwatch watch"""
+        onceover psubscribe pubsub punsubscribe quit reset script ssubscribe subscribe sunsubscribe time unsubscribe unwatch watch"""
     generated = set(f"{TEMPLATES} {BLOCKING}".lower().replace("|", " ").replace(";", " ").split())
     same(sorted({name.decode() for name in clients[0]("COMMAND", "LIST")} - generated), others.split())
 
@@ -125,3 +125,14 @@ def test_publish_and_subscribe(server, redis, clients):
     same(*([client.read() for _ in range(3)] for client in clients))
     compare(clients, [["UNSUBSCRIBE"], ["PUNSUBSCRIBE", "other"], ["PUNSUBSCRIBE"], ["GET", "a"]])
     same(clients[0]("PING"), Typed("+", b"PONG"))
+
+
+def test_sharded_publish_and_subscribe(server, redis, clients):
+    compare(clients, [["SUNSUBSCRIBE"], ["PSUBSCRIBE", "*"], ["SSUBSCRIBE", "news"], ["SSUBSCRIBE", "other"], ["SUBSCRIBE", "news"]])
+    with server.client() as ours, Client(redis.port) as theirs:
+        compare([ours, theirs], [
+            ["PUBSUB", "SHARDNUMSUB", "news", "none"], ["PUBSUB", "SHARDCHANNELS", "o*"], ["PUBSUB", "CHANNELS"], ["SPUBLISH", "news", "first"],
+            ["PUBLISH", "other", "second"], ["CLIENT", "LIST", "ID", 999_999], ["COMMAND", "LIST", "FILTERBY", "PATTERN", "SPUB*"],
+        ])
+    same(*([client.read() for _ in range(2)] for client in clients))
+    compare(clients, [["UNSUBSCRIBE"], ["PUNSUBSCRIBE"], ["SUNSUBSCRIBE", "other"], ["GET", "a"], ["SUNSUBSCRIBE"], ["GET", "a"]])

@@ -9,8 +9,8 @@ use crate::server::with_default_password;
 use crate::tls::{self, TlsArgs};
 use crate::{Env, Exit, Result, environment, parser};
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use onceover_broker::common::config::{BrokerConfig, DataLocation, parse_flag, parse_host};
-use onceover_connect::ServerUrl;
+use onceover_broker::common::config::{BrokerConfig, DataLocation, parse_flag, parse_host, parse_port};
+use onceover_connect::{REDIS_PORT, ServerUrl};
 use onceover_http::{Cors, ListenConfig, ListenOptions};
 use onceover_maintenance::{Maintenance, Move, TargetFlags};
 use std::net::IpAddr;
@@ -38,6 +38,11 @@ Examples:
   onceoverd serve --data ./queues --port 7000
   AUTH_TOKENS=secret onceoverd serve --host 0.0.0.0
   REDISCLI_AUTH=secret onceoverd serve redis://localhost:6379 --read-only";
+
+const SERVE_ENVIRONMENT_HELP: &str = "
+  BEHIND_PROXY             If true, same as --behind-proxy
+  ONCEOVER_REDIS_HOST      Same as --redis-host
+  ONCEOVER_REDIS_PORT      Same as --redis-port";
 
 const MOVE_EXAMPLES: &str = "\
 Examples:
@@ -76,8 +81,10 @@ pub struct Settings {
     /// Prints the addresses as JSON instead of text.
     pub json: bool,
     pub exit_on_stdin_close: bool,
-    /// The loopback port for Redis clients. 0 selects any free port.
+    /// The port for Redis clients. 0 selects any free port.
     pub redis_port: Option<u16>,
+    /// The address of that port besides loopback.
+    pub redis_host: Option<IpAddr>,
 }
 
 /// The port for the web UI and the HTTP API.
@@ -105,7 +112,7 @@ struct Cli {
 enum Command {
     /// Run the broker (the default command)
     #[command(after_help = format!(
-        "{SERVE_EXAMPLES}\n\n{ENVIRONMENT_HELP}\n  BEHIND_PROXY             If true, same as --behind-proxy\n\n{EXIT_CODES_HELP}"
+        "{SERVE_EXAMPLES}\n\n{ENVIRONMENT_HELP}{SERVE_ENVIRONMENT_HELP}\n\n{EXIT_CODES_HELP}"
     ))]
     Serve {
         /// Open the web UI on this server, such as redis://HOST:PORT or bunqueue://HOST:PORT
@@ -160,10 +167,14 @@ struct ServeFlags {
     /// Make the web UI and the HTTP API read-only
     #[arg(long)]
     read_only: bool,
-    /// Also serve Redis clients such as BullMQ on this loopback port,
+    /// Also serve Redis clients such as BullMQ on this port,
     /// for development and tests. 0 selects any free port
     #[arg(long, setting("PORT"), verbatim_doc_comment)]
     redis_port: Option<u16>,
+    /// IP address for Redis clients besides loopback. A non-loopback
+    /// address requires AUTH_TOKENS. --redis-port then defaults to 6379
+    #[arg(long, setting("ADDR"), verbatim_doc_comment, value_parser = |text: &str| parse_host("--redis-host", text))]
+    redis_host: Option<IpAddr>,
     /// Stop when standard input closes. Use this to make sure that
     /// the broker exits when its parent process dies
     #[arg(long, verbatim_doc_comment)]
@@ -235,11 +246,13 @@ impl ServeFlags {
     /// Returns the settings for `onceoverd ADDRESS`, which must be able to run beside the user's own broker.
     fn connected_settings(&self, server: ServerUrl, env: Env) -> Result<Settings> {
         let location = &self.broker.location;
-        if self.broker.no_ui {
-            return Err("--no-ui cannot be used with ADDRESS, which serves the web UI for that server.".into());
-        }
-        if self.redis_port.is_some() {
-            return Err("--redis-port cannot be used with ADDRESS, which serves the web UI for that server.".into());
+        let conflicts = [
+            ("--no-ui", self.broker.no_ui),
+            ("--redis-port", self.redis_port.is_some()),
+            ("--redis-host", self.redis_host.is_some()),
+        ];
+        if let Some((flag, _)) = conflicts.iter().find(|(_, is_given)| *is_given) {
+            return Err(format!("{flag} cannot be used with ADDRESS, which serves the web UI for that server.").into());
         }
         // Clients may be told about a fixed port, and their jobs must not end up in a temporary database.
         if location.port.is_some_and(|port| port != 0) {
@@ -251,7 +264,7 @@ impl ServeFlags {
             DataLocation::temporary()
         };
         let own_env = |name: &str| match name {
-            "HOST" => None,
+            "HOST" | "ONCEOVER_REDIS_HOST" | "ONCEOVER_REDIS_PORT" => None,
             "TCP_PORT" | "HTTP_PORT" => Some("0".to_owned()),
             _ => env(name),
         };
@@ -265,7 +278,15 @@ impl ServeFlags {
     fn settings(&self, data: DataLocation, env: Env) -> Result<Settings> {
         let broker = self.broker.config(data, env)?;
         let (read_only, json, exit_on_stdin_close) = (self.read_only, self.broker.json, self.exit_on_stdin_close);
-        let redis_port = self.redis_port;
+        let redis_host = environment::flag_or(self.redis_host, env, "ONCEOVER_REDIS_HOST", parse_host)?;
+        let redis_port = environment::flag_or(self.redis_port, env, "ONCEOVER_REDIS_PORT", parse_port)?;
+        let redis_port = redis_port.or(redis_host.and(Some(REDIS_PORT)));
+        if let Some(ip) = redis_host.filter(|ip| !ip.is_loopback() && broker.auth_tokens.is_empty()) {
+            let name = if self.redis_host.is_some() { "--redis-host" } else { "ONCEOVER_REDIS_HOST" };
+            return Err(
+                format!("{name} {ip} is reachable from other machines, but no token is set. Set AUTH_TOKENS.").into()
+            );
+        }
         if self.broker.no_ui {
             return Ok(Settings {
                 broker,
@@ -277,6 +298,7 @@ impl ServeFlags {
                 json,
                 exit_on_stdin_close,
                 redis_port,
+                redis_host,
             });
         }
         let ui = environment::http_port(self.broker.ui_port, env)?
@@ -285,6 +307,17 @@ impl ServeFlags {
         let behind_proxy = environment::flag_or(self.behind_proxy.then_some(true), env, "BEHIND_PROXY", parse_flag)?;
         let ui_opening =
             ListenOptions { host: self.ui_host, behind_proxy: behind_proxy == Some(true) }.resolve(&broker)?;
-        Ok(Settings { broker, ui, ui_opening, read_only, cors, server: None, json, exit_on_stdin_close, redis_port })
+        Ok(Settings {
+            broker,
+            ui,
+            ui_opening,
+            read_only,
+            cors,
+            server: None,
+            json,
+            exit_on_stdin_close,
+            redis_port,
+            redis_host,
+        })
     }
 }

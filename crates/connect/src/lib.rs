@@ -29,7 +29,7 @@ use onceover_bullmq::{BullMq, Endpoint, Login, Settings};
 use onceover_client::{BrokerBackend, Client, Link, Security};
 use std::sync::Arc;
 
-const REDIS_PORT: u16 = 6379;
+pub const REDIS_PORT: u16 = 6379;
 const BROKER_PORT: u16 = 6789;
 
 /// The typed settings that an address stands for.

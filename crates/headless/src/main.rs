@@ -183,6 +183,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let broker = Broker::start(BrokerConfig { time: time_source(), ..settings.broker })?;
     let handle = broker.handle();
     if let Some(port) = settings.redis_port {
+        connections.redis_port().set_ip(settings.redis_host);
         connections.redis_port().open(&handle, port)?;
     }
     let redis_url = connections.redis_port().url();

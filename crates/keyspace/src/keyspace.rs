@@ -70,6 +70,8 @@ pub struct Keyspace {
     pub(crate) undo: UndoLog,
     pub(crate) taken_undo: UndoLog,
     pub(crate) now: i64,
+    /// The last reply to `TIME`.
+    pub(crate) reported_micros: i64,
     pub(crate) next_key: KeyId,
     pub(crate) memory: usize,
     pub(crate) random: u64,
@@ -84,7 +86,9 @@ impl Keyspace {
     /// Sets the time in milliseconds since 1970, and deletes the keys that have expired. Time stands still between two calls, so
     /// commands never see an expired key.
     pub fn set_time(&mut self, now: i64) {
-        self.now = now;
+        if std::mem::replace(&mut self.now, now) > now {
+            self.reported_micros = 0;
+        }
         let had_writes = self.has_writes;
         while let Some((_, db, name)) = self.expirations.first().filter(|(at, ..)| *at < now).cloned() {
             self.delete(db, &name);

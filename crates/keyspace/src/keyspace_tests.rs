@@ -66,7 +66,8 @@ fn random_write(state: &mut u64) -> String {
     let lines = "set K N|set K N px N|incr K|del K|rename K K|pexpire K N|persist K|hset K N N N N|hdel K N|sadd K N N|\
                  spop K|srem K N|lpush K N N|rpush K N|linsert K before N N|lrem K 0 N|lrem K -1 N|lset K 1 N|ltrim K 1 N|\
                  rpoplpush K K|zadd K N N N N|zpopmin K|zrem K N|xadd K maxlen N * a N|xtrim K maxlen 0|\
-                 hset K N LARGE|hset K MANY|sadd K MANY|rpush K MANY|zadd K MANY";
+                 hset K N LARGE|hset K MANY|sadd K MANY|rpush K MANY|zadd K MANY|copy K K replace|\
+                 sunionstore K K K|zunionstore K 2 K K";
     let lines: Vec<&str> = lines.split('|').collect();
     let template = lines[random(state, lines.len())];
     let fill = |word| match word {
@@ -321,4 +322,14 @@ fn a_rank_can_include_its_score() {
     assert_eq!(run(&mut keyspace, "zrank set b withscore"), ranked(1));
     assert_eq!(run(&mut keyspace, "zrevrank set b WITHSCORE"), ranked(0));
     assert_eq!(run(&mut keyspace, "zrank set c withscore"), Reply::NilArray);
+}
+
+#[test]
+fn time_advances_within_a_millisecond_and_follows_a_clock_that_is_set_back() {
+    let mut keyspace = Keyspace::default();
+    let times = [5_001, 5_001, 5_002, 4_000].map(|now| {
+        keyspace.set_time(now);
+        texts(&run(&mut keyspace, "time")).join(" ")
+    });
+    assert_eq!(times, ["5 1000", "5 1001", "5 2000", "4 0"]);
 }

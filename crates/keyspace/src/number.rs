@@ -1,6 +1,6 @@
 //! Numbers as Redis reads and writes them.
 
-use crate::Error;
+use crate::{DATABASES, Error};
 
 /// The length of the largest `u64` in decimal.
 pub const DIGITS_MAX: usize = 20;
@@ -19,6 +19,14 @@ pub fn integer(text: &[u8]) -> Result<i64, Error> {
         number.checked_mul(10)?.checked_add(sign * i64::from(char::from(*digit).to_digit(10)?))
     };
     digits.iter().try_fold(0, append).ok_or(Error::NOT_INTEGER)
+}
+
+/// Parses the number of a database.
+///
+/// # Errors
+/// There is no such database.
+pub fn database(text: &[u8]) -> Result<u8, Error> {
+    u8::try_from(integer(text)?).ok().filter(|db| *db < DATABASES).ok_or(Error::fixed("ERR DB index is out of range"))
 }
 
 /// Writes a number in decimal at the end of `buffer`, and returns where it starts. Takes a fraction of the time of `write!`.

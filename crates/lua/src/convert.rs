@@ -116,9 +116,27 @@ fn reply(value: &Value, room: &mut usize, depth: usize) -> Result<Reply> {
             } else {
                 let mut items = Vec::new();
                 table.for_each_value(|item| reply(&item, room, depth + 1).map(|item| items.push(item)))?;
-                Reply::Array(items)
+                if items.is_empty() { typed_reply(table, room, depth)? } else { Reply::Array(items) }
             }
         }
         other => number(other).map_or(Reply::Nil, |number| Reply::Integer(number as i64)),
     })
+}
+
+/// Converts a table without items, which may stand for one of RESP3's types.
+fn typed_reply(table: &Table, room: &mut usize, depth: usize) -> Result<Reply> {
+    if let Some(double) = number(&table.raw_get("double")?) {
+        return Ok(Reply::Double(double));
+    }
+    let mut items = Vec::new();
+    let mut push = |item: Value| reply(&item, room, depth + 1).map(|item| items.push(item));
+    if let Value::Table(map) = table.raw_get("map")? {
+        map.for_each(|key, value| push(key).and_then(|()| push(value)))?;
+        Ok(Reply::Map(items))
+    } else if let Value::Table(set) = table.raw_get("set")? {
+        set.for_each(|member, _: Value| push(member))?;
+        Ok(Reply::Set(items))
+    } else {
+        Ok(Reply::Array(items))
+    }
 }

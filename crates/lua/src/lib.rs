@@ -5,13 +5,14 @@
 
 mod budget;
 mod convert;
+mod dialect;
 mod json;
 mod library;
 mod memory;
 mod msgpack;
 
 use crate::budget::Budget;
-use crate::library::CommandError;
+use crate::library::{CommandError, Sandbox};
 use crate::memory::{MemoryLimit, VALUE_OVERHEAD};
 use hashbrown::HashMap;
 use mlua::chunk::Compiler;
@@ -67,9 +68,16 @@ impl Default for Limits {
 /// The SHA-1 of a script's source, in lowercase hexadecimal.
 pub type ScriptId = [u8; 40];
 
+/// An error of the script itself.
+struct Raised {
+    text: String,
+    line: Option<usize>,
+}
+
 pub struct Scripts {
     lua: Lua,
     host: Rc<RefCell<dyn Host>>,
+    sandbox: Sandbox,
     /// Lua's own `pcall`, which returns an error as the value that was raised.
     protect: Function,
     cache: HashMap<ScriptId, Function>,
@@ -88,14 +96,13 @@ impl Scripts {
             let libraries = StdLib::STRING | StdLib::TABLE | StdLib::MATH;
             let lua = Lua::new_with(libraries, LuaOptions::new().catch_rust_panics(false))?;
             let protect = lua.globals().get("pcall")?;
-            // Level 2 inlines the small local functions of which BullMQ's scripts consist.
-            lua.set_compiler(Compiler::new().set_optimization_level(2));
+            lua.set_compiler(compiler());
             let budget = Rc::new(Budget::new(limits));
-            library::install(&lua, &host, &budget, limits)?;
+            let sandbox = library::install(&lua, &host, &budget, limits)?;
             lua.set_memory_limit(limits.memory)?;
             let counter = Rc::clone(&budget);
             lua.set_interrupt(move |_| counter.step());
-            Ok(Scripts { lua, host, protect, cache: HashMap::new(), cache_bytes: 0, budget, limits })
+            Ok(Scripts { lua, host, sandbox, protect, cache: HashMap::new(), cache_bytes: 0, budget, limits })
         };
         create().map_err(|error| Error::new(format!("ERR cannot start Lua: {}", describe(&error))))
     }
@@ -119,11 +126,10 @@ impl Scripts {
             self.flush();
         }
         self.budget.restart(0);
-        // Passing these as arguments lets the globals stay constant. The prefix also ensures that the chunk is not bytecode.
-        let text = [b"local KEYS, ARGV = ...; ", source].concat();
+        let invalid = |cause: String| Error::new(format!("ERR Error compiling script (new function): {cause}"));
+        let text = dialect::to_luau(source).map_err(|error| invalid(error.to_string()))?;
         let function = self.lua.load(text).set_name("=user_script").into_function();
-        let invalid = |error| Error::new(format!("ERR Error compiling script (new function): {}", describe(&error)));
-        self.cache.insert(id, function.map_err(invalid)?);
+        self.cache.insert(id, function.map_err(|error| invalid(describe(&error)))?);
         self.cache_bytes += source.len() + SCRIPT_OVERHEAD;
         Ok(id)
     }
@@ -148,6 +154,7 @@ impl Scripts {
     pub fn run(&self, id: &ScriptId, keys: &[&[u8]], args: &[&[u8]]) -> Result<Reply, Error> {
         let Some(function) = self.cache.get(id) else { return Ok(Reply::Error(NO_SCRIPT)) };
         self.budget.restart(self.host.borrow().key_count());
+        self.sandbox.missing.take();
         let result = self.call(function, keys, args).map_err(|error| limit_error(&error));
         // Luau does not collect garbage when an allocation fails, so one script's garbage could make the next one fail.
         if self.lua.used_memory() > self.limits.memory / 4 {
@@ -156,19 +163,27 @@ impl Scripts {
         let name = id.escape_ascii();
         match self.budget.stop_reason().map_or(result, Err) {
             Ok(Ok(reply)) => Ok(reply),
-            Ok(Err(text)) => Ok(Reply::Error(Error::new(format!("{text} script: {name}")))),
+            Ok(Err(Raised { text, line })) => {
+                let location = line.map(|line| format!(", on @user_script:{line}.")).unwrap_or_default();
+                Ok(Reply::Error(Error::new(format!("{text} script: {name}{location}"))))
+            }
             Err(Error(reason)) => Err(Error::new(format!("{reason} Its writes were undone. script: {name}"))),
         }
     }
 
     /// The inner error is the one that the script raised, and the outer one is a limit.
-    fn call(&self, function: &Function, keys: &[&[u8]], args: &[&[u8]]) -> mlua::Result<Result<Reply, String>> {
-        let (succeeded, value): (bool, Value) = self.protect.call((function, self.table(keys)?, self.table(args)?))?;
+    fn call(&self, function: &Function, keys: &[&[u8]], args: &[&[u8]]) -> mlua::Result<Result<Reply, Raised>> {
+        let (succeeded, value): (bool, Value) =
+            self.protect.call((function, self.table(keys)?, self.table(args)?, &self.sandbox.iterator))?;
         if succeeded {
             let convert = || convert::to_reply(&value, self.limits.value_bytes).map(Ok);
             return MemoryLimit(self.limits.memory).with_room(&self.lua, 0, convert);
         }
-        Ok(Err(match value {
+        let line = match value.as_error() {
+            Some(mlua::Error::CallbackError { traceback, .. }) => script_line(traceback),
+            _ => value.as_string().and_then(|text| script_line(&convert::excerpt(text))),
+        };
+        let mut text = match value {
             Value::Error(error) if error.downcast_ref::<CommandError>().is_some() => describe(&error),
             Value::Error(error) if describe(&error) == NO_MEMORY => return Err(*error),
             Value::String(text) if text == NO_MEMORY => return Err(mlua::Error::runtime(NO_MEMORY)),
@@ -180,7 +195,13 @@ impl Scripts {
                 let text = self.lua.coerce_string(other)?.map(|text| convert::excerpt(&text));
                 format!("ERR {}", text.as_deref().unwrap_or("unknown error"))
             }
-        }))
+        };
+        if let Some((name, _)) = self.sandbox.missing.take().filter(|(_, read_on)| Some(*read_on) == line)
+            && text.ends_with("attempt to call a nil value")
+        {
+            text += &format!(" ('{name}' does not exist)");
+        }
+        Ok(Err(Raised { text, line }))
     }
 
     fn table(&self, items: &[&[u8]]) -> mlua::Result<Value> {
@@ -195,6 +216,21 @@ pub const NO_SCRIPT: Error = Error::fixed("NOSCRIPT No matching script. Please u
 fn sha1_hex(bytes: &[u8]) -> ScriptId {
     let digest = Sha1::digest(bytes);
     std::array::from_fn(|index| b"0123456789abcdef"[usize::from(digest[index / 2] >> (4 - index % 2 * 4) & 15)])
+}
+
+/// Luau compiles calls of its built-in functions to instructions, which would bypass the sandbox's removals and replacements.
+fn compiler() -> Compiler {
+    let removed = "unpack table.unpack math.clamp math.isfinite math.isinf math.isnan math.lerp math.round math.sign";
+    // Level 2 inlines the small local functions of which BullMQ's scripts consist.
+    Compiler::new()
+        .set_optimization_level(2)
+        .set_disabled_builtins(removed.split(' '))
+        .set_mutable_globals(["bit32", "buffer", "integer", "rawlen", "typeof", "vector"])
+}
+
+/// Returns the first line of the script that a message or a stack trace names.
+fn script_line(text: &str) -> Option<usize> {
+    text.split_once("user_script:")?.1.split(|next: char| !next.is_ascii_digit()).next()?.parse().ok()
 }
 
 fn limit_error(cause: &mlua::Error) -> Error {

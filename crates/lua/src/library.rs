@@ -1,13 +1,13 @@
 //! The functions that Redis adds to Lua. `sandbox.lua` arranges them into libraries.
 
 use crate::budget::Budget;
-use crate::convert::{lua_bytes, number, string, to_lua};
+use crate::convert::{excerpt, lua_bytes, number, string, to_lua};
 use crate::memory::{MemoryLimit, VALUE_OVERHEAD};
 use crate::{Host, Limits, describe, json, limit_error, msgpack, sha1_hex};
 use mlua::{Function, IntoLuaMulti, Lua, LuaString, MultiValue, Result, Table, Value, Variadic};
 use onceover_keyspace::number::format_double;
 use onceover_keyspace::{Error, Reply};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 /// The error reply that `redis.call` raises.
@@ -15,7 +15,14 @@ use std::rc::Rc;
 #[error("{}", (.0).0)]
 pub(crate) struct CommandError(Error);
 
-pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, budget: &Rc<Budget>, limits: Limits) -> Result<()> {
+pub(crate) struct Sandbox {
+    /// Checks the values that a `for` loop iterates over.
+    pub(crate) iterator: Function,
+    /// The missing library function that a script last looked up, and the line. Luau's error does not name it.
+    pub(crate) missing: Rc<Cell<Option<(String, usize)>>>,
+}
+
+pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, budget: &Rc<Budget>, limits: Limits) -> Result<Sandbox> {
     let (memory, bytes_max) = (MemoryLimit(limits.memory), limits.value_bytes);
     let native = lua.create_table()?;
     let add = |name: &str, function: Result<Function>| native.set(name, function?);
@@ -51,12 +58,19 @@ pub(crate) fn install(lua: &Lua, host: &Rc<RefCell<dyn Host>>, budget: &Rc<Budge
     add("encode", lua.create_function(encode))?;
     add("decode", decoder(lua, memory, json::decode))?;
     add("unpack", decoder(lua, memory, msgpack::unpack))?;
+    let missing = Rc::new(Cell::new(None));
+    let noted = Rc::clone(&missing);
+    let note_missing = move |lua: &Lua, name: LuaString| {
+        noted.set(lua.inspect_stack(2, |frame| frame.current_line()).flatten().map(|line| (excerpt(&name), line)));
+        Ok(())
+    };
+    add("note_missing", lua.create_function(note_missing))?;
     native.set("null", Value::NULL)?;
     native.set("bit", bit(lua)?)?;
-    lua.load(include_str!("sandbox.lua")).set_name("=sandbox").call::<()>(native)?;
+    let iterator = lua.load(include_str!("sandbox.lua")).set_name("=sandbox").call(native)?;
     // Lets the interpreter resolve globals once, when it loads a script.
     lua.globals().set_safeenv(true);
-    Ok(())
+    Ok(Sandbox { iterator, missing })
 }
 
 /// Creates a function that decodes a string, in which each value takes at least one byte.
@@ -136,12 +150,14 @@ impl Words {
 fn bit(lua: &Lua) -> Result<Table> {
     type Operation = fn(i32, i32) -> i32;
     let to_bits = |number: f64| number.round_ties_even().rem_euclid(4_294_967_296.0) as u32 as i32;
-    let operations: [(&str, Operation); 6] = [
+    let operations: [(&str, Operation); 8] = [
         ("band", |left, right| left & right),
         ("bor", |left, right| left | right),
         ("bxor", |left, right| left ^ right),
         ("lshift", |bits, by| bits.wrapping_shl(by as u32)),
         ("rshift", |bits, by| (bits as u32).wrapping_shr(by as u32) as i32),
+        ("rol", |bits, by| bits.rotate_left(by as u32)),
+        ("ror", |bits, by| bits.rotate_right(by as u32)),
         ("arshift", |bits, by| bits.wrapping_shr(by as u32)),
     ];
     let library = lua.create_table()?;
@@ -153,5 +169,12 @@ fn bit(lua: &Lua) -> Result<Table> {
     }
     library.set("tobit", lua.create_function(move |_, number| Ok(f64::from(to_bits(number))))?)?;
     library.set("bnot", lua.create_function(move |_, number| Ok(f64::from(!to_bits(number))))?)?;
+    library.set("bswap", lua.create_function(move |_, number| Ok(f64::from(to_bits(number).swap_bytes())))?)?;
+    let to_hex = move |_: &Lua, (number, digits): (f64, Option<f64>)| {
+        let digits = digits.map_or(8, to_bits);
+        let text = format!("{:08x}", to_bits(number)).split_off(8 - digits.unsigned_abs().min(8) as usize);
+        Ok(if digits < 0 { text.to_uppercase() } else { text })
+    };
+    library.set("tohex", lua.create_function(to_hex)?)?;
     Ok(library)
 }

@@ -55,7 +55,7 @@ fn a_command_error_keeps_its_code_and_is_caught_as_text() {
     let reply = run(&mut scripts, "redis.call('fail')");
     assert!(matches!(&reply, Reply::Error(error) if error.0.starts_with("WRONGTYPE failed script: ")), "{reply:?}");
     assert_eq!(run(&mut scripts, "return select(2, pcall(redis.call, 'fail'))"), Reply::bulk("WRONGTYPE failed"));
-    let handled = "return select(2, xpcall(redis.call, function(raised) return raised.err end, 'fail'))";
+    let handled = "return select(2, xpcall(function() redis.call('fail') end, function(raised) return raised.err end))";
     assert_eq!(run(&mut scripts, handled), Reply::bulk("WRONGTYPE failed"));
     assert_eq!(run(&mut scripts, "return redis.pcall('fail').err"), Reply::bulk("WRONGTYPE failed"));
     let reply = run(&mut scripts, "return select(2, pcall(cjson.decode, '[1,'))");

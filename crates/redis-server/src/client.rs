@@ -52,8 +52,8 @@ pub(crate) struct Client {
     pub(crate) must_not_wait: bool,
     /// The last stall check that this client sent for each key prefix. Kept only by an ephemeral broker.
     pub(crate) stall_checks: HashMap<Bytes, Vec<Bytes>>,
-    /// Channels, then patterns.
-    pub(crate) subscriptions: [BTreeSet<Bytes>; 2],
+    /// Channels, patterns and shard channels.
+    pub(crate) subscriptions: [BTreeSet<Bytes>; 3],
     /// The estimated memory of the subscriptions and watched keys.
     pub(crate) held_bytes: usize,
     /// This client's share of the server's total.

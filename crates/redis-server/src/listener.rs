@@ -1,4 +1,4 @@
-//! The server's thread: accepts connections on loopback, commits changes, and reloads the data when it is replaced.
+//! The server's thread: accepts connections, commits changes, and reloads the data when it is replaced.
 
 use crate::socket::{self, Shared};
 use crate::{CommitError, Host, Limits, Server};
@@ -6,7 +6,7 @@ use onceover_broker::common::limits::LOCK_TIMEOUT;
 use onceover_keyspace::{Error, Keyspace};
 use std::cell::{Cell, RefCell};
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::rc::Rc;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
@@ -30,6 +30,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 pub enum StartError {
     #[error("the Redis port {0} is in use by another program.")]
     PortInUse(u16),
+    #[error("cannot listen for Redis clients on {0}: {1}")]
+    Address(IpAddr, io::Error),
     #[error("cannot load the Redis data: {0}")]
     Data(String),
     #[error("cannot start the Redis server: {0}")]
@@ -46,13 +48,13 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// Listens on loopback, and blocks until the data is loaded. Port 0 selects any free port.
+    /// Listens on loopback and on `ip`, and blocks until the data is loaded. Port 0 selects any free port.
     ///
     /// # Errors
     /// The port is in use, or the data cannot be loaded.
-    pub fn start(port: u16, host: impl Host, limits: Limits) -> Result<Listener, StartError> {
-        let sockets = bind(port)?;
-        let address = sockets[0].local_addr()?;
+    pub fn start(ip: Option<IpAddr>, port: u16, host: impl Host, limits: Limits) -> Result<Listener, StartError> {
+        let sockets = bind(ip, port)?;
+        let address = (Ipv4Addr::LOCALHOST, sockets[0].local_addr()?.port()).into();
         let ((ready, started), (sender, requests)) = (mpsc::channel(), unbounded_channel());
         let run = move || {
             let serve = async {
@@ -73,6 +75,7 @@ impl Listener {
         started.recv().map_err(io::Error::other)?.map(|()| listener)
     }
 
+    /// Returns the loopback address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
@@ -102,19 +105,27 @@ impl Drop for Listener {
     }
 }
 
-/// Binds IPv4, and IPv6 if the machine has it, because `localhost` may resolve to either.
-fn bind(port: u16) -> Result<Vec<std::net::TcpListener>, StartError> {
+/// Binds `ip` and IPv4 loopback. Also binds IPv6 loopback if the machine has it, because `localhost` may resolve to either.
+fn bind(ip: Option<IpAddr>, port: u16) -> Result<Vec<std::net::TcpListener>, StartError> {
     // On macOS and Windows, binding loopback succeeds beside a server that listens on all addresses, and would take its clients.
     if port != 0 && TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, port).into(), PROBE_TIMEOUT).is_ok() {
         return Err(StartError::PortInUse(port));
     }
     let is_taken = |error: &io::Error| error.kind() == io::ErrorKind::AddrInUse && port != 0;
-    let explain = |error| if is_taken(&error) { StartError::PortInUse(port) } else { error.into() };
-    let first = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(explain)?;
-    match std::net::TcpListener::bind((Ipv6Addr::LOCALHOST, first.local_addr()?.port())) {
-        Err(error) if is_taken(&error) => Err(explain(error)),
-        second => Ok([first].into_iter().chain(second).collect()),
+    let explain =
+        |ip, error| if is_taken(&error) { StartError::PortInUse(port) } else { StartError::Address(ip, error) };
+    let loopback = [IpAddr::from(Ipv4Addr::LOCALHOST), Ipv6Addr::LOCALHOST.into()];
+    let first = ip.unwrap_or(loopback[0]);
+    let mut sockets = vec![std::net::TcpListener::bind((first, port)).map_err(|error| explain(first, error))?];
+    for ip in loopback.into_iter().filter(|ip| *ip != first) {
+        // A socket on all addresses may already include this one.
+        let may_be_included = first.is_unspecified() && (first.is_ipv6() || ip.is_ipv4());
+        match std::net::TcpListener::bind((ip, sockets[0].local_addr()?.port())) {
+            Err(error) if !may_be_included && (ip.is_ipv4() || is_taken(&error)) => return Err(explain(ip, error)),
+            bound => sockets.extend(bound),
+        }
     }
+    Ok(sockets)
 }
 
 async fn open<H: Host>(

@@ -68,7 +68,7 @@ impl Connection {
 
 fn start() -> (Arc<Disk>, Listener, Connection) {
     let disk = Arc::new(Disk::default());
-    let listener = Listener::start(0, Arc::clone(&disk), Limits::default()).unwrap();
+    let listener = Listener::start(None, 0, Arc::clone(&disk), Limits::default()).unwrap();
     let mut connection = Connection::to(&listener);
     assert_eq!(connection.ask("set kept 1"), "+OK");
     (disk, listener, connection)
@@ -103,7 +103,7 @@ fn data_that_cannot_be_loaded_is_an_error_and_never_an_empty_database() {
     let mut connection = Connection::to(&listener);
     let replies = ["dbsize", "select 1", "info cluster"].map(|line| connection.ask(line));
     assert_eq!(replies, ["-ERR Storage error: unreadable", "+OK", "$30"]);
-    assert!(matches!(Listener::start(0, disk, Limits::default()), Err(StartError::Data(_))));
+    assert!(matches!(Listener::start(None, 0, disk, Limits::default()), Err(StartError::Data(_))));
 }
 
 #[test]
@@ -130,7 +130,7 @@ fn the_port_is_on_loopback_and_cannot_be_shared() {
     let (disk, listener, _) = start();
     assert!(listener.address().ip().is_loopback());
     assert!(matches!(
-        Listener::start(listener.address().port(), disk, Limits::default()),
+        Listener::start(None, listener.address().port(), disk, Limits::default()),
         Err(StartError::PortInUse(_))
     ));
 }

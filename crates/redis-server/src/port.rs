@@ -3,7 +3,7 @@
 use crate::{CommitError, DataVersion, Host, Limits, Listener, Server, StartError, Usage};
 use onceover_broker::BrokerHandle;
 use onceover_keyspace::Change;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 
@@ -19,6 +19,7 @@ pub struct RedisPort(Mutex<Inner>);
 #[derive(Default)]
 struct Inner {
     open: Option<(Listener, BrokerHost)>,
+    ip: Option<IpAddr>,
     last_port: Option<u16>,
     error: Option<String>,
 }
@@ -33,6 +34,17 @@ pub struct PortStatus {
 }
 
 impl RedisPort {
+    /// Sets an address to listen on besides loopback, from the next time that the port is opened.
+    pub fn set_ip(&self, ip: Option<IpAddr>) {
+        locked(&self.0).ip = ip;
+    }
+
+    /// Returns the address at which other machines can reach the port while it is open. The broker must then have tokens.
+    #[must_use]
+    pub fn public_ip(&self) -> Option<IpAddr> {
+        locked(&self.0).ip.filter(|ip| !ip.is_loopback())
+    }
+
     /// Opens this port, or any free one for 0, and blocks until the data is loaded. An open port stays as it is.
     ///
     /// # Errors
@@ -43,10 +55,13 @@ impl RedisPort {
             return Ok(listener.address());
         }
         let host = BrokerHost { broker: broker.clone(), is_ephemeral: broker.is_ephemeral(), usage: Arc::default() };
-        let started = Listener::start(port, host.clone(), Limits::default());
+        let started = Listener::start(inner.ip, port, host.clone(), Limits::default());
         inner.error = started.as_ref().err().map(StartError::to_string);
         let listener = started?;
         let address = listener.address();
+        if let Some(ip) = inner.ip {
+            tracing::info!("listening for Redis clients on {}", SocketAddr::new(ip, address.port()));
+        }
         (inner.open, inner.last_port) = (Some((listener, host)), Some(address.port()));
         Ok(address)
     }

@@ -35,8 +35,8 @@ pub(crate) struct State {
     /// The client whose command is running.
     pub(crate) current: ClientId,
     pub(crate) script: ScriptRun,
-    /// The subscribers of each channel, then of each pattern.
-    pub(crate) subscribers: [BTreeMap<Bytes, BTreeSet<ClientId>>; 2],
+    /// The subscribers of each channel, pattern and shard channel.
+    pub(crate) subscribers: [BTreeMap<Bytes, BTreeSet<ClientId>>; 3],
     /// What the current client has published to itself. It is sent after the reply, so that it cannot land inside an `EXEC`'s.
     pub(crate) own_messages: Vec<u8>,
     /// The blocked clients of each key, by ticket.

@@ -249,6 +249,11 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPor
 }
 
 fn set_tokens(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, tokens: Vec<String>) -> ActionResult {
+    if let Some(ip) = redis.public_ip().filter(|_| tokens.is_empty()) {
+        let message =
+            format!("Cannot remove the last token, because --redis-host {ip} is reachable from other machines.");
+        return refused(RefusalCode::NotPossible, message);
+    }
     if let Err(error) = broker.set_auth_tokens(&tokens) {
         return refused(RefusalCode::NotPossible, capitalize(&error.to_string()));
     }

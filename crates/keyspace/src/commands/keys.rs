@@ -1,14 +1,16 @@
 //! Commands for keys of any type, and for whole databases.
 
-use super::Access::{Read, Write};
+use super::Access::{Grow, Read, Write};
 use super::scan::Scan;
 use super::{Args, Command, Outcome, command, is};
+use crate::change::Log;
 use crate::context::Context;
-use crate::keyspace::DATABASES;
+use crate::keyspace::{DATABASES, Entry};
 use crate::{Error, Reply, glob, number};
 use std::ops::Range;
 
 pub(super) const COMMANDS: &[Command] = &[
+    command("copy", -3, Grow, copy),
     command("dbsize", 1, Read, |context, _| Ok(Reply::count(context.keys().len()))),
     command("del", -2, Write, delete),
     command("exists", -2, Read, exists),
@@ -103,6 +105,32 @@ fn rename(context: &mut Context, args: Args, replaces: bool) -> Result<bool, Err
     Ok(true)
 }
 
+fn copy(context: &mut Context, args: Args) -> Outcome {
+    let (from, to, mut db, mut replaces, mut options) = (args[1], args[2], context.db, false, &args[3..]);
+    while let Some(option) = options.split_off_first() {
+        match options {
+            _ if is(option, "replace") => replaces = true,
+            [index, rest @ ..] if is(option, "db") => (db, options) = (number::database(index)?, rest),
+            _ => return Err(Error::SYNTAX),
+        }
+    }
+    if (context.db, from) == (db, to) {
+        return Err(Error::fixed("ERR source and destination objects are the same"));
+    }
+    let keyspace = &mut *context.keyspace;
+    let source = keyspace.databases[usize::from(context.db)].keys.get(from);
+    let Some(source) = source.filter(|_| replaces || keyspace.kind(db, to).is_none()) else {
+        return Ok(Reply::flag(false));
+    };
+    let (journal, mut bytes) = (source.value.has_elements().then_some(&mut keyspace.journal), 0);
+    let mut log = Log { key: keyspace.next_key, journal, undo: None, bytes: &mut bytes, has_changes: false };
+    let (value, expires_at) = (source.value.copy(&mut log), source.expires_at);
+    let entry = Entry { id: keyspace.new_id(), expires_at, bytes, value };
+    keyspace.delete(db, to);
+    keyspace.create(db, to.into(), entry);
+    Ok(Reply::flag(true))
+}
+
 fn keys(context: &mut Context, args: Args) -> Outcome {
     Ok(Reply::Array(context.keys().keys().filter(|name| glob::matches(args[1], name)).map(Reply::shared).collect()))
 }
@@ -129,8 +157,11 @@ fn flush(context: &mut Context, args: Args, databases: Range<u8>) -> Outcome {
     Ok(Reply::OK)
 }
 
+/// The clock has milliseconds. Each reply is a microsecond later than the last, because programs use it as a unique name.
 fn time(context: &mut Context, _: Args) -> Outcome {
-    let parts = [context.now() / 1000, context.now() % 1000 * 1000];
+    let micros = context.now().saturating_mul(1000).max(context.keyspace.reported_micros.saturating_add(1));
+    context.keyspace.reported_micros = micros;
+    let parts = [micros / 1_000_000, micros % 1_000_000];
     Ok(Reply::Array(parts.map(|part| Reply::bulk(part.to_string())).into()))
 }
 

@@ -5,6 +5,7 @@ mod keys;
 mod lists;
 mod scan;
 mod sets;
+mod sorted_set_algebra;
 mod sorted_sets;
 mod streams;
 mod strings;
@@ -45,7 +46,7 @@ const fn command(name: &'static str, arity: i8, access: Access, handler: fn(&mut
 impl Command {
     pub fn all() -> impl Iterator<Item = &'static Command> {
         let collections = [hashes::COMMANDS, lists::COMMANDS, sets::COMMANDS, sorted_sets::COMMANDS, streams::COMMANDS];
-        [keys::COMMANDS, strings::COMMANDS].into_iter().chain(collections).flatten()
+        [keys::COMMANDS, strings::COMMANDS].into_iter().chain(collections).flatten().chain(sorted_set_algebra::COMMANDS)
     }
 
     /// Finds a command by its name in any case.

@@ -13,15 +13,10 @@ pub(super) const COMMANDS: &[Command] = &[
         })
     }),
     command("scard", 2, Read, |context, args| Ok(Reply::count(len(context.get(args[1])?)))),
-    command("sdiff", -2, Read, |context, args| {
-        let sets = sets(context, args)?;
-        Ok(reply(members(sets[0]).filter(|member| !sets[1..].iter().any(|set| contains(*set, member)))))
-    }),
-    command("sinter", -2, Read, |context, args| {
-        let sets = sets(context, args)?;
-        let smallest = sets.iter().copied().min_by_key(|set| len(*set)).flatten();
-        Ok(reply(members(smallest).filter(|member| sets.iter().all(|set| contains(*set, member)))))
-    }),
+    command("sdiff", -2, Read, |context, args| Ok(reply(difference(&sets(context, &args[1..])?).iter()))),
+    command("sdiffstore", -3, Grow, |context, args| store(context, args, difference)),
+    command("sinter", -2, Read, |context, args| Ok(reply(intersection(&sets(context, &args[1..])?).iter()))),
+    command("sinterstore", -3, Grow, |context, args| store(context, args, intersection)),
     command("sismember", 3, Read, |context, args| Ok(Reply::flag(contains(context.get(args[1])?, args[2])))),
     command("smembers", 2, Read, |context, args| Ok(reply(members(context.get(args[1])?)))),
     command("smismember", -3, Read, |context, args| {
@@ -39,11 +34,8 @@ pub(super) const COMMANDS: &[Command] = &[
         let members = context.get::<Set>(args[1])?.map(|set| &set.members);
         scan::elements(args, members, |()| 0, |found, member, ()| found.push(Reply::shared(member)))
     }),
-    command("sunion", -2, Read, |context, args| {
-        let union: Map<()> =
-            sets(context, args)?.into_iter().flat_map(members).map(|name| (name.clone(), ())).collect();
-        Ok(reply(union.keys()))
-    }),
+    command("sunion", -2, Read, |context, args| Ok(reply(union(&sets(context, &args[1..])?).iter()))),
+    command("sunionstore", -3, Grow, |context, args| store(context, args, union)),
 ];
 
 fn len(set: Option<&Set>) -> usize {
@@ -58,8 +50,30 @@ fn members(set: Option<&Set>) -> impl Iterator<Item = &Bytes> {
     set.into_iter().flat_map(|set| set.members.keys())
 }
 
-fn sets<'a>(context: &'a Context, args: Args) -> Result<Vec<Option<&'a Set>>, Error> {
-    args[1..].iter().map(|name| context.get(name)).collect()
+fn sets<'a>(context: &'a Context, names: Args) -> Result<Vec<Option<&'a Set>>, Error> {
+    names.iter().map(|name| context.get(name)).collect()
+}
+
+fn difference(sets: &[Option<&Set>]) -> Vec<Bytes> {
+    members(sets[0]).filter(|member| !sets[1..].iter().any(|set| contains(*set, member))).cloned().collect()
+}
+
+fn intersection(sets: &[Option<&Set>]) -> Vec<Bytes> {
+    let smallest = sets.iter().copied().min_by_key(|set| len(*set)).flatten();
+    members(smallest).filter(|member| sets.iter().all(|set| contains(*set, member))).cloned().collect()
+}
+
+fn union(sets: &[Option<&Set>]) -> Vec<Bytes> {
+    let union: Map<()> = sets.iter().copied().flat_map(members).map(|name| (name.clone(), ())).collect();
+    union.into_keys().collect()
+}
+
+fn store(context: &mut Context, args: Args, combine: fn(&[Option<&Set>]) -> Vec<Bytes>) -> Outcome {
+    let members = combine(&sets(context, &args[2..])?);
+    context.delete(args[1]);
+    context.edit(args[1], |set: &mut Set, log| {
+        Ok(Reply::count(members.iter().filter(|member| set.add(member, log)).count()))
+    })
 }
 
 fn reply<'a>(members: impl Iterator<Item = &'a Bytes>) -> Reply {

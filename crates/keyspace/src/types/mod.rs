@@ -57,6 +57,35 @@ impl Value {
         }
     }
 
+    /// Returns the same contents for a new key, and records them in its log.
+    pub(crate) fn copy(&self, log: &mut Log) -> Value {
+        match self {
+            Value::String(value) => {
+                *log.bytes = value.len();
+                Value::String(value.clone())
+            }
+            Value::Hash(hash) => {
+                hash.fields.iter().for_each(|(field, value)| log.put(field, value, None));
+                Hash { fields: hash.fields.clone(), is_large: hash.is_large }.into_value()
+            }
+            Value::List(list) => {
+                let mut copy = List::default();
+                list.range(0..list.len()).for_each(|item| copy.push(End::Right, item.clone(), log));
+                copy.into_value()
+            }
+            Value::Set(set) => {
+                set.members.keys().for_each(|member| log.put(member, &Bytes::default(), None));
+                Set { members: set.members.clone() }.into_value()
+            }
+            Value::SortedSet(set) => {
+                let mut copy = SortedSet::default();
+                set.scores().iter().for_each(|(member, score)| copy.set(member, *score, log));
+                copy.into_value()
+            }
+            Value::Stream(stream) => stream.copy(log).into_value(),
+        }
+    }
+
     pub(crate) fn kind(&self) -> Kind {
         match self {
             Value::String(_) => Kind::String,

@@ -83,6 +83,14 @@ impl Stream {
         (is_whole && self.entries.insert(id, value).is_none()).then_some(())
     }
 
+    pub(super) fn copy(&self, log: &mut Log) -> Stream {
+        self.entries.iter().for_each(|(id, packed)| log.put(&id.to_bytes(), packed, None));
+        if self.has_last_id_row {
+            log.put(&Bytes::default(), &self.last_id.to_bytes(), None);
+        }
+        Stream { entries: self.entries.clone(), ..*self }
+    }
+
     /// `id` must be above the last one.
     pub(crate) fn add(&mut self, id: StreamId, fields: &[&[u8]], log: &mut Log) {
         let packed = pack_fields(fields.iter().copied());

@@ -1,12 +1,12 @@
 //! Commands that set up or describe a connection.
 
 use super::info::REDIS_VERSION;
-use super::pubsub::{CHANNELS, PATTERNS};
 use super::{Args, Outcome, is, subcommand_error, unsubscribe_all};
 use crate::client::{Client, ClientId};
 use crate::resp::Protocol;
 use crate::state::State;
-use onceover_keyspace::{DATABASES, Error, Reply, number};
+use onceover_keyspace::{Error, Reply, number};
+use std::collections::BTreeSet;
 
 const NAME_BYTES_MAX: usize = 4_096;
 
@@ -22,8 +22,7 @@ pub(super) fn ping(state: &mut State, args: Args) -> Outcome {
 }
 
 pub(super) fn select(state: &mut State, args: Args) -> Outcome {
-    let db = u8::try_from(number::integer(args[1])?).ok().filter(|db| *db < DATABASES);
-    state.client().db = db.ok_or(Error::fixed("ERR DB index is out of range"))?;
+    state.client().db = number::database(args[1])?;
     Ok(Reply::OK)
 }
 
@@ -105,8 +104,17 @@ pub(super) fn client(state: &mut State, args: Args) -> Outcome {
         [name] if is(name, "getname") => return Ok(Reply::bulk(&client.name)),
         [name] if is(name, "id") => return Ok(Reply::Integer(id as i64)),
         [name] if is(name, "info") => return Ok(Reply::Text(describe(id, client, now))),
-        [name] if is(name, "list") => return Ok(list(state, None)),
-        [name, option, kind] if is(name, "list") && is(option, "type") => return Ok(list(state, Some(kind))),
+        [name] if is(name, "list") => return Ok(list(state, |_, _| true)),
+        [name, option, kind] if is(name, "list") && is(option, "type") => {
+            return Ok(list(state, |_, client| {
+                is(kind, if client.subscription_count() > 0 { "pubsub" } else { "normal" })
+            }));
+        }
+        [name, option, ref ids @ ..] if is(name, "list") && is(option, "id") && !ids.is_empty() => {
+            let ids: Result<BTreeSet<i64>, _> = ids.iter().map(|id| number::integer(id)).collect();
+            let ids = ids.map_err(|_| Error::fixed("ERR Invalid client ID"))?;
+            return Ok(list(state, |id, _| ids.contains(&id.cast_signed())));
+        }
         _ => {
             let known = ["setname", "setinfo", "getname", "id", "info", "list"];
             return Err(subcommand_error(state, "client", args, &known));
@@ -115,10 +123,9 @@ pub(super) fn client(state: &mut State, args: Args) -> Outcome {
     Ok(Reply::OK)
 }
 
-fn list(state: &State, kind: Option<&[u8]>) -> Reply {
-    let kind_of = |client: &Client| if client.subscription_count() > 0 { "pubsub" } else { "normal" };
-    let is_listed = |client: &Client| !client.is_closing && kind.is_none_or(|kind| is(kind, kind_of(client)));
-    let mut clients: Vec<_> = state.clients.iter().filter(|(_, client)| is_listed(client)).collect();
+fn list(state: &State, is_listed: impl Fn(ClientId, &Client) -> bool) -> Reply {
+    let mut clients: Vec<_> =
+        state.clients.iter().filter(|(id, client)| !client.is_closing && is_listed(**id, client)).collect();
     clients.sort_unstable_by_key(|(id, _)| **id);
     Reply::Text(clients.into_iter().map(|(id, client)| describe(*id, client, state.now)).collect())
 }
@@ -132,10 +139,10 @@ fn describe(id: ClientId, client: &Client, now: i64) -> String {
         _ => 'N',
     };
     let [age, idle] = [client.connected_at, client.active_at].map(|time| (now - time).max(0) / 1000);
-    let [channels, patterns] = [CHANNELS, PATTERNS].map(|kind| client.subscriptions[kind].len());
+    let [channels, patterns, shard_channels] = client.subscriptions.each_ref().map(BTreeSet::len);
     format!(
         "id={id} addr={address} name={name} age={age} idle={idle} flags={flags} db={db} sub={channels} psub={patterns} \
-         cmd={last_command} user=default resp={} lib-name={library_name} lib-ver={library_version}\n",
+         ssub={shard_channels} cmd={last_command} user=default resp={} lib-name={library_name} lib-ver={library_version}\n",
         client.protocol as u8
     )
 }

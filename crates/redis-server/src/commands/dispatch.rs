@@ -182,7 +182,7 @@ impl State {
         let (client, name) = (self.client(), target.name());
         (client.last_command, client.is_expected) = (name, true);
         if client.is_resp2_subscriber() && !is_subscription && !matches!(name, "ping" | "quit" | "reset") {
-            let allowed = "(P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET";
+            let allowed = "(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET";
             return Err(Error::new(format!("ERR Can't execute '{name}': only {allowed} are allowed in this context")));
         }
         match &mut client.transaction {

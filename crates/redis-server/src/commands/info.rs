@@ -66,9 +66,14 @@ pub(super) fn config(state: &mut State, args: Args) -> Outcome {
 }
 
 pub(super) fn command(state: &mut State, args: Args) -> Outcome {
+    let list = |pattern: &[u8]| {
+        let names = Target::all().map(Target::name).filter(|name| glob_matches(pattern, name.as_bytes()));
+        Ok(Reply::Array(names.map(Reply::bulk).collect()))
+    };
     match args[1..] {
-        [name] if is(name, "list") => {
-            Ok(Reply::Array(Target::all().map(|target| Reply::bulk(target.name())).collect()))
+        [name] if is(name, "list") => list(b"*"),
+        [name, option, kind, pattern] if is(name, "list") && is(option, "filterby") && is(kind, "pattern") => {
+            list(&pattern.to_ascii_lowercase())
         }
         [name] if is(name, "count") => Ok(Reply::count(Target::all().count())),
         _ => Err(subcommand_error(state, "command", args, &["list", "count"])),

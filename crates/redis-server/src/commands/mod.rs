@@ -11,7 +11,7 @@ pub(crate) use dispatch::Executor;
 pub(crate) use pubsub::{publish, unsubscribe_all};
 
 use self::Handler::{Anywhere, Connection, Exec, Immediate, Script, Subscription};
-use self::pubsub::{CHANNELS, PATTERNS};
+use self::pubsub::{CHANNELS, PATTERNS, SHARD_CHANNELS};
 use crate::state::State;
 use onceover_keyspace::{Access, Command, Error, Reply, has_arity};
 
@@ -67,7 +67,10 @@ const COMMANDS: &[ServerCommand] = &[
     command("reset", 1, Immediate(connection::reset)),
     command("script", -2, Script(|executor, args| executor.script(args))),
     command("select", 2, Anywhere(connection::select)),
+    command("spublish", 3, Anywhere(|state, args| pubsub::deliver(state, args, SHARD_CHANNELS))),
+    command("ssubscribe", -2, Subscription(|state, args| pubsub::subscribe(state, args, SHARD_CHANNELS))),
     command("subscribe", -2, Subscription(|state, args| pubsub::subscribe(state, args, CHANNELS))),
+    command("sunsubscribe", -1, Subscription(|state, args| pubsub::unsubscribe(state, args, SHARD_CHANNELS))),
     command("unsubscribe", -1, Subscription(|state, args| pubsub::unsubscribe(state, args, CHANNELS))),
     command("unwatch", 1, Connection(transaction::unwatch)),
     command("watch", -2, Immediate(transaction::watch)),
@@ -103,7 +106,7 @@ impl Target {
 
     /// Returns whether the command must run again if the commit that follows it fails.
     fn depends_on_commit(self) -> bool {
-        matches!(self.name(), "info" | "publish") || self.uses_data() && self.name() != "watch"
+        matches!(self.name(), "info" | "publish" | "spublish") || self.uses_data() && self.name() != "watch"
     }
 
     fn is_script(self) -> bool {
