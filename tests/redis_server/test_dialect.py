@@ -54,7 +54,7 @@ def test_an_error_names_its_line_and_the_missing_function(server):
 
 @pytest.mark.parametrize("scripts", ["bullmq5/dist/cjs/scripts", "bullmq6/dist/cjs/scripts", "bull4/lib/scripts"])
 def test_every_script_of_the_libraries_compiles(server, scripts):
-    sources = run("node", "-p", f"JSON.stringify(Object.values(require(process.env.NODE_PATH + '/{scripts}')).map((script) => script.content))")
+    sources = run("node", "-p", f"JSON.stringify(Object.values(require(process.env.NODE_PATH + '/{scripts}/index.js')).map((lua) => lua.content))")
     assert len(sources) > 20
     with server.client() as client:
         same([reply for source in sources if not isinstance(reply := client("SCRIPT", "LOAD", source), bytes)], [])
