@@ -2,7 +2,7 @@
 import { Api } from './api.js';
 import { ClientClock } from './clock.js';
 import { Control } from './control.js';
-import { currentAttempt, explore } from './explore/search.js';
+import { currentAttempt, explore, isSearching, stopSearch } from './explore/search.js';
 import { Faults } from './faults.js';
 import type { Response } from './http.js';
 import { BrokerProcess } from './process.js';
@@ -47,7 +47,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Broker> 
       if (!control.clock && options.shiftDate === undefined && (overrides.startDate !== undefined || overrides.freezeTime)) {
         throw new Error('startDate and freezeTime need a broker that was started with { shiftDate: true }.');
       }
-      if (currentAttempt(control)) throw new Error("Cannot reset the broker while explore() is running, which resets it for each order. If a test timed out, raise the runner's timeout.");
+      if (isSearching(control)) throw new Error("Cannot reset the broker while explore() is running, which resets it for each order. If a test timed out, raise the runner's timeout.");
       await faults.noteUnused();
       await control.reset({ ...start, ...toClockStart(overrides) });
     },
@@ -95,6 +95,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Broker> 
       return control.clock.workerEnv();
     },
     async stop() {
+      if (isSearching(control)) await stopSearch();
       control.clock?.stop();
       control.listeners.stop();
       await faults.warnOfUnused();

@@ -3,21 +3,26 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
 import { inspect, types } from 'node:util';
 
-export interface PendingListener {
-  event: string;
-  queue: string | undefined;
+/** One call of one listener. */
+export class ListenerRun {
+  hasEnded = false;
   /** Never rejects. */
-  done: Promise<void>;
+  done: Promise<void> = Promise.resolve();
+
+  constructor(
+    readonly event: string,
+    readonly queue: string | undefined,
+  ) {}
 }
 
 /** Tells `explore()` whose code is running. A listener must not inherit the value of the code that emitted its event. */
-export const caller = new AsyncLocalStorage<object | 'library' | 'listener'>();
+export const caller = new AsyncLocalStorage<object | 'library'>();
 
 /** The trackers of each prototype that inherits directly from `EventEmitter`. */
 const trackers = new Map<object, Listeners[]>();
 
 export class Listeners {
-  readonly pending = new Set<PendingListener>();
+  readonly pending = new Set<ListenerRun>();
   /** Counts the events that had a listener. */
   events = 0;
   readonly #bases = new Set<object>();
@@ -47,7 +52,7 @@ export class Listeners {
   }
 }
 
-export function describeListener({ event, queue }: PendingListener): string {
+export function describeListener({ event, queue }: ListenerRun): string {
   return `a '${event}' listener${queue ? ` of ${queue}` : ''}`;
 }
 
@@ -71,18 +76,23 @@ function intercept(base: object): void {
     if (event === 'error' || listeners.length === 0) return EventEmitter.prototype.emit.call(this, event, ...args);
     trackers.get(base)?.forEach((tracker) => tracker.events++);
     for (const listener of listeners) {
-      const result: unknown = caller.run('listener', () => listener.apply(this, args));
+      const run = new ListenerRun(String(event), typeof this.name === 'string' ? this.name : undefined);
+      const result: unknown = caller.run(run, () => listener.apply(this, args));
       // Calling `then` on anything else, such as a query builder, could start work that the listener did not start.
-      if (types.isPromise(result)) keep(trackers.get(base) ?? [], result, String(event), typeof this.name === 'string' ? this.name : undefined);
+      if (types.isPromise(result)) keep(trackers.get(base) ?? [], result, run);
+      else run.hasEnded = true;
     }
     return true;
   }
   Object.setPrototypeOf(base, Object.create(EventEmitter.prototype, { emit: { value: emit, writable: true, configurable: true } }) as object);
 }
 
-function keep(owners: Listeners[], result: Promise<unknown>, event: string, queue: string | undefined): void {
+function keep(owners: Listeners[], result: Promise<unknown>, run: ListenerRun): void {
   // `finally` passes a rejection on, so that it is still reported as unhandled.
   const settled = new Promise<void>((resolve) => void result.finally(resolve));
-  const listener: PendingListener = { event, queue, done: settled.then(() => owners.forEach((owner) => owner.pending.delete(listener))) };
-  owners.forEach((owner) => owner.pending.add(listener));
+  run.done = settled.then(() => {
+    run.hasEnded = true;
+    owners.forEach((owner) => owner.pending.delete(run));
+  });
+  owners.forEach((owner) => owner.pending.add(run));
 }

@@ -144,7 +144,7 @@ export interface ExploreResult {
   orders: number;
   /** Whether `maxOrders` stopped the search. */
   limitReached: boolean;
-  /** The orders that could not be set up, because a handler exceeded `handlerTimeout` or a delay exceeded `maxGap`. */
+  /** The orders that could not be set up, because a handler exceeded `handlerTimeout`, a delay exceeded `maxGap`, or a call was not awaited. */
   notReached: string[];
 }
 

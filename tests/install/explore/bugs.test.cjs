@@ -61,6 +61,37 @@ const pipeline = (options) => async (run) => {
   assert.equal(total, 2);
 };
 
+const totalInListener = (options, usesQueueEvents) => async (run) => {
+  let [rows, total] = [0, 0];
+  const totals = run.open(new bullmq.Queue('totals', { connection: run.connection }));
+  const worker = run.work(async () => void rows++);
+  const events = usesQueueEvents ? run.open(new bullmq.QueueEvents('q', { connection: run.broker.redis })) : worker;
+  events.on('completed', () => totals.add('sum', {}, options));
+  run.work(async () => void (total = rows), { name: 'totals' });
+  await run.queue.addBulk([{ name: 'import' }, { name: 'import' }]);
+  await run.settle();
+  assert.equal(total, 2);
+};
+
+/** The worker of the second stage is created first. */
+const forward = (options) => async (run) => {
+  let copy;
+  const copies = run.open(new bullmq.Queue('copies', { connection: run.connection }));
+  run.work(async ({ data }) => void (copy = data.name), { name: 'copies' });
+  run.work(async ({ name }) => void (await copies.add('copy', { name }, options)));
+  await run.queue.addBulk([{ name: 'draft' }, { name: 'final' }]);
+  await run.settle();
+  assert.equal(copy, 'final');
+};
+
+const downloadWhenReady = (isFixed) => async (run) => {
+  let hasFile = false;
+  run.work(async ({ name }) => void (hasFile = name === 'parent'));
+  const flow = await addFlow(run);
+  if (await (isFixed ? flow : flow.children[0]).job.isCompleted()) assert.ok(hasFile);
+  await run.settle();
+};
+
 const secondInBulk = (options) => async (run) => {
   const [source, copy] = [{ a: 1, b: 1 }, {}];
   run.work(async ({ name }) => void (copy[name] = source[name]));
@@ -98,6 +129,10 @@ const CASES = {
   'flow before commit': [commit(false, addFlow), commit(true, addFlow), /flowProducer.add\(\)/],
   'second job of a bulk add': [secondInBulk(KEY), secondInBulk(KEEP_LAST), /=active:2/],
   "a handler's add": [pipeline(KEY), pipeline(KEEP_LAST), /\[totals\] Deduplicated.*already started/],
+  "a worker listener's add": [totalInListener(KEY), totalInListener(KEEP_LAST), /\[totals\] Deduplicated.*already started/],
+  "a QueueEvents listener's add": [totalInListener(KEY, true), totalInListener(KEEP_LAST, true), /\[totals\] Deduplicated.*already started/],
+  "a handler's add while the next stage is waiting": [forward(KEEP_LAST), forward({}), /\[copies\] Deduplicated.*discarded/],
+  'one job has finished, and the next is waiting': [downloadWhenReady(false), downloadWhenReady(true), /^(?!.*run.settle).*=finished:1/s],
   'failed job keeps its ID': [exportOnce(false), exportOnce(true), /already failed.*=fail/s, ['fail']],
   'jobId overrides keepLastIfActive': [sync({ ...KEEP_LAST, jobId: 'doc' }), sync(KEEP_LAST), /^(?!.*keepLastIfActive).*remove `jobId`/s],
 };

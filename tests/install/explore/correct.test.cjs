@@ -35,6 +35,38 @@ test('settle waits for slow listeners and their adds', () =>
     assert.deepEqual(seen, ['1', '2']);
   }));
 
+test("a listener's call is not overtaken by the same listener for a later job", () =>
+  explore(async ({ queue, work, settle }) => {
+    const seen = [];
+    work(async () => {}).on('completed', async ({ id }) => seen.push((await queue.getJob(id)).name));
+    await queue.addBulk([{ name: 'first' }, { name: 'second' }]);
+    await settle();
+    assert.deepEqual(seen, ['first', 'second']);
+  }));
+
+test("time that is skipped during a handler's add counts toward settle's duration", () =>
+  explore(async ({ queue, work, settle }) => {
+    let runs = 0;
+    work(async () => void (runs++, await queue.add('remind', {}, { delay: 1_800_000 })), { concurrency: 2 });
+    await queue.add('remind', {}, { delay: 7_200_000 });
+    const start = Date.now();
+    await settle('160m');
+    assert.deepEqual([runs, Math.round((Date.now() - start) / 60_000)], [2, 160]);
+  }));
+
+test('a job that repeats until another queue has run does not starve that queue', () => {
+  const program = async ({ queue, work, settle, open, connection }) => {
+    let isReady = false;
+    work(async () => assert.ok(isReady));
+    work(async () => void (isReady = true), { name: 'setup' });
+    await open(new bullmq.Queue('setup', { connection })).add('prepare', {});
+    const job = await queue.add('use', {}, { attempts: 100 });
+    await settle();
+    assert.equal(await job.getState(), 'completed');
+  };
+  return explore(program, { only: 'default' });
+});
+
 test('eventually waits for work that nothing awaits', () =>
   explore(async ({ queue, work, eventually }) => {
     let isSaved = false;
@@ -112,5 +144,5 @@ test('a sandboxed processor is controlled through its worker', () => {
 test('the result counts the orders, and reports the limit', async () => {
   assert.deepEqual(await explore(sync(KEEP_LAST), { maxOrders: 5 }), { orders: 5, limitReached: false, notReached: [] });
   assert.deepEqual(await explore(sync(KEEP_LAST), { maxOrders: 2 }), { orders: 2, limitReached: true, notReached: [] });
-  assert.equal((await explore(sync(KEEP_LAST), { maxDeviations: 2 })).orders, 9);
+  assert.equal((await explore(sync(KEEP_LAST), { maxDeviations: 2 })).orders, 10);
 });

@@ -91,6 +91,32 @@ test('a body that polls, and a handler that never returns', async () => {
   await assert.rejects(explore(polls(() => new Promise(() => {}), (run) => run.settle()), options), /the handler of job 1 in q/);
 });
 
+test('a call that the body does not await', async () => {
+  const { notReached } = await explore(sync(({ queue }) => void queue.add('job', {}, KEEP_LAST)));
+  assert.match(notReached.join(), /#1=active.*#2=finished/);
+});
+
+test('a body that waits for a queue without a worker', () => {
+  const program = async ({ queue, open, broker }) => {
+    const events = open(new bullmq.QueueEvents('q', { connection: broker.redis }));
+    await Promise.all([events, queue].map((client) => client.waitUntilReady()));
+    await (await queue.add('job', {})).waitUntilFinished(events);
+  };
+  return assert.rejects(explore(program, { timeout: '3s' }), /started no worker for q/);
+});
+
+test('stop ends a search whose body hangs', async () => {
+  const broker = await startBroker();
+  let rejected, isClosed;
+  await new Promise((started) => {
+    const hang = (run) => new Promise(() => started(run.after(() => (isClosed = true))));
+    rejected = assert.rejects(broker.explore(bullmq, hang), /stopped during explore/);
+  });
+  await broker.stop();
+  assert.deepEqual([isClosed, snapshot()], [true, original]);
+  await rejected;
+});
+
 test('invalid arguments', async () => {
   const cases = [
     [{ depth: 2 }, /Unknown option 'depth'/],

@@ -1,7 +1,7 @@
 // Runs a test's body once, in one order.
 import { inspect } from 'node:util';
 import type { Control } from '../control.js';
-import { caller } from '../listeners.js';
+import { ListenerRun, caller } from '../listeners.js';
 import { cancelTimer, elapsedMs, resolvesWithin, sleep, startTimer } from '../timers.js';
 import type { Duration, ExploreBody, ExploreRun } from '../types.js';
 import { check, toMilliseconds } from '../validate.js';
@@ -9,13 +9,18 @@ import { addedJobs, identityOf, type Call, type Job } from './bullmq.js';
 import { callSite, type Order } from './order.js';
 import { Scheduler, type Goal, type Progress } from './scheduler.js';
 import { HORIZON_MS, type Settings } from './settings.js';
+import { describeUnserved } from './story.js';
 import { Mutex, Signal } from './sync.js';
-import { Trace } from './trace.js';
+import { Trace, type Deviation } from './trace.js';
 import { Delivery, Workers } from './workers.js';
 
 const RETRY_INTERVAL_MS = 20;
 /** How far `Date` may get ahead of the broker, to save a request for each call. */
 const DRIFT_MAX_MS = 10;
+/** The events whose listeners have choice points. Other events can arrive at any time, so their orders could not be repeated. */
+const FINISH_EVENTS = ['completed', 'failed'];
+/** Calls with which a handler or listener reports on its own job. They are not choice points. */
+const OWN_JOB_CALLS = /^job\.(log|updateProgress|moveTo)/;
 const POLLING =
   'The body of explore() stopped making progress while jobs were waiting. Workers run only when the test lets them, so polling or ' +
   'waiting for an event never ends. Call await run.settle() first, or use run.eventually(). If the body is just slow, raise timeout.';
@@ -31,6 +36,8 @@ export class Attempt {
   /** Whether the body has changed jobs since it last let the workers finish. Until then, reads need not be choice points. */
   isUnsettled = false;
   #isOver = false;
+  /** The calls of `settle()` that are waiting for earlier calls, which the body therefore did not await. */
+  #queuedSettles = 0;
   #watchdog: NodeJS.Timeout | undefined;
   /** Describes the call that is waiting for Redis. */
   #pendingCall: string | undefined;
@@ -44,7 +51,7 @@ export class Attempt {
     order: Order,
   ) {
     this.trace = new Trace(order);
-    this.workers = new Workers(control, this.trace, (error) => this.#abort(error));
+    this.workers = new Workers(control, this.trace, (error) => this.abort(error));
     this.scheduler = new Scheduler(control, this.workers, this.trace, settings, () => this.#restartWatchdog());
   }
 
@@ -77,7 +84,7 @@ export class Attempt {
       () => Promise.all(workers.all.map((worker) => worker.close(true))),
     ];
     for (const task of tasks) {
-      const done = (async () => task())().catch((error: unknown) => this.failure ?? this.#abort(error));
+      const done = (async () => task())().catch((error: unknown) => this.failure ?? this.abort(error));
       await (this.fatal ? resolvesWithin(done, settings.timeoutMs) : done);
     }
     this.trace.steps.length = length;
@@ -85,7 +92,9 @@ export class Attempt {
 
   async settle(duration?: Duration): Promise<void> {
     const goal = duration === undefined ? { horizonMs: HORIZON_MS } : { horizonMs: toMilliseconds('duration', duration), isExact: true };
+    this.#queuedSettles++;
     await this.#calls.run(async () => {
+      this.#queuedSettles--;
       await this.#runWorkers(goal);
       if (!duration) await this.#tick();
       this.isUnsettled = false;
@@ -110,12 +119,24 @@ export class Attempt {
       this.isUnsettled = true;
       return this.#calls.run(() => this.#choose(call, site, false));
     }
-    if (delivery && this.workers.free.length > 0 && !/^job\.(log|updateProgress|moveTo)/.test(call.label)) {
+    if (delivery && this.workers.free.length > 0 && !OWN_JOB_CALLS.test(call.label)) {
       return delivery.calls.run(() => this.#choose(call, site, true));
     }
     const result = this.#send(call, site);
     const done: Promise<unknown> = result.catch(() => {}).then(() => this.scheduler.backgroundCalls.delete(done));
     this.scheduler.backgroundCalls.add(done);
+    const isListener = source instanceof ListenerRun && !source.hasEnded && FINISH_EVENTS.includes(source.event);
+    return isListener && this.scheduler.isRunning && !OWN_JOB_CALLS.test(call.label) ? this.#chooseInListener(call, site, source, result) : result;
+  }
+
+  async #chooseInListener(call: Call, site: string, listener: ListenerRun, result: Promise<unknown>): Promise<unknown> {
+    const { point, count, choice } = this.trace.reach(site, 'listener-call');
+    if (!choice) return result;
+    await Promise.allSettled([result]);
+    const goal = { choice, isNested: true, horizonMs: this.settings.maxGapMs, listenerQueue: listener.queue, isImmediate: call.kind !== 'add' };
+    // The error has ended the attempt. In a listener, it would also be an unhandled rejection.
+    const progress = await this.scheduler.pauseListener(listener, () => this.#runWorkers(goal)).catch(() => undefined);
+    this.trace.deviations.set(point.name, toDeviation(goal, progress ?? { isBlocked: true, stops: [] }, describeCall(call, site, count)));
     return result;
   }
 
@@ -132,10 +153,11 @@ export class Attempt {
     const jobs = call.kind === 'add' && outcome.status === 'fulfilled' ? addedJobs(outcome.value) : [];
     point.identities = jobs.flatMap((job) => identityOf(job) ?? []);
     if (choice) {
-      const goal = { choice, isInHandler, horizonMs: this.settings.maxGapMs, failing: choice === 'fail' ? jobs : [] };
-      const { job, isBlocked, stops }: Progress = choice === 'duplicate-add' ? { job: jobs[0], isBlocked: false, stops: [] } : await this.#runWorkers(goal);
-      const condition = describeChoice(choice, goal.failing[0] ?? job, `${call.label} at ${site}${count > 1 ? ` (call ${count})` : ''}`);
-      this.trace.deviations.set(point.name, { condition, effect: isBlocked ? 'blocked' : job ? 'applied' : 'none', stops });
+      const goal = { choice, isNested: isInHandler, horizonMs: this.settings.maxGapMs, failing: choice === 'fail' ? jobs : [] };
+      const progress = choice === 'duplicate-add' ? { job: jobs[0], isBlocked: false, stops: [] } : await this.#runWorkers(goal);
+      const deviation = toDeviation(goal, progress, describeCall(call, site, count));
+      if (deviation.effect === 'applied' && !isInHandler && this.#queuedSettles > 0) deviation.effect = 'unawaited';
+      this.trace.deviations.set(point.name, deviation);
     }
     if (outcome.status === 'rejected') throw outcome.reason;
     if (choice || call.kind !== 'read') await this.#tick();
@@ -147,7 +169,7 @@ export class Attempt {
     try {
       const result = await caller.run('library', proceed);
       if (kind === 'add') addedJobs(result).forEach((job) => steps.push({ kind, site, job }));
-      else steps.push({ kind: 'call', site, text: kind === 'read' ? `${label} returned ${describeResult(result)}.` : label });
+      else steps.push({ kind: 'call', site, text: kind === 'read' || typeof result === 'number' ? `${label} returned ${describeResult(result)}.` : label });
       return result;
     } catch (error) {
       this.trace.hasFailedAdd ||= kind === 'add';
@@ -196,12 +218,12 @@ export class Attempt {
     try {
       return await this.scheduler.run(goal);
     } catch (error) {
-      this.#abort(error);
+      this.abort(error);
       throw error;
     }
   }
 
-  #abort(error: unknown): void {
+  abort(error: unknown): void {
     this.fatal ??= { error };
     this.#aborted.set();
   }
@@ -215,15 +237,23 @@ export class Attempt {
   #onTimeout(ms: number): void {
     const { isRunning, obstacle } = this.scheduler;
     if (obstacle && !this.#pendingCall) {
-      this.#abort(new Error(`explore() waited ${ms}ms for ${obstacle}. If it is just slow, raise handlerTimeout.`));
+      this.abort(new Error(`explore() waited ${ms}ms for ${obstacle}. If it is just slow, raise handlerTimeout.`));
     } else if (isRunning || this.#pendingCall) {
-      this.#abort(new Error(`explore() waited ${ms}ms for ${this.#pendingCall ?? 'a worker'}. Check that it connects to broker.redis, or raise timeout.`));
+      this.abort(new Error(`explore() waited ${ms}ms for ${this.#pendingCall ?? 'a worker'}. Check that it connects to broker.redis, or raise timeout.`));
     } else if (this.isUnsettled) {
-      this.fatal ??= { error: new Error(POLLING) };
+      this.fatal ??= { error: new Error([...describeUnserved(this), POLLING].join(' ')) };
       // Running the jobs ends the body's loop, which would otherwise keep the process alive.
       void Promise.allSettled([this.settle()]).then(() => this.#aborted.set());
     }
   }
+}
+
+function toDeviation({ choice, failing }: Goal & { choice: string }, { job, isBlocked, stops }: Progress, call: string): Deviation {
+  return { condition: describeChoice(choice, failing?.[0] ?? job, call), effect: isBlocked ? 'blocked' : job ? 'applied' : 'none', stops };
+}
+
+function describeCall({ label }: Call, site: string, count: number): string {
+  return `${label} at ${site}${count > 1 ? ` (call ${count})` : ''}`;
 }
 
 function describeChoice(choice: string, job: Job | undefined, call: string): string {

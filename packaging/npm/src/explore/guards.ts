@@ -38,7 +38,8 @@ export function nothingTested(attempt: Attempt): Error {
 /** Checks that two attempts reached the same points, up to the point `until` or else with the same result. */
 export function checkSame(earlier: Attempt, later: Attempt, until?: string): void {
   const [expected = [], actual = []] = [earlier, later].map(({ trace, failure }) => [
-    ...trace.points.map(({ name }) => `reached ${name}`),
+    // The listeners of one event run concurrently, so their calls have no fixed order.
+    ...trace.points.filter(({ kind }) => kind !== 'listener-call').map(({ name }) => `reached ${name}`),
     failure ? 'failed' : 'passed',
   ]);
   const compared = until ? expected.slice(0, expected.indexOf(`reached ${until}`) + 1) : expected;

@@ -18,7 +18,7 @@ export type Order = ReadonlyMap<string, string>;
 /** A place where an order can deviate: the end of a call, named `FILE:LINE#N`, or the delivery of a job, named `delivery#N`. */
 export interface Point {
   name: string;
-  kind: 'add' | 'call' | 'delivery' | 'redelivery';
+  kind: 'add' | 'call' | 'listener-call' | 'delivery' | 'redelivery';
   /** The keys and custom IDs of the jobs that the call added. */
   identities: string[];
 }

@@ -1,9 +1,10 @@
 // Runs jobs one step at a time, and skips to the next due time when none is ready.
 import { QUIET_CHECKS_MAX, type Control, type Status } from '../control.js';
-import { caller, describeListener } from '../listeners.js';
+import { caller, describeListener, type ListenerRun } from '../listeners.js';
 import { resolvesWithin } from '../timers.js';
 import type { Job } from './bullmq.js';
 import type { Settings } from './settings.js';
+import { Signal } from './sync.js';
 import type { Trace } from './trace.js';
 import type { Delivery, Workers } from './workers.js';
 
@@ -16,7 +17,12 @@ export interface Goal {
   isExact?: boolean;
   /** The choice at which to stop. It is set only while a call is paused, so a handler may be waiting for the caller. */
   choice?: string;
-  isInHandler?: boolean;
+  /** The paused call is that of a handler or listener, so the workers continue as soon as it returns. */
+  isNested?: boolean;
+  /** The queue of a paused listener. Its jobs must not finish, because their listeners would overtake a call on the same connection. */
+  listenerQueue?: string;
+  /** Run only the jobs that are already due. */
+  isImmediate?: boolean;
   failing?: Job[];
   isReached?: () => boolean;
 }
@@ -30,13 +36,23 @@ export interface Progress {
   stops: string[];
 }
 
+/** The time that one call of `run()` may still skip. Skips of the runs inside it count too. */
+interface Budget {
+  remainingMs: number;
+  isExact: boolean;
+}
+
 export class Scheduler {
   /** Calls to BullMQ that are not choice points and have not returned. */
   readonly backgroundCalls = new Set<Promise<unknown>>();
   status: Status | undefined;
   isStopped = false;
   hasQueueEvents = false;
-  #depth = 0;
+  readonly #budgets = new Set<Budget>();
+  readonly #pausedListeners = new Set<ListenerRun>();
+  /** The paused listeners that have yet to run the workers. */
+  readonly #turns: { started: Signal; ended: Signal }[] = [];
+  #listenerPaused = new Signal();
   /** The number of events when their listeners were last known to have finished. */
   #quietEvents: number;
   /** The listeners and calls that exceeded `handlerTimeout`. */
@@ -53,7 +69,7 @@ export class Scheduler {
   }
 
   get isRunning(): boolean {
-    return this.#depth > 0;
+    return this.#budgets.size > 0;
   }
 
   /** Names the handler or listener that has not returned. */
@@ -64,44 +80,66 @@ export class Scheduler {
   }
 
   async run(goal: Goal): Promise<Progress> {
-    this.#depth++;
+    const outer = goal.isNested ? [...this.#budgets] : [];
+    const budget = { remainingMs: goal.horizonMs, isExact: Boolean(goal.isExact) };
+    this.#budgets.add(budget);
     try {
-      return await caller.run('library', () => this.#run(goal));
+      return await caller.run('library', () => this.#run(goal, budget, outer));
     } finally {
-      this.#depth--;
+      this.#budgets.delete(budget);
+      if (!this.isRunning) this.#turns.splice(0).forEach(({ started }) => started.set());
       this.onProgress();
     }
   }
 
-  async #run(goal: Goal): Promise<Progress> {
+  /** Runs a task once the other listeners have finished, while the current run waits. Returns undefined if that run has moved on. */
+  async pauseListener<T>(listener: ListenerRun, task: () => Promise<T>): Promise<T | undefined> {
+    if (!this.isRunning || this.#overdue.has(listener.done) || this.#pausedListeners.has(listener)) return undefined;
+    const turn = { started: new Signal(), ended: new Signal() };
+    this.#pausedListeners.add(listener);
+    this.#turns.push(turn);
+    this.#listenerPaused.set();
+    this.#listenerPaused = new Signal();
+    try {
+      await turn.started.promise;
+      return this.isRunning ? await task() : undefined;
+    } finally {
+      this.#pausedListeners.delete(listener);
+      turn.ended.set();
+    }
+  }
+
+  async #run(goal: Goal, budget: Budget, outer: Budget[]): Promise<Progress> {
     const progress: Progress = { isBlocked: false, stops: [] };
     const stopsAt = (choice: string): boolean => (progress.stops.push(choice), choice === goal.choice);
-    let [started, finished, remainingMs] = [0, 0, goal.horizonMs];
+    let [started, finished] = [0, 0];
     let checkedStallsAt: number | undefined;
     while (!this.isStopped) {
       if (this.#mayHaveFollowUps() || goal.isReached) await this.#awaitFollowUps();
       this.onProgress();
-      if (goal.isReached?.()) break;
+      if (goal.isReached?.() || goal.choice === `finished:${finished}`) break;
       if (started > JOBS_MAX) throw new Error(`The workers ran ${JOBS_MAX} jobs without finishing. Limit the skipped time with maxGap and run.settle('1m').`);
       const { held } = this.workers;
       const first = held.find((delivery) => !delivery.finishesLast);
       const { length } = this.trace.steps;
-      const delivery = first ? undefined : await this.workers.startJob(goal.failing ?? []);
+      const delivery = first ? undefined : await this.workers.startJob(goal.failing ?? [], goal.listenerQueue);
       const finishing = first ?? held[0];
       if (delivery) {
         progress.job = delivery.job;
+        if (finished > 0) progress.stops.push(`finished:${finished}`);
         if (!(await this.#awaitHandler(delivery)) && goal.choice) return { ...progress, isBlocked: true };
         if (!stopsAt(++started === 1 ? 'active' : `active:${started}`)) continue;
-        delivery.finishesLast = Boolean(goal.isInHandler);
+        delivery.finishesLast = Boolean(goal.isNested);
         if (this.#mayHaveFollowUps()) await this.#awaitFollowUps();
         break;
       } else if (finishing) {
+        if (finishing.job.queueName === goal.listenerQueue) break;
         progress.job = finishing.job;
         await this.workers.finish(finishing);
         finished++;
       } else if (this.#unfinished().length > 0) {
         if (goal.choice && this.#unfinished().some((work) => this.#overdue.has(work))) return { ...progress, isBlocked: true };
-        if (!goal.choice) await Promise.race(this.#unfinished());
+        if (!goal.choice) await Promise.race([...this.#unfinished(), this.#listenerPaused.promise]);
       } else {
         const { busy, nextDueMs, nextUnscheduledMs } = (await this.#awaitFollowUps()).redis;
         // Since the workers found no job, an overdue handler may have returned, or a listener may have added one.
@@ -115,12 +153,16 @@ export class Scheduler {
           await this.control.advance(0);
           continue;
         }
+        const { remainingMs } = budget;
         const dueMs = goal.isExact ? Math.min(nextDueMs ?? Infinity, remainingMs) : nextUnscheduledMs;
+        // A paused handler or listener must not extend `run.settle()`, or make it miss a schedule.
+        if (goal.isImmediate || outer.some((other) => (dueMs ?? 0) > other.remainingMs || (other.isExact && dueMs !== nextDueMs))) break;
         progress.isBlocked = !progress.job && dueMs !== null && dueMs > remainingMs;
-        if (!dueMs || dueMs > remainingMs || (finished > 0 && stopsAt(`finished:${finished}`))) break;
+        if (!dueMs || dueMs > remainingMs) break;
+        if (finished > 0) progress.stops.push(`finished:${finished}`);
         await this.control.advance(dueMs);
         this.trace.steps.push({ kind: 'skip', ms: dueMs, isBetweenCalls: Boolean(goal.choice) });
-        remainingMs -= dueMs;
+        for (const each of this.#budgets) each.remainingMs = Math.max(0, each.remainingMs - dueMs);
       }
     }
     return progress;
@@ -141,7 +183,7 @@ export class Scheduler {
   }
 
   #mayHaveFollowUps(): boolean {
-    return this.hasQueueEvents || this.control.listeners.events !== this.#quietEvents || this.#unfinished().length > 0;
+    return this.hasQueueEvents || this.control.listeners.events !== this.#quietEvents || this.#unfinished().length + this.#turns.length > 0;
   }
 
   /** Waits until the listeners have finished, and the clients send no more requests. */
@@ -149,20 +191,28 @@ export class Scheduler {
     for (let checks = 1; ; checks++) {
       const timely = () => this.#unfinished().filter((work) => !this.#overdue.has(work));
       const awaited = timely();
-      if (!(await resolvesWithin(Promise.all(awaited), this.settings.handlerTimeoutMs))) awaited.forEach((work) => this.#overdue.add(work));
+      const endedOrPaused = Promise.race([Promise.all(awaited), this.#listenerPaused.promise]);
+      if (!(await resolvesWithin(endedOrPaused, this.settings.handlerTimeoutMs))) awaited.forEach((work) => this.#overdue.add(work));
       const previous = this.status?.activity;
       const status = (this.status = await this.control.status());
       this.onProgress();
       const isQuiet = (status.activity === previous || !this.#mayHaveFollowUps()) && !status.redis.isSettling && timely().length === 0;
       if (!isQuiet && checks < QUIET_CHECKS_MAX && !this.isStopped) continue;
-      this.#quietEvents = this.control.listeners.events;
-      return status;
+      const turn = this.#turns.shift();
+      if (!turn) {
+        this.#quietEvents = this.control.listeners.events;
+        return status;
+      }
+      turn.started.set();
+      await turn.ended.promise;
+      // The listener continues, so the clients must become quiet again.
+      [this.#quietEvents, checks] = [-1, 0];
     }
   }
 
   #unfinished(): Promise<unknown>[] {
     const handlers = [...this.workers.active].filter(({ isOverdue, returned }) => isOverdue && !returned.isSet);
-    const listeners = [...this.control.listeners.pending];
+    const listeners = [...this.control.listeners.pending].filter((listener) => !this.#pausedListeners.has(listener));
     return [...handlers.map(({ returned }) => returned.promise), ...listeners.map(({ done }) => done), ...this.backgroundCalls];
   }
 }

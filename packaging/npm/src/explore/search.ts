@@ -1,6 +1,7 @@
 // `broker.explore()`: reruns a test's body in each order, with the fewest deviations first.
 import { ClientClock } from '../clock.js';
 import type { ClockStart, Control } from '../control.js';
+import { resolvesWithin } from '../timers.js';
 import type { BullMQ, ExploreBody, ExploreOptions, ExploreResult, LoggedAdd } from '../types.js';
 import { check } from '../validate.js';
 import { Attempt } from './attempt.js';
@@ -9,6 +10,7 @@ import { checkProducers, checkSame, checkWorkers, nothingTested } from './guards
 import { ADD_FAULTS, DELIVERY_FAULTS, formatOrder, type Order, type Point } from './order.js';
 import { toSettings, type Settings } from './settings.js';
 import { matchAdds, tellStory } from './story.js';
+import { Signal } from './sync.js';
 
 const MINUTE_MS = 60_000;
 
@@ -20,7 +22,7 @@ interface Candidate {
 }
 
 /** BullMQ's prototypes and `Date` belong to the whole process, so only one search can run at a time. */
-let running: { control: Control; attempt?: Attempt } | undefined;
+let running: Search | undefined;
 
 const HOOKS: Hooks = {
   call: (call) => running?.attempt?.call(call) ?? call.proceed(),
@@ -32,8 +34,17 @@ const HOOKS: Hooks = {
   runHandler: (job, proceed) => running?.attempt?.workers.runHandler(job, proceed) ?? proceed(),
 };
 
+export function isSearching(control: Control): boolean {
+  return running?.control === control;
+}
+
 export function currentAttempt(control: Control): Attempt | undefined {
-  return running?.control === control ? running.attempt : undefined;
+  return isSearching(control) ? running?.attempt : undefined;
+}
+
+/** Ends a search that its test has abandoned, so that it closes its workers and restores BullMQ before the next test. */
+export async function stopSearch(): Promise<void> {
+  await running?.stop();
 }
 
 /** `start` is how the broker's clock starts outside the search. */
@@ -45,7 +56,7 @@ export async function explore(control: Control, start: ClockStart, bullmq: BullM
   const { clock } = control;
   if (!clock && ClientClock.isInUse()) throw new Error('explore() needs to move Date, which follows another broker. Stop that broker first.');
   const undo: (() => void)[] = [];
-  running = { control };
+  const search = (running = new Search(control, settings, body));
   try {
     control.clock ??= ClientClock.start(true);
     control.clock.assertInEffect();
@@ -53,7 +64,7 @@ export async function explore(control: Control, start: ClockStart, bullmq: BullM
     wrapLibrary(bullmq, HOOKS, undo);
     // A whole minute gives schedules and time-based IDs the same phase in every search.
     const now = start.now ?? Math.floor(control.clock.realMs() / MINUTE_MS) * MINUTE_MS;
-    return await new Search(control, settings, body, now).run();
+    return await search.run(now);
   } finally {
     undo.reverse().forEach((restore) => restore());
     if (!clock) control.clock?.stop();
@@ -61,26 +72,37 @@ export async function explore(control: Control, start: ClockStart, bullmq: BullM
     // If the broker has stopped, the search's own error says so.
     await control.reset(start).catch(() => {});
     running = undefined;
+    search.ended.set();
   }
 }
 
 class Search {
+  attempt: Attempt | undefined;
+  readonly ended = new Signal();
+  #stopError: Error | undefined;
+  #startMs = 0;
   #deliveries = 0;
   readonly #stories = new WeakMap<Attempt, string>();
 
   constructor(
-    private readonly control: Control,
+    readonly control: Control,
     private readonly settings: Settings,
     private readonly body: ExploreBody,
-    private readonly startMs: number,
   ) {}
 
-  async run(): Promise<ExploreResult> {
+  async run(startMs: number): Promise<ExploreResult> {
+    this.#startMs = startMs;
     const { only } = this.settings;
     const first = await this.#attempt(only ?? new Map(), true);
     const result = only ? this.#checkOnly(first) : await this.#search(first);
     if (this.#deliveries === 0) throw nothingTested(first);
     return result;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopError = new Error("The broker was stopped during explore(). Await the search, and raise the test runner's timeout if the test timed out.");
+    this.attempt?.abort(this.#stopError);
+    await resolvesWithin(this.ended.promise, this.settings.timeoutMs);
   }
 
   #checkOnly(attempt: Attempt): ExploreResult {
@@ -120,8 +142,8 @@ class Search {
           throw this.#toError(attempt);
         }
         const { effect, stops = [] } = attempt.trace.deviations.get(point) ?? {};
-        if (effect === 'blocked') result.notReached.push(formatOrder(order));
-        if (effect !== 'applied') continue;
+        if (effect === 'blocked' || effect === 'unawaited') result.notReached.push(formatOrder(order));
+        if (effect !== 'applied' && effect !== 'unawaited') continue;
         if (choice === 'active' && stops.includes('active')) candidates.push({ parent, point, choice: 'finished' });
         if (choice === 'finished') for (const stop of new Set(stops)) if (stop !== 'active') candidates.push({ parent, point, choice: stop });
         if (order.size < this.settings.maxDeviations) deeper.push(...this.#extend(attempt));
@@ -144,6 +166,7 @@ class Search {
     const faults = this.settings.faults.filter((fault) => fault !== 'fail' || isAddedAgain);
     switch (kind) {
       case 'call':
+      case 'listener-call':
         return ['active'];
       case 'add':
         return ['active', ...ADD_FAULTS.filter((fault) => faults.includes(fault))];
@@ -157,9 +180,9 @@ class Search {
   /** Reading the add log is slow, so it is checked only for the first order and for failures. */
   async #attempt(order: Order, isFirst: boolean): Promise<Attempt> {
     const { control } = this;
-    await control.reset({ now: this.startMs, frozen: true });
-    const attempt = new Attempt(control, this.settings, order);
-    running = { control, attempt };
+    await control.reset({ now: this.#startMs, frozen: true });
+    if (this.#stopError) throw this.#stopError;
+    const attempt = (this.attempt = new Attempt(control, this.settings, order));
     try {
       await attempt.run(this.body);
       attempt.scheduler.status = await control.status();

@@ -50,14 +50,24 @@ export function tellStory(attempt: Attempt, { entries }: MatchedAdds): string {
 }
 
 /** Explains why jobs have not run. */
-export function describeLeftovers({ isUnsettled, scheduler, workers }: Attempt): string[] {
+export function describeLeftovers(attempt: Attempt): string[] {
+  const { isUnsettled, scheduler, trace, workers } = attempt;
   const { busy = [], nextDueMs } = scheduler.status?.redis ?? {};
-  if (isUnsettled && workers.queues.length > 0) return busy.length > 0 || nextDueMs ? ['Jobs were unfinished when the body ended. Call await run.settle() before the assertions.'] : [];
-  const unserved = busy.filter(({ queue }) => !workers.queues.some((name) => `:${queue}`.endsWith(`:${name}`)));
+  if (isUnsettled && workers.queues.length > 0) {
+    // In any other order, the body ended early because of the race.
+    const lacksSettle = trace.order.size === 0 && (busy.length > 0 || nextDueMs);
+    return lacksSettle ? ['Jobs were unfinished when the body ended. Call await run.settle() before the assertions.'] : [];
+  }
   return [
-    ...unserved.map(({ queue }) => `The body started no worker for ${queue}. One in another process or from a second copy of BullMQ does not count.`),
+    ...describeUnserved(attempt),
     ...(nextDueMs ? [`A delayed or scheduled job was due in another ${rounded(nextDueMs)}. To run it, pass a duration to run.settle().`] : []),
   ];
+}
+
+export function describeUnserved({ scheduler, workers }: Attempt): string[] {
+  return (scheduler.status?.redis.busy ?? [])
+    .filter(({ queue }) => !workers.queues.some((name) => `:${queue}`.endsWith(`:${name}`)))
+    .map(({ queue }) => `The body started no worker for ${queue}. One in another process or from a second copy of BullMQ does not count.`);
 }
 
 function adviseOnOrder(choices: string[]): string[] {

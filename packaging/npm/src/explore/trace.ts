@@ -12,8 +12,8 @@ export type Step =
 export interface Deviation {
   /** Completes "The test fails if …". */
   condition: string;
-  /** `none` if there was no job to run, and `blocked` if `handlerTimeout` or `maxGap` ended the pause. */
-  effect: 'applied' | 'none' | 'blocked';
+  /** `none` if there was no job to run, `blocked` if `handlerTimeout` or `maxGap` ended the pause, and `unawaited` if the caller went on. */
+  effect: 'applied' | 'none' | 'blocked' | 'unawaited';
   /** The choices at which the workers could have stopped earlier. */
   stops: string[];
 }

@@ -15,6 +15,8 @@ const FAULT_EFFECTS: Record<string, string> = {
 };
 /** The errors with which a handler reports that it has moved its job. */
 const POSTPONED = /^(Delayed|Waiting|WaitingChildren|RateLimit)Error$/;
+/** After this many consecutive jobs, a queue lets the others go first, because its jobs may be waiting for theirs. */
+const STREAK_MAX = 50;
 
 /** One run of one job. */
 export class Delivery {
@@ -44,6 +46,7 @@ export class Workers {
   readonly queues: string[] = [];
   deliveries = 0;
   hasSandbox = false;
+  #streak = { queue: '', jobs: 0 };
   /** Each open worker, with the asynchronous context in which it was started. */
   readonly #workers = new Map<Worker, AsyncResource>();
 
@@ -89,12 +92,19 @@ export class Workers {
     return proceed();
   }
 
-  /** Starts the next job of the first worker that has one. The jobs in `failing` fail permanently instead of running. */
-  async startJob(failing: Job[]): Promise<Delivery | undefined> {
-    for (const worker of this.free) {
+  /**
+   * Starts a job, preferably in the same queue as the previous one. Jobs that handlers add to other queues therefore wait by default,
+   * whichever worker was created first. `lastQueue` is tried last, and the jobs in `failing` fail permanently instead of running.
+   */
+  async startJob(failing: Job[], lastQueue: string | undefined): Promise<Delivery | undefined> {
+    const { queue, jobs } = this.#streak;
+    const rank = ({ name }: Worker): number => (name === lastQueue ? 3 : name !== queue ? 1 : jobs < STREAK_MAX ? 0 : 2);
+    for (const worker of this.free.sort((a, b) => rank(a) - rank(b))) {
       const context = this.#workers.get(worker);
       const delivery = await context?.runInAsyncScope(() => caller.run('library', () => this.#take(worker, failing)));
-      if (delivery) return delivery;
+      if (!delivery) continue;
+      this.#streak = { queue: worker.name, jobs: worker.name === queue ? jobs + 1 : 1 };
+      return delivery;
     }
     return undefined;
   }
@@ -147,7 +157,12 @@ export class Workers {
     const delivery = new Delivery(worker, job, mustFail ? 'fail' : choice);
     this.trace.steps.push({ kind: 'job', job, text: choice === 'overlap' ? 'started twice (injected fault)' : 'started' });
     this.active.add(delivery);
-    delivery.done = this.#process(delivery, token).catch(this.abort);
+    delivery.done = this.#process(delivery, token)
+      .catch(this.abort)
+      .finally(() => {
+        this.active.delete(delivery);
+        delivery.returned.set();
+      });
     return delivery;
   }
 
@@ -157,8 +172,6 @@ export class Workers {
     if (next) throw unknownInternals('Worker.processJob() took another job');
     if (!delivery.hasRunHandler && !job.failedReason) throw unknownInternals('a job ran without Worker.callProcessJob()');
     this.trace.steps.push({ kind: 'job', job, text: describeEnd(delivery) });
-    this.active.delete(delivery);
-    delivery.returned.set();
   }
 
   #activeOf(worker: Worker): Delivery[] {
