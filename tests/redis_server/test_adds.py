@@ -108,6 +108,23 @@ def test_a_duplicate_of_a_removed_job_is_compared_with_its_add(server, library):
     ])
 
 
+def test_a_duplicate_reports_the_state_that_its_job_had(server):
+    with Program(SimpleNamespace(url=server.redis_url)) as program:
+        def send(**options):
+            program.ask("send", "bullmq6", "bull", "docs", options={"deduplication": {"id": "doc-7", **options}})
+
+        send()
+        send()
+        send(replace=True)
+        program.ask("take", "bullmq6", "bull", "docs")
+        send()
+    _, early, replace, late = (add["why"] for add in rows("adds", server.redis_url))
+    contains(early, "was not running at the time")
+    contains(replace, "`replace` had no effect", "only delayed jobs")
+    contains(late, "had already started")
+    contains(onceoverd("why", server.redis_url, "--queue", "docs", "doc-7")[1], "had already started")
+
+
 def test_why_lists_an_add_whose_job_id_was_not_used(server):
     with Program(SimpleNamespace(url=server.redis_url)) as program:
         for job_id in ("first", "second"):

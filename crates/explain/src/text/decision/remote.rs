@@ -1,6 +1,7 @@
 //! Describes a decision that a backend reported.
 
 use crate::text::decision::phrases;
+use crate::text::decision::timing::timing_note;
 use crate::text::key::{holder, millis};
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
 use crate::text::words::{Tense, code, duration, plural, visible, visible_sentence};
@@ -19,6 +20,7 @@ pub fn remote_sentence(add: &Add) -> String {
     if add.is_payload_discarded {
         text += " This add had a different payload, which was discarded.";
     }
+    text += timing_note(add);
     // The server's explanation already has this note.
     if let Some(field) = add.missing_rule_field.as_deref().filter(|_| add.explanation.is_none()) {
         text += &format!(" {}", rule_not_applied(&SkipCause::Missing(field.into()), Tense::Past));

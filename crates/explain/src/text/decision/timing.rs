@@ -6,17 +6,25 @@ use serde_json::Value;
 
 /// Describes a decision and the state that the existing job had. The text does not depend on when it is read.
 pub fn timing_sentence(add: &Add) -> String {
+    remote_sentence(&Add { held_key: None, ..add.clone() })
+}
+
+/// Returns a sentence, with a leading space, about the state that the existing job had at the add. Empty if it adds nothing.
+pub(super) fn timing_note(add: &Add) -> &'static str {
+    let current_state = add.held_key.as_ref().and_then(|key| key.owner.as_ref()).map(|owner| owner.state);
     let replace =
         add.links.as_ref().is_some_and(|links| links.dedup.replace) && add.decision != Decision::ExistingJobId;
-    let note = match add.existing_state {
+    match add.existing_state {
         Some(JobState::Active) => " The job had already started.",
         Some(JobState::Completed) => " The job had already completed.",
         Some(JobState::Failed) => " The job had already failed.",
         Some(JobState::Gone) => " The job had already been removed.",
-        Some(JobState::Waiting) if replace => " `replace` had no effect, because the job was waiting.",
+        Some(JobState::Waiting) if replace => {
+            " `replace` had no effect, because the job was waiting. BullMQ replaces only delayed jobs."
+        }
+        Some(_) if current_state == Some(JobState::Active) => " The job was not running at the time.",
         _ => "",
-    };
-    remote_sentence(&Add { held_key: None, ..add.clone() }) + note
+    }
 }
 
 /// Says how a duplicate could have been processed, or how a repeated add could have been deduplicated. `is_repeat` means that an
