@@ -232,6 +232,8 @@ def test_queues(keys):
     keys.inside("queues.obliterate.dialog")
     keys.reach("queues.obliterate.dialog.typed")
     keys.type("rubbish")
+    # Enter does nothing until the preview has loaded.
+    expect(keys.stage.at("queues.obliterate.dialog.confirm")).to_be_enabled()
     keys.press("Enter")
     until("it is gone", lambda: "rubbish" not in keys.wire.call("ListQueues")["queues"])
 
