@@ -208,6 +208,11 @@ def test_no_room(redis, meter, broker):
 def test_unchanged_rows(redis, meter, broker):
     """a list fetches no data, and a search does not fetch the same data twice"""
     screens = Screens(broker, meter.url("no-info"))
+    # A new connection first reads the adds with their data. Change that data, so that the list cannot take it from a cache.
+    screens.read_all()
+    for job in range(1, 51):
+        redis("HSET", f"bull:letters:{job}", "data", json.dumps({"text": "y" * 49_000}))
+    meter.reset()
     screens.jobs("letters")
     assert meter.total < 50_000, meter.total
     same(len(screens.jobs("letters", filter="yyy")["rows"]), 50)
