@@ -4,9 +4,11 @@ use crate::bunqueue::keys::owner_id;
 use crate::change::key_taken;
 use crate::page_size::size_of_value;
 use crate::{Client, ServerKind, job_list, parse};
+use bytes::BytesMut;
 use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, JobState, ListCursor, TwinSearch};
+use onceover_wire::json::write_json;
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -14,17 +16,17 @@ use std::collections::BTreeSet;
 const STATES: [JobState; 6] = [Active, WaitingChildren, Delayed, Prioritized, Waiting, Active];
 /// Onceover rejects a page that is too large, so its pages can be longer than bunqueue's.
 const ONCEOVER_PAGE_ROWS_MAX: u64 = 250;
-/// Jobs that are read one by one on bunqueue. A preview and its confirmation together stay below the default rate limit.
+/// Jobs that are read by ID on bunqueue. A preview and its confirmation together stay below the default rate limit.
 const LOOKUPS_MAX: usize = 4_000;
 
 impl Client {
     pub async fn find_twins(&self, queue: &str, search: &mut TwinSearch) -> Result<(), Error> {
-        let mut without_key = BTreeSet::new();
+        let mut without_key = Vec::new();
         for state in STATES {
             without_key.extend(self.search_state(queue, state, search).await?);
         }
         if self.kind() == ServerKind::Bunqueue {
-            self.find_released_keys(&without_key, search).await?;
+            self.find_released_keys(without_key, search).await?;
         }
         // The server does not retry a job whose key another unfinished job owns.
         for (key, twin) in search.found().clone() {
@@ -37,8 +39,13 @@ impl Client {
         Ok(())
     }
 
-    /// Searches the jobs in one state, and returns the IDs of those that are listed without a key.
-    async fn search_state(&self, queue: &str, state: JobState, search: &mut TwinSearch) -> Result<Vec<String>, Error> {
+    /// Searches the jobs in one state, and returns the IDs of those that are listed without a key, page by page.
+    async fn search_state(
+        &self,
+        queue: &str,
+        state: JobState,
+        search: &mut TwinSearch,
+    ) -> Result<Vec<Vec<String>>, Error> {
         let (mut cursor, mut without_key) = (ListCursor::default(), Vec::new());
         let mut size = PageSize::new(match self.kind() {
             ServerKind::Onceover => ONCEOVER_PAGE_ROWS_MAX,
@@ -57,36 +64,51 @@ impl Client {
             let jobs = parse::rows(&page.response["jobs"], |job| {
                 Some((parse::string(&job["id"])?, parse::string(&job["uniqueKey"])))
             })?;
+            let mut ids = Vec::new();
             for (id, key) in &jobs {
                 match key {
                     Some(key) => search.record(key, id),
-                    None => without_key.push(id.clone()),
+                    None => ids.push(id.clone()),
                 }
             }
+            without_key.push(ids);
             search.spend(cursor.advance(&jobs, rows(page.limit) as usize), size_of_value(&page.response));
         }
         Ok(without_key)
     }
 
     /// Reads jobs by their IDs. bunqueue erases a released key from the rows that it lists, but not from the job in its memory.
-    async fn find_released_keys(&self, ids: &BTreeSet<String>, search: &mut TwinSearch) -> Result<(), Error> {
-        if ids.len() > LOOKUPS_MAX {
+    ///
+    /// The jobs of one page share a round trip, so their responses are about as large as that page was.
+    async fn find_released_keys(&self, mut pages: Vec<Vec<String>>, search: &mut TwinSearch) -> Result<(), Error> {
+        let mut seen = BTreeSet::new();
+        for ids in &mut pages {
+            ids.retain(|id| seen.insert(id.clone()));
+        }
+        if seen.len() > LOOKUPS_MAX {
             search.mark_incomplete(
                 "bunqueue does not list released keys, and the queue has too many jobs to read each one.",
             );
             return Ok(());
         }
-        for id in ids {
+        for ids in pages.iter().filter(|ids| !ids.is_empty()) {
             if !search.may_read() {
                 break;
             }
-            let response = match self.connection.try_query(json!({ "cmd": "GetJob", "id": id })).await? {
-                Err(rejection) if rejection.is_not_found() => continue,
-                response => response?,
-            };
-            search.spend(0, size_of_value(&response));
-            if let Some(key) = response["job"]["uniqueKey"].as_str() {
-                search.record(key, id);
+            let requests: Vec<BytesMut> = ids.iter().map(|id| encode_get_job(id)).collect();
+            let requests: Vec<&[u8]> = requests.iter().map(|request| &request[..]).collect();
+            // `send_all` does not reconnect, and another task's request may have lost the connection.
+            self.connection.query(json!({ "cmd": "Ping" })).await?;
+            let responses = self.connection.send_all(&requests, &|| true).await?;
+            for (id, response) in ids.iter().zip(responses.into_iter().flatten()) {
+                let response = match response {
+                    Err(rejection) if rejection.is_not_found() => continue,
+                    response => response?,
+                };
+                search.spend(0, size_of_value(&response));
+                if let Some(key) = response["job"]["uniqueKey"].as_str() {
+                    search.record(key, id);
+                }
             }
         }
         Ok(())
@@ -96,4 +118,10 @@ impl Client {
         let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
         Ok(response["state"].as_str().and_then(JobState::parse).is_some_and(JobState::is_unfinished))
     }
+}
+
+fn encode_get_job(id: &str) -> BytesMut {
+    let mut request = BytesMut::new();
+    write_json(&mut request, &json!({ "cmd": "GetJob", "id": id }));
+    request
 }
