@@ -5,6 +5,7 @@
 import glob
 import gzip
 import os
+import shutil
 
 import pytest
 from playwright.sync_api import expect
@@ -42,8 +43,13 @@ def test_from_sources(tmp_path):
 
 def test_from_package(browser, tmp_path, monkeypatch):
     """the Debian package holds both programs and what belongs to them"""
-    call("scripts/package", "debug")
-    package = os.path.join(TARGET, "debug", "bundle", "deb", f"Onceover_{VERSION}_amd64.deb")
+    # The bundler opens the app for writing, which fails while another test runs the same file.
+    copies = tmp_path / "target" / "debug"
+    copies.mkdir(parents=True)
+    for name in ("onceover", "onceoverd"):
+        shutil.copy(os.path.join(TARGET, "debug", name), copies)
+    call("scripts/package", "debug", env={**os.environ, "CARGO_TARGET_DIR": str(copies.parent)})
+    package = os.path.join(copies, "bundle", "deb", f"Onceover_{VERSION}_amd64.deb")
     call("dpkg-deb", "--extract", package, tmp_path)
     programs = os.path.join(tmp_path, "usr", "bin")
     shown_in_browser(os.path.join(programs, "onceoverd"), browser, monkeypatch)
