@@ -161,7 +161,7 @@ def test_dialogs_and_tray(display, data):
     """native dialogs choose files or are canceled, and the tray icon shows the hidden window and quits cleanly"""
     with session.tray_host(), tempfile.TemporaryDirectory() as folder:
         with App(display, folder, reserve_port()) as app:
-            job = takes_job(app.connect())
+            app.connect()
             app.show("adds")
 
             def choose(kind, answer):
@@ -185,6 +185,8 @@ def test_dialogs_and_tray(display, data):
 
             same(app.window.invoke("shell", {"type": "closing"})["hasTray"], True)
             icon = session.TrayIcon()
+            # The job's lock expires after 30s, and the dialogs can take longer on a busy machine.
+            job = takes_job(app.wire)
             for label, is_shown in (("Show Onceover", True), ("Quit", False)):
                 app.window.invoke("shell", {"type": "leave", "keep": True})
                 until("the icon replaces the window", lambda: icon.is_visible() and not session.visible_window(display, "Onceover"))
