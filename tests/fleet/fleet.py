@@ -128,11 +128,13 @@ class Fleet:
 
     def _kill_broker(self):
         self.deadlines.pop(0)
-        self.ledger.deaths.append(now())
-        self.broker.kill()
-        self.broker.start()
-        self.wire = self.broker.connect()
-        self._listen()
+        # A worker that reconnected before the subscription could finish a job whose event is never counted.
+        with self.tap.connecting:
+            self.ledger.deaths.append(now())
+            self.broker.kill()
+            self.broker.start()
+            self.wire = self.broker.connect()
+            self._listen()
 
     def _listen(self):
         """Counts how often each job is told to have ended, as long as the broker lives."""

@@ -100,6 +100,8 @@ class Tap:
     def __init__(self, broker_port, ledger):
         self.broker_port, self.ledger = broker_port, ledger
         self.open, self.lock, self.doors = set(), threading.Lock(), []
+        # Hold this lock to keep new connections from reaching the broker.
+        self.connecting = threading.Lock()
 
     def door(self, worker):
         """Opens a door for a program and returns its port."""
@@ -133,7 +135,8 @@ class Tap:
             except OSError:
                 return
             try:
-                connection = Connection(self, worker, client)
+                with self.connecting:
+                    connection = Connection(self, worker, client)
             except OSError:
                 client.close()
                 continue
