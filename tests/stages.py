@@ -119,7 +119,7 @@ EXTENDED = [
     Stage("rows", "List rows are legible at every width and with any content", files("browser", "rows")),
     Stage("history", "Charts match the job counts; job timelines, flows and alerts are shown", files("browser", "history")),
     Stage("delays", "The main flows of the web UI pass with delayed requests and responses", commands=[[
-        "env", "DELAY_SEED=2", sys.executable, "-m", "pytest", "--quiet", "--numprocesses=3", "-m", "browser",
+        "env", "DELAY_SEED=12", sys.executable, "-m", "pytest", "--quiet", "--numprocesses=3", "-m", "browser",
         "tests/browser/test_browser.py", "tests/attach/test_window.py", "tests/conformance/test_server_identity.py",
     ]]),
     Stage("ordering", "Responses and row IDs do not depend on which request or queue came first",
