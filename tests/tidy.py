@@ -21,7 +21,7 @@ OURS = {
     "onceover-redis-server": {"onceover-backend", "onceover-broker", "onceover-engine", "onceover-keyspace", "onceover-lua", "onceover-wire"},
     "onceover-wire": {"onceover-engine"},
     "onceover-store": {"onceover-engine", "onceover-keyspace"},
-    "onceover-broker": {"onceover-engine", "onceover-keyspace", "onceover-wire", "onceover-store"},
+    "onceover-broker": {"onceover-backend", "onceover-engine", "onceover-keyspace", "onceover-wire", "onceover-store"},
     "onceover-migrate": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-store", "onceover-broker", "onceover-backend", "onceover-client", "onceover-connect"},
     "onceover-activity": {"onceover-broker"},
     "onceover-backend": set(),
@@ -34,9 +34,9 @@ OURS = {
     "onceover-playground": {"onceover-explain", "onceover-engine", "onceover-backend", "onceover-wire"},
     "onceover-actions": {"onceover-explain", "onceover-activity", "onceover-engine", "onceover-connect", "onceover-backend"},
     "onceover-monitoring": {"onceover-explain", "onceover-engine", "onceover-broker", "onceover-backend"},
-    "onceover-inspect-remote": {"onceover-explain", "onceover-actions", "onceover-monitoring", "onceover-activity", "onceover-engine", "onceover-broker", "onceover-connect", "onceover-backend", "onceover-redis-server"},
+    "onceover-inspect-remote": {"onceover-explain", "onceover-actions", "onceover-monitoring", "onceover-activity", "onceover-engine", "onceover-broker", "onceover-connect", "onceover-backend"},
     "onceover-inspect": {"onceover-explain", "onceover-playground", "onceover-actions", "onceover-monitoring", "onceover-inspect-remote", "onceover-activity", "onceover-engine", "onceover-broker", "onceover-migrate", "onceover-connect", "onceover-backend", "onceover-redis-server", "onceover-wire"},
-    "onceover-http": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-inspect", "onceover-explain", "onceover-inspect-remote"},
+    "onceover-http": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-inspect", "onceover-explain"},
     "onceover-maintenance": {"onceover-activity", "onceover-connect", "onceover-terminal", "onceover-migrate", "onceover-broker", "onceover-store"},
     "onceover-terminal": {"onceover-hidden-chars"},
     "onceover-version": {"onceover-broker"},
@@ -52,7 +52,7 @@ OURS = {
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
     "rusqlite": {"onceover-store", "onceover-migrate"},
-    "tokio": {"onceover-redis-server", "onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover-test-features", "onceover"},
+    "tokio": {"onceover-inspect", "onceover-redis-server", "onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover-test-features", "onceover"},
     "redis": {"onceover-bullmq"},
     "mlua": {"onceover-lua"},
     "axum": {"onceover-http"},
@@ -65,7 +65,7 @@ FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
     "crates/broker/src/": "common outbox observe webhook core scheduler net load",
     "crates/explain/src/": "api text payload query rows compose changes",
-    "crates/inspect/src/": "query compose adds jobs keys admin history alerts whatif activity",
+    "crates/inspect/src/": "query server compose adds jobs keys admin history alerts whatif activity",
 }
 # What the engine must not touch: it is given the time and has no world around it.
 ENGINE_FORBIDS = ["std::time::Instant", "SystemTime", "std::fs", "std::net", "std::thread", "std::sync::Mutex", "tokio", "rusqlite"]

@@ -7,7 +7,7 @@ use onceover_activity::{ActivityLog, Source};
 use onceover_args::desktop::Launch;
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataLocation, StartError};
 use onceover_http::{Cors, HttpConfig, HttpServer, ListenConfig, ReadyLine, Sockets};
-use onceover_inspect::{Inspector, Settings, StartupFailure};
+use onceover_inspect::{Inspector, LocalServer, Settings, StartupFailure};
 use onceover_inspect_remote::Connections;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,7 +34,7 @@ pub struct AppState {
 #[derive(Default)]
 struct Running {
     /// `None` if the broker failed to start.
-    broker: Option<Broker>,
+    broker: Option<(Broker, LocalServer)>,
     /// Stops serving when dropped.
     http: Option<Arc<HttpServer>>,
     maintenance: Option<onceover_maintenance::Server>,
@@ -42,12 +42,12 @@ struct Running {
 
 impl Running {
     /// Stops all services. Acknowledged changes are in the database, and pending responses are sent.
-    fn stop(&mut self, connections: &Connections) {
+    fn stop(&mut self) {
         // The HTTP server stops first, because its WebSockets are clients of the broker.
         self.http = None;
         self.maintenance = None;
-        connections.redis_port().close();
-        if let Some(broker) = self.broker.take() {
+        if let Some((broker, server)) = self.broker.take() {
+            server.redis().stop();
             broker.stop();
         }
     }
@@ -98,7 +98,7 @@ impl AppState {
     pub fn restart(&self) -> Result<(), String> {
         let mut running = locked(&self.running);
         // The database must be closed before it is opened again.
-        running.stop(&self.connections);
+        running.stop();
         let (started, current) =
             start_broker(&self.launch, &self.connections).map_err(|OpenError::InUse(error)| error.to_string())?;
         *running = started;
@@ -109,7 +109,7 @@ impl AppState {
     /// Returns whether the UI should confirm closing the window. Returns false if no broker runs, or if the UI has not
     /// acknowledged the previous request, so that a frozen UI cannot keep the window open.
     pub fn should_confirm_close(&self) -> bool {
-        let running = locked(&self.running).broker.as_ref().is_some_and(is_running);
+        let running = locked(&self.running).broker.as_ref().is_some_and(|(broker, _)| is_running(broker));
         running && !self.close_pending.swap(true, Ordering::Relaxed)
     }
 
@@ -124,7 +124,7 @@ impl AppState {
     }
 
     pub fn data_folder(&self) -> PathBuf {
-        let open = locked(&self.running).broker.as_ref().map(|broker| broker.handle().data_file());
+        let open = locked(&self.running).broker.as_ref().map(|(broker, _)| broker.handle().data_file());
         let file = open.unwrap_or_else(|| self.launch.config.data.file());
         file.parent().map_or_else(|| PathBuf::from("."), Path::to_path_buf)
     }
@@ -155,7 +155,7 @@ impl AppState {
 
     /// Stops the broker. Acknowledged changes are in the database, and pending responses are sent.
     pub fn stop(&self) {
-        locked(&self.running).stop(&self.connections);
+        locked(&self.running).stop();
     }
 }
 
@@ -187,12 +187,16 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
     let addr = config.addr();
     match Broker::open(config.clone()) {
         Ok(broker) => {
+            let server = LocalServer::new(broker.handle());
+            if config.serves_redis {
+                server.redis().share_broker_port();
+            }
             if let Err(error) = broker.listen(addr) {
                 tracing::warn!("{error}");
             }
             let handle = broker.handle();
             // The UI shows the error too.
-            if let Some(Err(error)) = saved.redis_port.map(|port| connections.redis_port().open(&handle, port)) {
+            if let Some(Err(error)) = saved.redis_port.map(|port| server.redis().open_port(port)) {
                 tracing::warn!("{error}");
             }
             let pinned = launch.pinned.iter().map(|name| (*name).to_owned()).collect();
@@ -201,18 +205,18 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
                 false => Settings::persistent(saved, pinned, settings_file::saver(path)),
             };
             let inspector =
-                Inspector::new(handle.clone()).with_settings(settings.clone()).with_connections(connections.clone());
+                Inspector::new(server.clone()).with_settings(settings.clone()).with_connections(connections.clone());
             let inspector = inspector.with_activity(activity_log(launch, &config)).with_alerts(notification::show);
             let web_inspector = inspector.clone().with_connections(connections.without_keychain());
             let http = serve_http(launch, &handle, web_inspector, &settings);
             let maintenance = onceover_maintenance::Server::start(handle.clone());
             if launch.json {
                 let line = ReadyLine::new(&handle, http.as_deref());
-                line.map(|line| line.with_redis_url(connections.redis_port().url()))
+                line.map(|line| line.with_redis_url(server.redis().extra_url()))
                     .iter()
                     .for_each(onceover_terminal::print_json);
             }
-            let running = Running { broker: Some(broker), http, maintenance };
+            let running = Running { broker: Some((broker, server)), http, maintenance };
             Ok((running, BrokerView { inspector, changes: Some(handle.changes()) }))
         }
         Err(error @ StartError::DataInUse(_)) => Err(OpenError::InUse(error)),

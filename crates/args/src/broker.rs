@@ -119,6 +119,9 @@ pub struct BrokerFlags {
     /// Do not serve the web UI or the HTTP API
     #[arg(long)]
     pub no_ui: bool,
+    /// Do not serve Redis clients such as BullMQ on the broker's port
+    #[arg(long)]
+    no_redis: bool,
     /// With --ephemeral, print the listening addresses as one line of JSON
     #[arg(long, overrides_with = "json")]
     pub json: bool,
@@ -169,6 +172,7 @@ impl BrokerFlags {
             webhooks: environment::webhook_settings(env)?,
             dedup_window: self.dedup_window.unwrap_or(defaults.dedup_window),
             explainer: Some(Explainer(logged_sentence)),
+            serves_redis: !self.no_redis,
             ..defaults
         })
     }

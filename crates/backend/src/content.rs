@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 /// A value stored on a server. One that is not loaded is unknown: it is neither empty, nor equal to or different from another.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Content {
     /// The complete text.
     Loaded(String),
@@ -54,6 +54,16 @@ impl Content {
     /// Returns whether the complete text is available.
     pub fn is_loaded(&self) -> bool {
         matches!(self, Content::Loaded(_))
+    }
+
+    /// Returns whether both values are loaded and equal as JSON, which ignores spacing and the order of fields.
+    pub fn is_same_json(&self, other: &Content) -> bool {
+        let Some((first, second)) = self.text().zip(other.text()) else { return false };
+        // Most payloads that differ have other digits or letters, which is cheaper to find than to parse them.
+        let checksum = |text: &str| text.bytes().filter(u8::is_ascii_alphanumeric).map(u64::from).sum::<u64>();
+        let may_be_same = checksum(first) == checksum(second) || first.contains('\\') || second.contains('\\');
+        let parse = |text: &str| text.parse::<serde_json::Value>().ok();
+        first == second || (may_be_same && parse(first).is_some_and(|first| Some(first) == parse(second)))
     }
 
     /// Frees all but the first `max_bytes` of the text, and remembers the size.

@@ -42,6 +42,7 @@ mod plan;
 mod queue;
 mod queue_identity;
 mod refusal;
+pub mod scripted;
 mod system;
 mod tally;
 mod text;

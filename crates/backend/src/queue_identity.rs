@@ -11,10 +11,13 @@ pub struct QueueIdentity {
 }
 
 /// Where a queue is stored. BullMQ and Bull are one system, because they use the same Redis keys for a name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum QueueSystem {
+    #[default]
     Bunqueue,
-    BullMq { database: u8 },
+    BullMq {
+        database: u8,
+    },
 }
 
 /// Identifies a queue within one system and database, which is all that one [`Backend`](crate::Backend) reaches.
@@ -38,9 +41,47 @@ pub enum NameMatch {
     Suffix,
 }
 
+/// A bunqueue name cannot contain `@`, so this suffix never makes an ID ambiguous.
+const BULLMQ_SUFFIX: &str = "@bullmq";
+
+impl QueueSystem {
+    /// Turns a [`QueueName::id`] into the queue's ID on the local server: `mail` for bunqueue, `mail@bullmq` for database 0, and
+    /// `mail@bullmq-3` for database 3.
+    pub fn local_id(self, id: Cow<'_, str>) -> Cow<'_, str> {
+        match self {
+            QueueSystem::Bunqueue => id,
+            QueueSystem::BullMq { database: 0 } => format!("{id}{BULLMQ_SUFFIX}").into(),
+            QueueSystem::BullMq { database } => format!("{id}{BULLMQ_SUFFIX}-{database}").into(),
+        }
+    }
+
+    /// Reverses [`QueueSystem::local_id`].
+    pub fn split_local_id(text: &str) -> (QueueSystem, &str) {
+        let bullmq = text.rsplit_once(BULLMQ_SUFFIX).and_then(|(id, rest)| {
+            let database = if rest.is_empty() { 0 } else { rest.strip_prefix('-')?.parse().ok()? };
+            Some((QueueSystem::BullMq { database }, id))
+        });
+        bullmq.unwrap_or((QueueSystem::Bunqueue, text))
+    }
+}
+
+impl QueueIdentity {
+    /// See [`QueueSystem::local_id`].
+    pub fn local_id(&self) -> Cow<'_, str> {
+        self.system.local_id(self.name.id())
+    }
+}
+
 impl QueueName {
     /// The prefix that BullMQ and Bull use unless another one is configured.
     pub const DEFAULT_PREFIX: &str = "bull";
+
+    /// Parses the ID or the qualified name of a Redis queue. Assumes that the name has no colon, which only Bull allows. The ID and the
+    /// qualified name of the result are right in either case.
+    pub fn from_redis_id(id: &str) -> QueueName {
+        let (prefix, name) = id.rsplit_once(':').unwrap_or((QueueName::DEFAULT_PREFIX, id));
+        QueueName { prefix: Some(prefix.to_owned()), name: name.to_owned() }
+    }
 
     pub fn has_default_prefix(&self) -> bool {
         self.prefix.as_deref() == Some(QueueName::DEFAULT_PREFIX)

@@ -4,9 +4,9 @@
 use crate::common::error::BrokerDown;
 use crate::core::message::{Control, Message};
 use crate::handle::BrokerHandle;
+use crate::observe::scripted::ScriptEvent;
 use onceover_keyspace::Change;
 use onceover_store::StoreError;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep};
@@ -56,22 +56,32 @@ impl BrokerHandle {
         self.view(move |core| Ok((*version.borrow(), core.storage.load_keyspace()?))).await?
     }
 
-    /// Commits the changes in one transaction between two turns.
+    /// Commits the changes in one transaction between two turns, and then logs the events.
     ///
     /// # Errors
     /// The database cannot be written or no longer has this version, or the broker has stopped.
-    pub async fn commit_keyspace(&self, version: u64, changes: Vec<Change>) -> Result<(), KeyspaceError> {
-        let (changes, deadline) = (Arc::new(changes), Instant::now() + BUSY_TIMEOUT);
+    pub async fn commit_keyspace(
+        &self,
+        version: u64,
+        changes: Vec<Change>,
+        events: Vec<ScriptEvent>,
+    ) -> Result<(), KeyspaceError> {
+        let (mut pending, deadline) = ((changes, events), Instant::now() + BUSY_TIMEOUT);
         loop {
-            let (changes, current, (sender, result)) = (Arc::clone(&changes), self.data_version(), oneshot::channel());
+            let ((changes, mut events), current, (sender, result)) = (pending, self.data_version(), oneshot::channel());
             let control: Control = Box::new(move |core, now, _| {
                 let is_current = *current.borrow() == version;
-                // The caller may have stopped waiting.
-                let _ = sender.send(is_current.then(|| core.commit_keyspace(now, &changes)));
+                let committed = is_current.then(|| core.commit_keyspace(now, &changes));
+                let logged = matches!(committed, Some(Ok(()))).then(|| std::mem::take(&mut events));
+                // The replies need not wait for the log, because any query of it runs after this. The caller may have stopped waiting.
+                let _ = sender.send((committed, (changes, events)));
+                logged.into_iter().for_each(|events| core.record_scripts(now, events));
                 Ok(())
             });
             self.0.inbox.send(Message::Control(control)).map_err(|_| self.down())?;
-            match result.await.map_err(|_| self.down())?.ok_or(KeyspaceError::Replaced)? {
+            let committed;
+            (committed, pending) = result.await.map_err(|_| self.down())?;
+            match committed.ok_or(KeyspaceError::Replaced)? {
                 Err(StoreError::Busy { .. }) if Instant::now() < deadline => sleep(BUSY_PAUSE).await,
                 committed => return Ok(committed?),
             }

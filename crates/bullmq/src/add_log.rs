@@ -1,21 +1,18 @@
 //! Reads the add log of an Onceover broker's Redis port, which has the exact request and decision of every add.
 
 use crate::connection::{Connection, locked};
-use crate::describe::schedule;
 use crate::duplicates::is_scheduled;
 use crate::flavor::{self, Flavor};
-use crate::jobs::label;
 use crate::keyspace::Keyspace;
-use crate::owners::parse_dedup;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use crate::{BullMq, lookup, queues};
+use onceover_backend::scripted;
 use onceover_backend::{
-    Add, AddsMode, Content, Decision, Error, ErrorKind, JobLinks, JobState, Key, KeyKind, Omission, Owner, Page, Pages,
+    Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages,
     QueueName, Verdict, async_trait,
 };
 use redis::{Pipeline, Value};
-use serde_json::Value as Json;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The server also ends a page after 1 MiB.
@@ -164,64 +161,30 @@ impl Record<'_> {
         self.content(name)?.text().map(str::to_owned)
     }
 
-    /// Returns the custom job ID and the links that the add requested, unless its options were too large to record.
-    fn request(&self, is_scheduled: bool) -> Option<(Option<String>, Option<Box<JobLinks>>)> {
-        let options = self.text("options")?.parse::<Json>().ok().filter(Json::is_object)?;
-        let links = self.text("name").map(|_| JobLinks {
-            is_in_flow: self.field("hasChildren").is_some() || !options["parent"].is_null(),
-            is_scheduled: is_scheduled || !options["repeat"].is_null(),
-            is_in_group: !options["group"].is_null(),
-            dedup: parse_dedup(&options).unwrap_or_default(),
-            ..JobLinks::default()
-        });
-        Some((options["jobId"].as_str().map(str::to_owned), links.map(Box::new)))
-    }
-
     fn parse(&self, conn: &Connection) -> Option<Add> {
         let (id, at) = (text(self.field("number")?)?, number(self.field("at")?)?);
         let (queue, decision) =
             (flavor::keyspace(conn, &self.text("queue")?), Decision::parse(&self.text("decision")?));
         let (job, data, address) = (self.text("job"), self.content("data"), self.text("client")?);
-        let existing_data = self.content("existingData").filter(|existing| !is_same_json(existing, data.as_ref()));
-        let explanation = match decision {
-            Decision::Unknown => Some("Unknown: the script's writes match none of the known decisions.".to_owned()),
-            _ => self.text("error").map(|error| rejection(&error)),
-        };
-        let schedule = job.as_deref().and_then(schedule);
-        let (requested_id, links) = self.request(schedule.is_some()).unwrap_or_default();
-        Some(Add {
-            schedule,
+        let differs = |existing: &Content| !data.as_ref().is_some_and(|data| existing.is_same_json(data));
+        let add = Add {
             job,
             key: self.text("key"),
             replaced_job: self.text("replacedJob"),
-            name: self.content("name").map(label),
+            existing_data: self.content("existingData").filter(differs),
             data,
             options: self.content("options"),
-            is_payload_discarded: existing_data.is_some(),
-            existing_data,
             existing_state: self.text("existingState").map(|state| JobState::parse(&state).unwrap_or(JobState::Gone)),
-            client: Some(self.text("clientName").map_or(address.clone(), |name| format!("{name} ({address})"))),
-            explanation,
+            client: Some(scripted::client_label(address, self.text("clientName").as_deref())),
             fault: self.text("fault"),
-            requested_id,
-            links,
             ..Add::new(queue.queue(), at, id, decision)
-        })
-    }
-}
-
-/// Ignores spacing and the order of fields. The server has already compared the bytes.
-fn is_same_json(first: &Content, second: Option<&Content>) -> bool {
-    let parse = |value: &Content| value.text()?.parse::<Json>().ok();
-    parse(first).is_some_and(|first| Some(first) == second.and_then(parse))
-}
-
-/// Explains the error code that an add script returned, or repeats its error.
-fn rejection(error: &str) -> String {
-    match error {
-        "-5" => "Rejected: the parent job does not exist.".to_owned(),
-        "-7" => "Rejected: a job with this ID already has another parent.".to_owned(),
-        _ => format!("Rejected: the script returned the error `{error}`."),
+        };
+        Some(scripted::complete(
+            add,
+            self.content("name"),
+            self.field("hasChildren").is_some(),
+            self.text("error").as_deref(),
+        ))
     }
 }
 

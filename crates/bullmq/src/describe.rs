@@ -8,6 +8,7 @@ use crate::keyspace::Keyspace;
 use crate::owners::{BATCH_SIZE, KeyRef, key_batches, read};
 use crate::value::{list, text};
 use crate::waiting::WaitingJobs;
+pub use onceover_backend::scripted::schedule;
 use onceover_backend::{Add, Content, Decision, Error, Key};
 use redis::{Pipeline, cmd};
 use std::collections::{BTreeSet, HashMap};
@@ -220,10 +221,4 @@ async fn read_deferred_ids(
         }
     }
     Ok(found)
-}
-
-/// Extracts the schedule ID from a job ID of the form `repeat:SCHEDULE:TIMESTAMP`.
-pub fn schedule(job: &str) -> Option<String> {
-    let (schedule, _) = job.strip_prefix("repeat:")?.rsplit_once(':')?;
-    Some(schedule.to_owned())
 }

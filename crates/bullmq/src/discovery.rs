@@ -8,7 +8,9 @@ use crate::queues;
 use crate::scan::{Scanner, key_count, queues_among, sample_queues};
 use crate::servers::Servers;
 use crate::unreadable::Undecodable;
+use crate::value::text;
 use onceover_backend::{Error, Omission};
+use redis::{Value, cmd};
 use std::collections::{BTreeSet, HashSet, VecDeque};
 
 /// Number of `SCAN` calls between progress reports.
@@ -125,6 +127,9 @@ impl Discovery {
                 self.last_forbidden = self.forbidden.omission();
                 return Ok(None);
             };
+            if let Some(found) = self.read_index(&conn).await? {
+                return Ok(Some(self.keep_new(conn, found)));
+            }
             let found = if self.is_rescan { Vec::new() } else { sample_queues(&conn).await? };
             self.scanner = Some(match &self.last_scanner {
                 Some(last) => last.repeat(conn.clone()),
@@ -162,6 +167,19 @@ impl Discovery {
             self.last_scanner = self.scanner.take();
         }
         Ok(Some(self.keep_new(conn, found)))
+    }
+
+    /// Returns all queues without a scan, if the server has an index of them.
+    async fn read_index(&mut self, conn: &Connection) -> Result<Option<Vec<Keyspace>>, Error> {
+        if !self.servers.info.has_queue_index {
+            return Ok(None);
+        }
+        let Value::Array(bases) = conn.try_query_one(cmd("ONCEOVER").arg("QUEUES")).await? else { return Ok(None) };
+        let bases: Vec<String> = bases.iter().filter_map(text).collect();
+        let is_new = |base: &&str| !self.reported.contains(&Keyspace::new(base));
+        let bases: Vec<&str> = bases.iter().map(String::as_str).filter(is_new).collect();
+        self.commands = self.commands.saturating_add(START_COMMANDS);
+        queues_among(conn, &bases, &mut self.forbidden).await.map(Some)
     }
 
     fn keep_new(&mut self, conn: Connection, found: Vec<Keyspace>) -> (Connection, Vec<Keyspace>) {

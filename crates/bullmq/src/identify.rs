@@ -23,6 +23,7 @@ pub struct Identity {
     pub product: String,
     /// Whether the server is the Redis port of an Onceover broker.
     pub is_onceover: bool,
+    pub has_queue_index: bool,
     /// `None` if the server does not report its role.
     pub is_replica: Option<bool>,
     /// The `maxmemory-policy`, if the server can evict keys.
@@ -94,6 +95,7 @@ pub async fn identify(conn: &Connection) -> Result<Identity, Error> {
         mode,
         product,
         is_onceover: onceover.is_some(),
+        has_queue_index: field("queue_index").is_some(),
         is_replica,
         eviction_policy: policy.map(str::to_owned),
     })

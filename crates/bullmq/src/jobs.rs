@@ -12,9 +12,8 @@ use crate::state;
 use crate::unreadable::Undecodable;
 use crate::value::{list, text, undecodable};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
-use onceover_backend::{
-    Content, Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, async_trait, format_bytes,
-};
+pub use onceover_backend::scripted::label;
+use onceover_backend::{Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, async_trait};
 use redis::{Pipeline, Value};
 use std::collections::{HashSet, VecDeque};
 
@@ -275,12 +274,4 @@ pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>,
 /// Returns the row for an ID that is still in one of the queue's collections although its job does not exist.
 pub fn gone(keyspace: &Keyspace, id: &str) -> Job {
     Job { attempts: None, ..row(keyspace, id, JobState::Gone, None, &mut Record::default()) }
-}
-
-/// Returns the name of a job or worker, or a placeholder for one that is too long to load.
-pub fn label(name: Content) -> String {
-    match name {
-        Content::Loaded(name) => name,
-        Content::NotLoaded { bytes, .. } => format!("(name of {}, not loaded)", format_bytes(bytes.unwrap_or(0))),
-    }
 }

@@ -9,7 +9,8 @@ use crate::value::{list, number, text, time_ms};
 use crate::waiting::WaitingJobs;
 use crate::{libraries, mistyped};
 use onceover_backend::budget::batches;
-use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
+pub use onceover_backend::scripted::parse_dedup;
+use onceover_backend::{Error, ErrorKind, JobState, Key, Owner};
 use redis::{Pipeline, cmd};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -249,19 +250,4 @@ async fn is_deferred_add(conn: &Connection, redis_key: &str) -> Result<bool, Err
 /// Returns a token that changes when the job finishes, is retried, or its ID is reused.
 pub fn job_version(added: Option<&str>, finished: Option<&str>) -> String {
     finished.or(added).unwrap_or("0").to_owned()
-}
-
-/// Extracts the deduplication options from a job's options.
-pub fn parse_dedup(options: &serde_json::Value) -> Option<Dedup> {
-    // `debounce` is Bull's name for them.
-    let dedup = options.get("de").or_else(|| options.get("debounce"))?;
-    let flag = |name: &str| dedup[name] == true;
-    let ttl_ms = dedup["ttl"].as_f64().filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
-    Some(Dedup {
-        ttl_ms,
-        extend: flag("extend"),
-        replace: flag("replace"),
-        keep_last: flag("keepLastIfActive"),
-        is_inferred: false,
-    })
 }

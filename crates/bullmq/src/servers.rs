@@ -26,6 +26,8 @@ pub struct ServerInfo {
     pub title: String,
     /// Whether the server records every add.
     pub has_add_log: bool,
+    /// Whether `ONCEOVER QUEUES` can replace a scan.
+    pub has_queue_index: bool,
     /// The `maxmemory-policy`, if the server can evict keys.
     pub eviction_policy: Option<String>,
     /// Says that the server is older than the minimum.
@@ -170,7 +172,7 @@ impl Servers {
 
 impl ServerInfo {
     fn new(identity: Identity, location: &str) -> ServerInfo {
-        let Identity { product, is_onceover, eviction_policy, .. } = identity;
+        let Identity { product, is_onceover, has_queue_index, eviction_policy, .. } = identity;
         let numbers = |version: &str| version.split('.').map(str::parse).collect::<Result<Vec<u32>, _>>().ok();
         let is_old =
             product.strip_prefix("Redis ").and_then(numbers).is_some_and(|found| Some(found) < numbers(REDIS_MIN));
@@ -182,6 +184,7 @@ impl ServerInfo {
         ServerInfo {
             title: format!("{product} {location}"),
             has_add_log: is_onceover,
+            has_queue_index,
             eviction_policy,
             version_warning,
         }

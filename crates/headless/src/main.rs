@@ -19,7 +19,7 @@ use onceover_broker::{
 };
 use onceover_connect::ServerUrl;
 use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, RemoteAccess, Sockets};
-use onceover_inspect::{HttpHost, Inspector, Settings as UiSettings};
+use onceover_inspect::{HttpHost, Inspector, LocalServer, Settings as UiSettings};
 use onceover_inspect_remote::Connections;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use onceover_redis_server as redis;
@@ -180,21 +180,26 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let ui = bind_ui(settings.ui, opening.host)?;
     let location = Location::from_env(&|name| std::env::var(name).ok());
     let activity = ActivityLog::for_broker(&location, &settings.broker.data, Source::Web);
-    let broker = Broker::start(BrokerConfig { time: time_source(), ..settings.broker })?;
-    let handle = broker.handle();
-    if let Some(port) = settings.redis_port {
-        connections.redis_port().set_ip(settings.redis_host);
-        connections.redis_port().open(&handle, port)?;
+    let (address, serves_redis) = (settings.broker.addr(), settings.broker.serves_redis);
+    let broker = Broker::open(BrokerConfig { time: time_source(), ..settings.broker })?;
+    let (handle, server) = (broker.handle(), LocalServer::new(broker.handle()));
+    if serves_redis {
+        server.redis().share_broker_port();
     }
-    let redis_url = connections.redis_port().url();
+    broker.listen(address).map_err(StartError::from)?;
+    if let Some(port) = settings.redis_port {
+        server.redis().set_ip(settings.redis_host);
+        server.redis().open_port(port)?;
+    }
+    let redis_url = server.redis().extra_url();
     let maintenance = maintenance::Server::start(handle.clone());
     if let Some(missing) = opening.disabled_because {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
     }
     let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
-    let inspector = Inspector::new(handle.clone())
+    let inspector = Inspector::new(server.clone())
         .with_activity(activity)
-        .with_connections(connections.clone().with_certificate_folder(certificate_folder(&handle)))
+        .with_connections(connections.with_certificate_folder(certificate_folder(&handle)))
         .with_alert_folder(alert_folder)
         .with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
@@ -219,7 +224,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     drop((interface, maintenance));
     // Stops on another thread, because this one must keep running to close the WebSockets. The broker catches its own panics.
     let _ = tokio::task::spawn_blocking(move || {
-        connections.redis_port().close();
+        server.redis().stop();
         broker.stop();
     })
     .await;

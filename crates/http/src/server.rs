@@ -58,14 +58,14 @@ impl HttpServer {
         let listen = rules.listen;
         let tokens = if broker.is_ephemeral() { tokens::generate() } else { tokens::load(&broker.data_file()) };
         let guard = Arc::new(Guard::new(tokens?, listen.remote_access)?);
-        let rest = Rest::new(Arc::clone(&guard), broker.clone(), rules);
-        let rest = Arc::new(rest.with_connections(inspector.connections().clone()));
+        let server = inspector.local_server().map_err(io::Error::other)?.clone();
+        let rest = Arc::new(Rest::new(Arc::clone(&guard), server.clone(), rules));
         // Fixed, so that the holder of a read-only link cannot turn read-only mode off.
         let read_only_settings = Settings::transient(true);
         let activity = inspector.activity().clone().with_source(Source::Web);
         let ui = WebUi {
             guard: Arc::clone(&guard),
-            read_only_inspector: Inspector::new(broker.clone())
+            read_only_inspector: Inspector::new(server)
                 .with_alerts_of(&inspector)
                 .with_settings(read_only_settings.clone())
                 .with_connections(inspector.read_only_connections())

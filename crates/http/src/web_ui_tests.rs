@@ -28,8 +28,8 @@ impl Fixture {
         let guard = Arc::new(Guard::new(tokens, RemoteAccess::Disabled).unwrap());
         let token = guard.tokens().read_write.clone();
         let rules = HttpConfig { listen: ListenConfig::default(), cors: Cors::default(), read_only: false };
-        let rest = Rest::new(Arc::clone(&guard), broker.handle(), rules);
-        let inspector = Inspector::new(broker.handle());
+        let rest = Rest::new(Arc::clone(&guard), onceover_inspect::LocalServer::new(broker.handle()), rules);
+        let inspector = Inspector::new(onceover_inspect::LocalServer::new(broker.handle()));
         let read_only_inspector = inspector.clone().with_settings(Settings::transient(true));
         let server = WebUi { guard, inspector, read_only_inspector, broker: broker.handle() };
         Fixture { router: router(Arc::new(server), Arc::new(rest)), token, folder, broker: Some(broker) }

@@ -1,21 +1,23 @@
 //! Lists the cached adds of a remote connection.
 
-use crate::cache::{Cache, KeyName, name_of_add, with_current_ttl};
+use crate::cache::{Cache, KeyName, with_current_ttl};
+use crate::compose::if_queue_exists;
 use crate::connection::Connection;
-use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, StuckReason};
+use crate::local::broker_down;
+use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem, StuckReason};
+use onceover_broker::observe::add_log::AddEntry;
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::{
-    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, FactKind, IdKind, Named, Text,
+    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, Named, Text,
 };
 use onceover_explain::payload;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
 use onceover_explain::rows::add::{AddFacts, build_filter};
-use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, decision_code};
+use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row, decision_code};
 use onceover_explain::rows::values::payload_text;
 use onceover_explain::text::content::{text_or_size, undecided_note};
-use onceover_explain::text::decision::logged_remote_sentence;
 use onceover_explain::text::key::{expiry, stuck_cause};
 use onceover_explain::text::words::{self, chip, is_deduplicated};
 use serde_json::Value;
@@ -89,20 +91,63 @@ fn stuck_fact(key: &Key) -> Fact {
     Fact { label: label.to_owned(), text, warn: true, kind: None }
 }
 
-/// Returns up to `max` of a key's adds, newest first.
-pub fn of_key(cache: &Cache, name: &KeyName, max: usize) -> Vec<AddRow> {
-    let has_key = |(_, add): &(u64, &Add)| match name.2 {
-        KeyKind::Key => add.queue == name.0 && add.key.as_ref() == Some(&name.1),
-        KeyKind::JobId => add.queue == name.0 && add.job.as_ref() == Some(&name.1),
-    };
-    cache.log.before(u64::MAX).filter(has_key).take(max).map(|(seq, add)| cache.add_row(seq, add)).collect()
+impl Connection {
+    /// Returns up to `max` of the adds with a key, or of those that returned a job, newest first.
+    pub async fn adds_of(&self, (queue, text, kind): &KeyName, max: usize) -> Result<Vec<(u64, Add)>, ApiError> {
+        let (text, kind) = (text.clone(), *kind);
+        let is_wanted =
+            move |key: Option<&str>, job: Option<&str>| Some(&*text) == if kind == KeyKind::Key { key } else { job };
+        let Some(broker) = &self.broker else {
+            let cache = self.cache();
+            let adds = cache
+                .log
+                .before(u64::MAX)
+                .filter(|(_, add)| add.queue == *queue && is_wanted(add.key.as_deref(), add.job.as_deref()));
+            return Ok(adds.take(max).map(|(seq, add)| (seq, add.clone())).collect());
+        };
+        let queue = self.ids.queue(queue).into_owned();
+        let is_wanted = move |entry: &&AddEntry| {
+            entry
+                .scripted()
+                .is_some_and(|add| *add.queue == *queue && is_wanted(add.key.as_deref(), add.job.as_deref()))
+        };
+        let entries = broker.view(move |core| Vec::from_iter(core.add_log.iter().filter(is_wanted).take(max).cloned()));
+        Ok(entries
+            .await
+            .map_err(broker_down)?
+            .iter()
+            .filter_map(|entry| Some((entry.seq, self.convert(entry)?)))
+            .collect())
+    }
+
+    pub async fn logged_add(&self, seq: u64) -> Result<Add, ApiError> {
+        let add = match &self.broker {
+            Some(broker) => broker
+                .view(move |core| core.add_log.get(seq).cloned())
+                .await
+                .map_err(broker_down)?
+                .and_then(|entry| self.convert(&entry)),
+            None => self.cache().log.get(seq).cloned(),
+        };
+        add.ok_or_else(|| add_not_found(seq))
+    }
+
+    /// Returns an entry of the broker's log if it belongs to this connection's database.
+    fn convert(&self, entry: &AddEntry) -> Option<Add> {
+        let scripted =
+            entry.scripted().filter(|add| self.ids.0 == Some(QueueSystem::BullMq { database: add.database }))?;
+        let add = scripted.to_add(entry);
+        Some(Add { queue: self.cache().names.find(&scripted.queue).cloned().unwrap_or(add.queue), ..add })
+    }
 }
 
 /// Returns an add's details. If the server has no record of its payloads, they come from its job.
 pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
-    let add = &connection.cache().log.get(seq).cloned().ok_or_else(|| add_not_found(seq))?;
+    let add = &connection.logged_add(seq).await?;
     let job = match &add.job {
-        Some(id) => connection.backend.job(&add.queue.to_string(), id).await?.map(|detail| detail.job),
+        Some(id) => if_queue_exists(connection.backend.job(&add.queue.to_string(), id).await)?
+            .flatten()
+            .map(|detail| detail.job),
         None => None,
     };
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
@@ -153,7 +198,7 @@ async fn current_state(connection: &Connection, add: &Add, state: JobState) -> R
     let has_key =
         add.decision != Decision::ExistingJobId && connection.backend.capabilities().reason(Capability::Keys).is_none();
     let Some(key) = add.key.as_ref().filter(|_| has_key) else { return Ok(Some(job)) };
-    let held = connection.backend.key(&add.queue.to_string(), key).await?;
+    let held = if_queue_exists(connection.backend.key(&add.queue.to_string(), key).await)?.flatten();
     let key = match held.as_ref().and_then(|key| key.owner.as_ref()) {
         Some(owner) if owner.id == *id => match held.as_ref().and_then(expiry) {
             Some(expiry) => format!("The key is still held. {expiry}"),
@@ -165,12 +210,12 @@ async fn current_state(connection: &Connection, add: &Add, state: JobState) -> R
     Ok(Some(format!("{job} {key}")))
 }
 
-/// Lists the options that have a value, with the names that BullMQ's documentation uses.
+/// Lists the options that have a value, with the names that BullMQ's documentation uses. BullMQ adds `attempts: 0` itself.
 fn option_list(options: &Content) -> Vec<Named> {
     let Some(Value::Object(options)) = options.text().and_then(|json| json.parse().ok()) else {
         return vec![Named { name: "options".to_owned(), value: text_or_size(options).into_owned() }];
     };
-    let set = options.into_iter().filter(|(_, value)| !value.is_null());
+    let set = options.into_iter().filter(|(name, value)| !value.is_null() && (name != "attempts" || *value != 0));
     let named = |(name, value): (String, Value)| {
         let long_name = SHORT_OPTIONS.iter().find(|(short, _)| *short == name).map(|(_, long)| (*long).to_owned());
         Named { name: long_name.unwrap_or(name), value: value.to_string() }
@@ -217,25 +262,23 @@ impl Cache {
         add_facts(seq, add, self.names.label(&add.queue, queue), now)
     }
 
-    fn add_row(&self, seq: u64, add: &Add) -> AddRow {
-        // The key's current state is relevant only while the add's job still owns it.
-        let held = name_of_add(add).and_then(|name| self.keys.get(&name));
-        let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
-        let held = held.map(|held| with_current_ttl(&held.key, self.now()));
-        let stuck = held.as_ref().filter(|key| key.is_stuck()).map(stuck_fact);
-        let why = logged_remote_sentence(&Add { data: None, ..add.clone() });
-        let discarded = add.is_payload_discarded.then(|| Fact {
-            label: "payload discarded".to_owned(),
-            text: "The job kept its original payload. This add had a different one.".to_owned(),
-            warn: true,
-            kind: Some(FactKind::PayloadDiscarded),
-        });
-        let queue = add.queue.id();
-        let facts = self.add_facts(seq, add, &queue, self.now());
-        let may_lack_key =
-            (add.data.is_none() && add.client.is_none()) || facts.decision == DecisionCode::RejectedInvalid;
-        let short = logged_remote_sentence(&Add { key: None, data: None, ..add.clone() });
-        let row = facts.row(why, short, if may_lack_key { IdKind::Unknown } else { IdKind::None });
-        AddRow { warn: stuck.is_some(), facts: stuck.into_iter().chain(discarded).collect(), ..row }
+    pub fn add_row(&self, seq: u64, add: &Add) -> AddRow {
+        let mut row = add_row(&self.add_facts(seq, add, &self.names.ids.queue(&add.queue), self.now()), add);
+        self.warn_if_stuck(&mut row);
+        row
+    }
+
+    /// Adds a warning to the row of an add whose job still holds a stuck key or job ID.
+    pub fn warn_if_stuck(&self, row: &mut AddRow) {
+        let kind = if row.decision == DecisionCode::ExistingJobId { KeyKind::JobId } else { KeyKind::Key };
+        let owner_id = |key: &Key| key.owner.as_ref().map(|owner| self.names.ids.job(&key.queue, &owner.id));
+        let held = self
+            .named(&row.queue, &row.id_text)
+            .map(|held| &held.key)
+            .find(|key| key.kind == kind && owner_id(key) == row.job_id);
+        if let Some(key) = held.map(|key| with_current_ttl(key, self.now())).filter(Key::is_stuck) {
+            row.warn = true;
+            row.facts.insert(0, stuck_fact(&key));
+        }
     }
 }

@@ -4,7 +4,7 @@ use crate::cache::Cache;
 use crate::connection::Connection;
 use crate::omissions::Source;
 use crate::poller::is_disconnected;
-use onceover_backend::{Backend, Error, Instant, JobState, Queue, QueueName, ScheduleState, StopCause};
+use onceover_backend::{Backend, Error, Instant, JobState, Queue, QueueName, Schedule, ScheduleState, StopCause};
 use onceover_broker::common::clock::wall_now;
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{
@@ -41,6 +41,18 @@ const SCHEDULES_MAX: u64 = 2_000;
 
 /// The cache is checked between polls only if it was polled this recently, in ms.
 const POLL_MAX_AGE: i64 = 10_000;
+
+impl ConnectionAlerts {
+    /// Replaces the stopped schedules with those in a complete list.
+    pub fn set_schedules(&mut self, schedules: Vec<Schedule>) {
+        self.schedules.clear();
+        for Schedule { queue, id, state, .. } in schedules {
+            if let ScheduleState::Stopped(cause) = state {
+                self.schedules.entry(queue).or_insert((Instant::now(), Vec::new())).1.push((id, cause));
+            }
+        }
+    }
+}
 
 impl Connection {
     /// Makes the connection use the tracker that all connections to its server share.
@@ -178,9 +190,9 @@ impl Cache {
     }
 }
 
-fn check(cache: &Cache) -> Check {
+pub fn check(cache: &Cache) -> Check {
     let mut keys: HashMap<&QueueName, BTreeMap<AlertKind, AffectedKeys>> = HashMap::new();
-    for key in cache.keys.values().map(|held| &held.key) {
+    for key in cache.stuck_keys() {
         if let Some(kind) = stuck_code(key).and_then(AlertKind::of_key) {
             keys.entry(&key.queue).or_default().entry(kind).or_default().add_stuck(key);
         }
@@ -197,7 +209,7 @@ fn check(cache: &Cache) -> Check {
         let count = |state| reported(state).unwrap_or_default();
         let waiting = count(JobState::Waiting) + count(JobState::Prioritized);
         QueueMetrics {
-            queue: queue.name.id().into_owned(),
+            queue: cache.names.ids.queue(&queue.name).into_owned(),
             waiting: reported(JobState::Waiting).and(reported(JobState::Prioritized)).map(|_| waiting),
             ready: if queue.is_paused == Some(true) { 0 } else { waiting },
             // Workers that the server does not report can run short jobs without ever being seen.

@@ -3,16 +3,17 @@
 use crate::activity::Activity;
 use crate::alerts::ConnectionAlerts;
 use crate::first_read::FirstRead;
+use crate::key_index::KeyIndex;
 use crate::key_limits::{KeyLimits, Tally};
 use crate::log::Log;
 use crate::names::Names;
 use crate::omissions::Source;
 use onceover_backend::{
-    Add, Decision, Duplicates, Error, ErrorKind, Instant, Key, KeyKind, Omission, Page, Queue, QueueName,
+    Add, Decision, Duplicates, Error, ErrorKind, Instant, Key, KeyKind, Omission, Page, Queue, QueueName, System,
 };
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::KeyRef;
-use onceover_explain::query::limits::BULK_KEYS_MAX;
+use onceover_explain::query::limits::{BULK_KEYS_MAX, PAGE_ROWS_MAX};
 use onceover_explain::text::words::duration;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -75,6 +76,8 @@ pub struct Stats {
     pub since: i64,
     pub extended: u64,
     pub replaced: u64,
+    /// Duplicates whose payload was discarded. Counted only on the local server.
+    pub data_differs: u64,
     /// Timestamp of the newest add that found the key held.
     pub last_at: i64,
 }
@@ -117,9 +120,12 @@ pub struct Cache {
     pub first_read: FirstRead,
     outage: Option<Outage>,
     pub keys: BTreeMap<KeyName, CachedKey>,
+    /// Kept only on the local server, as are the libraries.
+    pub index: Option<KeyIndex>,
+    pub libraries: HashMap<QueueName, System>,
     pub limits: KeyLimits,
     pub omissions: BTreeMap<Source, Vec<Omission>>,
-    stats: HashMap<KeyName, Stats>,
+    pub stats: HashMap<KeyName, Stats>,
     /// The size of `stats` after it was last pruned.
     pruned_stats: usize,
     pub names: Names,
@@ -207,7 +213,9 @@ impl Cache {
     pub fn end_scan(&mut self, note: Option<String>) {
         let scan = self.scan.number;
         if note.is_none() {
-            self.keys.retain(|_, held| held.scan == scan);
+            for (_, held) in self.keys.extract_if(.., |_, held| held.scan != scan) {
+                self.index.iter_mut().for_each(|index| index.remove(held.id, &held.key));
+            }
             self.limits.cached = Tally::default();
             self.keys.values().for_each(|held| *self.limits.cached.of(&held.key) += 1);
             self.limits.complete_scan();
@@ -227,6 +235,10 @@ impl Cache {
             }
             self.limits.uncount(&held.key);
             *self.limits.cached.of(&key) += 1;
+            if let Some(index) = &mut self.index {
+                index.remove(held.id, &held.key);
+                index.insert(held.id, &key);
+            }
             (held.key, held.read_at, held.scan) = (key, read_at, scan);
             return;
         }
@@ -240,12 +252,37 @@ impl Cache {
         *self.limits.cached.of(&key) += 1;
         self.last_id += 1;
         self.revision += 1;
-        self.keys.insert(name, CachedKey { id: self.last_id, queue_id: key.queue.id().into(), key, read_at, scan });
+        self.index.iter_mut().for_each(|index| index.insert(self.last_id, &key));
+        self.keys.insert(
+            name,
+            CachedKey { id: self.last_id, queue_id: self.names.ids.queue(&key.queue).into(), key, read_at, scan },
+        );
     }
 
     /// Removes a key without reporting it as freed.
     pub fn take_key(&mut self, name: &KeyName) -> Option<CachedKey> {
-        self.keys.remove(name).inspect(|held| self.limits.uncount(&held.key))
+        self.keys.remove(name).inspect(|held| {
+            self.limits.uncount(&held.key);
+            self.index.iter_mut().for_each(|index| index.remove(held.id, &held.key));
+        })
+    }
+
+    pub fn keys_per_queue(&self) -> BTreeMap<&QueueName, u64> {
+        if let Some(index) = &self.index {
+            return index.per_queue.iter().map(|(queue, keys)| (queue, *keys)).collect();
+        }
+        let mut keys = BTreeMap::new();
+        self.keys.keys().for_each(|(queue, ..)| *keys.entry(queue).or_default() += 1);
+        keys
+    }
+
+    /// Returns the stuck keys and job IDs.
+    pub fn stuck_keys(&self) -> Vec<&Key> {
+        let held: Vec<&CachedKey> = match &self.index {
+            Some(index) => index.flagged().filter_map(|name| self.keys.get(name)).collect(),
+            None => self.keys.values().collect(),
+        };
+        held.into_iter().map(|held| &held.key).filter(|key| key.is_stuck()).collect()
     }
 
     pub fn insert_queues(&mut self, queues: Vec<Queue>) {
@@ -265,7 +302,7 @@ impl Cache {
     /// Removes a key, and briefly remembers why for the UI.
     pub fn remove_key(&mut self, name: &KeyName, reason: &'static str) {
         let Some(held) = self.take_key(name) else { return };
-        self.freed.retain(|freed| freed.at.elapsed() < FREED_KEY_RETENTION);
+        self.freed.truncate(PAGE_ROWS_MAX);
         let freed = FreedKey { name: name.clone(), generation: generation(&held.key), reason, at: Instant::now() };
         self.freed.push_front(freed);
         self.revision += 1;
@@ -337,14 +374,14 @@ impl Cache {
                 self.stats.entry(name).or_default().record(&decision, at, count);
             }
         }
-        if self.stats.len() >= self.pruned_stats + STATS_PRUNE_STEP {
-            self.prune_stats();
-        }
+        self.prune_stats(self.log.oldest().map_or(i64::MAX, |add| add.at));
     }
 
-    /// Forgets the statistics of keys that are neither held nor in the add log.
-    fn prune_stats(&mut self) {
-        let oldest = self.log.oldest().map_or(i64::MAX, |add| add.at);
+    /// Now and then, forgets the statistics of keys that are not held and have had no add since `oldest`.
+    pub fn prune_stats(&mut self, oldest: i64) {
+        if self.stats.len() < self.pruned_stats + STATS_PRUNE_STEP {
+            return;
+        }
         self.stats.retain(|name, stats| stats.last_at >= oldest || self.keys.contains_key(name));
         self.pruned_stats = self.stats.len();
     }
@@ -363,7 +400,7 @@ impl Stats {
         Some(Duplicates { count: self.deduplicated, is_minimum, last_at: Some(self.last_at) })
     }
 
-    fn record(&mut self, decision: &Decision, at: i64, count: u64) {
+    pub fn record(&mut self, decision: &Decision, at: i64, count: u64) {
         self.last_at = self.last_at.max(at);
         if *decision == Decision::Replaced {
             self.replaced += 1;

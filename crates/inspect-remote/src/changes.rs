@@ -4,7 +4,6 @@ use crate::connection::{Connection, locked};
 use crate::history::record_removed;
 use crate::job::read;
 use crate::jobs::{backend_query, missing_jobs_note, parse_filter};
-use crate::names;
 use onceover_actions::jobs::CompletedJobs;
 use onceover_actions::{ActionError, Report, jobs as actions};
 use onceover_activity::{Ending, Outcome};
@@ -89,7 +88,7 @@ pub async fn apply(
     let has_failed = report.has_failed() || (report.applied.is_empty() && !report.skipped.is_empty());
     let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };
     let skipped = report.skipped.iter().take(SKIPPED_ROWS_MAX).map(|(job, reason)| Skipped {
-        id: names::job_id(&job.queue, &job.id),
+        id: connection.ids.job(&job.queue, &job.id),
         queue: String::new(),
         reason: reason.message("job"),
     });
@@ -205,7 +204,7 @@ async fn find(connection: &Connection, selection: JobSelection) -> Result<Matche
     while let Some(batch) = pages.next().await? {
         let cache = connection.cache();
         for job in batch.rows {
-            let queue = job.queue.id();
+            let queue = connection.ids.queue(&job.queue);
             let facts = cache.job_facts(&job, &queue);
             match filter.decide(&facts) {
                 Some(true) => {
@@ -228,5 +227,5 @@ async fn find(connection: &Connection, selection: JobSelection) -> Result<Matche
 fn cached_job(connection: &Connection, name: &str) -> Option<Job> {
     let searches = locked(&connection.searches);
     let mut rows = searches.iter().flat_map(|search| &search.rows);
-    rows.find(|job| names::job_id(&job.queue, &job.id) == name).cloned()
+    rows.find(|job| connection.ids.job(&job.queue, &job.id) == name).cloned()
 }

@@ -3,7 +3,7 @@
 use crate::changes::failed_change;
 use crate::connection::Connection;
 use crate::control::refresh;
-use crate::names;
+use crate::names::Ids;
 use crate::new_job::convert;
 use onceover_actions::adds;
 use onceover_activity::Ending;
@@ -36,7 +36,7 @@ pub async fn send(connection: &Connection, add: &NewAdd, replaces: Option<&str>)
     };
     connection.cache().names.register(&target.queue);
     refresh(connection, &target.queue).await;
-    let job_id = Some(names::job_id(&target.queue, &report.result.job));
+    let job_id = Some(connection.ids.job(&target.queue, &report.result.job));
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
     Ok(ActionResult { job_id, ending, ..done(report.message) })
 }
@@ -123,13 +123,13 @@ pub async fn predict(backend: &dyn Backend, queue: &str, id: Option<&str>, key: 
 }
 
 /// Returns the key if it would deduplicate the add.
-pub fn blocking_key(key: &AddKey, held: &Key, system: System) -> Option<BlockingKey> {
+pub fn blocking_key(ids: Ids, key: &AddKey, held: &Key, system: System) -> Option<BlockingKey> {
     let decide =
         |replace| predict_duplicate(&AddKey { dedup: Dedup { replace, ..key.dedup }, ..key.clone() }, held, system).0;
     decide(key.dedup.replace).filter(|decision| *decision != DecisionCode::Replaced)?;
     let can_replace = !key.is_from_rule && system != System::Bull && decide(true) == Some(DecisionCode::Replaced);
     Some(BlockingKey {
-        queue: held.queue.id().into_owned(),
+        queue: ids.queue(&held.queue).into_owned(),
         key: held.key.clone(),
         replaceable: held.owner.as_ref().filter(|_| can_replace).map(|owner| owner.id.clone()),
     })
@@ -157,7 +157,7 @@ fn predict_duplicate(key: &AddKey, held: &Key, system: System) -> (Option<Decisi
     (decision, format!("{outcome}{origin} {}", holder(held)))
 }
 
-fn if_queue_exists<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+pub fn if_queue_exists<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
     match result {
         Err(error) if error.kind == ErrorKind::InvalidInput => Ok(None),
         result => result.map(Some),

@@ -3,6 +3,7 @@
 use crate::cache::{Cache, key_name};
 use crate::edit::{self, LoadedPayloads};
 use crate::jobs::{self, Search};
+use crate::names::Ids;
 use crate::new_job::ADD_OPTIONS;
 use crate::poller::{Poller, is_disconnected};
 use crate::{adds, changes, compose, control, flow, history, job, keys, queues, release, replay, why};
@@ -10,6 +11,7 @@ use onceover_activity::{Ending, Outcome};
 use onceover_backend::{
     Backend, Capability, CleanJobs, ErrorKind, Guarded, Instant, Key, KeyKind, Plan, ReplayJob, Verdict, WriteAccess,
 };
+use onceover_broker::BrokerHandle;
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::{ConnectionRequest, QueueAction, QueueQuery, Request};
 use onceover_explain::api::result::done;
@@ -38,6 +40,9 @@ pub struct Connection {
     /// Without secrets.
     pub address: String,
     pub backend: Guarded,
+    pub ids: Ids,
+    /// Set for a database of the local server, whose adds are in this broker's log.
+    pub broker: Option<BrokerHandle>,
     /// How often this window has found another server at the address.
     pub epoch: u32,
     /// When this connection replaced one whose server had changed.
@@ -63,6 +68,8 @@ impl Connection {
         Connection {
             address,
             backend,
+            ids: Ids::default(),
+            broker: None,
             epoch: 0,
             replaced_at: None,
             job_plans: PlanStore::default(),

@@ -5,7 +5,6 @@
 //! sending requests. Requests without an ID, which come from the desktop app's window or a script, count as one window that never
 //! expires.
 
-use crate::built_in;
 use crate::connection::{Connection, locked};
 use crate::saved::fields::to_fields;
 use crate::saved::keychain::{self, Keychain};
@@ -15,7 +14,6 @@ use onceover_backend::{Backend, Error, Guarded, Instant, WriteAccess};
 use onceover_connect::{AddressError, Field, Problem, Secrets, ServerUrl};
 use onceover_explain::api::request::{ConnectionRequest, OpenConnection, Request};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, Environment};
-use onceover_redis_server::RedisPort;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -77,7 +75,6 @@ struct Shared {
     home: Option<ServerUrl>,
     store: OnceLock<Store>,
     keychain: OnceLock<Box<dyn Keychain>>,
-    redis_port: RedisPort,
 }
 
 impl Connections {
@@ -118,12 +115,6 @@ impl Connections {
     #[must_use]
     pub fn for_read_only_link(&self) -> Connections {
         self.shared.home.clone().map(Connections::with_home).unwrap_or_default()
-    }
-
-    /// Returns the local broker's Redis port. While it is open, it has a built-in connection that is writable.
-    #[must_use]
-    pub fn redis_port(&self) -> &RedisPort {
-        &self.shared.redis_port
     }
 
     /// Returns whether this redacted address is the server of [`Connections::with_home`].
@@ -201,7 +192,7 @@ impl Connections {
     /// The server is unreachable or rejects the credentials.
     pub async fn open(&self, request: OpenConnection, read_only: bool) -> Result<ConnectionOpened, ApiError> {
         let OpenConnection { address, password, sentinel_password } = request;
-        let mut entered = Secrets { password, sentinel_password };
+        let entered = Secrets { password, sentinel_password };
         if self.shared.opener.is_none() || (read_only && !(self.is_home(&address) && entered.is_empty())) {
             let message = "Cannot connect to remote servers in read-only mode.".to_owned();
             return Err(ApiError::new(ApiErrorCode::ReadOnly, message));
@@ -210,9 +201,6 @@ impl Connections {
         let invalid = self.startup_login(&address).filter(|_| address == INVALID);
         let url = invalid.unwrap_or_else(|| ServerUrl::parse(&address)).map_err(Error::from)?;
         let redacted = url.to_string();
-        if built_in::find(self.redis_port(), &redacted).is_some() {
-            entered.password = entered.password.or_else(|| self.redis_port().password());
-        }
         // If the saved connections cannot be read, the address opens like one that is not saved.
         let saved = self.saved(&redacted).ok().flatten().filter(|_| !read_only);
         let startup = self.startup_login(&redacted).and_then(Result::ok);
@@ -335,9 +323,6 @@ impl Connections {
     }
 
     fn saved(&self, address: &str) -> Result<Option<Record>, ApiError> {
-        if let Some(record) = built_in::find(self.redis_port(), address) {
-            return Ok(Some(record));
-        }
         Ok(self.store().list()?.into_iter().find(|record| record.address() == address))
     }
 

@@ -47,7 +47,7 @@ async fn read_related(connection: &Connection, name: &str) -> Result<Option<JobD
 fn add_node(connection: &Connection, tree: &mut Tree<String>, detail: JobDetail) {
     let (mut cache, job) = (connection.cache(), &detail.job);
     cache.names.register(&job.queue);
-    let (queue, state) = (&*job.queue.id(), backend_state_view(job.state));
+    let (queue, state) = (&*connection.ids.queue(&job.queue), backend_state_view(job.state));
     let may_fail = state == JobState::Failed && detail.may_fail;
     let error = job.error.as_ref().map(text_or_size);
     tree.push(node(qualified_id(queue, &job.id), &job.name, queue, state, error.as_deref()), may_fail, detail.children);

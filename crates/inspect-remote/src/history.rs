@@ -152,14 +152,23 @@ async fn counts_per_minute(
 }
 
 pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
-    let (from, sample) = (query.from, sample(connection, query.queue.as_deref()).await?);
-    let cache = connection.cache();
-    let queue = query.queue.as_ref().map(|name| cache.names.id(name));
+    let (from, queue) = (query.from, query.queue.as_ref().map(|name| connection.cache().names.id(name)));
     let mut hotspots = Hotspots::new(HotspotsQuery { queue, ..query });
-    for job in &sample.jobs {
+    record_finished_jobs(connection, &mut hotspots).await?;
+    let cache = connection.cache();
+    for add in cache.log.since(from.min(cache.now())).filter(|add| is_deduplicated(decision_code(&add.decision))) {
+        if let Some((_, name, kind)) = name_of_add(add) {
+            hotspots.record_duplicate(&add.queue.id(), &name, kind, add.at);
+        }
+    }
+    Ok(hotspots.view())
+}
+
+pub async fn record_finished_jobs(connection: &Connection, hotspots: &mut Hotspots) -> Result<(), ApiError> {
+    for job in &sample(connection, hotspots.query.queue.as_deref()).await?.jobs {
         let error = job.error.as_ref().map(text_or_size);
         hotspots.record_job(&FinishedJob {
-            queue: &job.queue.id(),
+            queue: &connection.ids.queue(&job.queue),
             name: &job.name,
             started_at: job.started_at,
             finished_at: job.finished_at.unwrap_or_default(),
@@ -167,12 +176,7 @@ pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<H
             error: error.as_deref(),
         });
     }
-    for add in cache.log.since(from.min(cache.now())).filter(|add| is_deduplicated(decision_code(&add.decision))) {
-        if let Some((_, name, kind)) = name_of_add(add) {
-            hotspots.record_duplicate(&add.queue.id(), &name, kind, add.at);
-        }
-    }
-    Ok(hotspots.view())
+    Ok(())
 }
 
 fn notes(cache: &Cache, sample: &Sample, uncounted: u64) -> Vec<String> {

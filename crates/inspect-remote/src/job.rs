@@ -1,12 +1,12 @@
 //! The details of one remote job.
 
 use crate::adds::{chip_of, text};
-use crate::cache::Cache;
 use crate::connection::{Connection, locked};
 use crate::edit::data_mark;
-use crate::names;
 use onceover_actions::jobs::refusals;
-use onceover_backend::{Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState};
+use onceover_backend::{
+    Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState, KeyKind,
+};
 use onceover_explain::api::request::JobPart;
 use onceover_explain::api::result::not_found;
 use onceover_explain::api::view::{
@@ -34,6 +34,8 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
         Ok(blocker) => (blocker, None),
         Err(error) => (None, Some(format!("Cannot check whether a child has failed. {}", error.message))),
     };
+    let adds =
+        connection.adds_of(&(detail.job.queue.clone(), detail.job.id.clone(), KeyKind::JobId), JOB_ADDS_MAX).await?;
     let cache = connection.cache();
     let (job, options) = (&detail.job, parsed(&detail.options));
     let mut row = cache.job_row(job, &options);
@@ -41,8 +43,7 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
     let times =
         [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("finished", job.finished_at)];
     let times = times.into_iter().filter_map(|(label, at)| Some(TimeEntry { label: label.to_owned(), at: at? }));
-    let origin =
-        cache.log.before(u64::MAX).find(|(_, add)| add.job.as_ref() == Some(&job.id) && add.queue == job.queue);
+    let origin = adds.first();
     Ok(JobDetail {
         revision: cache.revision,
         now: cache.now(),
@@ -54,12 +55,12 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
         family: family(&detail),
         generation: 0,
         data_mark: data_mark(job),
-        add_seq: origin.map(|(seq, _)| seq),
+        add_seq: origin.map(|(seq, _)| *seq),
         progress: detail.progress.as_ref().and_then(Content::text).filter(|text| *text != "0").map(str::to_owned),
         data: text(&job.data),
         result: detail.result.as_ref().map(text),
         errors: errors(&detail.errors),
-        timeline: cache.timeline(job),
+        timeline: timeline(job, &adds),
         logs: logs(&detail),
         raw: raw(&detail),
         not_loaded: detail
@@ -94,7 +95,7 @@ async fn blocker(connection: &Connection, job: &Job) -> Result<Option<BlockingJo
     let failed = child.map(|BackendJob { job, errors: attempts, .. }| {
         connection.cache().names.register(&job.queue);
         let error = errors(&attempts).into_iter().chain(errors(job.error.as_slice())).next();
-        FailedJob { id: names::job_id(&job.queue, &job.id), name: job.name, error }
+        FailedJob { id: connection.ids.job(&job.queue, &job.id), name: job.name, error }
     });
     Ok(Some(describe(&blocker, failed)))
 }
@@ -291,30 +292,23 @@ fn record(detail: &BackendJob) -> Value {
     })
 }
 
-impl Cache {
-    /// Lists the adds that refer to a job, and its start and finish, in time order.
-    fn timeline(&self, job: &Job) -> Vec<TimelineEntry> {
-        let mut entries = self.add_entries(job);
-        let steps = [("active", job.started_at), (job.state.as_str(), job.finished_at)];
-        let steps = steps.into_iter().filter_map(|(label, at)| {
-            Some(TimelineEntry { at: at?, label: label.to_owned(), text: String::new(), add_seq: None })
-        });
-        entries.extend(steps);
-        entries.sort_by_key(|entry| entry.at);
-        entries
-    }
+/// Lists the adds that refer to a job, and its start and finish, in time order.
+fn timeline(job: &Job, adds: &[(u64, Add)]) -> Vec<TimelineEntry> {
+    let mut entries = adds.iter().rev().map(add_entry).collect::<Vec<_>>();
+    let steps = [("active", job.started_at), (job.state.as_str(), job.finished_at)];
+    let steps = steps.into_iter().filter_map(|(label, at)| {
+        Some(TimelineEntry { at: at?, label: label.to_owned(), text: String::new(), add_seq: None })
+    });
+    entries.extend(steps);
+    entries.sort_by_key(|entry| entry.at);
+    entries
+}
 
-    fn add_entries(&self, job: &Job) -> Vec<TimelineEntry> {
-        let related =
-            self.log.before(u64::MAX).filter(|(_, add)| add.queue == job.queue && add.job.as_ref() == Some(&job.id));
-        let convert = |(seq, add): (u64, &Add)| TimelineEntry {
-            at: add.at,
-            label: chip_label(chip_of(add)).to_owned(),
-            text: logged_remote_sentence(add),
-            add_seq: Some(seq),
-        };
-        let mut entries: Vec<TimelineEntry> = related.take(JOB_ADDS_MAX).map(convert).collect();
-        entries.reverse();
-        entries
+fn add_entry((seq, add): &(u64, Add)) -> TimelineEntry {
+    TimelineEntry {
+        at: add.at,
+        label: chip_label(chip_of(add)).to_owned(),
+        text: logged_remote_sentence(add),
+        add_seq: Some(*seq),
     }
 }

@@ -2,7 +2,6 @@
 
 use crate::cache::Cache;
 use crate::connection::{Connection, locked};
-use crate::names;
 use onceover_backend::{
     Backend, Instant, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages, Queue,
 };
@@ -31,7 +30,7 @@ pub struct Search {
     base_query: JobsQuery,
     started: Instant,
     /// When the last request ran out of time before its page was full.
-    interrupted_at: Option<Instant>,
+    pub interrupted_at: Option<Instant>,
     /// The number of rows in the outdated search that this one replaces.
     previous_rows: usize,
     /// Their data and errors are truncated.
@@ -69,7 +68,7 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
         search.scanned += batch.rows.len() as u64;
         for job in batch.rows {
             cache.names.register(&job.queue);
-            let queue = job.queue.id();
+            let queue = connection.ids.queue(&job.queue);
             let facts = cache.job_facts(&job, &queue);
             match filter.decide(&facts) {
                 Some(true) => {
@@ -257,7 +256,7 @@ impl Cache {
 
     /// Builds a job's row. `options` is null in lists, where they are not loaded.
     pub fn job_row(&self, job: &Job, options: &Value) -> JobRow {
-        let (error, queue) = (job.error.as_ref().map(text_or_size), job.queue.id());
+        let (error, queue) = (job.error.as_ref().map(text_or_size), self.names.ids.queue(&job.queue));
         let facts = JobFacts { error: error.as_deref(), ..self.job_facts(job, &queue) };
         JobRow {
             attempts_max: options
@@ -278,7 +277,7 @@ impl Cache {
         JobKey {
             key: key.to_owned(),
             held: is_owner,
-            holder_id: owner.filter(|_| !is_owner).map(|owner| names::job_id(&job.queue, &owner.id)),
+            holder_id: owner.filter(|_| !is_owner).map(|owner| self.names.ids.job(&job.queue, &owner.id)),
             ttl_ms: owner.filter(|_| is_owner).and_then(ttl_ms),
             expires_at: held.filter(|_| is_owner).and_then(Key::expires_at),
             strategy: owner.filter(|_| is_owner).and_then(strategy),

@@ -2,7 +2,7 @@
 
 use crate::cache::{Cache, CachedKey, FreedKey, KeyName, Stats, generation, key_name, with_current_ttl};
 use crate::connection::Connection;
-use crate::{adds, key_limits, why};
+use crate::{key_limits, why};
 use onceover_actions::keys as actions;
 use onceover_actions::keys::DeferredAdd;
 use onceover_backend::{Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Queue, Verdict};
@@ -62,8 +62,12 @@ pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage
 
 /// Returns a page without contacting the server, and the names of its keys.
 fn cached_page(cache: &Cache, parsed: &ParsedQuery) -> (KeysPage, Vec<KeyName>) {
-    let (rows, undecided) = cache.filtered(parsed);
-    let total = rows.len() as u64;
+    let candidates = cache.index.as_ref().and_then(|index| index.candidates(parsed));
+    let (rows, undecided) = match &candidates {
+        Some(names) => cache.filtered(parsed, names.iter().filter_map(|name| cache.keys.get_key_value(*name))),
+        None => cache.filtered(parsed, cache.keys.iter()),
+    };
+    let total = if candidates.is_some() { cache.keys.len() } else { rows.len() } as u64;
     let (rows, next) = parsed.page.select(rows);
     let counts = cache.counts();
     let page = KeysPage {
@@ -100,6 +104,7 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
     };
     before.iter().for_each(|before| now.inherit(before));
     let (name, diagnosis) = (key_name(&now), why::diagnosis(connection, &now).await?);
+    let last_adds = connection.adds_of(&name, KEY_ADDS_MAX).await?;
     let mut cache = connection.cache();
     cache.insert_key(now.clone());
     let mut row = cache.row(&name).ok_or_else(|| key_not_found(key))?;
@@ -116,7 +121,7 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
         window_note: row.holder.clone(),
         hashed_text: None,
         release: preview(connection, &now, &row),
-        last_adds: adds::of_key(&cache, &name, KEY_ADDS_MAX),
+        last_adds: last_adds.iter().map(|(seq, add)| cache.add_row(*seq, add)).collect(),
         can: connection.can(),
         row,
     })
@@ -160,7 +165,7 @@ fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
 
 fn freed_keys(cache: &Cache) -> Vec<ReleasedKey> {
     let convert = |freed: &FreedKey| ReleasedKey {
-        queue: freed.name.0.id().into_owned(),
+        queue: cache.names.ids.queue(&freed.name.0).into_owned(),
         key: freed.name.1.clone(),
         generation: freed.generation,
         reason: freed.reason.to_owned(),
@@ -187,11 +192,15 @@ impl Cache {
     }
 
     /// Returns the matching keys, unsorted, and the number of keys for which the filter depends on an unknown value.
-    fn filtered(&self, parsed: &ParsedQuery) -> (Vec<(Rank<'_>, &KeyName)>, u64) {
+    fn filtered<'a>(
+        &'a self,
+        parsed: &ParsedQuery,
+        keys: impl Iterator<Item = (&'a KeyName, &'a CachedKey)>,
+    ) -> (Vec<(Rank<'a>, &'a KeyName)>, u64) {
         // Connections have no Warnings tab. Their links to stuck keys use its chip.
         let chip = if parsed.chip == KeysChip::Attention { KeysChip::Stuck } else { parsed.chip };
         let (now, mut rows, mut undecided) = (self.now(), Vec::new(), 0);
-        for (name, held) in &self.keys {
+        for (name, held) in keys {
             let facts = self.key_facts(name, held, now);
             match if facts.is_in(chip) { parsed.filter.decide(&facts) } else { Some(false) } {
                 Some(true) => rows.push((facts.rank(parsed), name)),
@@ -202,7 +211,10 @@ impl Cache {
         (rows, undecided)
     }
 
-    fn counts(&self) -> KeyCounts {
+    pub fn counts(&self) -> KeyCounts {
+        if let Some(index) = &self.index {
+            return index.counts(self.limits.cached.stuck as u64, self.now());
+        }
         let (now, mut counts) = (self.now(), KeyCounts { all: self.keys.len() as u64, ..KeyCounts::default() });
         for facts in self.keys.iter().map(|(name, held)| self.key_facts(name, held, now)) {
             counts.stuck += u64::from(facts.is_in(KeysChip::Stuck));
@@ -217,7 +229,7 @@ impl Cache {
     pub fn matching(&self, parsed: &ParsedQuery, max: usize) -> (Vec<Key>, bool) {
         // Releasing a renewed or blocked key can run a job twice, so a bulk release has to ask for it with the `Stuck` chip.
         let is_selected = |key: &&Key| parsed.chip != KeysChip::Attention || key.verdict() == Verdict::Stray;
-        let (mut rows, _) = self.filtered(parsed);
+        let (mut rows, _) = self.filtered(parsed, self.keys.iter());
         rows.sort_unstable();
         let keys = rows.iter().filter_map(|(_, name)| Some(&self.keys.get(name)?.key));
         let mut keys = keys.filter(|key| key.kind == BackendKind::Key).filter(is_selected);
@@ -228,7 +240,12 @@ impl Cache {
         let (held, stats, now) = (self.keys.get(name)?, self.stats(name), self.now());
         let key = Key { duplicates: stats.duplicates_of(&held.key), ..with_current_ttl(&held.key, now) };
         let row = self.key_facts(name, held, now).row(generation(&key), alert(&key, stats).into_iter().collect());
-        Some(KeyRow { holder: Some(holder(&key)), missing_owner: missing_owner(&key), ..row })
+        Some(KeyRow {
+            holder: Some(holder(&key)),
+            data_differs: stats.data_differs,
+            missing_owner: missing_owner(&key),
+            ..row
+        })
     }
 }
 

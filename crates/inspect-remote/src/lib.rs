@@ -1,12 +1,12 @@
 //! Connections to remote servers, accessed through `onceover-backend`.
 //!
 //! A connection responds to the UI with the same view types as the local broker, mostly from its cache. It has no background
-//! task: the UI drives the polling, so a server that is not being viewed receives no requests.
+//! task: the UI drives the polling, so a server that is not being viewed receives no requests. The local server uses the same type
+//! for each of its Redis databases, and updates it from commits instead (`local`).
 
 mod activity;
 mod adds;
 mod alerts;
-pub mod built_in;
 mod cache;
 mod changes;
 mod compose;
@@ -19,21 +19,24 @@ mod flow;
 mod history;
 mod job;
 mod jobs;
+mod key_index;
 mod key_limits;
 mod keys;
+mod local;
 mod log;
 mod names;
 mod new_job;
 mod omissions;
 mod poller;
-pub mod port_lists;
 mod queues;
 mod release;
 mod replay;
 mod saved;
 mod why;
 
+pub use connection::Connection;
 pub use connections::Connections;
+pub use local::{LocalChanges, LocalCounts, LocalReader};
 pub use names::Names;
 pub use saved::fields::{build_address, parse_address};
 pub use saved::{Editor, Keychain, KeychainFuture};

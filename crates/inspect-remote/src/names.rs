@@ -1,12 +1,31 @@
-//! Resolves the queue names in requests and filters. Rows never depend on this module, because they use [`QueueName::id`].
+//! Resolves the queue names in requests and filters. The IDs in rows never depend on which queues are known.
 
-use onceover_backend::{NameMatch, QueueName, resolve_queue};
+use onceover_backend::{NameMatch, QueueName, QueueSystem, resolve_queue};
 use onceover_explain::rows::values::{Queue as QueueLabel, qualified_id};
-use std::collections::HashMap;
+use std::borrow::Cow;
+use std::collections::{HashMap, HashSet};
 
-/// Returns the ID by which the UI refers to a job.
-pub fn job_id(queue: &QueueName, id: &str) -> String {
-    qualified_id(&queue.id(), id)
+/// Builds the IDs by which the UI refers to queues and jobs. On the local server, they include the system and the database.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Ids(pub Option<QueueSystem>);
+
+impl Ids {
+    pub fn queue(self, queue: &QueueName) -> Cow<'_, str> {
+        match self.0 {
+            Some(system) => system.local_id(queue.id()),
+            None => queue.id(),
+        }
+    }
+
+    pub fn job(self, queue: &QueueName, id: &str) -> String {
+        qualified_id(&self.queue(queue), id)
+    }
+
+    /// Returns the [`QueueName::id`] within a local ID of this database.
+    fn strip(self, text: &str) -> Option<&str> {
+        let (system, id) = QueueSystem::split_local_id(text);
+        (self.0 == Some(system)).then_some(id)
+    }
 }
 
 /// Every queue seen so far. A deleted queue remains, so that the ID in one of its rows cannot resolve to a namesake.
@@ -18,6 +37,9 @@ pub struct Names {
     namesakes: HashMap<String, usize>,
     /// Whether the server's queues have all been listed once.
     pub is_complete: bool,
+    pub ids: Ids,
+    /// On the local server, the names that belong to bunqueue queues.
+    pub bunqueue_names: HashSet<String>,
 }
 
 impl Names {
@@ -31,6 +53,9 @@ impl Names {
 
     /// Returns the one queue that the text refers to, or `None` if only the backend can decide that.
     pub fn find(&self, text: &str) -> Option<&QueueName> {
+        if let Some(id) = self.ids.strip(text) {
+            return self.queues.get(id).map(|(queue, _)| queue);
+        }
         if let Some((queue, _)) = self.queues.get(text) {
             return Some(queue);
         }
@@ -42,16 +67,22 @@ impl Names {
 
     /// Returns the qualified name to pass to the backend. An unknown name is returned unchanged.
     pub fn qualified(&self, text: &str) -> String {
+        if let Some(id) = self.ids.strip(text) {
+            return QueueName::from_redis_id(id).to_string();
+        }
         self.find(text).map_or_else(|| text.to_owned(), ToString::to_string)
     }
 
     /// Returns the queue's ID. An unknown name is returned unchanged.
     pub fn id(&self, text: &str) -> String {
-        self.find(text).map_or_else(|| text.to_owned(), |queue| queue.id().into_owned())
+        self.find(text).map_or_else(|| text.to_owned(), |queue| self.ids.queue(queue).into_owned())
     }
 
     /// Returns a queue's ID, and the other name that selects it in a filter. That is never another queue's ID.
     pub fn label<'a>(&'a self, queue: &'a QueueName, id: &'a str) -> QueueLabel<'a> {
+        if self.ids.0.is_some() {
+            return QueueLabel::local(id, |name| self.bunqueue_names.contains(name));
+        }
         let name = match self.queues.get(&queue.name) {
             None => &queue.name,
             Some((owner, qualified)) if owner == queue && self.has_namesakes(queue) => qualified,

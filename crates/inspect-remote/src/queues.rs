@@ -2,6 +2,7 @@
 
 use crate::cache::Cache;
 use crate::connection::Connection;
+use crate::names::Ids;
 use onceover_backend::{
     Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState, Throttle,
 };
@@ -17,7 +18,6 @@ use onceover_explain::text::content::incomplete_note;
 use onceover_explain::text::queue::{STRANDED_LABEL, lacks_workers, stop_cause, throttle_label, throttle_sentence};
 use onceover_explain::text::schedule::describe;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 /// Schedules that are read per request.
 const SCHEDULES_MAX: usize = 10_000;
@@ -25,10 +25,7 @@ const SCHEDULES_MAX: usize = 10_000;
 /// Returns all cached queues, sorted by name.
 pub fn view(connection: &Connection) -> QueuesView {
     let cache = connection.cache();
-    let mut keys: BTreeMap<_, u64> = BTreeMap::new();
-    for (queue, ..) in cache.keys.keys() {
-        *keys.entry(queue).or_default() += 1;
-    }
+    let keys = cache.keys_per_queue();
     let capabilities = connection.backend.capabilities();
     let row = |queue: &Queue| QueueRow {
         can: action_statuses(&capabilities, queue),
@@ -55,7 +52,8 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     };
     let rate = queue.limits.rate.map(|rate| RateLimit { max: rate.max, duration_ms: rate.duration_ms });
     QueueRow {
-        name: queue.name.id().into_owned(),
+        name: cache.names.ids.queue(&queue.name).into_owned(),
+        library: cache.libraries.get(&queue.name).map(|system| system.name().to_owned()),
         waiting,
         active: jobs_in(JobState::Active),
         delayed: jobs_in(JobState::Delayed),
@@ -118,7 +116,7 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
     // A server need not list a queue that has a schedule but no jobs yet.
     schedules.iter().for_each(|schedule| cache.names.register(&schedule.queue));
     let all = schedules.len() as u64;
-    let mut rows: Vec<ScheduleRow> = schedules.iter().map(schedule_row).collect();
+    let mut rows: Vec<ScheduleRow> = schedules.iter().map(|schedule| schedule_row(connection.ids, schedule)).collect();
     rows.retain(|row| word.is_in(row.name.as_bytes()) || word.is_in(row.queue.as_bytes()));
     match query.sort {
         SchedulesSort::Name => rows.sort_by(|a, b| a.name.cmp(&b.name)),
@@ -145,7 +143,7 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
 }
 
 /// Reads all schedules, unless no queue has changed since the last time.
-async fn read_schedules(connection: &Connection) -> Result<(Vec<Schedule>, Vec<Omission>), ApiError> {
+pub async fn read_schedules(connection: &Connection) -> Result<(Vec<Schedule>, Vec<Omission>), ApiError> {
     {
         let activity = &connection.cache().activity;
         if let Some((_, schedules, omissions)) =
@@ -170,11 +168,11 @@ async fn read_schedules(connection: &Connection) -> Result<(Vec<Schedule>, Vec<O
     Ok((schedules, omissions))
 }
 
-fn schedule_row(schedule: &Schedule) -> ScheduleRow {
+fn schedule_row(ids: Ids, schedule: &Schedule) -> ScheduleRow {
     let every = schedule.every_ms.and_then(|every| i64::try_from(every).ok());
     ScheduleRow {
         name: schedule.id.clone(),
-        queue: schedule.queue.id().into_owned(),
+        queue: ids.queue(&schedule.queue).into_owned(),
         job_name: schedule.name.clone().unwrap_or_default(),
         pattern: schedule.pattern.clone(),
         words: every.map_or_else(String::new, |every| describe(&Timing::Every(Millis(every)))),

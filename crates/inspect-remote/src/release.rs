@@ -4,6 +4,7 @@ use crate::cache::{Cache, generation, key_name, name_of_add};
 use crate::changes::require_write_access;
 use crate::connection::Connection;
 use crate::keys::parse_query;
+use crate::names::Ids;
 use onceover_actions::keys::{DeferredAdd, can_restore};
 use onceover_actions::{Report, SkipReason, keys as actions};
 use onceover_backend::{JobState, Key, KeyKind, Verdict};
@@ -40,7 +41,11 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
             protected = keys.extract_if(.., |key| loses_deferred_add(key)).count() as u64;
             let refs = keys
                 .iter()
-                .map(|key| KeyRef { owner_state: Some(owner_state(key)), seen_ttl: seen_ttl(key), ..reference(key) })
+                .map(|key| KeyRef {
+                    owner_state: Some(owner_state(key)),
+                    seen_ttl: seen_ttl(key),
+                    ..reference(connection.ids, key)
+                })
                 .collect();
             (keys, refs, more)
         }
@@ -75,9 +80,9 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
     })
 }
 
-fn reference(key: &Key) -> KeyRef {
+fn reference(ids: Ids, key: &Key) -> KeyRef {
     KeyRef {
-        queue: key.queue.id().into_owned(),
+        queue: ids.queue(&key.queue).into_owned(),
         key: key.key.clone(),
         owner_id: key.owner.as_ref().map_or_else(String::new, |owner| owner.id.clone()),
         generation: generation(key),
@@ -208,7 +213,7 @@ pub async fn release_many(
     let has_failed = report.has_failed() || (report.applied.is_empty() && !skipped.is_empty());
     let result = if has_failed { refused(RefusalCode::Changed, message) } else { done(message) };
     let undoable = report.applied.iter().filter(|key| can_restore(&connection.backend, key));
-    let undo: Vec<KeyRef> = undoable.map(reference).collect();
+    let undo: Vec<KeyRef> = undoable.map(|key| reference(connection.ids, key)).collect();
     let undo = (!undo.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: undo })));
     skipped.truncate(SKIPPED_ROWS_MAX);
     Ok(ActionResult { ending: Some(report.ending(!skipped.is_empty())), left_alone: skipped, undo, ..result })
@@ -239,8 +244,8 @@ async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key
     refresh(connection, outdated(&report)).await;
     let cache = connection.cache();
     skipped.extend(report.skipped.iter().map(|(key, reason)| match reason {
-        SkipReason::Stale => stale(&cache, &reference(key)),
-        SkipReason::Refused(reason) => skipped_row(&reference(key), reason.clone()),
+        SkipReason::Stale => stale(&cache, &reference(connection.ids, key)),
+        SkipReason::Refused(reason) => skipped_row(&reference(connection.ids, key), reason.clone()),
     }));
     Ok((report, skipped))
 }
@@ -274,7 +279,7 @@ pub async fn restore(connection: &Connection, refs: Vec<KeyRef>) -> Result<Actio
     changed.extend(report.unknown.iter().map(|(key, _)| key.clone()));
     refresh(connection, changed).await;
     for (key, reason) in &report.skipped {
-        skipped.push(skipped_row(&reference(key), actions::restore_skip_message(key, reason)));
+        skipped.push(skipped_row(&reference(connection.ids, key), actions::restore_skip_message(key, reason)));
     }
     let error = report.error.as_ref().map(|error| error.message.as_str());
     let message = match &skipped[..] {

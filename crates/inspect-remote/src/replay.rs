@@ -4,12 +4,11 @@ use crate::changes::failed_change;
 use crate::compose::{Prediction, blocking_key, predict};
 use crate::connection::Connection;
 use crate::job::read;
-use crate::names;
 use onceover_actions::adds;
 use onceover_activity::Ending;
 use onceover_backend::{self as backend, Backend, Capability, JobState, ReplaySource};
 use onceover_explain::api::request::{JobSelection, ReplayJob};
-use onceover_explain::api::result::{add_not_found, bad_request, done, refused};
+use onceover_explain::api::result::{bad_request, done, refused};
 use onceover_explain::api::view::{
     Action, ActionResult, ApiError, ApiErrorCode, JobCounts, JobsPreview, RefusalCode, ReplayPrediction,
 };
@@ -56,8 +55,7 @@ pub async fn preview(
 
 /// Returns a recorded add as it was sent. If the server recorded only a part of it, the rest comes from the job `id`.
 async fn source_of_add(connection: &Connection, seq: u64, id: &str) -> Result<ReplaySource, ApiError> {
-    let (backend, add) = (&connection.backend, connection.cache().log.get(seq).cloned());
-    let add = add.ok_or_else(|| add_not_found(seq))?;
+    let (backend, add) = (&connection.backend, connection.logged_add(seq).await?);
     if let Some(recorded) = backend.load_add(&add).await?.filter(|add| add.links.is_some()) {
         return Ok(ReplaySource::Add(Box::new(recorded)));
     }
@@ -77,7 +75,7 @@ async fn predict_replay(connection: &Connection, plan: &backend::ReplayJob) -> R
         let why = "This add will be deferred until the job that holds the key finishes.".to_owned();
         return Ok(ReplayPrediction { why, is_duplicate: false, blocking_key: None });
     }
-    let blocking_key = held.and_then(|(key, system)| blocking_key(&add, &key, system));
+    let blocking_key = held.and_then(|(key, system)| blocking_key(connection.ids, &add, &key, system));
     Ok(ReplayPrediction { why, is_duplicate: decision.is_some_and(is_deduplicated), blocking_key })
 }
 
@@ -112,7 +110,7 @@ pub async fn apply(
         Err(error) => return failed_change(error),
     };
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
-    let job_id = Some(names::job_id(&queue, &report.result.job));
+    let job_id = Some(connection.ids.job(&queue, &report.result.job));
     let result =
         if report.is_created { done(report.message) } else { refused(RefusalCode::NotPossible, report.message) };
     Ok(ActionResult { job_id, ending, ..result })

@@ -121,7 +121,7 @@ struct Fixture {
 
 impl Fixture {
     fn new(broker: Stepped) -> Fixture {
-        let inspector = Inspector::new(broker.handle());
+        let inspector = Inspector::new(onceover_inspect::LocalServer::new(broker.handle()));
         Fixture { broker, inspector }
     }
 

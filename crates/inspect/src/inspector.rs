@@ -13,6 +13,7 @@ use crate::jobs::plan::LocalPlans;
 use crate::keys::health::HealthCache;
 use crate::keys::{self, alert_groups, bulk, release};
 use crate::query::core_access::read_core;
+use crate::server::LocalServer;
 use crate::{adds, jobs, whatif};
 use onceover_activity::{ActivityLog, Recording, Server};
 use onceover_backend::{Error, Instant, QueueName};
@@ -25,7 +26,7 @@ use onceover_explain::api::request::{
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use onceover_explain::query::filter::exact_key_filter;
-use onceover_inspect_remote::{Connections, Editor, build_address, built_in, parse_address};
+use onceover_inspect_remote::{Connections, Editor, build_address, parse_address};
 use onceover_playground as playground;
 use onceover_playground::Playgrounds;
 use serde_json::Value;
@@ -46,15 +47,15 @@ pub struct Inspector {
 
 #[derive(Clone)]
 enum Source {
-    Broker(BrokerHandle),
+    Running(LocalServer),
     Closed(Box<StartupFailure>),
 }
 
 impl Inspector {
     /// Creates an inspector for a broker, which need not be listening yet.
     #[must_use]
-    pub fn new(broker: BrokerHandle) -> Inspector {
-        Inspector::from_source(Source::Broker(broker))
+    pub fn new(server: LocalServer) -> Inspector {
+        Inspector::from_source(Source::Running(server))
     }
 
     /// Creates an inspector for a broker that failed to start. The overview has the reason, and other requests fail with `NotRunning`.
@@ -65,7 +66,7 @@ impl Inspector {
 
     fn from_source(source: Source) -> Inspector {
         let database = match &source {
-            Source::Broker(broker) => broker.data_file(),
+            Source::Running(server) => server.broker().data_file(),
             Source::Closed(closed) => PathBuf::from(&closed.data_file),
         };
         let alerts = Alerts::default();
@@ -132,8 +133,8 @@ impl Inspector {
     /// Starts checking for alerts, even while no UI is open. `announce` is called for each new alert and must not block.
     #[must_use]
     pub fn with_alerts(self, announce: Notifier) -> Inspector {
-        if let Source::Broker(broker) = &self.source {
-            self.alerts.watch(broker, &self.health, announce);
+        if let Source::Running(server) = &self.source {
+            self.alerts.watch(server, &self.health, announce);
         }
         self
     }
@@ -182,7 +183,7 @@ impl Inspector {
     #[must_use]
     pub fn changed(&self, revision: u64) -> Changed {
         let now = match &self.source {
-            Source::Broker(broker) => broker.now().0,
+            Source::Running(server) => server.broker().now().0,
             Source::Closed(closed) => closed.at,
         };
         Changed { revision, now }
@@ -194,7 +195,7 @@ impl Inspector {
         // A script may send an address with its password. One that is invalid cannot be open.
         let server = match at {
             Some(address) => Server::remote(ServerUrl::parse(address).ok()?),
-            None => self.local_server(),
+            None => self.logged_server(),
         };
         let recording = self.activity.record(server, change);
         if let Some(connection) = at.and_then(|address| self.connections.get(address).ok()) {
@@ -204,15 +205,15 @@ impl Inspector {
         Some(recording)
     }
 
-    fn local_server(&self) -> Server {
+    fn logged_server(&self) -> Server {
         match &self.source {
-            Source::Broker(broker) => Server::local(&broker.data_file()),
+            Source::Running(server) => Server::local(&server.broker().data_file()),
             Source::Closed(closed) => Server::local(closed.data_file.as_ref()),
         }
     }
 
     fn read_activity(&self, at: Option<&str>, request: ActivityRequest) -> Result<Reply, ApiError> {
-        let viewer = Viewer { at, local: self.local_server(), is_read_only: self.settings.read_only() };
+        let viewer = Viewer { at, local: self.logged_server(), is_read_only: self.settings.read_only() };
         activity::respond(&self.activity, &viewer, request)
     }
 
@@ -247,7 +248,6 @@ impl Inspector {
         let mut reply = connection.handle(request, plan).await?;
         if let Reply::Overview(overview) = &mut reply {
             overview.read_only |= read_only;
-            built_in::add_warning(self.connections.redis_port(), address, overview);
         }
         Ok(reply)
     }
@@ -260,6 +260,7 @@ impl Inspector {
             Request::BrokerQuery(query) => return self.query_broker(query).await,
             Request::QueueAction(action) => self.change_queues(action, plan).await?,
             Request::BrokerAction(action) => self.change_broker(action, plan).await?,
+            Request::Connection(ConnectionRequest::ReplayJob(job)) => self.replay_job(job, plan).await?,
             Request::Connection(_) => return Err(error(ApiErrorCode::BadRequest, "at: must be a server address")),
         };
         self.alerts.invalidate();
@@ -291,7 +292,8 @@ impl Inspector {
         })
     }
 
-    async fn query_queues(&self, query: QueueQuery) -> Result<Reply, ApiError> {
+    /// Answers for bunqueue's queues. The add log, the overview, the history and the alerts cover all queues.
+    pub(crate) async fn query_core(&self, query: QueueQuery) -> Result<Reply, ApiError> {
         let broker = self.broker();
         Ok(match query {
             QueueQuery::Overview => Reply::Overview(Box::new(self.overview().await)),
@@ -328,10 +330,10 @@ impl Inspector {
             QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
             QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
             QueueQuery::History(query) => {
-                Reply::History(Box::new(self.alerts.history(broker?, &self.health, query).await?))
+                Reply::History(Box::new(self.alerts.history(self.local_server()?, &self.health, query).await?))
             }
-            QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts.view(broker?, &self.health).await?)),
-            QueueQuery::Hotspots(query) => Reply::Hotspots(hotspots::view(broker?, query).await?),
+            QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts.view(self.local_server()?, &self.health).await?)),
+            QueueQuery::Hotspots(query) => Reply::Hotspots(hotspots::view(self.local_server()?, query).await?),
         })
     }
 
@@ -348,15 +350,15 @@ impl Inspector {
             BrokerQuery::RulePreview(rule) => Reply::RulePreview(rules::preview(broker, rule).await?),
             BrokerQuery::Groups(queue) => Reply::Groups(queue_limits::view(broker, queue).await?),
             BrokerQuery::Clients => {
-                let read_only = self.settings.read_only();
-                Reply::Clients(read_core(broker, move |core| clients::view(core, read_only)).await?)
+                let (read_only, redis) = (self.settings.read_only(), self.local_server()?.redis_clients().await);
+                Reply::Clients(read_core(broker, move |core| clients::view(core, &redis, read_only)).await?)
             }
             BrokerQuery::Webhooks => Reply::Webhooks(webhooks::view(broker, self.settings.read_only()).await?),
             BrokerQuery::Settings => Reply::Settings(Box::new(settings::view(broker, &self.settings).await?)),
         })
     }
 
-    async fn change_queues(&self, action: QueueAction, plan: Option<&str>) -> Outcome {
+    pub(crate) async fn change_core(&self, action: QueueAction, plan: Option<&str>) -> Outcome {
         let (broker, plans) = (self.writable_broker()?, &self.plans);
         match action {
             QueueAction::ReleaseKey(key) => keys::actions::release(broker, key).await,
@@ -373,9 +375,11 @@ impl Inspector {
             QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new, plan).await,
             QueueAction::CleanQueue(request) => clean::clean(broker, plans, plan, request).await,
             QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, plans, plan, action, jobs).await,
-            QueueAction::MuteAlert { cause, muted } => self.alerts.mute_cause(broker, &self.health, cause, muted).await,
+            QueueAction::MuteAlert { cause, muted } => {
+                self.alerts.mute_cause(self.local_server()?, &self.health, cause, muted).await
+            }
             QueueAction::MuteQueue { queue, muted, for_ms } => {
-                self.alerts.mute_queue(broker, &self.health, (queue, muted, for_ms)).await
+                self.alerts.mute_queue(self.local_server()?, &self.health, (queue, muted, for_ms)).await
             }
         }
     }
@@ -389,10 +393,7 @@ impl Inspector {
         }
         match action {
             BrokerAction::ChangeSetting { change } => {
-                if matches!(change, SettingChange::RedisPort { on: false } | SettingChange::Tokens { .. }) {
-                    built_in::disconnect(&self.connections);
-                }
-                settings::change(broker, &self.settings, self.connections.redis_port(), change).await
+                settings::change(self.local_server()?, &self.settings, change).await
             }
             BrokerAction::SetKeyWindow(window) => keys::actions::set_ttl(broker, window).await,
             BrokerAction::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
@@ -417,19 +418,25 @@ impl Inspector {
             BrokerAction::UsePort { port } => admin::listen::use_port(broker, port).await,
             BrokerAction::RetryPort => admin::listen::retry_port(broker).await,
             BrokerAction::SkipAhead { ms } => {
-                admin::ephemeral::skip_ahead(broker, self.connections.redis_port(), ms).await
+                admin::ephemeral::skip_ahead(broker, self.local_server()?.redis(), ms).await
             }
         }
     }
 
     fn broker(&self) -> Result<&BrokerHandle, ApiError> {
+        self.local_server().map(LocalServer::broker)
+    }
+
+    /// # Errors
+    /// The broker failed to start.
+    pub fn local_server(&self) -> Result<&LocalServer, ApiError> {
         match &self.source {
-            Source::Broker(broker) => Ok(broker),
+            Source::Running(server) => Ok(server),
             Source::Closed(closed) => Err(error(ApiErrorCode::NotRunning, &closed.message)),
         }
     }
 
-    fn writable_broker(&self) -> Result<&BrokerHandle, ApiError> {
+    pub(crate) fn writable_broker(&self) -> Result<&BrokerHandle, ApiError> {
         let broker = self.broker()?;
         match self.settings.read_only() {
             true => Err(error(ApiErrorCode::ReadOnly, "Cannot make changes in read-only mode.")),
@@ -438,18 +445,19 @@ impl Inspector {
     }
 
     async fn overview(&self) -> Overview {
-        let broker = match &self.source {
-            Source::Broker(broker) => broker,
+        let (server, broker) = match &self.source {
+            Source::Running(server) => (server, server.broker()),
             Source::Closed(closed) => return overview::from_startup_failure(closed),
         };
         // If the core has stopped, the overview reports why.
         let health = self.health.get(broker).await.ok();
-        let (alerts, alarms) = self.alerts.summary(broker, &self.health).await;
-        let found = broker.view(move |core| overview::from_core(core, health.as_deref())).await;
+        let (alerts, alarms) = self.alerts.summary(server, &self.health).await;
+        let clients = server.redis_clients().await;
+        let found = broker.view(move |core| overview::from_core(core, health.as_deref(), &clients)).await;
         let found =
             found.map_or_else(|_| overview::from_stopped_broker(broker), |found| overview::with_handle(found, broker));
-        let (http_url, redis) = (self.settings.http_url(), built_in::view(self.connections.redis_port()));
-        Overview { read_only: self.settings.read_only(), http_url, redis, alarms, alerts, ..found }
+        let found = overview::with_redis(found, server).await;
+        Overview { read_only: self.settings.read_only(), http_url: self.settings.http_url(), alarms, alerts, ..found }
     }
 }
 

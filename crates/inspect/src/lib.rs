@@ -12,7 +12,10 @@ mod history;
 mod inspector;
 mod jobs;
 mod keys;
+mod local_changes;
+mod local_queries;
 mod query;
+mod server;
 mod whatif;
 mod why;
 
@@ -24,6 +27,8 @@ pub use crate::alerts::local_keys::stuck_keys;
 pub use crate::inspector::Inspector;
 pub use crate::jobs::row::page as search_jobs;
 pub use crate::query::local_key::are_stuck;
+pub use crate::server::LocalServer;
+pub use crate::server::redis_lists::RedisLists;
 pub use crate::why::ask_broker;
 pub use onceover_inspect_remote::Names;
 

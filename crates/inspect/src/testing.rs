@@ -86,7 +86,7 @@ impl TestBroker {
         let folder = onceover_broker::temporary_folder();
         let defaults = BrokerConfig::new(DataLocation::Folder(folder.clone()));
         let broker = Broker::open(BrokerConfig { port: 0, time: TimeSource::Fixed(NOW), ..defaults }).unwrap();
-        let inspector = Inspector::new(broker.handle());
+        let inspector = Inspector::new(crate::LocalServer::new(broker.handle()));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         TestBroker { broker: Some(broker), inspector, folder, runtime }
     }

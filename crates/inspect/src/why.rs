@@ -129,6 +129,7 @@ fn recent_adds(core: &CoreView<'_>, queue: &str, text: &str) -> RecentAdds {
 fn logged_add(entry: &AddEntry, queue: &str, code: &str) -> Add {
     let explanation = match &entry.add {
         LoggedAdd::Decided(record) => logged_sentence(record),
+        LoggedAdd::Scripted(add) => return add.to_add(entry),
         LoggedAdd::Invalid(refused) => visible(&refused.text),
     };
     Add {

@@ -1,6 +1,7 @@
 //! The databases, with their expirations, memory use and observed keys.
 
 use crate::change::{Change, Journal, KeyId, KeyRow, Kind};
+use crate::changed_names::ChangedNames;
 use crate::context::{Context, Wait};
 use crate::types::{Map, StreamId, Value};
 use crate::undo::{KeyStep, UndoLog};
@@ -52,6 +53,8 @@ pub(crate) struct Database {
     pub(crate) keys: Map<Entry>,
     expiring: usize,
     observed: HashMap<Bytes, Observed>,
+    /// See [`Keyspace::take_changed_names`].
+    changed: ChangedNames,
 }
 
 #[derive(Default)]
@@ -188,9 +191,15 @@ impl Keyspace {
         std::mem::take(&mut self.touched)
     }
 
+    /// Returns the keys that may have changed since the last call. Returns `None` at first, and if there were too many to list.
+    pub fn take_changed_names(&mut self, db: u8) -> Option<Vec<Bytes>> {
+        self.databases[usize::from(db)].changed.take()
+    }
+
     /// Notes that a key has changed.
     pub(crate) fn touch(&mut self, db: u8, name: &[u8]) {
         self.has_writes = true;
+        self.databases[usize::from(db)].changed.insert(name);
         if let Some((name, observed)) = self.databases[usize::from(db)].observed.get_key_value_mut(name) {
             observed.version += 1;
             if !std::mem::replace(&mut observed.is_listed, true) {

@@ -4,6 +4,7 @@
 //! report. A command takes time in proportion to the size of a collection only if it does in Redis.
 
 mod change;
+mod changed_names;
 mod commands;
 mod context;
 mod glob;

@@ -5,14 +5,35 @@ use crate::output::Output;
 use crate::recovery::Request;
 use crate::resp::{Encoder, Parser, Protocol};
 use hashbrown::HashMap;
+use onceover_broker::Rate;
+use onceover_broker::common::client::Client as Identity;
 use onceover_keyspace::{Bytes, Wait};
 use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 
 pub type ClientId = u64;
+
+/// The port that a client has connected to.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Entrance {
+    #[default]
+    Broker,
+    /// The port of `--redis-port`.
+    Extra,
+    /// The port through which this process reads and changes the queues. It accepts only this password.
+    Internal(Arc<str>),
+}
 
 #[derive(Default)]
 pub(crate) struct Client {
     pub(crate) address: String,
+    pub(crate) entrance: Entrance,
+    /// `None` for an internal connection.
+    pub(crate) identity: Option<Arc<Identity>>,
+    pub(crate) commands: u64,
+    pub(crate) rate: Rate,
+    pub(crate) errors: u64,
+    pub(crate) has_added: bool,
     pub(crate) name: String,
     pub(crate) library_name: String,
     pub(crate) library_version: String,
@@ -22,7 +43,7 @@ pub(crate) struct Client {
     pub(crate) db: u8,
     pub(crate) protocol: Protocol,
     pub(crate) is_authenticated: bool,
-    /// The client has read the add log.
+    /// The client is Onceover itself, in this process or another.
     pub(crate) is_inspector: bool,
     /// No further request runs. The connection closes when its output is sent.
     pub(crate) is_closing: bool,
@@ -87,6 +108,10 @@ pub(crate) fn item_bytes(item: &[u8]) -> usize {
 }
 
 impl Client {
+    pub(crate) fn is_internal(&self) -> bool {
+        matches!(self.entrance, Entrance::Internal(_))
+    }
+
     pub(crate) fn encoder(&mut self, bytes_max: usize) -> Encoder<'_> {
         Encoder { output: &mut self.output.bytes, protocol: self.protocol, bytes_max }
     }

@@ -1,21 +1,29 @@
 //! What the server needs from the program that runs it: a clock, tokens and storage.
 
-use onceover_keyspace::Change;
-use std::collections::BTreeSet;
+use crate::recorder::PageRequest;
+use onceover_broker::common::client::Client;
+use onceover_broker::observe::scripted::ScriptEvent;
+use onceover_keyspace::{Change, Reply};
+use std::net::SocketAddr;
+use std::sync::Arc;
 use tokio::sync::watch;
 
 /// Changes whenever the stored data is replaced, as by a restore or a reset.
 pub type DataVersion = u64;
 
-/// What clients have done that the UI reports.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Usage {
-    /// The connected clients, apart from those of Onceover that follow the add log.
-    pub clients: usize,
-    /// The databases that have received an add since the data was loaded.
-    pub databases: BTreeSet<u8>,
-    /// The unsupported commands that clients have sent.
-    pub unsupported: BTreeSet<String>,
+/// The part of the host that shows what clients do.
+pub trait Observer {
+    /// Receives notice of a change that no commit announces, such as a new client.
+    fn changed(&self) {}
+
+    fn identify(&self, _peer: SocketAddr, _local: SocketAddr) -> Option<Arc<Client>> {
+        None
+    }
+
+    /// Returns a page of the add log, unless there is no log.
+    fn read_adds(&self, _request: PageRequest) -> Option<Reply> {
+        None
+    }
 }
 
 #[derive(Debug)]
@@ -26,7 +34,7 @@ pub struct CommitError {
 }
 
 /// Errors are messages for clients and the log.
-pub trait Host: Send + 'static {
+pub trait Host: Observer + Send + 'static {
     /// Returns the time at which keys expire, in milliseconds since 1970. Timeouts of blocking commands use real time instead.
     fn now(&self) -> i64;
 
@@ -39,14 +47,16 @@ pub trait Host: Send + 'static {
     /// Returns whether a client with this password, or with none, may send commands.
     fn lets_in(&self, password: Option<&str>) -> bool;
 
-    /// Receives the usage after each change.
-    fn report(&self, _usage: &Usage) {}
-
     fn data_version(&self) -> watch::Receiver<DataVersion>;
 
     /// Returns all rows, in the order that [`onceover_keyspace::Keyspace::load`] needs.
     fn load(&self) -> impl Future<Output = Result<(DataVersion, Vec<Change>), String>>;
 
-    /// Stores all changes or none. Must fail if the data no longer has the version that was loaded.
-    fn commit(&self, version: DataVersion, changes: Vec<Change>) -> impl Future<Output = Result<(), CommitError>>;
+    /// Stores all changes and logs the events, or does neither. Must fail if the data no longer has the version that was loaded.
+    fn commit(
+        &self,
+        version: DataVersion,
+        changes: Vec<Change>,
+        events: Vec<ScriptEvent>,
+    ) -> impl Future<Output = Result<(), CommitError>>;
 }

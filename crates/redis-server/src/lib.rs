@@ -1,6 +1,6 @@
 //! A Redis-compatible server for developing and testing BullMQ programs.
 //!
-//! [`Server`] turns the bytes of clients into replies and changed rows, without any I/O. [`Listener`] runs it on a thread with
+//! [`Server`] turns the bytes of clients into replies and changed rows, without any I/O. [`RedisService`] runs it on a thread with
 //! sockets, and gives the rows to a [`Host`] to commit. No reply or message leaves before every earlier change is committed.
 
 mod blocking;
@@ -11,20 +11,24 @@ mod limits;
 mod listener;
 mod output;
 mod port;
+mod queue_index;
 mod recorder;
 mod recovery;
+mod report;
 pub mod resp;
 mod server;
+mod service;
 mod socket;
 mod state;
 mod testing;
 
-pub use crate::client::ClientId;
-pub use crate::host::{CommitError, DataVersion, Host, Usage};
+pub use crate::client::{ClientId, Entrance};
+pub use crate::host::{CommitError, DataVersion, Host};
 pub use crate::limits::Limits;
-pub use crate::listener::{Listener, StartError};
-pub use crate::port::{PortStatus, RedisPort};
+pub use crate::listener::StartError;
+pub use crate::report::{ClientReport, DatabaseReport, Report};
 pub use crate::server::{Progress, Server};
+pub use crate::service::{RedisService, RedisStatus};
 pub use crate::testing::RedisWorkload;
 
 #[cfg(test)]

@@ -1,17 +1,19 @@
 //! The server's thread: accepts connections, commits changes, and reloads the data when it is replaced.
 
+use crate::port::{Acceptor, OpenPort};
 use crate::socket::{self, Shared};
-use crate::{CommitError, Host, Limits, Server};
+use crate::{CommitError, Entrance, Host, Limits, Server};
+use onceover_broker::RedisConnection;
 use onceover_broker::common::limits::LOCK_TIMEOUT;
 use onceover_keyspace::{Error, Keyspace};
 use std::cell::{Cell, RefCell};
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
+use std::net::{IpAddr, TcpListener};
 use std::rc::Rc;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
-use tokio::net::TcpListener;
+use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{Notify, oneshot};
 use tokio::task::{LocalSet, spawn_local};
@@ -20,8 +22,7 @@ use tokio::time::{Instant, sleep};
 /// Lua's compiler and deeply nested values need more than the default in an unoptimized build.
 const STACK_BYTES: usize = 16 << 20;
 /// The pause after a failed commit or accept, so that a full disk does not cause constant retries.
-const AFTER_FAILURE: Duration = Duration::from_millis(200);
-const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
+pub(crate) const AFTER_FAILURE: Duration = Duration::from_millis(200);
 const LOAD_RETRY: Duration = Duration::from_secs(5);
 /// How long clients may take to read their last replies when the server stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -40,25 +41,27 @@ pub enum StartError {
 
 type Request = Box<dyn FnOnce(&mut Server) + Send>;
 
+enum Incoming {
+    Port(Acceptor),
+    Connection(RedisConnection),
+}
+
 /// A running server. Dropping it commits what has run, and blocks until its connections are closed.
-pub struct Listener {
-    address: SocketAddr,
+pub(crate) struct Listener {
+    incoming: UnboundedSender<Incoming>,
     /// The thread stops when the sender is dropped.
     running: Option<(UnboundedSender<Request>, JoinHandle<()>)>,
 }
 
 impl Listener {
-    /// Listens on loopback and on `ip`, and blocks until the data is loaded. Port 0 selects any free port.
-    ///
-    /// # Errors
-    /// The port is in use, or the data cannot be loaded.
-    pub fn start(ip: Option<IpAddr>, port: u16, host: impl Host, limits: Limits) -> Result<Listener, StartError> {
-        let sockets = bind(ip, port)?;
-        let address = (Ipv4Addr::LOCALHOST, sockets[0].local_addr()?.port()).into();
+    /// Blocks until the data is loaded.
+    pub(crate) fn start(host: impl Host, limits: Limits) -> Result<Listener, StartError> {
+        let (incoming, arrivals) = unbounded_channel();
         let ((ready, started), (sender, requests)) = (mpsc::channel(), unbounded_channel());
         let run = move || {
             let serve = async {
-                let shared = open(host, limits, sockets).await?;
+                let shared = open(host, limits).await?;
+                spawn_local(admit(Rc::clone(&shared), arrivals));
                 let _ = ready.send(Ok(()));
                 commit_until_stopped(&shared, requests).await;
                 close(&shared).await;
@@ -71,14 +74,20 @@ impl Listener {
             let _ = ready.send(result);
         };
         let thread = thread::Builder::new().name("onceover-redis".to_owned()).stack_size(STACK_BYTES).spawn(run)?;
-        let listener = Listener { address, running: Some((sender, thread)) };
+        let listener = Listener { incoming, running: Some((sender, thread)) };
         started.recv().map_err(io::Error::other)?.map(|()| listener)
     }
 
-    /// Returns the loopback address.
-    #[must_use]
-    pub fn address(&self) -> SocketAddr {
-        self.address
+    pub(crate) fn listen(&self, sockets: Vec<TcpListener>, entrance: &Entrance) -> io::Result<OpenPort> {
+        let (port, acceptors) = OpenPort::new(sockets, entrance)?;
+        // If the server has stopped, the sockets are closed.
+        acceptors.into_iter().for_each(|acceptor| _ = self.incoming.send(Incoming::Port(acceptor)));
+        Ok(port)
+    }
+
+    pub(crate) fn serve(&self, connection: RedisConnection) {
+        // If the server has stopped, the connection is closed.
+        let _ = self.incoming.send(Incoming::Connection(connection));
     }
 
     /// Runs a request on the server's thread, after the server has followed any earlier reset or clock step.
@@ -105,34 +114,7 @@ impl Drop for Listener {
     }
 }
 
-/// Binds `ip` and IPv4 loopback. Also binds IPv6 loopback if the machine has it, because `localhost` may resolve to either.
-fn bind(ip: Option<IpAddr>, port: u16) -> Result<Vec<std::net::TcpListener>, StartError> {
-    // On macOS and Windows, binding loopback succeeds beside a server that listens on all addresses, and would take its clients.
-    if port != 0 && TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, port).into(), PROBE_TIMEOUT).is_ok() {
-        return Err(StartError::PortInUse(port));
-    }
-    let is_taken = |error: &io::Error| error.kind() == io::ErrorKind::AddrInUse && port != 0;
-    let explain =
-        |ip, error| if is_taken(&error) { StartError::PortInUse(port) } else { StartError::Address(ip, error) };
-    let loopback = [IpAddr::from(Ipv4Addr::LOCALHOST), Ipv6Addr::LOCALHOST.into()];
-    let first = ip.unwrap_or(loopback[0]);
-    let mut sockets = vec![std::net::TcpListener::bind((first, port)).map_err(|error| explain(first, error))?];
-    for ip in loopback.into_iter().filter(|ip| *ip != first) {
-        // A socket on all addresses may already include this one.
-        let may_be_included = first.is_unspecified() && (first.is_ipv6() || ip.is_ipv4());
-        match std::net::TcpListener::bind((ip, sockets[0].local_addr()?.port())) {
-            Err(error) if !may_be_included && (ip.is_ipv4() || is_taken(&error)) => return Err(explain(ip, error)),
-            bound => sockets.extend(bound),
-        }
-    }
-    Ok(sockets)
-}
-
-async fn open<H: Host>(
-    host: H,
-    limits: Limits,
-    sockets: Vec<std::net::TcpListener>,
-) -> Result<Rc<Shared<H>>, StartError> {
+async fn open<H: Host>(host: H, limits: Limits) -> Result<Rc<Shared<H>>, StartError> {
     let host = Rc::new(host);
     let tokens = Rc::clone(&host);
     let server = Server::new(limits, move |password| tokens.lets_in(password), host.now());
@@ -146,25 +128,25 @@ async fn open<H: Host>(
         host,
     });
     let host = Rc::clone(&shared.host);
-    shared.server.borrow_mut().on_usage(move |usage| host.report(usage));
+    shared.server.borrow_mut().set_observer(host);
     let keyspace = load(&shared).await.map_err(StartError::Data)?;
     shared.server.borrow_mut().resume(Ok(keyspace));
-    for socket in sockets {
-        socket.set_nonblocking(true)?;
-        spawn_local(accept(Rc::clone(&shared), TcpListener::from_std(socket)?));
-    }
     Ok(shared)
 }
 
-async fn accept<H: Host>(shared: Rc<Shared<H>>, listener: TcpListener) {
-    loop {
-        match listener.accept().await {
-            Ok((stream, address)) => drop(spawn_local(socket::serve(Rc::clone(&shared), stream, address.to_string()))),
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept a Redis connection");
-                sleep(AFTER_FAILURE).await;
-            }
-        }
+async fn admit<H: Host>(shared: Rc<Shared<H>>, mut arrivals: UnboundedReceiver<Incoming>) {
+    while let Some(incoming) = arrivals.recv().await {
+        let shared = Rc::clone(&shared);
+        match incoming {
+            Incoming::Port(acceptor) => spawn_local(acceptor.run(shared)),
+            Incoming::Connection(RedisConnection { socket, received, client, permit }) => spawn_local(async move {
+                match TcpStream::from_std(socket) {
+                    Ok(stream) => socket::serve(shared, stream, Entrance::Broker, Some(client), received).await,
+                    Err(error) => tracing::warn!(%error, "cannot serve a Redis connection"),
+                }
+                drop(permit);
+            }),
+        };
     }
 }
 
@@ -173,6 +155,7 @@ async fn load<H: Host>(shared: &Shared<H>) -> Result<Keyspace, String> {
     shared.loaded_version.set(*shared.stored_version.borrow());
     let (version, rows) = shared.host.load().await?;
     shared.loaded_version.set(version);
+    shared.server.borrow().executor.state().queue_index.insert(&rows);
     Keyspace::load(rows).map_err(|error| error.to_string())
 }
 
@@ -278,7 +261,8 @@ async fn commit<H: Host>(shared: &Shared<H>) -> Result<bool, CommitError> {
     }
     let Some(changes) = shared.server.borrow_mut().begin_commit() else { return Ok(false) };
     shared.wake();
-    shared.host.commit(shared.loaded_version.get(), changes).await?;
+    let events = shared.server.borrow_mut().take_events();
+    shared.host.commit(shared.loaded_version.get(), changes, events).await?;
     shared.server.borrow_mut().committed();
     shared.wake();
     Ok(true)

@@ -1,6 +1,10 @@
 //! Failed commits and replaced data, over real sockets.
 
-use crate::{CommitError, DataVersion, Host, Limits, Listener, StartError};
+use crate::host::Observer;
+use crate::listener::Listener;
+use crate::port::{OpenPort, bind};
+use crate::{CommitError, DataVersion, Entrance, Host, Limits, StartError};
+use onceover_broker::observe::scripted::ScriptEvent;
 use onceover_keyspace::Change;
 use std::io::{BufRead, BufReader, Write};
 use std::net::{Shutdown, TcpStream};
@@ -17,6 +21,8 @@ struct Disk {
     is_unreadable: AtomicBool,
     has_broken_clock: AtomicBool,
 }
+
+impl Observer for Arc<Disk> {}
 
 impl Host for Arc<Disk> {
     fn now(&self) -> i64 {
@@ -37,7 +43,7 @@ impl Host for Arc<Disk> {
         if self.is_unreadable.load(SeqCst) { Err("unreadable".to_owned()) } else { Ok(loaded) }
     }
 
-    async fn commit(&self, version: DataVersion, changes: Vec<Change>) -> Result<(), CommitError> {
+    async fn commit(&self, version: DataVersion, changes: Vec<Change>, _: Vec<ScriptEvent>) -> Result<(), CommitError> {
         if self.is_full.load(SeqCst) || version != *self.version.borrow() {
             return Err(CommitError { message: "the disk is full".to_owned(), is_locked: false });
         }
@@ -49,8 +55,8 @@ impl Host for Arc<Disk> {
 struct Connection(BufReader<TcpStream>);
 
 impl Connection {
-    fn to(listener: &Listener) -> Connection {
-        Connection(BufReader::new(TcpStream::connect(listener.address()).unwrap()))
+    fn to(listener: &(OpenPort, Listener)) -> Connection {
+        Connection(BufReader::new(TcpStream::connect(listener.0.address).unwrap()))
     }
 
     fn ask(&mut self, line: &str) -> String {
@@ -66,9 +72,10 @@ impl Connection {
     }
 }
 
-fn start() -> (Arc<Disk>, Listener, Connection) {
+fn start() -> (Arc<Disk>, (OpenPort, Listener), Connection) {
     let disk = Arc::new(Disk::default());
-    let listener = Listener::start(None, 0, Arc::clone(&disk), Limits::default()).unwrap();
+    let listener = Listener::start(Arc::clone(&disk), Limits::default()).unwrap();
+    let listener = (listener.listen(bind(None, 0).unwrap(), &Entrance::Extra).unwrap(), listener);
     let mut connection = Connection::to(&listener);
     assert_eq!(connection.ask("set kept 1"), "+OK");
     (disk, listener, connection)
@@ -103,7 +110,7 @@ fn data_that_cannot_be_loaded_is_an_error_and_never_an_empty_database() {
     let mut connection = Connection::to(&listener);
     let replies = ["dbsize", "select 1", "info cluster"].map(|line| connection.ask(line));
     assert_eq!(replies, ["-ERR Storage error: unreadable", "+OK", "$30"]);
-    assert!(matches!(Listener::start(None, 0, disk, Limits::default()), Err(StartError::Data(_))));
+    assert!(matches!(Listener::start(disk, Limits::default()), Err(StartError::Data(_))));
 }
 
 #[test]
@@ -127,10 +134,7 @@ fn a_client_that_stops_sending_still_gets_its_replies() {
 
 #[test]
 fn the_port_is_on_loopback_and_cannot_be_shared() {
-    let (disk, listener, _) = start();
-    assert!(listener.address().ip().is_loopback());
-    assert!(matches!(
-        Listener::start(None, listener.address().port(), disk, Limits::default()),
-        Err(StartError::PortInUse(_))
-    ));
+    let (_, listener, _) = start();
+    assert!(listener.0.address.ip().is_loopback());
+    assert!(matches!(bind(None, listener.0.address.port()), Err(StartError::PortInUse(_))));
 }

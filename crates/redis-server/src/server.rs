@@ -2,15 +2,17 @@
 //!
 //! Commands keep running while a commit is in progress. Their changes and replies wait for the next commit.
 
-use crate::client::{Client, ClientId, Input};
+use crate::client::{Client, ClientId, Entrance, Input};
 use crate::commands::Executor;
-use crate::host::Usage;
+use crate::host::Observer;
 use crate::limits::{COMMANDS_PER_TURN, IDLE_BUFFER_BYTES, Limits, PENDING_BYTES_MAX, UNAUTHENTICATED_REQUEST_BYTES};
 use crate::recovery::Storage;
 use crate::resp::ParseError;
 use crate::state::State;
 use crate::testing::RedisWorkload;
 use onceover_backend::QueueIdentity;
+use onceover_broker::common::client::Client as Identity;
+use onceover_broker::observe::scripted::ScriptEvent;
 use onceover_engine::model::fault::{Fault, FaultCount};
 use onceover_keyspace::{Change, Error, Keyspace, Reply};
 use onceover_lua::Scripts;
@@ -36,18 +38,16 @@ pub enum Progress {
     Closing,
 }
 
-/// The replies and adds that wait for one commit.
-struct Batch {
-    clients: Vec<ClientId>,
-    last_add: i64,
-}
+/// The most internal connections, which do not count toward the limit for clients.
+const INTERNAL_CLIENTS_MAX: usize = 128;
 
 pub struct Server {
-    executor: Executor,
+    pub(crate) executor: Executor,
     /// Requests wait until there is data.
     is_suspended: bool,
-    committing: Option<Batch>,
-    last_stored_add: i64,
+    /// The clients whose replies wait for the commit in progress, and its events until they are taken.
+    committing: Option<Vec<ClientId>>,
+    events: Vec<ScriptEvent>,
     paused: Vec<ClientId>,
     last_id: ClientId,
 }
@@ -65,15 +65,14 @@ impl Server {
             executor,
             is_suspended: true,
             committing: None,
-            last_stored_add: 0,
+            events: Vec::new(),
             paused: Vec::new(),
             last_id: 0,
         })
     }
 
-    /// Calls `report` whenever the usage changes.
-    pub fn on_usage(&mut self, report: impl Fn(&Usage) + 'static) {
-        self.executor.state().report = Box::new(report);
+    pub(crate) fn set_observer(&mut self, observer: Rc<dyn Observer>) {
+        self.executor.state().observer = Some(observer);
     }
 
     /// Starts serving the data, or answering data commands with the reason why there is none. The server must not be serving.
@@ -93,13 +92,36 @@ impl Server {
     }
 
     pub fn connect(&mut self, address: String, now: i64) -> ClientId {
+        self.connect_through(Entrance::Broker, None, address, now)
+    }
+
+    pub(crate) fn connect_through(
+        &mut self,
+        entrance: Entrance,
+        identity: Option<Arc<Identity>>,
+        address: String,
+        now: i64,
+    ) -> ClientId {
         self.last_id += 1;
         let mut state = self.executor.state();
-        let is_authenticated = (state.lets_in)(None);
-        let client = Client { address, connected_at: now, active_at: now, is_authenticated, ..Client::default() };
+        let is_internal = matches!(entrance, Entrance::Internal(_));
+        let is_authenticated = !is_internal && (state.lets_in)(None);
+        let client = Client {
+            address,
+            entrance,
+            identity,
+            connected_at: now,
+            active_at: now,
+            is_authenticated,
+            is_inspector: is_internal,
+            ..Client::default()
+        };
         state.clients.insert(self.last_id, client);
-        state.update_usage(|usage| usage.clients += 1);
-        if state.clients.len() > state.limits.connections {
+        if !is_internal {
+            state.report_change();
+        }
+        if state.count_clients(is_internal) > if is_internal { INTERNAL_CLIENTS_MAX } else { state.limits.connections }
+        {
             state.send(self.last_id, &Reply::Error(Error::fixed("ERR max number of clients reached")));
             state.close(self.last_id);
         }
@@ -111,7 +133,17 @@ impl Server {
         state.close(id);
         let Some(client) = state.clients.remove(&id) else { return };
         state.all_clients_bytes -= client.counted_bytes;
-        state.update_usage(|usage| usage.clients -= usize::from(!client.is_inspector));
+        if let Some(identity) = client.identity {
+            identity.mark_disconnected();
+            state.report_change();
+        }
+    }
+
+    /// Closes the clients of some ports, after their pending replies.
+    pub fn close_clients(&mut self, is_closed: impl Fn(&Entrance) -> bool) {
+        let mut state = self.executor.state();
+        let ids = state.clients.iter().filter(|(_, client)| is_closed(&client.entrance)).map(|(id, _)| *id);
+        ids.collect::<Vec<_>>().into_iter().for_each(|id| state.close(id));
     }
 
     /// Notes that a client sends nothing more. It still gets the replies to the requests that have run.
@@ -214,7 +246,12 @@ impl Server {
 
     #[must_use]
     pub fn needs_commit(&self) -> bool {
-        self.committing.is_none() && self.executor.state().keyspace.has_writes()
+        let state = self.executor.state();
+        self.committing.is_none() && (state.keyspace.has_writes() || !state.events.is_empty())
+    }
+
+    pub(crate) fn is_committed(&self) -> bool {
+        self.committing.is_none() && !self.needs_commit()
     }
 
     /// Takes the changes for one commit. Follow it with [`Server::committed`], [`Server::roll_back`] or [`Server::unload`].
@@ -225,7 +262,15 @@ impl Server {
         self.committing = Some(self.seal());
         let mut state = self.executor.state();
         state.woken.append(&mut self.paused);
-        Some(state.keyspace.take_changes())
+        let changes = state.keyspace.take_changes();
+        state.queue_index.insert(&changes);
+        self.events = std::mem::take(&mut state.events);
+        Some(changes)
+    }
+
+    /// Takes the events of the commit that has just begun.
+    pub(crate) fn take_events(&mut self) -> Vec<ScriptEvent> {
+        std::mem::take(&mut self.events)
     }
 
     pub fn committed(&mut self) {
@@ -243,7 +288,7 @@ impl Server {
         let mut state = self.executor.state();
         state.storage = Storage::Paused;
         state.keyspace.roll_back();
-        state.adds.truncate(self.last_stored_add);
+        state.events.clear();
         let ids: Vec<ClientId> = state.clients.keys().copied().collect();
         ids.iter().for_each(|id| state.requeue(*id, error));
         state.woken.extend(ids);
@@ -264,7 +309,7 @@ impl Server {
     /// Discards the data and suspends the server. Closes the clients that have used the data, as in a restart, after giving
     /// `error` to their unreleased writes. Clients that are still connecting continue.
     pub fn unload(&mut self, error: &Error) {
-        (self.is_suspended, self.committing, self.last_stored_add) = (true, None, 0);
+        (self.is_suspended, self.committing) = (true, None);
         let mut state = self.executor.state();
         let clients: Vec<_> = state.clients.iter().map(|(id, client)| (*id, client.has_used_data)).collect();
         for (id, has_used_data) in clients {
@@ -370,13 +415,13 @@ impl Server {
     }
 
     fn release_if_committed(&mut self) {
-        if self.committing.is_none() && !self.needs_commit() {
+        if self.is_committed() {
             let batch = self.seal();
             self.release(batch);
         }
     }
 
-    fn seal(&mut self) -> Batch {
+    fn seal(&mut self) -> Vec<ClientId> {
         let mut state = self.executor.state();
         let ids = std::mem::take(&mut state.unsealed);
         for id in &ids {
@@ -385,11 +430,10 @@ impl Server {
                 client.is_listed = false;
             }
         }
-        Batch { clients: ids, last_add: state.adds.last_number() }
+        ids
     }
 
-    fn release(&mut self, Batch { clients: mut ids, last_add }: Batch) {
-        self.last_stored_add = last_add;
+    fn release(&mut self, mut ids: Vec<ClientId>) {
         let mut state = self.executor.state();
         for id in &ids {
             state.clients.get_mut(id).into_iter().for_each(|client| client.output.release());

@@ -1,12 +1,14 @@
 //! Moves the bytes of one connection. All connections run on one thread, and share the server without locks.
 
 use crate::limits::READ_AHEAD_BYTES;
-use crate::{ClientId, DataVersion, Host, Progress, Server};
+use crate::{ClientId, DataVersion, Entrance, Host, Progress, Server};
 use hashbrown::HashMap;
+use onceover_broker::common::client::Client;
 use std::cell::{Cell, RefCell};
 use std::io::{self, ErrorKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
@@ -74,8 +76,19 @@ impl<H: Host> Shared<H> {
     }
 }
 
-pub(crate) async fn serve<H: Host>(shared: Rc<Shared<H>>, mut stream: TcpStream, address: String) {
-    let (id, woken) = (shared.server.borrow_mut().connect(address, shared.host.now()), Rc::new(Notify::new()));
+/// Serves a client that has already sent `received`.
+pub(crate) async fn serve<H: Host>(
+    shared: Rc<Shared<H>>,
+    mut stream: TcpStream,
+    entrance: Entrance,
+    identity: Option<Arc<Client>>,
+    received: Vec<u8>,
+) {
+    let (address, woken) =
+        (stream.peer_addr().map(|peer| peer.to_string()).unwrap_or_default(), Rc::new(Notify::new()));
+    let id = shared.server.borrow_mut().connect_through(entrance, identity, address, shared.host.now());
+    shared.server.borrow_mut().receive(id, &received);
+    drop(received);
     shared.sockets.borrow_mut().insert(id, Rc::clone(&woken));
     if let Err(error) = exchange(&shared, id, &mut stream, &woken).await {
         tracing::debug!(%error, "Redis connection lost");

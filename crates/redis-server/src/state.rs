@@ -1,16 +1,22 @@
 //! The data and the clients: everything that a command can reach, including a command that a script calls.
 
-use crate::client::{Client, ClientId, item_bytes};
+use crate::client::{Client, ClientId, Entrance, item_bytes};
 use crate::commands::{self, Handler, Target};
-use crate::host::Usage;
+use crate::host::Observer;
 use crate::limits::Limits;
-use crate::recorder::{AddLog, Record};
+use crate::queue_index::QueueIndex;
+use crate::recorder::{QueueIds, Record};
 use crate::recovery::Storage;
 use crate::testing::Testing;
 use hashbrown::HashMap;
+use onceover_broker::observe::add_log::AddSource;
+use onceover_broker::observe::scripted::{ScriptEvent, ScriptedAdd};
+use onceover_engine::time::Timestamp;
 use onceover_keyspace::{Access, Bytes, Command, Error, Keyspace, Reply, Wait};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
+use std::rc::Rc;
+use std::sync::Arc;
 
 const UNSUPPORTED_NAMES_MAX: usize = 100;
 /// redis-py and redis-cli send these when they connect, and expect that a server may refuse them.
@@ -24,7 +30,14 @@ pub(crate) type Authenticator = Box<dyn Fn(Option<&str>) -> bool>;
 pub(crate) struct State {
     pub(crate) keyspace: Keyspace,
     pub(crate) storage: Storage,
-    pub(crate) adds: AddLog,
+    /// What scripts have done since the last commit began.
+    pub(crate) events: Vec<ScriptEvent>,
+    pub(crate) queue_ids: QueueIds,
+    pub(crate) queue_index: QueueIndex,
+    /// Whether a database was emptied since the last report.
+    pub(crate) was_flushed: bool,
+    /// The entry in the add log that an internal connection is replaying.
+    pub(crate) replay_of: Option<u64>,
     /// Identifies the loaded data, so that a client notices a restart, restore or reset.
     pub(crate) run_id: u64,
     pub(crate) limits: Limits,
@@ -49,8 +62,9 @@ pub(crate) struct State {
     pub(crate) all_clients_bytes: usize,
     /// The highest estimated memory of the data before any command. The current value may be higher.
     pub(crate) peak_memory: usize,
-    pub(crate) usage: Usage,
-    pub(crate) report: Box<dyn Fn(&Usage)>,
+    /// The unsupported commands that clients have sent.
+    pub(crate) unsupported: BTreeSet<String>,
+    pub(crate) observer: Option<Rc<dyn Observer>>,
     /// `None` unless the broker is ephemeral.
     pub(crate) testing: Option<Testing>,
 }
@@ -72,7 +86,11 @@ impl State {
         State {
             keyspace: Keyspace::default(),
             storage: Storage::Writable,
-            adds: AddLog::default(),
+            events: Vec::new(),
+            queue_ids: QueueIds::default(),
+            queue_index: QueueIndex::default(),
+            was_flushed: false,
+            replay_of: None,
             run_id: new_run_id(),
             limits,
             lets_in,
@@ -89,8 +107,8 @@ impl State {
             unsealed: Vec::new(),
             woken: Vec::new(),
             all_clients_bytes: 0,
-            usage: Usage::default(),
-            report: Box::new(|_| {}),
+            unsupported: BTreeSet::new(),
+            observer: None,
             testing: None,
         }
     }
@@ -99,29 +117,47 @@ impl State {
         self.clients.get_mut(&self.current).expect("a client is removed only between its commands")
     }
 
-    /// Logs an add of the current client.
-    pub(crate) fn record(&mut self, mut record: Record) {
-        let client = self.client();
-        record.set("client", Some(client.address.as_bytes()));
-        record.set("clientName", Some(client.name.as_bytes()).filter(|name| !name.is_empty()));
-        let db = client.db;
-        self.adds.push(db, self.now, record);
-        if self.usage.databases.insert(db) {
-            (self.report)(&self.usage);
+    /// Checks a client's password, or whether it needs none.
+    pub(crate) fn accepts(&self, id: ClientId, password: Option<&str>) -> bool {
+        match self.clients.get(&id).map(|client| &client.entrance) {
+            Some(Entrance::Internal(secret)) => {
+                // Comparing keyed hashes reveals nothing through its timing.
+                let hasher = RandomState::new();
+                password.is_some_and(|password| hasher.hash_one(password) == hasher.hash_one(secret))
+            }
+            _ => (self.lets_in)(password),
         }
     }
 
-    /// Forgets the data and its adds. Returns both, because freeing them takes time.
-    pub(crate) fn unload(&mut self) -> (Keyspace, AddLog) {
-        self.run_id = new_run_id();
-        self.testing.iter_mut().for_each(|testing| *testing = Testing::default());
-        self.update_usage(|usage| usage.databases.clear());
-        (self.keyspace.clear(), std::mem::take(&mut self.adds))
+    pub(crate) fn count_clients(&self, internal: bool) -> usize {
+        self.clients.values().filter(|client| client.is_internal() == internal).count()
     }
 
-    pub(crate) fn update_usage(&mut self, change: impl FnOnce(&mut Usage)) {
-        change(&mut self.usage);
-        (self.report)(&self.usage);
+    /// Queues an add of the current client, which the next commit logs.
+    pub(crate) fn record(&mut self, Record { prefix, add, .. }: Record<'_>) {
+        let (at, replay_of, client) = (Timestamp(self.now), self.replay_of, self.client());
+        client.has_added = true;
+        let (database, is_internal) = (client.db, client.is_internal());
+        let source = client.identity.clone().map_or(AddSource::App, AddSource::Client);
+        let connection_name = (!is_internal && !client.name.is_empty()).then(|| client.name.as_str().into());
+        let (queue, replay_of) = (self.queue_ids.get(database, prefix), replay_of.filter(|_| is_internal));
+        self.events.push(ScriptEvent::Add(
+            Arc::new(ScriptedAdd { at, database, queue, connection_name, replay_of, ..add }),
+            source,
+        ));
+    }
+
+    /// Forgets the data. Returns it, because freeing it takes time.
+    pub(crate) fn unload(&mut self) -> Keyspace {
+        (self.run_id, self.events, self.queue_index) = (new_run_id(), Vec::new(), QueueIndex::default());
+        self.testing.iter_mut().for_each(|testing| *testing = Testing::default());
+        self.report_change();
+        self.keyspace.clear()
+    }
+
+    /// Reports a change that no commit announces.
+    pub(crate) fn report_change(&self) {
+        self.observer.iter().for_each(|observer| observer.changed());
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -144,7 +180,8 @@ impl State {
         self.peak_memory = self.peak_memory.max(self.keyspace.memory());
         let outcome = self.keyspace.execute(db, command, args);
         if matches!(command.name, "flushall" | "flushdb") && outcome.0 == Reply::OK {
-            self.adds.flush((command.name == "flushdb").then_some(db));
+            self.events.push(ScriptEvent::Flushed((command.name == "flushdb").then_some(db)));
+            self.was_flushed = true;
         }
         outcome
     }
@@ -164,10 +201,10 @@ impl State {
             |byte: &u8| if byte.is_ascii_alphanumeric() || b"._-".contains(byte) { *byte as char } else { '?' };
         let words: Vec<String> = words.iter().map(|word| word.iter().take(32).map(printable).collect()).collect();
         let name = words.join(" ").to_ascii_uppercase();
-        let is_listed = !PROBES.contains(&name.as_str()) && self.usage.unsupported.len() < UNSUPPORTED_NAMES_MAX;
-        if is_listed && self.usage.unsupported.insert(name.clone()) {
+        let is_listed = !PROBES.contains(&name.as_str()) && self.unsupported.len() < UNSUPPORTED_NAMES_MAX;
+        if is_listed && self.unsupported.insert(name.clone()) {
             tracing::warn!("a Redis client sent the unsupported command {name}");
-            (self.report)(&self.usage);
+            self.report_change();
         }
     }
 

@@ -35,6 +35,10 @@ pub(crate) fn read(conn: &Connection) -> Result<Vec<Change>> {
     statement.query_map([], change)?.collect()
 }
 
+pub(crate) fn has_keys(conn: &Connection) -> Result<bool> {
+    conn.prepare("SELECT 1 FROM redis_keys")?.exists([])
+}
+
 fn change(row: &Row) -> Result<Change> {
     let invalid = |column, cause: FromSqlError| Error::FromSqlConversionFailure(column, Type::Blob, cause.into());
     let optional = |column| {

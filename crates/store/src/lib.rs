@@ -295,6 +295,14 @@ pub trait Storage: Send {
         Ok(Vec::new())
     }
 
+    /// Returns whether any Redis key is stored.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    fn has_keyspace(&self) -> Result<bool, StoreError> {
+        Ok(false)
+    }
+
     /// Writes changes to the Redis keyspace in one transaction, between two commits of the engine.
     ///
     /// # Errors
@@ -413,6 +421,10 @@ impl Storage for Box<dyn Storage> {
 
     fn load_keyspace(&self) -> Result<Vec<KeyspaceChange>, StoreError> {
         (**self).load_keyspace()
+    }
+
+    fn has_keyspace(&self) -> Result<bool, StoreError> {
+        (**self).has_keyspace()
     }
 
     fn commit_keyspace(&mut self, changes: &[KeyspaceChange]) -> Result<(), StoreError> {

@@ -146,6 +146,10 @@ impl Storage for MemoryStore {
         keyspace::read(&self.conn).map_err(failed(READ))
     }
 
+    fn has_keyspace(&self) -> Result<bool, StoreError> {
+        keyspace::has_keys(&self.conn).map_err(failed(READ))
+    }
+
     fn commit_keyspace(&mut self, changes: &[Change]) -> Result<(), StoreError> {
         let transaction = self.conn.unchecked_transaction().map_err(failed(WRITE))?;
         keyspace::write(&self.conn, changes).and_then(|()| transaction.commit()).map_err(failed(WRITE))

@@ -323,6 +323,10 @@ impl Storage for SqliteStore {
         keyspace::read(&self.conn).map_err(self.read_error())
     }
 
+    fn has_keyspace(&self) -> Result<bool, StoreError> {
+        keyspace::has_keys(&self.conn).map_err(self.read_error())
+    }
+
     fn commit_keyspace(&mut self, changes: &[Change]) -> Result<(), StoreError> {
         self.begin()?;
         if let Err(cause) = keyspace::write(&self.conn, changes).and_then(|()| run(&self.conn, "COMMIT")) {

@@ -38,6 +38,8 @@ pub struct BrokerConfig {
     /// The maximum number of dead letters per queue.
     pub failed_max: usize,
     pub webhooks: WebhookSettings,
+    /// Whether the host program should serve Redis clients on the same port.
+    pub serves_redis: bool,
     /// Explains the decisions in `ListAdds`. Without it, adds are listed with only their decision codes.
     pub explainer: Option<Explainer>,
     /// The system clock, except in tests.
@@ -139,6 +141,7 @@ impl BrokerConfig {
             failed_max: engine.failed_max,
             webhooks: WebhookSettings::default(),
             explainer: None,
+            serves_redis: true,
             time: TimeSource::System,
         }
     }

@@ -18,6 +18,7 @@ mod payloads;
 mod publish;
 mod restore;
 pub mod rule_cache;
+mod scripted;
 pub(crate) mod size;
 mod staging;
 mod subscribers;
@@ -410,6 +411,7 @@ impl<S: Storage> Core<S> {
             let origin = match &add {
                 LoggedAdd::Decided(record) => record.origin,
                 LoggedAdd::Invalid(rejected) => rejected.origin,
+                LoggedAdd::Scripted(_) => Origin::Internal,
             };
             self.count_add(&add);
             let source = match origin {
@@ -439,6 +441,7 @@ impl<S: Storage> Core<S> {
     fn count_add(&mut self, add: &LoggedAdd) {
         let (tally, decision) = match add {
             LoggedAdd::Decided(record) => (self.history.of(&record.add.spec.queue), record.decision.code),
+            LoggedAdd::Scripted(_) => return,
             // An invalid add may name a queue that does not exist.
             LoggedAdd::Invalid(rejected) => match rejected.add.queue.as_deref() {
                 Some(queue) if self.engine.lists_queue(queue) => {

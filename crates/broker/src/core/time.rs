@@ -16,7 +16,8 @@ impl<S: Storage> Core<S> {
     #[inline]
     pub(super) fn sample(&mut self, now: Timestamp) {
         if self.last_minute.is_due(now) {
-            self.last_minute.roll(now, self.engine.queue_totals());
+            let scripted = self.history.scripted.iter().map(|(queue, totals)| (queue, *totals));
+            self.last_minute.roll(now, self.engine.queue_totals().chain(scripted));
             self.history.tick(now, &self.engine);
         }
     }

@@ -40,6 +40,8 @@ pub struct Session {
     /// Assigns rule keys to adds.
     pub rule_cache: RuleCache,
     pub settings: ConnSettings,
+    /// Whether a Redis client is passed on instead of refused.
+    pub serves_redis: bool,
     /// The budget for partially received frames, shared by all connections.
     pub frame_budget: Arc<PartialFrameBudget>,
 }
@@ -92,19 +94,22 @@ enum Closing {
     Graceful,
     /// The broker resets the connection, and unread data is dropped.
     Abort,
+    /// The client has sent these bytes of a Redis command, and stays connected.
+    Redis(Vec<u8>),
 }
 
-/// Serves a client until its connection ends.
-pub async fn serve(mut socket: impl Socket, session: Session) {
+/// Serves a client until its connection ends. For a Redis client, returns the socket and its first bytes instead.
+pub async fn serve<S: Socket>(mut socket: S, session: Session) -> Option<(S, Vec<u8>)> {
     // Disable Nagle's algorithm, or each response would wait for the previous one's ACK. An error means that the client is gone.
     let _ = socket.tcp().map(|tcp| tcp.set_nodelay(true));
     let (sender, receiver) = ReplySender::new();
     let conn = session.client.conn;
-    if session.inbox.send(Message::Connected { client: Arc::clone(&session.client), sender }).is_err() {
-        return;
-    }
+    session.inbox.send(Message::Connected { client: Arc::clone(&session.client), sender }).ok()?;
     match exchange(&mut socket, &session, receiver).await {
         Closing::Disconnected => {}
+        Closing::Redis(received) => {
+            return session.inbox.send(Message::Disconnected(conn)).ok().map(|()| (socket, received));
+        }
         Closing::Graceful => close_gracefully(&mut socket).await,
         // An error means that the client is already gone.
         Closing::Abort => drop(socket.tcp().map(TcpStream::set_zero_linger)),
@@ -114,6 +119,7 @@ pub async fn serve(mut socket: impl Socket, session: Session) {
     let _ = session.inbox.send(Message::HungUp(conn));
     tokio::time::sleep(RELEASE_AFTER).await;
     let _ = session.inbox.send(Message::Disconnected(conn));
+    None
 }
 
 /// Runs the read and write loops until the connection ends.
@@ -129,6 +135,7 @@ async fn exchange(socket: &mut impl Socket, session: &Session, receiver: ReplyRe
         biased;
         ended = &mut reading => match ended {
             ReadEnd::Disconnected => Closing::Disconnected,
+            ReadEnd::Redis(received) => Closing::Redis(received),
             ReadEnd::Stalled => {
                 report(session, "unfinished frame", "The client sent an incomplete frame. The connection was closed.");
                 Closing::Abort

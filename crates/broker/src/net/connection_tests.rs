@@ -34,6 +34,7 @@ async fn client(inbox: &Inbox, conn: u64, silence_max: Duration) -> TcpStream {
         rule_cache: Default::default(),
         settings,
         frame_budget: Arc::default(),
+        serves_redis: false,
     };
     tokio::spawn(serve(accepted, session));
     socket

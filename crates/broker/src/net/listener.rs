@@ -9,6 +9,7 @@ use crate::common::loopback::expect_free;
 use crate::core::message::Message;
 use crate::core::rule_cache::RuleCache;
 use crate::net::connection::{Session, Socket, close_gracefully, serve};
+use crate::net::handoff::{RedisConnection, RedisHandler};
 use crate::net::partial_frames::PartialFrameBudget;
 use crate::net::peer_process::LookupRequest;
 use crate::net::tls::{HandshakeError, Tls, handshake};
@@ -18,8 +19,8 @@ use onceover_engine::model::ids::ConnId;
 use onceover_wire::encode::encode_error;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::io::{AsyncWriteExt, DuplexStream};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -37,6 +38,7 @@ pub struct Listener {
     pub config: ListenerConfig,
     /// Receives the clients whose process should be looked up.
     pub lookups: UnboundedSender<LookupRequest>,
+    pub(crate) redis: OnceLock<RedisHandler>,
     frame_budget: Arc<PartialFrameBudget>,
     permits: Arc<Semaphore>,
     /// Permits for connections that are being rejected with a "too many connections" error.
@@ -66,6 +68,7 @@ impl Listener {
             inbox,
             config,
             lookups,
+            redis: OnceLock::new(),
             frame_budget,
             permits,
             rejection_permits,
@@ -80,7 +83,7 @@ impl Listener {
     }
 
     /// Requests a lookup of the client's process. `local` is the broker's end of the connection.
-    fn request_process_lookup(&self, client: &Arc<Client>, local: io::Result<SocketAddr>) {
+    pub(crate) fn request_process_lookup(&self, client: &Arc<Client>, local: io::Result<SocketAddr>) {
         if let Ok(local) = local {
             // The lookup task ends only when the broker is stopping.
             let _ = self.lookups.send(LookupRequest { client: Arc::clone(client), local });
@@ -94,11 +97,17 @@ impl Listener {
             access: Arc::clone(&self.config.access),
             rule_cache: self.config.rule_cache.clone(),
             settings: self.config.connection,
+            serves_redis: false,
             frame_budget: Arc::clone(&self.frame_budget),
         }
     }
 
-    fn next_conn(&self) -> ConnId {
+    /// Returns whether a socket that listens on this address serves Redis clients.
+    pub(crate) fn serves_redis_at(&self, addr: SocketAddr) -> bool {
+        addr.ip().is_loopback() && self.config.tls.is_none() && self.redis.get().is_some()
+    }
+
+    pub(crate) fn next_conn(&self) -> ConnId {
         ConnId(self.total_connections.fetch_add(1, Ordering::Relaxed) + 1)
     }
 }
@@ -137,7 +146,7 @@ fn free_port_near(addr: SocketAddr) -> Option<u16> {
 /// Pauses after every few connections, so that a flood of new ones cannot starve existing clients. The operating system queues new
 /// connections during the pause.
 pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: oneshot::Receiver<()>) {
-    let mut without_pause = 0;
+    let (mut without_pause, serves_redis) = (0, socket.local_addr().is_ok_and(|addr| listener.serves_redis_at(addr)));
     loop {
         if without_pause == ACCEPT_BATCH_MAX {
             without_pause = 0;
@@ -150,7 +159,7 @@ pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: one
         match accepted {
             Ok((socket, peer)) => {
                 without_pause += 1;
-                admit(socket, peer, &listener);
+                admit(socket, peer, &listener, serves_redis);
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
@@ -162,17 +171,18 @@ pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: one
     let Ok(waiting) = socket.into_std() else { return };
     while let Ok((socket, peer)) = waiting.accept() {
         if let Ok(socket) = socket.set_nonblocking(true).and_then(|()| TcpStream::from_std(socket)) {
-            admit(socket, peer, &listener);
+            admit(socket, peer, &listener, serves_redis);
         }
     }
 }
 
-fn admit(socket: TcpStream, peer: SocketAddr, listener: &Arc<Listener>) {
+fn admit(socket: TcpStream, peer: SocketAddr, listener: &Arc<Listener>, serves_redis: bool) {
     let client = Arc::new(Client::new(listener.next_conn(), peer));
     match Arc::clone(&listener.permits).try_acquire_owned() {
         Ok(permit) => {
             listener.request_process_lookup(&client, socket.local_addr());
-            tokio::spawn(serve_socket(socket, client, Arc::clone(listener), permit));
+            let session = Session { serves_redis, ..listener.session(&client) };
+            tokio::spawn(serve_socket(socket, session, Arc::clone(listener), permit));
         }
         Err(_full) => match Arc::clone(&listener.rejection_permits).try_acquire_owned() {
             Ok(permit) => {
@@ -225,12 +235,19 @@ fn serve_pipe(listener: &Listener, client: Arc<Client>, permit: OwnedSemaphorePe
     theirs
 }
 
-async fn serve_socket(socket: TcpStream, client: Arc<Client>, listener: Arc<Listener>, permit: OwnedSemaphorePermit) {
-    let session = listener.session(&client);
+async fn serve_socket(socket: TcpStream, session: Session, listener: Arc<Listener>, permit: OwnedSemaphorePermit) {
+    let client = Arc::clone(&session.client);
     match &listener.config.tls {
-        None => serve(socket, session).await,
+        None => {
+            if let Some((socket, received)) = serve(socket, session).await
+                && let (Ok(socket), Some(handler)) = (socket.into_std(), listener.redis.get().cloned())
+            {
+                tokio::task::spawn_blocking(move || handler(RedisConnection { socket, received, client, permit }));
+                return;
+            }
+        }
         Some(tls) => match handshake(&tls.acceptor().await, socket).await {
-            Ok(socket) => serve(socket, session).await,
+            Ok(socket) => drop(serve(socket, session).await),
             Err(rejected) => handshake_failed(rejected, Arc::clone(&client), &listener.inbox).await,
         },
     }

@@ -2,6 +2,7 @@
 
 pub mod certificate;
 mod connection;
+pub(crate) mod handoff;
 mod in_flight;
 pub(crate) mod listener;
 mod partial_frames;

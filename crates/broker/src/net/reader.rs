@@ -10,6 +10,7 @@ use crate::common::limits::{
 use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame, Frames, Message};
 use crate::net::connection::Session;
+use crate::net::handoff::is_redis;
 use crate::net::in_flight::InFlight;
 use crate::net::partial_frames::Reservation;
 use crate::net::request_filter::RequestFilter;
@@ -37,6 +38,8 @@ pub enum ReadEnd {
     Stalled,
     /// The stream cannot be parsed any further. The error response has yet to be written.
     Unparsable,
+    /// The connection starts with these bytes of a Redis command.
+    Redis(Vec<u8>),
 }
 
 pub async fn read_loop(
@@ -51,7 +54,7 @@ pub async fn read_loop(
         RequestFilter::new(Arc::clone(&session.access), Arc::clone(&session.client), session.settings.rate_limit);
     let mut forward = Forward { filter, session, in_flight, suppressor, requests: Decoder::default() };
     let mut reservation = Reservation::new(Arc::clone(&session.frame_budget), Arc::clone(backlog));
-    let mut read_on = 0;
+    let (mut read_on, mut may_be_redis) = (0, session.serves_redis);
     loop {
         reservation.reserve(decoder.waiting_bytes()).await;
         let silence_max = session.settings.partial_frame_timeout.filter(|_| decoder.has_partial_frame());
@@ -71,6 +74,13 @@ pub async fn read_loop(
         match read {
             Ok(0) | Err(_) => return ReadEnd::Disconnected,
             Ok(bytes) => read_on += bytes,
+        }
+        if may_be_redis {
+            let start = decoder.buffer();
+            if is_redis(start) {
+                return ReadEnd::Redis(start.to_vec());
+            }
+            may_be_redis = start.len() < FRAME_HEADER_BYTES;
         }
         match forward.all(&mut decoder, &mut reservation).await {
             Ok(false) => {}

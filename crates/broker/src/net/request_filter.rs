@@ -112,8 +112,8 @@ impl RequestFilter {
             ),
             [b'*', b'0'..=b'9', ..] => (
                 "Redis",
-                "The client sent a Redis command, but this is not a Redis server. To connect onceoverd to this broker, \
-                     use a bunqueue:// address.",
+                "The client sent a Redis command. This port serves Redis clients only on loopback, without TLS and without \
+                     --no-redis. Use --redis-port to open another port for them.",
             ),
             _ => ("frame too large", text.as_str()),
         };

@@ -94,7 +94,7 @@ struct GroupKey<'a> {
     key: Option<&'a str>,
     /// The custom ID of an add that reached the engine.
     id: Option<&'a JobId>,
-    /// The custom ID of an invalid add.
+    /// The custom ID of any other add.
     id_text: Option<&'a str>,
     name: Option<&'a str>,
     queue: Option<&'a str>,
@@ -106,6 +106,7 @@ fn group_key(entry: &AddEntry) -> GroupKey<'_> {
     let (decision, id, id_text) = match &entry.add {
         LoggedAdd::Decided(record) => (record.decision.code as u8, record.add.custom_id.as_ref(), None),
         LoggedAdd::Invalid(rejected) => (u8::MAX, None, rejected.add.custom_id.as_deref()),
+        LoggedAdd::Scripted(add) => (add.decision.map_or(u8::MAX, |code| code as u8), None, add.custom_id.as_deref()),
     };
     let name = if key.is_none() && id.is_none() && id_text.is_none() { entry.name() } else { None };
     GroupKey { decision, key, id, id_text, name, queue }

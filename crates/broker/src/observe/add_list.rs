@@ -11,13 +11,13 @@ use std::ops::Range;
 /// Payload bytes per response, limited because building it blocks other clients. The first add is always included.
 const DATA_BYTES_MAX: usize = 1024 * 1024;
 
-/// Returns a page of the adds whose numbers are in `range`. `newest` is the number of the newest add in any queue.
+/// Returns a page of the bunqueue adds whose numbers are in `range`. `newest` is the number of the newest add in any queue.
 pub fn page(core: &CoreView<'_>, queue: Option<&str>, range: Range<u64>, limit: usize, ascending: bool) -> Value {
     let entries: Box<dyn Iterator<Item = &AddEntry>> = match ascending {
         true => Box::new(core.add_log.after(range.start - 1)),
         false => Box::new(core.add_log.before(range.end)),
     };
-    let in_range = entries.take_while(|entry| range.contains(&entry.seq));
+    let in_range = entries.take_while(|entry| range.contains(&entry.seq)).filter(|entry| entry.scripted().is_none());
     let mut matching = in_range.filter(|entry| queue.is_none_or(|queue| entry.queue() == Some(queue))).peekable();
     let (mut adds, mut bytes) = (Vec::new(), 0);
     while adds.len() < limit
@@ -47,6 +47,7 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "dataBytes": entry.data_bytes,
     });
     match &entry.add {
+        LoggedAdd::Scripted(_) => {}
         LoggedAdd::Invalid(rejected) => {
             row["decision"] = DecisionCode::RejectedInvalid.as_str().into();
             row["error"] = rejected.text.as_str().into();

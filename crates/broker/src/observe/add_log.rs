@@ -4,236 +4,18 @@
 //! recorded after the commit, so the log never shows an effect that was undone. Adds without a key or custom ID are stored separately, so
 //! that a large import does not evict deduplicated adds.
 
-use crate::common::client::Client;
 use crate::common::explainer::Explainer;
 use crate::common::limits::{ADD_LOG_BYTES_MAX, ADD_LOG_ENTRIES_MAX, ADD_LOG_PAYLOAD_BYTES_MAX};
 use crate::common::rate::Rate;
+pub use crate::observe::add_entry::{AddEntry, AddSource, Category, InvalidEntry, LoggedAdd};
 pub use crate::observe::add_groups::Group;
 use crate::observe::add_ring::Ring;
-use onceover_engine::api::effects::AddRecord;
-use onceover_engine::model::fault::Fault;
-use onceover_engine::model::ids::Origin;
-use onceover_engine::model::job_spec::{Add, Payload, payload_as_hex};
-use onceover_engine::model::key::{DecisionCode, Outcome};
+use crate::observe::scripted::ScriptedAdd;
+use onceover_backend::Content;
+use onceover_engine::model::job_spec::Payload;
+use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
-use onceover_wire::request::RejectedAdd;
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-
-/// One add in the log.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AddEntry {
-    /// The sequence number, from 1, ascending without gaps.
-    pub seq: u64,
-    /// The add and its decision.
-    pub add: LoggedAdd,
-    pub source: AddSource,
-    /// Microseconds from reading the frame to releasing the response. 0 for the broker's own adds.
-    pub took_us: u64,
-    /// The original payload size. The logged payload is truncated to 256 KiB.
-    pub data_bytes: usize,
-    /// The payload that the returned job had at the time, if it differed, was in memory and is not too large.
-    #[serde(with = "payload_as_hex", default, skip_serializing_if = "Option::is_none")]
-    pub owner_data: Option<Payload>,
-}
-
-/// A logged add, with or without a decision.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum LoggedAdd {
-    /// The engine made a decision.
-    Decided(Box<AddRecord>),
-    /// The add was invalid, and never reached the engine.
-    #[serde(rename = "Refused")]
-    Invalid(Box<InvalidEntry>),
-}
-
-/// An add that was rejected before it reached the engine.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct InvalidEntry {
-    pub at: Timestamp,
-    #[serde(skip)]
-    pub origin: Origin,
-    /// The error that the client received.
-    pub text: String,
-    /// The fields that could be read.
-    pub add: RejectedAdd,
-}
-
-/// The sender of an add. Serialized as its label.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(into = "String", from = "String")]
-pub enum AddSource {
-    Client(Arc<Client>),
-    App,
-    /// A client of the HTTP interface.
-    Http,
-    /// The broker itself, for a follower or the next run of a repeating job.
-    Broker,
-    /// The label of a client from before the last restart.
-    PreviousRun(Arc<str>),
-}
-
-impl From<AddSource> for String {
-    fn from(source: AddSource) -> String {
-        source.label()
-    }
-}
-
-impl From<String> for AddSource {
-    fn from(label: String) -> AddSource {
-        let known =
-            [AddSource::App, AddSource::Http, AddSource::Broker].into_iter().find(|source| source.label() == label);
-        known.unwrap_or_else(|| AddSource::PreviousRun(label.into()))
-    }
-}
-
-impl AddSource {
-    /// Returns a label such as `node #3`, `window` or `broker`.
-    #[must_use]
-    pub fn label(&self) -> String {
-        match self {
-            AddSource::Client(client) => client.label(),
-            AddSource::App => "window".to_owned(),
-            AddSource::Http => "HTTP".to_owned(),
-            AddSource::Broker => "broker".to_owned(),
-            AddSource::PreviousRun(label) => label.to_string(),
-        }
-    }
-}
-
-impl AddEntry {
-    /// Returns when the add was decided or rejected.
-    #[must_use]
-    pub fn at(&self) -> Timestamp {
-        match &self.add {
-            LoggedAdd::Decided(record) => record.at,
-            LoggedAdd::Invalid(rejected) => rejected.at,
-        }
-    }
-
-    #[must_use]
-    pub fn decided(&self) -> Option<&AddRecord> {
-        match &self.add {
-            LoggedAdd::Decided(record) => Some(record),
-            LoggedAdd::Invalid(_) => None,
-        }
-    }
-
-    /// Returns the queue, unless an invalid add had no readable one.
-    #[must_use]
-    pub fn queue(&self) -> Option<&str> {
-        match &self.add {
-            LoggedAdd::Decided(record) => Some(&record.add.spec.queue),
-            LoggedAdd::Invalid(rejected) => rejected.add.queue.as_deref(),
-        }
-    }
-
-    /// Returns the requested deduplication key.
-    #[must_use]
-    pub fn key(&self) -> Option<&str> {
-        match &self.add {
-            LoggedAdd::Decided(record) => record.add.dedup_key.as_deref(),
-            LoggedAdd::Invalid(rejected) => rejected.add.key.as_deref(),
-        }
-    }
-
-    /// Returns the requested custom job ID.
-    #[must_use]
-    pub fn custom_id(&self) -> Option<String> {
-        match &self.add {
-            LoggedAdd::Decided(record) => record.add.custom_id.as_ref().map(ToString::to_string),
-            LoggedAdd::Invalid(rejected) => rejected.add.custom_id.clone(),
-        }
-    }
-
-    /// Returns the job name, unless an invalid add had no readable one.
-    #[must_use]
-    pub fn name(&self) -> Option<&str> {
-        match &self.add {
-            LoggedAdd::Decided(record) => Some(&record.add.spec.name),
-            LoggedAdd::Invalid(rejected) => rejected.add.name.as_deref(),
-        }
-    }
-
-    /// Returns the fault that was injected into the add.
-    #[must_use]
-    pub fn fault(&self) -> Option<Fault> {
-        self.decided()?.add.fault()
-    }
-
-    /// Returns whether the payload was truncated, in which case the add cannot be replayed.
-    #[must_use]
-    pub fn is_truncated(&self) -> bool {
-        self.data_bytes > ADD_LOG_PAYLOAD_BYTES_MAX
-    }
-
-    #[must_use]
-    pub fn is_in(&self, category: Category) -> bool {
-        let Some(record) = self.decided() else { return category == Category::Rejected };
-        match category {
-            Category::Deduplicated => record.decision.code.outcome() == Outcome::Deduplicated,
-            Category::Rejected => record.decision.code.outcome() == Outcome::Rejected,
-            Category::DataDiffers => record.decision.facts.data_differs,
-            Category::Replay => record.replay_of.is_some(),
-            Category::MayRunTwice => record.decision.may_run_twice(),
-        }
-    }
-
-    /// Returns whether the add has a key or custom ID, and so takes part in deduplication.
-    fn has_identity(&self) -> bool {
-        match &self.add {
-            LoggedAdd::Decided(record) => record.add.dedup_key.is_some() || record.add.custom_id.is_some(),
-            LoggedAdd::Invalid(rejected) => rejected.add.key.is_some() || rejected.add.custom_id.is_some(),
-        }
-    }
-
-    pub(crate) fn weight(&self) -> usize {
-        const ENTRY: usize = 512;
-        let variable = match &self.add {
-            LoggedAdd::Decided(record) => add_bytes(&record.add),
-            LoggedAdd::Invalid(rejected) => {
-                let RejectedAdd { queue, name, key, custom_id } = &rejected.add;
-                let texts = [queue, name, key, custom_id].map(|text| text.as_ref().map_or(0, String::len));
-                texts.iter().sum::<usize>() + rejected.text.len()
-            }
-        };
-        ENTRY + variable + self.owner_data.as_ref().map_or(0, |data| data.len())
-    }
-}
-
-fn add_bytes(add: &Add) -> usize {
-    let spec = &add.spec;
-    let key = add.dedup_key.as_ref().map_or(0, |key| key.len());
-    let data = add.data.as_ref().map_or(0, |data| data.len());
-    let rare = spec.rare.as_ref().map_or(0, |rare| {
-        let ids = rare.depends_on.len() + rare.children_ids.len();
-        ids * 48 + rare.tags.iter().map(|tag| tag.len() + 24).sum::<usize>()
-    });
-    let long =
-        add.notes.as_ref().map_or(0, |notes| notes.long_integers.iter().map(|long| long.digits.len() + 40).sum());
-    let unknown: usize = add.unknown_options().iter().map(|path| path.len() + 24).sum();
-    spec.queue.len() + spec.name.len() + key + data + rare + long + unknown
-}
-
-/// A category to filter entries by. The log indexes each category, so that paging needs no scan.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Category {
-    /// The add was deduplicated, and created no job.
-    Deduplicated,
-    /// The add got an error response.
-    Rejected,
-    /// The add was deduplicated, and its payload differs from the owner's.
-    DataDiffers,
-    /// The add was replayed from the UI.
-    Replay,
-    /// The requested work may run twice.
-    MayRunTwice,
-}
-
-impl Category {
-    pub(crate) const ALL: [Category; 5] =
-        [Category::Deduplicated, Category::Rejected, Category::DataDiffers, Category::Replay, Category::MayRunTwice];
-}
 
 /// The add log.
 #[derive(Debug, Default)]
@@ -405,11 +187,11 @@ impl AddLog {
     ) -> u64 {
         self.newest_seq += 1;
         self.rate.add(now, 1);
-        let code = match &add {
-            LoggedAdd::Decided(record) => record.decision.code,
-            LoggedAdd::Invalid(_) => DecisionCode::RejectedInvalid,
-        };
-        self.totals[code as usize] += 1;
+        match &add {
+            LoggedAdd::Decided(record) => self.totals[record.decision.code as usize] += 1,
+            LoggedAdd::Invalid(_) => self.totals[DecisionCode::RejectedInvalid as usize] += 1,
+            LoggedAdd::Scripted(add) => add.decision.into_iter().for_each(|code| self.totals[code as usize] += 1),
+        }
         let (add, data_bytes) = with_truncated_data(add);
         let entry = AddEntry { seq: self.newest_seq, add, source, took_us, data_bytes, owner_data };
         self.ring_of(&entry).push(entry);
@@ -420,6 +202,45 @@ impl AddLog {
             }
         }
         self.newest_seq
+    }
+
+    /// Records a BullMQ or Bull add. If the job that it returned has been removed, compares its payload with that job's add.
+    pub(crate) fn record_scripted(&mut self, now: Timestamp, mut add: Arc<ScriptedAdd>, source: AddSource) {
+        if add.is_owner_gone {
+            Arc::make_mut(&mut add).existing_data = self.removed_owner_data(&add).cloned();
+        }
+        self.record(now, LoggedAdd::Scripted(add), source, 0);
+    }
+
+    fn removed_owner_data(&self, add: &ScriptedAdd) -> Option<&Content> {
+        let creator = self.keyed.get(self.keyed.scripted.get(&add.queue, add.key.as_ref()?).creator)?.scripted()?;
+        let (kept, sent) = creator.data.as_ref().zip(add.data.as_ref())?;
+        let is_owner = (&creator.queue, &creator.key, &creator.job) == (&add.queue, &add.key, &add.job);
+        (is_owner && kept.is_loaded() && !kept.is_same_json(sent)).then_some(kept)
+    }
+
+    /// Returns the newest BullMQ or Bull add with this key.
+    #[must_use]
+    pub fn newest_scripted(&self, queue: &str, key: &str) -> Option<&AddEntry> {
+        let entry = self.keyed.get(self.keyed.scripted.get(queue, key).newest)?;
+        (entry.queue() == Some(queue) && entry.key() == Some(key)).then_some(entry)
+    }
+
+    /// Returns the highest number of an evicted BullMQ or Bull add, or 0.
+    #[must_use]
+    pub fn last_evicted_scripted(&self) -> u64 {
+        self.keyed.last_evicted_scripted.max(self.plain.last_evicted_scripted)
+    }
+
+    /// Removes the adds of one Redis database, or of all.
+    pub(crate) fn remove_database(&mut self, database: Option<u8>) {
+        let is_removed = |entry: &AddEntry| {
+            entry.scripted().is_some_and(|add| database.is_none_or(|database| add.database == database))
+        };
+        let before = self.len();
+        self.plain.remove(is_removed);
+        self.keyed.remove(is_removed);
+        self.seq_offset += (before - self.len()) as u64;
     }
 
     /// Restores an entry from before the restart, with its sequence number. Call this oldest first, before recording any add.
@@ -444,7 +265,14 @@ const PLAIN_SHARE: usize = 5;
 
 /// Truncates a large payload. Also returns its original size.
 fn with_truncated_data(mut add: LoggedAdd) -> (LoggedAdd, usize) {
-    let LoggedAdd::Decided(record) = &mut add else { return (add, 0) };
+    let record = match &mut add {
+        LoggedAdd::Decided(record) => record,
+        LoggedAdd::Invalid(_) => return (add, 0),
+        LoggedAdd::Scripted(scripted) => {
+            let bytes = scripted.data.as_ref().and_then(Content::bytes).unwrap_or(0);
+            return (add, bytes as usize);
+        }
+    };
     let Some(data) = &record.add.data else { return (add, 0) };
     let data_bytes = data.len();
     if data_bytes > ADD_LOG_PAYLOAD_BYTES_MAX {

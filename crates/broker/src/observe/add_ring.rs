@@ -1,7 +1,9 @@
 //! An indexed ring buffer of adds, oldest first. The log has two (`add_log.rs`), so each has gaps in its sequence numbers.
 
 use crate::observe::add_groups::{Group, GroupIndex, same};
-use crate::observe::add_log::{AddEntry, Category};
+use crate::observe::add_log::{AddEntry, Category, LoggedAdd};
+use crate::observe::scripted_index::ScriptedIndex;
+use onceover_engine::model::key::Outcome;
 use std::collections::VecDeque;
 
 #[derive(Debug, Default)]
@@ -12,6 +14,8 @@ pub(crate) struct Ring {
     groups: GroupIndex,
     bytes: usize,
     has_dropped: bool,
+    pub(crate) scripted: ScriptedIndex,
+    pub(crate) last_evicted_scripted: u64,
 }
 
 impl Ring {
@@ -83,7 +87,22 @@ impl Ring {
             self.by_category[category as usize].push_back(entry.seq);
         }
         self.groups.record(&entry, |seq| get(&self.entries, seq));
+        if let LoggedAdd::Scripted(add) = &entry.add
+            && let Some(key) = &add.key
+        {
+            let is_creator = add.outcome() == Some(Outcome::Created) || add.replaced_job.is_some();
+            self.scripted.insert(&add.queue, key, entry.seq, is_creator);
+        }
         self.entries.push_back(entry);
+    }
+
+    /// Removes entries, and rebuilds the indexes.
+    pub(crate) fn remove(&mut self, is_removed: impl Fn(&AddEntry) -> bool) {
+        if self.entries.iter().any(&is_removed) {
+            let old = std::mem::take(self);
+            (self.has_dropped, self.last_evicted_scripted) = (old.has_dropped, old.last_evicted_scripted);
+            old.entries.into_iter().filter(|entry| !is_removed(entry)).for_each(|entry| self.push(entry));
+        }
     }
 
     /// Evicts the oldest entry. Returns false if the ring is empty.
@@ -91,6 +110,10 @@ impl Ring {
         let Some(oldest) = self.entries.pop_front() else { return false };
         self.bytes -= oldest.weight();
         self.has_dropped = true;
+        if let LoggedAdd::Scripted(add) = &oldest.add {
+            self.last_evicted_scripted = oldest.seq;
+            add.key.iter().for_each(|key| self.scripted.evict(&add.queue, key, oldest.seq));
+        }
         for numbers in &mut self.by_category {
             numbers.pop_front_if(|seq| *seq == oldest.seq);
         }
@@ -103,6 +126,7 @@ impl Ring {
         self.entries.iter_mut().for_each(|entry| entry.seq += by);
         self.by_category.iter_mut().flatten().for_each(|seq| *seq += by);
         self.groups.shift(by);
+        self.scripted.shift(by);
     }
 }
 

@@ -7,6 +7,7 @@ use crate::observe::history::History;
 use crate::observe::last_minute::LastMinute;
 use crate::observe::metrics::Metrics;
 use onceover_engine::Engine;
+use onceover_engine::api::reply::Totals;
 use onceover_engine::model::history::{Period, Series};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job};
@@ -87,6 +88,12 @@ impl CoreView<'_> {
     /// The database cannot be read.
     pub fn queues_since(&self, since: Timestamp) -> Result<BTreeSet<String>, StoreError> {
         self.history.queues(since, self.storage)
+    }
+
+    /// Returns the adds and the finished jobs of a BullMQ or Bull queue since the data was opened. Deliveries are not counted.
+    #[must_use]
+    pub fn scripted_totals(&self, local_id: &str) -> Totals {
+        self.history.scripted.get(local_id).copied().unwrap_or_default()
     }
 
     /// Returns when the data was opened. This changes with every reset, restore or switch to another database.

@@ -2,7 +2,9 @@
 //! minute of counts.
 
 use onceover_engine::Engine;
+use onceover_engine::api::reply::Totals;
 use onceover_engine::model::history::{ALL_QUEUES, HISTORY_QUEUES_MAX, JobOutcome, Period, QueueSample, Series, Tally};
+use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_store::{HistoryChange, Storage, StoreError};
 use std::collections::{BTreeSet, HashMap, VecDeque};
@@ -12,6 +14,8 @@ use std::sync::Arc;
 const SAVE_BATCH: usize = 16;
 /// Tallies kept while the database cannot be written. The oldest are dropped.
 const UNSAVED_MAX: usize = 10_000;
+/// BullMQ and Bull queues that have totals. One more resets them all.
+const SCRIPTED_QUEUES_MAX: usize = 10_000;
 /// How long writing is suspended after startup or a failed write.
 const SAVE_DELAY: Millis = Millis(60_000);
 
@@ -29,6 +33,8 @@ pub(crate) struct History {
     last: usize,
     unsaved: VecDeque<QueueSample>,
     suspended_until: Timestamp,
+    /// The totals of BullMQ and Bull queues by local ID, since the data was opened. The engine has those of its own queues.
+    pub(crate) scripted: hashbrown::HashMap<Arc<str>, Totals>,
 }
 
 impl History {
@@ -40,6 +46,7 @@ impl History {
             indexes: HashMap::new(),
             last: 0,
             unsaved: VecDeque::new(),
+            scripted: hashbrown::HashMap::new(),
             suspended_until: now.plus(SAVE_DELAY),
         }
     }
@@ -60,6 +67,26 @@ impl History {
 
     pub(crate) fn count_outcomes(&mut self, ended: &[(Arc<str>, JobOutcome)]) {
         ended.iter().for_each(|(queue, end)| self.of(queue).count_outcome(*end));
+    }
+
+    pub(crate) fn count_scripted_add(&mut self, queue: &Arc<str>, code: DecisionCode) {
+        self.of(queue).count_adds(code, 1);
+        let totals = self.scripted_totals(queue);
+        totals.pushed += u64::from(matches!(code, DecisionCode::Created | DecisionCode::Replaced));
+        totals.deduplicated += u64::from(code.outcome() == Outcome::Deduplicated);
+    }
+
+    pub(crate) fn count_scripted_outcome(&mut self, queue: &Arc<str>, outcome: JobOutcome) {
+        self.of(queue).count_outcome(outcome);
+        let totals = self.scripted_totals(queue);
+        *(if outcome.failed { &mut totals.failed } else { &mut totals.completed }) += 1;
+    }
+
+    fn scripted_totals(&mut self, queue: &Arc<str>) -> &mut Totals {
+        if self.scripted.len() > SCRIPTED_QUEUES_MAX {
+            self.scripted.clear();
+        }
+        self.scripted.entry(Arc::clone(queue)).or_default()
     }
 
     /// Samples wait times and rolls over the minute. Call this at the start of each second, before counting anything in it.

@@ -1,5 +1,6 @@
 //! Data about the broker for the UI, dashboards and metrics.
 
+mod add_entry;
 mod add_groups;
 mod add_list;
 pub mod add_log;
@@ -18,3 +19,5 @@ mod per_minute;
 mod process;
 pub mod prometheus;
 pub(crate) mod saved_add_log;
+pub mod scripted;
+mod scripted_index;

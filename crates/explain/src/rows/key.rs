@@ -219,3 +219,28 @@ fn strategy_name(strategy: Strategy) -> &'static str {
         Strategy::KeepLast => "keepLast",
     }
 }
+
+/// Ranks a finished row, to merge the pages of several sources.
+pub fn rank_row<'a>(row: &'a KeyRow, query: &ParsedQuery) -> Rank<'a> {
+    let mut alerts = AlertCodes::default();
+    row.attention.iter().for_each(|alert| alerts.insert_if(alert.code, true));
+    let state = JobState::LISTED.into_iter().find(|state| backend_state_view(*state) == row.owner_state);
+    let facts = KeyFacts {
+        id: 0,
+        kind: row.kind,
+        queue: Queue::named(&row.queue),
+        key: &row.key,
+        owner_id: None,
+        owner: || (state.unwrap_or(JobState::Gone), row.strategy),
+        held_since: row.registered_at,
+        ttl_ms: row.ttl_ms,
+        expires_at: row.expires_at,
+        last_add_at: row.last_decision.as_ref().map(|last| last.at),
+        deduplicated: row.collapsed,
+        extended: row.extended,
+        replaced: row.replaced,
+        alerts,
+        now: 0,
+    };
+    facts.rank(query)
+}

@@ -1,11 +1,12 @@
 //! Converts the jobs, keys and adds of a backend to facts, for connections, the command line and MCP.
 
-use crate::api::view::{KeyAlertCode, KeyKind, Strategy};
+use crate::api::view::{AddRow, Fact, FactKind, IdKind, KeyAlertCode, KeyKind, Strategy};
 use crate::rows::add::{self, AddFacts};
 use crate::rows::alert_codes::AlertCodes;
 use crate::rows::job::JobFacts;
 use crate::rows::key::KeyFacts;
 use crate::rows::values::{Data, Id, Queue};
+use crate::text::decision::logged_remote_sentence;
 use onceover_backend::{Add, Content, Decision, Job, JobState, Key, KeyKind as BackendKind, Owner};
 use onceover_engine::model::key::DecisionCode;
 
@@ -115,4 +116,19 @@ pub fn decision_code(decision: &Decision) -> DecisionCode {
         Decision::ExistingKey | Decision::Unknown => DecisionCode::ExistingKey,
         Decision::Other(word) => serde_json::from_value(word.as_str().into()).unwrap_or(DecisionCode::ExistingKey),
     }
+}
+
+/// Builds the row of an add that a backend or the Redis server has reported. It says nothing about the key's current state.
+pub fn add_row<C: Fn() -> Option<String>>(facts: &AddFacts<'_, C>, add: &Add) -> AddRow {
+    let discarded = add.is_payload_discarded.then(|| Fact {
+        label: "payload discarded".to_owned(),
+        text: "The job kept its original payload. This add had a different one.".to_owned(),
+        warn: true,
+        kind: Some(FactKind::PayloadDiscarded),
+    });
+    let may_lack_key = (add.data.is_none() && add.client.is_none()) || facts.decision == DecisionCode::RejectedInvalid;
+    let add = Add { data: None, existing_data: None, ..add.clone() };
+    let (why, short) = (logged_remote_sentence(&add), logged_remote_sentence(&Add { key: None, ..add }));
+    let row = facts.row(why, short, if may_lack_key { IdKind::Unknown } else { IdKind::None });
+    AddRow { facts: discarded.into_iter().collect(), ..row }
 }

@@ -5,7 +5,7 @@ use crate::payload::{self, Needle};
 use crate::query::limits::{PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
 use crate::text::content::text_or_size;
 use crate::text::visible;
-use onceover_backend::Content;
+use onceover_backend::{Content, QueueSystem};
 use onceover_engine::model::ids::JobId;
 use std::cell::Cell;
 use std::fmt;
@@ -26,6 +26,12 @@ impl<'a> Queue<'a> {
     #[must_use]
     pub fn named(name: &'a str) -> Queue<'a> {
         Queue { display: name, name }
+    }
+
+    /// Labels a queue by its local ID. The name without the library selects it too, unless a bunqueue queue has that name.
+    pub fn local(id: &'a str, is_bunqueue_name: impl FnOnce(&str) -> bool) -> Queue<'a> {
+        let (_, name) = QueueSystem::split_local_id(id);
+        Queue { display: id, name: if is_bunqueue_name(name) { id } else { name } }
     }
 
     /// Returns the name in which words are searched. A prefix that all queues share would match every row.

@@ -51,7 +51,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
 use onceover_broker::{BrokerDown, BrokerHandle};
-use onceover_inspect_remote::Connections;
+use onceover_inspect::LocalServer;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
@@ -62,8 +62,7 @@ pub struct Rest {
     pub guard: Arc<Guard>,
     pub broker: BrokerHandle,
     pub rules: HttpConfig,
-    /// Holds the broker's Redis port.
-    pub connections: Connections,
+    pub server: LocalServer,
     hub: Arc<Hub>,
     /// One permit per byte of the large bodies that are being read or executed.
     bodies: Semaphore,
@@ -73,15 +72,11 @@ pub struct Rest {
 
 impl Rest {
     #[must_use]
-    pub fn new(guard: Arc<Guard>, broker: BrokerHandle, rules: HttpConfig) -> Rest {
+    pub fn new(guard: Arc<Guard>, server: LocalServer, rules: HttpConfig) -> Rest {
+        let broker = server.broker().clone();
         let hub = Arc::new(Hub::new(broker.clone()));
         let (bodies, sockets) = (Semaphore::new(body::ALL_BYTES_MAX), Arc::new(Semaphore::new(websocket::SOCKETS_MAX)));
-        Rest { guard, broker, rules, connections: Connections::default(), hub, bodies, sockets }
-    }
-
-    #[must_use]
-    pub fn with_connections(self, connections: Connections) -> Rest {
-        Rest { connections, ..self }
+        Rest { guard, broker, rules, server, hub, bodies, sockets }
     }
 
     /// Returns the request's token. `Bearer ` is optional, as in bunqueue.

@@ -23,8 +23,11 @@ fn fixture(tokens: &[&str], cors: Cors, read_only: bool) -> Fixture {
     let broker = Broker::open(config).unwrap();
     let page = Tokens { read_write: "page token".to_owned(), read_only: "read-only token".to_owned() };
     let guard = Arc::new(Guard::new(page, RemoteAccess::Disabled).unwrap());
-    let rest =
-        Arc::new(Rest::new(guard, broker.handle(), HttpConfig { listen: ListenConfig::default(), cors, read_only }));
+    let rest = Arc::new(Rest::new(
+        guard,
+        onceover_inspect::LocalServer::new(broker.handle()),
+        HttpConfig { listen: ListenConfig::default(), cors, read_only },
+    ));
     Fixture { router: router(Arc::clone(&rest)), rest, _broker: broker }
 }
 

@@ -94,7 +94,7 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
     let decided = entry.decided();
     put("seq", json!(row.seq));
     put("at", json!(format_timestamp(entry.at())));
-    put("client", json!(client_name(entry.source.label())));
+    put("client", json!(client_name(entry.client_label())));
     put("queue", json!(row.queue));
     put("name", json!(row.name));
     put("jobId", json!(decided.and_then(|record| record.add.custom_id.as_ref().map(ToString::to_string))));
@@ -106,8 +106,14 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
     put("facts", if facts.is_empty() { Value::Null } else { json!(facts) });
     put("replayOf", json!(row.replay_of));
     put("bulk", json!(row.bulk.map(|position| format!("{}/{}", position.index, position.total))));
-    put("tookUs", json!(entry.took_us));
+    put("tookUs", json!(entry.scripted().is_none().then_some(entry.took_us)));
     put("dataBytes", json!(entry.data_bytes));
+    if let Some(add) = entry.scripted() {
+        put("jobId", json!(add.custom_id));
+        put("job", json!(add.job));
+        put("options", add.options_json().text().and_then(|json| json.parse().ok()).unwrap_or_default());
+        put("data", json!(add.data.as_ref().and_then(|data| data.text())));
+    }
     if let Some(decided) = decided {
         let options = options(&decided.add);
         put("options", if options.is_empty() { Value::Null } else { Value::Object(options) });

@@ -1,16 +1,19 @@
 //! Describes what a discarded payload contained, by comparing it with the payload of the existing job.
 
 use crate::query::data::job_data;
+use onceover_backend::Content;
 use onceover_broker::CoreView;
 use onceover_broker::observe::add_log::{AddEntry, AddLog};
+use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{DecisionCode, ObservedOwner, Outcome};
-use onceover_explain::payload::line;
+use onceover_engine::model::key::{DecisionCode, Outcome};
+use onceover_explain::payload::{line, parse};
 use onceover_explain::query::limits::{COMPARED_BYTES_MAX, PREVIEW_CHARS_MAX};
-use onceover_explain::text::words::{count, visible};
+use onceover_explain::rows::values::Data;
+use onceover_explain::text::words::{backend_state_view, count, state_name, visible};
 use onceover_wire::fingerprint;
 use onceover_wire::msgpack::{Map, Raw, Value};
 use std::borrow::Cow;
@@ -77,6 +80,9 @@ fn creating_add(log: &AddLog, job: Generation) -> Option<&AddEntry> {
 /// if it cannot be compared with `kept`.
 pub fn describe(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
     let entire_add = || Some("the entire add".to_owned());
+    if let Some(add) = entry.scripted().filter(|add| add.error.is_none()) {
+        return describe_scripted(add);
+    }
     let Some(record) = entry.decided() else { return entire_add() };
     let decision = &record.decision;
     if decision.code.outcome() == Outcome::Rejected || decision.code == DecisionCode::ExistingElsewhere {
@@ -88,13 +94,24 @@ pub fn describe(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
     let lost = record.add.data.as_deref().unwrap_or(&EMPTY_MAP);
     let is_comparable = |kept: &&[u8]| kept.len().max(entry.data_bytes) <= COMPARED_BYTES_MAX;
     let kept = entry.owner_data.as_deref().or(kept).filter(is_comparable);
-    let summary = kept.and_then(|kept| difference(lost, kept, run_verb(decision.owner.as_ref()), &|_| true));
+    let summary = kept.and_then(|kept| {
+        difference(lost, kept, run_verb(decision.owner.as_ref().and_then(|owner| owner.state)), &|_| true)
+    });
     summary.or_else(|| Some(line(lost, PREVIEW_CHARS_MAX)))
 }
 
+fn describe_scripted(add: &ScriptedAdd) -> Option<String> {
+    let (lost, kept) = add.data.as_ref().zip(add.existing_data.as_ref())?;
+    let packed = |json: &Content| parse(json.text().filter(|text| text.len() <= COMPARED_BYTES_MAX)?, None).ok();
+    let state = add.existing_state.as_deref().and_then(onceover_backend::JobState::parse);
+    let verb = run_verb(state.map(backend_state_view).and_then(state_name));
+    let summary = packed(lost).zip(packed(kept)).and_then(|(lost, kept)| difference(&lost, &kept, verb, &|_| true));
+    summary.or_else(|| Some(Data::Json(lost).preview()))
+}
+
 /// Returns the words that introduce a kept value, in the tense that matches its job's state at the time of the add.
-fn run_verb(owner: Option<&ObservedOwner>) -> &'static str {
-    match owner.and_then(|owner| owner.state) {
+fn run_verb(state: Option<JobState>) -> &'static str {
+    match state {
         Some(JobState::Active) => "job uses",
         Some(JobState::Completed | JobState::Failed) | None => "job used",
         Some(_) => "job will use",

@@ -3,6 +3,7 @@
 use crate::adds::{lost, since};
 use crate::query::core_access::read_core;
 use crate::query::data::{can_replay, full_payload};
+use onceover_backend::Decision;
 use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
@@ -14,6 +15,7 @@ use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::{AddDetail, AddRow, ApiError, BulkPosition, IdKind};
 use onceover_explain::payload;
 use onceover_explain::rows::add::{AddFacts, explain_invalid_add};
+use onceover_explain::rows::remote::{add_row, decision_code};
 use onceover_explain::rows::values::{Data, Id, Queue, payload_text};
 use onceover_explain::text::options::requested;
 use onceover_explain::text::{decision, words};
@@ -24,9 +26,10 @@ pub fn facts<'a>(
     entry: &'a AddEntry,
     now: Timestamp,
     budget: Option<&'a Cell<usize>>,
+    is_bunqueue_name: impl FnOnce(&str) -> bool,
 ) -> AddFacts<'a, impl Fn() -> Option<String>> {
     let record = entry.decided();
-    AddFacts {
+    let facts = AddFacts {
         seq: entry.seq,
         at: entry.at().0,
         queue: entry.queue().map(Queue::named),
@@ -35,22 +38,47 @@ pub fn facts<'a>(
         requested_id: match &entry.add {
             LoggedAdd::Decided(record) => record.add.custom_id.as_ref().map(Id::Local),
             LoggedAdd::Invalid(refused) => refused.add.custom_id.as_deref().map(Id::Text),
+            LoggedAdd::Scripted(add) => add.custom_id.as_deref().map(Id::Text),
         },
         job: record.and_then(|record| record.decision.job.as_ref()).map(Id::Local),
         decision: record.map_or(DecisionCode::RejectedInvalid, |record| record.decision.code),
-        client: || Some(entry.source.label()),
+        client: || Some(entry.client_label()),
         data: record.and_then(|record| record.add.data.as_deref()).map(|data| Data::Packed(data, budget)),
         data_bytes: Some(entry.data_bytes as u64),
         latency_us: Some(entry.took_us),
         replay_of: record.and_then(|record| record.replay_of),
         run: if let AddSource::Client(client) = &entry.source { client.run().map(|mark| mark.run) } else { None },
         now: now.0,
+    };
+    let LoggedAdd::Scripted(add) = &entry.add else { return facts };
+    let queue = Queue::local(&add.queue, is_bunqueue_name);
+    budget.inspect(|budget| {
+        budget.set(budget.get().saturating_sub(add.data.as_ref().map_or(0, |data| data.known_text().len())))
+    });
+    AddFacts {
+        queue: Some(queue),
+        job: add.job.as_deref().map(|id| Id::Remote { queue, id }),
+        decision: add.decision.unwrap_or_else(|| decision_code(&Decision::Unknown)),
+        data: add.data.as_ref().map(Data::Json),
+        latency_us: None,
+        replay_of: add.replay_of,
+        ..facts
     }
 }
 
 pub fn row(entry: &AddEntry) -> AddRow {
-    let facts = facts(entry, entry.at(), None);
+    let facts = facts(entry, entry.at(), None, |_| false);
     let record = match &entry.add {
+        LoggedAdd::Scripted(add) => {
+            let add = add.to_add(entry);
+            let row = add_row(&facts, &add);
+            return AddRow {
+                warn: row.decision == DecisionCode::RejectedInvalid,
+                name: add.name.unwrap_or_default(),
+                fault: add.fault,
+                ..row
+            };
+        }
         LoggedAdd::Decided(record) => record,
         LoggedAdd::Invalid(refused) => {
             // The add may have had a key that the decoder could not read.
@@ -112,7 +140,7 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
     let (key_before, key_after) = record.map_or((None, None), decision::key_states);
     let asked = match &entry.add {
         LoggedAdd::Decided(record) => requested(&record.add, record.bulk.is_some()),
-        LoggedAdd::Invalid(_) => Vec::new(),
+        LoggedAdd::Invalid(_) | LoggedAdd::Scripted(_) => Vec::new(),
     };
     let available_data = data.as_ref().or(record.and_then(|record| record.add.data.as_ref()));
     AddDetail {
@@ -139,6 +167,7 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
 fn format_response(entry: &AddEntry) -> String {
     let quote = payload::quoted;
     let record = match &entry.add {
+        LoggedAdd::Scripted(_) => return String::new(),
         LoggedAdd::Invalid(refused) => return format!("{{\"ok\": false, \"error\": {}}}", quote(&refused.text)),
         LoggedAdd::Decided(record) => record,
     };

@@ -211,7 +211,7 @@ impl Search {
     }
 
     fn accepts(&self, core: &CoreView<'_>, entry: &AddEntry, budget: &Cell<usize>) -> bool {
-        let row = facts(entry, core.now, Some(budget));
+        let row = facts(entry, core.now, Some(budget), |name| core.engine.lists_queue(name));
         self.query.mark.is_none_or(|mark| entry.is_in(mark)) && self.query.filter.accepts(&row)
     }
 

@@ -7,9 +7,9 @@ use onceover_engine::time::Millis;
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::RefusalCode;
 use onceover_explain::text::words::exact_duration;
-use onceover_redis_server::RedisPort;
+use onceover_redis_server::RedisService;
 
-pub async fn skip_ahead(broker: &BrokerHandle, redis: &RedisPort, ms: u64) -> Outcome {
+pub async fn skip_ahead(broker: &BrokerHandle, redis: &RedisService, ms: u64) -> Outcome {
     let by = Millis(i64::try_from(ms).unwrap_or(i64::MAX));
     let result = broker.advance_clock(by).await;
     redis.follow_broker().await;

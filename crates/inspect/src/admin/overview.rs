@@ -4,6 +4,7 @@
 use crate::admin::clients;
 use crate::jobs::row::total_count;
 use crate::keys::health::Health;
+use crate::server::LocalServer;
 use onceover_broker::common::clock::Jump;
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::observe::health::{Event, HealthNotice};
@@ -15,6 +16,7 @@ use onceover_explain::api::result::placeholder;
 use onceover_explain::api::view::{BrokerState, DedupWindow, NavCounts, Notice, Overview};
 use onceover_explain::rows::add::client_name;
 use onceover_explain::text::words::duration;
+use onceover_redis_server::ClientReport;
 use std::net::SocketAddr;
 
 /// Number of recent adds searched for the last client when none is connected.
@@ -34,8 +36,13 @@ pub struct StartupFailure {
 }
 
 /// Builds the fields that come from the core. Runs on the core thread. Without `health`, the key alert count is zero.
-pub fn from_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
-    let newest = core.connections.newest().map(|client| client.label());
+pub fn from_core(core: &CoreView<'_>, health: Option<&Health>, redis: &[ClientReport]) -> Overview {
+    let newest = redis
+        .iter()
+        .map(|client| &*client.identity)
+        .chain(core.connections.newest().map(|client| &**client))
+        .max_by_key(|client| client.conn)
+        .map(|client| client.label());
     let newest_adds = || core.add_log.iter().take(RECENT_ADDS_SEARCHED);
     let newest_add =
         || newest_adds().find(|entry| is_from_client(entry)).map(|entry| client_name(entry.source.label()));
@@ -53,15 +60,17 @@ pub fn from_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
             jobs: total_count(core.engine.counts(None)),
             schedules: core.engine.schedules().count() as u64,
             queues: core.engine.queues().len() as u64,
-            clients: clients::count(core),
+            clients: clients::count(core, redis),
             attention: health.map_or(0, |health| health.alert_groups().len()),
         },
         adds_per_s: core.adds_per_s(),
-        connections: u32::try_from(core.connections.len()).unwrap_or(u32::MAX),
-        workers: clients::workers(core),
+        connections: u32::try_from(core.connections.len() + redis.len()).unwrap_or(u32::MAX),
+        workers: clients::workers(core, redis),
         dedup_window: dedup_window(core.engine.config().dedup_window),
         // Jobs that existed at startup imply an earlier client. Jobs added since may all come from the UI.
-        ever_connected: core.connections.total_connections() > 0 || core.engine.jobs_len() as u64 > totals.pushed,
+        ever_connected: !redis.is_empty()
+            || core.connections.total_connections() > 0
+            || core.engine.jobs_len() as u64 > totals.pushed,
         last_client: newest.or_else(newest_add),
         first_add_seq: core.add_log.oldest_seq(),
         notices: core.notices.iter().map(notice).collect(),
@@ -131,6 +140,24 @@ pub fn with_handle(overview: Overview, broker: &BrokerHandle) -> Overview {
         started_at: broker.started_at().0,
         ..overview
     }
+}
+
+/// Adds the BullMQ and Bull queues. If they cannot be read, `redis.warning` says so.
+pub async fn with_redis(mut overview: Overview, server: &LocalServer) -> Overview {
+    let databases = server.databases().await.unwrap_or_default();
+    overview.redis = server.redis_view();
+    for found in databases.values().map(|connection| connection.local_counts()) {
+        overview.redis.queues += found.queues;
+        overview.redis.jobs += found.jobs;
+        overview.counts.keys += found.keys;
+        overview.counts.schedules += found.schedules;
+        overview.counts.attention += found.stuck;
+        overview.stale_at = overview.stale_at.into_iter().chain(found.next_expiry.map(|at| at + 1)).min();
+    }
+    overview.counts.queues += overview.redis.queues;
+    overview.counts.jobs += overview.redis.jobs;
+    overview.ever_connected |= overview.redis.queues > 0;
+    overview
 }
 
 fn state(status: BrokerStatus) -> (BrokerState, Option<SocketAddr>) {

@@ -10,6 +10,7 @@ use onceover_explain::api::view::{Action, ActionStatus, QueueConfig, QueueNoteKi
 /// Lists queues by name. Runs on the core thread.
 pub fn view(core: &CoreView<'_>) -> QueuesView {
     let mut rows: Vec<QueueRow> = core.engine.queues().iter().map(|queue| row(core, queue)).collect();
+    rows.iter_mut().for_each(|row| add_last_minute(core, row));
     for rule in core.engine.rules() {
         let queue_row = rows.iter_mut().find(|row| *row.name == *rule.queue);
         queue_row.into_iter().for_each(|row| row.rule = Some(rules::to_view(&rule)));
@@ -19,7 +20,6 @@ pub fn view(core: &CoreView<'_>) -> QueuesView {
 }
 
 fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
-    let seconds = core.last_minute.of(&queue.name, core.now);
     let waiting = queue.counts.waiting + queue.counts.prioritized + queue.counts.paused;
     let registered = core.engine.workers().filter(|worker| worker.queues.contains(&queue.name)).count();
     // Clients that pull without registering are counted by their parked pulls.
@@ -40,9 +40,6 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
         failed: queue.counts.failed,
         completed: queue.counts.completed,
         keys: queue.keys as u64,
-        added: seconds.iter().map(|second| second.added).collect(),
-        collapsed: seconds.iter().map(|second| second.deduplicated).collect(),
-        ended: seconds.iter().map(|second| second.finished).collect(),
         oldest_waiting_at: queue.oldest_ready_at.map(|at| at.0),
         workers: Some(workers),
         paused: queue.paused,
@@ -73,7 +70,7 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
             action_status(Action::Clean, jobs == 0, "The queue has no jobs."),
             action_status(Action::Obliterate, false, ""),
         ],
-        unknown: Vec::new(),
+        ..QueueRow::default()
     }
 }
 
@@ -83,4 +80,11 @@ fn ms(time: Millis) -> u64 {
 
 fn action_status(action: Action, refused: bool, reason: &str) -> ActionStatus {
     ActionStatus { action, allowed: !refused, reason: refused.then(|| reason.to_owned()) }
+}
+
+pub fn add_last_minute(core: &CoreView<'_>, row: &mut QueueRow) {
+    let seconds = core.last_minute.of(&row.name, core.now);
+    row.added = seconds.iter().map(|second| second.added).collect();
+    row.collapsed = seconds.iter().map(|second| second.deduplicated).collect();
+    row.ended = seconds.iter().map(|second| second.finished).collect();
 }

@@ -1,23 +1,22 @@
-//! Turns the local broker's Redis port on and off.
+//! Turns the local broker's extra Redis port on and off.
 
 use crate::admin::settings::Settings;
-use onceover_broker::BrokerHandle;
 use onceover_explain::api::result::{done, refused};
 use onceover_explain::api::view::{ActionResult, RefusalCode};
 use onceover_explain::text::words::capitalize;
-use onceover_redis_server::RedisPort;
+use onceover_redis_server::RedisService;
 
 /// Opens or closes the port, and saves the choice for the next start.
-pub fn switch(broker: &BrokerHandle, settings: &Settings, port: &RedisPort, on: bool) -> ActionResult {
+pub async fn switch(settings: &Settings, port: &RedisService, on: bool) -> ActionResult {
     let (number, message) = if on {
         // A port from the command line stays in effect. The desktop app returns to the default port when that is free.
-        match port.open_any(broker, !settings.is_persistent()) {
+        match port.open_any_port(!settings.is_persistent()) {
             Ok(address) => (Some(address.port()), format!("Listening for Redis clients on {address}.")),
             Err(error) => return refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
         }
     } else {
-        port.close();
-        (None, "The Redis port is off. Its data is kept.".to_owned())
+        port.close_port().await;
+        (None, "The extra Redis port is off. The queues are kept.".to_owned())
     };
     ActionResult { detail: settings.save(|saved| saved.redis_port = number), ..done(message) }
 }

@@ -8,6 +8,7 @@ use crate::admin::listen;
 use crate::admin::transfer::{self, MovePlans};
 use crate::admin::{backup, ephemeral, redis_port};
 use crate::query::core_access::{execute, read_core};
+use crate::server::LocalServer;
 use onceover_broker::common::config::parse_path;
 use onceover_broker::{BrokerHandle, DataError, DataLocation, Progress};
 use onceover_engine::api::command::{ChunkedCommand, Command};
@@ -17,7 +18,7 @@ use onceover_explain::api::view::{
 };
 use onceover_explain::text::words::{capitalize, code, plural};
 use onceover_migrate::{Import, Move};
-use onceover_redis_server::RedisPort;
+use onceover_redis_server::{Entrance, RedisService};
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -185,10 +186,11 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
 }
 
 /// Changes one setting or runs a maintenance action. The error for an invalid value starts with the field's name.
-pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, change: SettingChange) -> Outcome {
+pub async fn change(server: &LocalServer, settings: &Settings, change: SettingChange) -> Outcome {
+    let (broker, redis) = (server.broker(), server.redis());
     let result = match change {
         SettingChange::Address { host, port } => set_address(broker, settings, &host, port)?,
-        SettingChange::Tokens { tokens } => set_tokens(broker, settings, redis, tokens),
+        SettingChange::Tokens { tokens } => set_tokens(broker, settings, redis, tokens).await,
         SettingChange::Data { data } => open_data(broker, settings, data).await?,
         SettingChange::Empty { data_id } => match broker.lock_data(data_id.as_deref()).await {
             Ok(_exclusive) => clear_workspace(broker).await?,
@@ -232,7 +234,7 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPor
             }
         }
         SettingChange::Http { on } => http::switch(settings, on),
-        SettingChange::RedisPort { on } => redis_port::switch(broker, settings, redis, on),
+        SettingChange::RedisPort { on } => redis_port::switch(settings, redis, on).await,
         SettingChange::ReadOnly { on } => set_read_only(settings, on),
         SettingChange::DedupWindow { window } => {
             if !settings.is_persistent() {
@@ -248,7 +250,12 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, redis: &RedisPor
     read_core(broker, |_| result).await
 }
 
-fn set_tokens(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, tokens: Vec<String>) -> ActionResult {
+async fn set_tokens(
+    broker: &BrokerHandle,
+    settings: &Settings,
+    redis: &RedisService,
+    tokens: Vec<String>,
+) -> ActionResult {
     if let Some(ip) = redis.public_ip().filter(|_| tokens.is_empty()) {
         let message =
             format!("Cannot remove the last token, because --redis-host {ip} is reachable from other machines.");
@@ -258,10 +265,8 @@ fn set_tokens(broker: &BrokerHandle, settings: &Settings, redis: &RedisPort, tok
         return refused(RefusalCode::NotPossible, capitalize(&error.to_string()));
     }
     // A Redis client is checked only when it logs in.
-    if let Some(address) = redis.status().address.filter(|_| !tokens.is_empty()) {
-        redis.close();
-        // Get started shows the error.
-        let _ = redis.open(broker, address.port());
+    if !tokens.is_empty() {
+        redis.call(|server| server.close_clients(|entrance| !matches!(entrance, Entrance::Internal(_)))).await;
     }
     let message = match tokens.len() as u64 {
         0 => "Clients no longer need a token.".to_owned(),

@@ -6,6 +6,7 @@ use crate::history::charts;
 use crate::keys::health::{Health, HealthCache};
 use crate::query::core_access::{broker_error, read_core};
 use crate::query::key_alerts::has_worker;
+use crate::server::LocalServer;
 use onceover_backend::Instant;
 use onceover_broker::alert_store::AlertFile;
 use onceover_broker::{BrokerHandle, CoreView, RaisedAlert};
@@ -74,15 +75,16 @@ struct Snapshot {
 
 impl Alerts {
     /// Starts periodic checks, which run until the broker stops.
-    pub fn watch(&self, broker: &BrokerHandle, health: &HealthCache, notify: Notifier) {
+    pub fn watch(&self, server: &LocalServer, health: &HealthCache, notify: Notifier) {
+        let broker = server.broker();
         self.local.notify.get_or_init(|| notify);
-        let (alerts, handle, health) = (self.clone(), broker.clone(), health.clone());
+        let (alerts, handle, health) = (self.clone(), server.clone(), health.clone());
         broker.repeat(CHECK_INTERVAL, move || {
-            let (alerts, broker, health) = (alerts.clone(), handle.clone(), health.clone());
+            let (alerts, server, health) = (alerts.clone(), handle.clone(), health.clone());
             async move {
                 // A check fails only if the broker has stopped.
-                let _ = alerts.check(&broker, &health).await;
-                let _ = broker.run_blocking(move || alerts.remote.save_abandoned()).await;
+                let _ = alerts.check(&server, &health).await;
+                let _ = server.broker().run_blocking(move || alerts.remote.save_abandoned()).await;
             }
         });
         let alerts = self.clone();
@@ -98,15 +100,16 @@ impl Alerts {
     }
 
     /// Returns the number of active alerts, and the alerts by cause.
-    pub async fn summary(&self, broker: &BrokerHandle, health: &HealthCache) -> (AlertSummary, Vec<Alert>) {
+    pub async fn summary(&self, server: &LocalServer, health: &HealthCache) -> (AlertSummary, Vec<Alert>) {
         // If the broker has stopped, the overview reports why.
-        let _ = self.refresh(broker, health, Duration::MAX).await;
+        let _ = self.refresh(server, health, Duration::MAX).await;
         locked(&self.local.summary).clone()
     }
 
-    pub async fn view(&self, broker: &BrokerHandle, health: &HealthCache) -> Result<AlertsView, ApiError> {
+    pub async fn view(&self, server: &LocalServer, health: &HealthCache) -> Result<AlertsView, ApiError> {
+        let broker = server.broker();
         health.get(broker).await?;
-        self.refresh(broker, health, REQUEST_MAX_AGE).await?;
+        self.refresh(server, health, REQUEST_MAX_AGE).await?;
         let (revision, now) = (broker.revision(), broker.now().0);
         self.with_state(broker, move |state| state.tracker.view(revision, now)).await
     }
@@ -114,14 +117,15 @@ impl Alerts {
     /// Returns the charts, with the queue depth and the alerts.
     pub async fn history(
         &self,
-        broker: &BrokerHandle,
+        server: &LocalServer,
         health: &HealthCache,
         query: HistoryQuery,
     ) -> Result<HistoryView, ApiError> {
+        let broker = server.broker();
         let mut view = charts::view(broker, query.clone()).await?;
         // The newest interval would look like a gap until its first check.
         let is_new_interval = view.now.rem_euclid(view.step_ms).unsigned_abs() <= REQUEST_MAX_AGE.as_millis() as u64;
-        self.refresh(broker, health, if is_new_interval { Duration::ZERO } else { REQUEST_MAX_AGE }).await?;
+        self.refresh(server, health, if is_new_interval { Duration::ZERO } else { REQUEST_MAX_AGE }).await?;
         let is_ephemeral = broker.is_ephemeral();
         self.with_state(broker, move |state| {
             let samples = state.tracker.samples(&query);
@@ -135,11 +139,12 @@ impl Alerts {
 
     pub async fn mute_queue(
         &self,
-        broker: &BrokerHandle,
+        server: &LocalServer,
         health: &HealthCache,
         (queue, muted, for_ms): (String, bool, Option<u64>),
     ) -> Outcome {
-        self.refresh(broker, health, Duration::MAX).await?;
+        let broker = server.broker();
+        self.refresh(server, health, Duration::MAX).await?;
         let now = broker.now().0;
         let result = self.with_state(broker, move |state| state.tracker.mute_queue(queue, muted, for_ms, now)).await?;
         broker.notify_external_change();
@@ -148,12 +153,13 @@ impl Alerts {
 
     pub async fn mute_cause(
         &self,
-        broker: &BrokerHandle,
+        server: &LocalServer,
         health: &HealthCache,
         cause: AlertCause,
         muted: bool,
     ) -> Outcome {
-        self.refresh(broker, health, Duration::MAX).await?;
+        let broker = server.broker();
+        self.refresh(server, health, Duration::MAX).await?;
         if let Err(error) = broker.mute_alert(cause.as_str(), muted).await {
             return Ok(not_saved(&error));
         }
@@ -168,15 +174,21 @@ impl Alerts {
         result
     }
 
-    async fn refresh(&self, broker: &BrokerHandle, health: &HealthCache, max_age: Duration) -> Result<(), ApiError> {
+    async fn refresh(&self, server: &LocalServer, health: &HealthCache, max_age: Duration) -> Result<(), ApiError> {
         let is_old = locked(&self.local.checked_at).is_none_or(|at| at.elapsed() >= max_age);
-        if is_old || self.local.is_outdated.load(Ordering::Relaxed) { self.check(broker, health).await } else { Ok(()) }
+        if is_old || self.local.is_outdated.load(Ordering::Relaxed) { self.check(server, health).await } else { Ok(()) }
     }
 
-    async fn check(&self, broker: &BrokerHandle, health: &HealthCache) -> Result<(), ApiError> {
+    async fn check(&self, server: &LocalServer, health: &HealthCache) -> Result<(), ApiError> {
+        let broker = server.broker();
         self.local.is_outdated.store(false, Ordering::Relaxed);
         let (local, health) = (Arc::clone(&self.local), health.latest());
-        let snapshot = read_core(broker, move |core| local.snapshot(core, health.as_deref())).await?;
+        let redis = server
+            .databases()
+            .await
+            .ok()
+            .map(|databases| databases.values().map(|database| database.alert_check()).collect());
+        let snapshot = read_core(broker, move |core| local.snapshot(core, health.as_deref(), redis)).await?;
         let (local, handle) = (Arc::clone(&self.local), broker.clone());
         // This also announces the alerts, so that none is lost if the request is canceled.
         let apply = broker.run_blocking(move || local.announce(&handle, local.apply(&handle, snapshot)));
@@ -202,7 +214,8 @@ impl Alerts {
 }
 
 impl Local {
-    fn snapshot(&self, core: &CoreView<'_>, health: Option<&Health>) -> Snapshot {
+    /// `redis` has a check for each Redis database, or is `None` if they cannot be read.
+    fn snapshot(&self, core: &CoreView<'_>, health: Option<&Health>, redis: Option<Vec<Check>>) -> Snapshot {
         let mut keys = local_keys::find(core, health, &mut locked(&self.watched_keys));
         let ready_since: HashMap<_, _> = core.engine.ready_since().collect();
         let metrics = |queue: &QueueView| {
@@ -223,10 +236,21 @@ impl Local {
                 keys: keys.remove(&queue.id).unwrap_or_default(),
             }
         };
-        let queues = core.engine.queues().iter().map(metrics).collect();
+        let (lacks_queues, lacks_keys) = (redis.is_none(), redis.iter().flatten().any(|check| check.lacks_keys));
+        // The broker also counts the jobs that are removed as they finish.
+        let scripted = redis.into_iter().flatten().flat_map(|check| check.queues).map(|queue| {
+            let totals = core.scripted_totals(&queue.queue);
+            QueueMetrics {
+                pulled: totals.completed + totals.failed,
+                completed: Some(totals.completed),
+                failed: Some(totals.failed),
+                ..queue
+            }
+        });
+        let queues = core.engine.queues().iter().map(metrics).chain(scripted).collect();
         Snapshot {
             number: self.snapshots.fetch_add(1, Ordering::Relaxed),
-            check: Check { now: core.now.0, queues, counts_from_zero: true, ..Check::default() },
+            check: Check { now: core.now.0, queues, lacks_queues, lacks_keys, counts_from_zero: true },
             muted_causes: core.muted_alerts(),
             opened_at: core.data_opened_at(),
         }

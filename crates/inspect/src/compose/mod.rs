@@ -73,6 +73,14 @@ fn notes(record: &AddRecord) -> Vec<String> {
 /// Returns the full payload of a logged add as editable text, or as plain JSON if `plain` is set. Fails with `NotFound`
 /// if the add is no longer in the log or cannot be replayed.
 pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<Text, ApiError> {
+    if let Some(add) = read_core(broker, move |core| core.add_log.get(seq)?.scripted().cloned()).await? {
+        let data = add.data.clone().unwrap_or_default();
+        return Ok(Text {
+            complete: data.is_loaded(),
+            bytes: data.bytes().unwrap_or(0),
+            text: data.known_text().to_owned(),
+        });
+    }
     let data =
         read_core(broker, move |core| original_payload(core, seq)).await?.map_err(not_found)?.unwrap_or_default();
     let text = if plain { payload::json(&data) } else { payload::edit(&data) };

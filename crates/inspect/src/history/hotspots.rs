@@ -1,9 +1,10 @@
 //! Finds the hotspots of the local broker.
 
 use crate::query::core_access::read_core;
+use crate::server::LocalServer;
 use onceover_backend::KeyKind;
+use onceover_broker::CoreView;
 use onceover_broker::observe::add_log::Category;
-use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
@@ -15,8 +16,11 @@ use onceover_explain::query::limits::LOG_STEP_MAX;
 use onceover_monitoring::history::hotspots::{FinishedJob, Hotspots};
 
 /// Computes the local broker's hotspots in batches, so that clients are served in between.
-pub async fn view(broker: &BrokerHandle, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
-    let mut hotspots = Hotspots::new(query);
+pub async fn view(server: &LocalServer, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
+    let (broker, mut hotspots) = (server.broker(), Hotspots::new(query));
+    for connection in server.databases().await?.values() {
+        connection.record_hotspots(&mut hotspots).await?;
+    }
     for state in [JobState::Failed, JobState::Completed] {
         let queue = hotspots.query.queue.as_deref().map(Into::into);
         let mut next = Some(JobsQuery { queue, state: Some(state), after: None, limit: usize::MAX });
@@ -62,6 +66,8 @@ fn scan_adds(mut hotspots: Hotspots, core: &CoreView<'_>, cursor: u64) -> (Hotsp
         last = Some(add.seq);
         let job_id = add.decided().map(|record| &record.decision).filter(|decision| is_by_job_id(decision.code));
         let job_id = job_id.and_then(|decision| decision.job.as_ref()).map(ToString::to_string);
+        let scripted = add.scripted().filter(|add| add.decision.is_some_and(is_by_job_id));
+        let job_id = job_id.or_else(|| scripted?.job.as_deref().map(str::to_owned));
         if let Some((queue, key)) = add.queue().zip(job_id.as_deref().or_else(|| add.key())) {
             hotspots.record_duplicate(
                 queue,

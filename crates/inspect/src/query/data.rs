@@ -31,6 +31,9 @@ pub fn can_replay(entry: &AddEntry, has_full_payload: bool) -> ActionStatus {
             Some("This add cannot be replayed because only part of its payload was kept.")
         }
         LoggedAdd::Decided(_) => None,
+        LoggedAdd::Scripted(_) => {
+            Some("This add was sent by BullMQ or Bull, and cannot be replayed as a bunqueue add.")
+        }
     };
     ActionStatus { action: Action::Replay, allowed: reason.is_none(), reason: reason.map(str::to_owned) }
 }

@@ -29,7 +29,7 @@ pub(super) fn select(state: &mut State, args: Args) -> Outcome {
 /// Ignores the user name. Without tokens, any password is accepted, so that a program can keep its production settings.
 pub(super) fn auth(state: &mut State, args: Args) -> Outcome {
     let ([password] | [_, password]) = args[1..] else { return Err(Error::SYNTAX) };
-    if !(state.lets_in)(str::from_utf8(password).ok()) {
+    if !state.accepts(state.current, str::from_utf8(password).ok()) {
         return Err(Error::fixed("WRONGPASS invalid password. Use one of the broker's tokens (AUTH_TOKENS)."));
     }
     state.client().is_authenticated = true;
@@ -61,6 +61,7 @@ pub(super) fn hello(state: &mut State, args: Args) -> Outcome {
     client.protocol = protocol;
     if let Some(name) = name {
         client.name = name;
+        state.report_change();
     }
     let fields = [
         ("server", Reply::bulk("onceover")),
@@ -77,7 +78,7 @@ pub(super) fn hello(state: &mut State, args: Args) -> Outcome {
 pub(super) fn reset(state: &mut State, _: Args) -> Outcome {
     state.unwatch(state.current);
     unsubscribe_all(state, state.current);
-    let (is_authenticated, client) = ((state.lets_in)(None), state.client());
+    let (is_authenticated, client) = (state.accepts(state.current, None), state.client());
     (client.db, client.protocol, client.transaction) = (0, Protocol::Resp2, None);
     (client.name, client.is_authenticated) = (String::new(), is_authenticated);
     Ok(Reply::Status("RESET".into()))
@@ -97,7 +98,11 @@ fn label(text: &[u8]) -> Result<String, Error> {
 pub(super) fn client(state: &mut State, args: Args) -> Outcome {
     let (id, now, client) = (state.current, state.now, state.client());
     match args[1..] {
-        [name, text] if is(name, "setname") => client.name = label(text)?,
+        [name, text] if is(name, "setname") => {
+            client.name = label(text)?;
+            // Workers are counted by these names.
+            state.report_change();
+        }
         [name, field, text] if is(name, "setinfo") && is(field, "lib-name") => client.library_name = label(text)?,
         [name, field, text] if is(name, "setinfo") && is(field, "lib-ver") => client.library_version = label(text)?,
         [name] if is(name, "getname") && client.name.is_empty() => return Ok(Reply::Nil),
@@ -124,8 +129,11 @@ pub(super) fn client(state: &mut State, args: Args) -> Outcome {
 }
 
 fn list(state: &State, is_listed: impl Fn(ClientId, &Client) -> bool) -> Reply {
-    let mut clients: Vec<_> =
-        state.clients.iter().filter(|(id, client)| !client.is_closing && is_listed(**id, client)).collect();
+    let mut clients: Vec<_> = state
+        .clients
+        .iter()
+        .filter(|(id, client)| !client.is_closing && !client.is_internal() && is_listed(**id, client))
+        .collect();
     clients.sort_unstable_by_key(|(id, _)| **id);
     Reply::Text(clients.into_iter().map(|(id, client)| describe(*id, client, state.now)).collect())
 }

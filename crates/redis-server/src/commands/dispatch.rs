@@ -5,8 +5,9 @@ use super::{Args, Handler, ServerCommand, Target};
 use crate::client::item_bytes;
 use crate::recovery::{Action, Request, Storage};
 use crate::state::{OUT_OF_MEMORY, State};
+use onceover_engine::time::Timestamp;
 use onceover_keyspace::{Access, Bytes, Error, Reply, pack_fields, unpack_fields};
-use onceover_lua::Scripts;
+use onceover_lua::{NO_SCRIPT, Scripts};
 use std::cell::{RefCell, RefMut};
 use std::rc::Rc;
 
@@ -111,6 +112,9 @@ impl Executor {
     pub(super) fn reply(&self, reply: &Reply) {
         let mut state = self.state();
         let id = state.current;
+        if let Reply::Error(error) = reply {
+            state.client().errors += u64::from(*error != NO_SCRIPT);
+        }
         state.send(id, reply);
     }
 
@@ -181,6 +185,8 @@ impl State {
         let is_subscription = matches!(handler, Some(Handler::Subscription(_)));
         let (client, name) = (self.client(), target.name());
         (client.last_command, client.is_expected) = (name, true);
+        client.commands += 1;
+        client.rate.add(Timestamp(client.active_at), 1);
         if client.is_resp2_subscriber() && !is_subscription && !matches!(name, "ping" | "quit" | "reset") {
             let allowed = "(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET";
             return Err(Error::new(format!("ERR Can't execute '{name}': only {allowed} are allowed in this context")));

@@ -10,7 +10,7 @@ pub(super) const REDIS_VERSION: &str = "7.2.0";
 pub(super) fn info(state: &mut State, args: Args) -> Outcome {
     let (version, uptime) = (env!("CARGO_PKG_VERSION"), (state.now - state.started_at).max(0) / 1000);
     let blocked = state.clients.values().filter(|client| client.blocked.is_some()).count();
-    let unsupported: Vec<&str> = state.usage.unsupported.iter().map(String::as_str).collect();
+    let unsupported: Vec<&str> = state.unsupported.iter().map(String::as_str).collect();
     let databases = state.keyspace.key_counts().enumerate().filter(|(_, (keys, _))| *keys > 0);
     let (memory, memory_max) = (state.keyspace.memory(), state.limits.memory);
     // Bull Board's Redis dialog throws an error without this field.
@@ -20,13 +20,13 @@ pub(super) fn info(state: &mut State, args: Args) -> Outcome {
             "Server",
             format!(
                 "redis_version:{REDIS_VERSION}\nserver_name:onceover\nonceover_version:{version}\nredis_mode:standalone\n\
-                 os:{}\nprocess_id:{}\nrun_id:{:040x}\nuptime_in_seconds:{uptime}\n",
+                 os:{}\nprocess_id:{}\nrun_id:{:040x}\nuptime_in_seconds:{uptime}\nqueue_index:1\n",
                 std::env::consts::OS,
                 std::process::id(),
                 state.run_id
             ),
         ),
-        ("Clients", format!("connected_clients:{}\nblocked_clients:{blocked}\n", state.clients.len())),
+        ("Clients", format!("connected_clients:{}\nblocked_clients:{blocked}\n", state.count_clients(false))),
         (
             "Memory",
             format!(

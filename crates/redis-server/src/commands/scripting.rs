@@ -1,8 +1,9 @@
 //! `EVAL`, `EVALSHA` and `SCRIPT`, and the log of the adds that scripts make.
 
 use super::{Args, Executor, Outcome, is, subcommand_error};
-use crate::recorder::{Direction, PendingAdd, Record, scheduled_add};
+use crate::recorder::{PageRequest, PendingAdd, Record, finished_job, local_id, scheduled_add};
 use crate::state::{ScriptRun, State};
+use onceover_broker::observe::scripted::ScriptEvent;
 use onceover_engine::model::fault::Fault;
 use onceover_keyspace::{Error, Reply, number};
 use onceover_lua::{NO_SCRIPT, ScriptId};
@@ -15,8 +16,14 @@ fn split_keys(args: Args) -> Result<(Args, Args), Error> {
     args[3..].split_at_checked(count).ok_or(Error::fixed("ERR Number of keys can't be greater than number of args"))
 }
 
-/// Handles `ONCEOVER ADDS AFTER|BEFORE number count [queue]`.
+/// Handles `ONCEOVER QUEUES` and `ONCEOVER ADDS AFTER|BEFORE number count [queue]`.
 pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
+    let database = state.client().db;
+    state.client().is_inspector = true;
+    if is(args[1], "queues") {
+        let bases = state.queue_index.list(&mut state.keyspace, database);
+        return Ok(bases.map_or(Reply::Nil, |bases| Reply::Array(bases.into_iter().map(Reply::Bulk).collect())));
+    }
     if !is(args[1], "adds") {
         return Err(subcommand_error(state, "onceover", args, &["adds"]));
     }
@@ -25,16 +32,20 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
         [direction, start, count, queue] => (direction, start, count, Some(queue)),
         _ => return Err(Error::arity("onceover|adds")),
     };
-    let direction = match direction {
-        word if is(word, "after") => Direction::After,
-        word if is(word, "before") => Direction::Before,
+    let is_ascending = match direction {
+        word if is(word, "after") => true,
+        word if is(word, "before") => false,
         _ => return Err(Error::SYNTAX),
     };
-    let (db, count) = (state.client().db, usize::try_from(number::integer(count)?).map_err(|_| Error::NOT_INTEGER)?);
-    if !std::mem::replace(&mut state.client().is_inspector, true) {
-        state.update_usage(|usage| usage.clients -= 1);
-    }
-    Ok(state.adds.page(db, queue, direction, number::integer(start)?, count))
+    let count = usize::try_from(number::integer(count)?).map_err(|_| Error::NOT_INTEGER)?;
+    let (queue, start) =
+        (queue.map(|queue| local_id(database, queue)), number::integer(start)?.try_into().unwrap_or(0));
+    let request = PageRequest { database, queue, is_ascending, start, count };
+    state
+        .observer
+        .as_ref()
+        .and_then(|observer| observer.read_adds(request))
+        .ok_or(Error::fixed("ERR The add log is not available."))
 }
 
 impl Executor {
@@ -57,15 +68,15 @@ impl Executor {
         let (reply, record) = self.run_and_decide(id, (keys, args), is_read_only);
         let Some(mut record) = record else { return reply };
         let [duplicated, dropped] = [Fault::DuplicateAdd, Fault::DropResponse].map(|fault| {
-            let is_injected = record.fault_target().is_some_and(|queue| self.state().take_fault(queue, fault));
-            is_injected.then_some(fault.as_str().as_bytes())
+            let is_injected = record.allows_faults && self.state().take_fault(record.prefix, fault);
+            is_injected.then_some(fault)
         });
-        record.set("fault", dropped);
+        record.add.fault = dropped;
         self.state().record(record);
         if duplicated.is_some()
             && let (_, Some(mut record)) = self.run_and_decide(id, (keys, args), is_read_only)
         {
-            record.set("fault", duplicated);
+            record.add.fault = duplicated;
             self.state().record(record);
         }
         if dropped.is_some() {
@@ -76,13 +87,22 @@ impl Executor {
     }
 
     /// Also returns the record if the script is an add.
-    fn run_and_decide(&self, id: &ScriptId, (keys, args): (Args, Args), is_read_only: bool) -> (Reply, Option<Record>) {
+    fn run_and_decide<'a>(
+        &self,
+        id: &ScriptId,
+        (keys, args): (&[&'a [u8]], &[&'a [u8]]),
+        is_read_only: bool,
+    ) -> (Reply, Option<Record<'a>>) {
         // A `SELECT` in the script does not affect the client.
         let db = self.state().client().db;
         let add = PendingAdd::begin(&mut self.state().keyspace, db, keys, args);
+        let finished = finished_job(&mut self.state().keyspace, db, keys, args);
         let reply = self.run_or_undo(id, (keys, args), is_read_only);
         let state = &mut *self.state();
         state.client().db = db;
+        if let Some((prefix, outcome)) = finished.filter(|_| !matches!(reply, Reply::Error(_) | Reply::Integer(..0))) {
+            state.events.push(ScriptEvent::Finished(state.queue_ids.get(db, prefix), outcome));
+        }
         let record = match add {
             Some(add) => add.finish(&mut state.keyspace, &reply),
             None => scheduled_add(&mut state.keyspace, db, keys, args, &reply),
@@ -92,10 +112,10 @@ impl Executor {
 
     /// Runs a script. If it is stopped, takes back its writes and the messages that it published.
     fn run_or_undo(&self, id: &ScriptId, (keys, args): (Args, Args), is_read_only: bool) -> Reply {
-        let (savepoint, own_messages) = {
+        let (savepoint, own_messages, events) = {
             let mut state = self.state();
             state.script = ScriptRun { is_read_only, has_written: false, recipients: Some(BTreeMap::new()) };
-            (state.keyspace.savepoint(), state.own_messages.len())
+            (state.keyspace.savepoint(), state.own_messages.len(), state.events.len())
         };
         let result = self.scripts.run(id, keys, args);
         let mut state = self.state();
@@ -103,6 +123,7 @@ impl Executor {
         if result.is_err() {
             state.keyspace.roll_back_to(savepoint);
             state.own_messages.truncate(own_messages);
+            state.events.truncate(events);
             for (id, len) in recipients.into_iter().flatten() {
                 state.write(id, |client| client.output.bytes.truncate(len));
             }

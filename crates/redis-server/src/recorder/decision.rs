@@ -1,14 +1,16 @@
 //! Derives an add's decision from what its script wrote. The codes are those of docs/decisions.md.
 
-use super::Record;
 use super::request::{Request, find_prefix};
+use super::{Record, content, requested, text};
+use onceover_broker::observe::scripted::ScriptedAdd;
+use onceover_engine::model::key::DecisionCode as Code;
 use onceover_keyspace::{Bytes, Command, Keyspace, Reply, number};
 
 /// One database, read through ordinary commands.
-struct Data<'a>(&'a mut Keyspace, u8);
+pub(super) struct Data<'a>(pub(super) &'a mut Keyspace, pub(super) u8);
 
 impl Data<'_> {
-    fn read(&mut self, args: &[&[u8]]) -> Reply {
+    pub(super) fn read(&mut self, args: &[&[u8]]) -> Reply {
         Command::find(args[0]).map_or(Reply::Nil, |command| self.0.execute(self.1, command, args).0)
     }
 
@@ -109,7 +111,7 @@ impl<'a> PendingAdd<'a> {
     }
 
     /// Returns `None` if the script declined the add before it wrote anything.
-    pub(crate) fn finish(self, keyspace: &mut Keyspace, reply: &Reply) -> Option<Record> {
+    pub(crate) fn finish(self, keyspace: &mut Keyspace, reply: &Reply) -> Option<Record<'a>> {
         let PendingAdd { request, db, id, job, owner } = self;
         let mut data = Data(keyspace, db);
         let (job_name, job, has_custom_id) = (job.name.clone(), data.finish(job), !request.custom_id.is_empty());
@@ -131,67 +133,79 @@ impl<'a> PendingAdd<'a> {
         let decision = match (owner, reply) {
             (_, Reply::Error(cause)) => {
                 error = Some(cause.0.to_string());
-                "rejected.invalid"
+                Some(Code::RejectedInvalid)
             }
             (_, Reply::Integer(code @ ..0)) => {
                 error = Some(code.to_string());
-                "rejected.invalid"
+                Some(Code::RejectedInvalid)
             }
             _ if returned == Some(&id) && has_custom_id && matches!(job, Effect::Kept | Effect::Changed) => {
                 existing_data = data.string(&[b"hget", &job_name, b"data"]);
-                "existing.job_id"
+                Some(Code::ExistingJobId)
             }
             (Some((owner, _, [Effect::Deleted, ..], _)), _) if returned == Some(&id) && job == Effect::Created => {
                 replaced_job = Some(owner);
-                "replaced"
+                Some(Code::Replaced)
             }
-            _ if returned == Some(&id) && matches!(job, Effect::Created | Effect::Changed) => "created",
+            _ if returned == Some(&id) && matches!(job, Effect::Created | Effect::Changed) => Some(Code::Created),
             (Some((owner, data, [_, key, deferred_add], expires)), _) if returned == Some(&owner) => match deferred_add
             {
-                Effect::Created => "next.held",
-                Effect::Changed => "next.updated",
+                Effect::Created => Some(Code::NextHeld),
+                Effect::Changed => Some(Code::NextUpdated),
                 Effect::Absent | Effect::Deleted | Effect::Kept => {
                     existing_data = data;
-                    if key == Effect::Changed && expires { "extended" } else { "existing.key" }
+                    if key == Effect::Changed && expires { Some(Code::Extended) } else { Some(Code::ExistingKey) }
                 }
             },
-            _ => "unknown",
+            _ => None,
         };
-        let mut record = Record::new(request.prefix, decision);
-        record.allows_faults = error.is_none() && matches!(reply, Reply::Bulk(_));
-        record.is_owner_gone = matches!(decision, "extended" | "existing.key") && existing_data.is_none();
-        let existing = returned.filter(|_| matches!(decision, "extended" | "existing.key" | "existing.job_id"));
-        record.set("existingState", existing.map(|id| data.job_state(request.prefix, id).as_bytes()));
-        record.set("name", request.name);
-        record.set("key", request.key);
-        record.set("data", Some(request.data));
-        record.set("options", Some(request.options));
-        record.set("hasChildren", request.has_children.then_some(&b"1"[..]));
-        record.set("job", returned.cloned());
-        record.set("replacedJob", replaced_job);
-        record.set("existingData", existing_data.filter(|existing| **existing != *request.data));
-        record.set("error", error.as_deref().map(str::as_bytes));
-        Some(record)
+        let is_by_key = matches!(decision, Some(Code::Extended | Code::ExistingKey));
+        let existing = returned.filter(|_| is_by_key || decision == Some(Code::ExistingJobId));
+        let allows_faults = error.is_none() && matches!(reply, Reply::Bulk(_));
+        let add = ScriptedAdd {
+            decision,
+            job: returned.and_then(|id| text(id)),
+            replaced_job: replaced_job.as_deref().and_then(text),
+            existing_state: existing.map(|id| data.job_state(request.prefix, id).into()),
+            is_owner_gone: is_by_key && existing_data.is_none(),
+            error: error.and_then(|error| text(error.as_bytes())),
+            ..describe(&request, existing_data.as_deref())
+        };
+        Some(Record { prefix: request.prefix, add, allows_faults })
+    }
+}
+
+/// Records a request, and the payload of the existing job if it differs.
+fn describe(request: &Request<'_>, existing_data: Option<&[u8]>) -> ScriptedAdd {
+    let add = requested(request.name, Some(request.data), request.options);
+    let existing = existing_data.filter(|existing| *existing != request.data).map(content);
+    ScriptedAdd {
+        key: request.key.and_then(text),
+        custom_id: text(request.custom_id).filter(|id| !id.is_empty()),
+        has_children: request.has_children,
+        existing_data: existing.filter(|existing| !add.data.as_ref().is_some_and(|data| data.is_same_json(existing))),
+        ..add
     }
 }
 
 /// Returns the record of the job that a scheduler's script has created. Such a script returns an ID only if it has created the job.
-pub(crate) fn scheduled_add(
+pub(crate) fn scheduled_add<'a>(
     keyspace: &mut Keyspace,
     db: u8,
     keys: &[&[u8]],
-    args: &[&[u8]],
+    args: &[&'a [u8]],
     reply: &Reply,
-) -> Option<Record> {
+) -> Option<Record<'a>> {
     let first = if let Reply::Array(items) = reply { items.first()? } else { reply };
     let Reply::Bulk(id) = first else { return None };
     let prefix = id.starts_with(b"repeat:").then(|| find_prefix(keys, args))??;
     let (mut data, job) = (Data(keyspace, db), [prefix, id].concat());
     let name = data.string(&[b"hget", &job, b"name"])?;
-    let mut record = Record::new(prefix, "created");
-    record.set("name", Some(name));
-    record.set("data", data.string(&[b"hget", &job, b"data"]));
-    record.set("options", data.string(&[b"hget", &job, b"opts"]));
-    record.set("job", Some(Bytes::clone(id)));
-    Some(record)
+    let (payload, options) = (data.string(&[b"hget", &job, b"data"]), data.string(&[b"hget", &job, b"opts"]));
+    let request = requested(Some(&name), payload.as_deref(), &options.unwrap_or_default());
+    Some(Record {
+        prefix,
+        add: ScriptedAdd { decision: Some(Code::Created), job: text(id), ..request },
+        allows_faults: false,
+    })
 }

@@ -58,18 +58,19 @@ pub struct Overview {
     pub place: Option<Box<ConnectionView>>,
 }
 
-/// The local broker's port for Redis clients.
+/// How the local broker serves Redis clients.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct RedisPortView {
-    /// The built-in connections, starting with the one to database 0. Empty while the port is off.
-    pub connections: Vec<super::SavedConnection>,
-    /// The connected programs, without the UI's own connections.
-    pub clients: u64,
-    /// The address of a connection that has received an add.
-    pub adds_at: Option<String>,
-    /// Why the port could not be opened, or which unsupported commands clients have sent.
+    /// Whether they can use the broker's own address.
+    pub shared: bool,
+    /// The extra port, while it is open.
+    pub port: Option<u16>,
+    /// The number of BullMQ and Bull queues, and of their jobs. The overview's `counts` include them.
+    pub queues: u64,
+    pub jobs: u64,
+    /// Why those queues cannot be read or the port could not be opened, and which unsupported commands clients have sent.
     pub warning: Option<String>,
 }
 
@@ -154,6 +155,10 @@ pub struct QueuesView {
 #[serde(rename_all = "camelCase")]
 pub struct QueueRow {
     pub name: String,
+    /// `BullMQ` or `Bull`, for such a queue on the local broker.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub library: Option<String>,
     /// Includes prioritized jobs.
     pub waiting: u64,
     pub active: u64,
@@ -246,7 +251,7 @@ pub struct ClientsView {
 }
 
 /// A client process and its connections.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ClientProcess {
@@ -266,6 +271,10 @@ pub struct ClientProcess {
     pub last_command_at: Option<i64>,
     /// The number of active jobs that it holds.
     pub leases: u32,
+    /// Whether the process is a Redis client, whose active jobs are unknown.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub uses_redis: bool,
     /// The first few of those jobs.
     pub leased: Vec<Lease>,
     pub errors: u64,
@@ -303,10 +312,11 @@ pub struct WorkerRow {
     pub name: String,
     pub host: String,
     pub queues: Vec<String>,
-    pub concurrency: u32,
-    pub active: u32,
-    pub processed: u64,
-    pub failed: u64,
+    /// Absent for a BullMQ or Bull worker, as are the next three fields.
+    pub concurrency: Option<u32>,
+    pub active: Option<u32>,
+    pub processed: Option<u64>,
+    pub failed: Option<u64>,
     pub last_seen_at: i64,
 }
 

@@ -41,7 +41,7 @@ pub async fn next_due(State(rest): State<Arc<Rest>>, request: Request) -> Result
 pub async fn status(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
     Fields::read(&rest, request, &[]).await?;
     let own = rest.broker.workload(None).await?;
-    let redis = rest.connections.redis_port().call(|server| server.workload(None, None)).await.unwrap_or_default();
+    let redis = rest.server.redis().call(|server| server.workload(None, None)).await.unwrap_or_default();
     let row = |BusyQueue { queue, ready, obstacle, .. }: &BusyQueue| json!({ "queue": **queue, "ready": ready, "hasLostLock": *obstacle == Some(Obstacle::LostWorker) });
     success(json!({
         "activity": own.activity + redis.jobs.activity,
@@ -75,7 +75,7 @@ async fn wait(rest: &Rest, fields: &Fields, counts: fn(&BusyQueue) -> bool) -> R
         } else if !is_settling || waited >= timeout {
             return Ok(workload);
         } else if waited >= busy_until + SETTLE_MAX {
-            rest.connections.redis_port().call(|server| server.stop_expecting_clients()).await;
+            rest.server.redis().call(|server| server.stop_expecting_clients()).await;
             return Ok(workload);
         }
         // Adds at most 5% to the wait.
@@ -86,7 +86,7 @@ async fn wait(rest: &Rest, fields: &Fields, counts: fn(&BusyQueue) -> bool) -> R
 /// Also returns whether Redis clients have yet to handle a reply.
 async fn read_workload(rest: &Rest, queue: Option<&Arc<str>>, due_by: Option<i64>) -> Result<(Workload, bool)> {
     let (mut workload, name) = (rest.broker.workload(queue.cloned()).await?, queue.cloned());
-    let redis = rest.connections.redis_port().call(move |server| {
+    let redis = rest.server.redis().call(move |server| {
         server.run_stall_checks();
         server.workload(name.as_deref(), due_by)
     });

@@ -7,7 +7,7 @@ use crate::rest::deduplication::{Rejection, reject, success};
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use onceover_inspect_remote::port_lists::PortLists;
+use onceover_inspect::RedisLists;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ const PAGE_JOBS: usize = 100;
 /// Lists the jobs oldest first.
 pub async fn jobs(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
     let only = read_queue(&rest, request).await?;
-    let mut rows = PortLists::new(&rest.connections, only.as_deref()).jobs().await.map_err(unreadable)?;
+    let mut rows = RedisLists::new(&rest.server, only.as_deref()).jobs().await.map_err(unreadable)?;
     for queue in rest.broker.view(|core| core.engine.queues()).await? {
         if only.as_ref().is_none_or(|only| *only == queue.name) {
             rows.extend(own_jobs(&rest, &queue.name).await?);
@@ -29,12 +29,12 @@ pub async fn jobs(State(rest): State<Arc<Rest>>, request: Request) -> Result<Res
 
 pub async fn redis_adds(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
     let only = read_queue(&rest, request).await?;
-    success(json!({ "rows": PortLists::new(&rest.connections, only.as_deref()).adds().await.map_err(unreadable)? }))
+    success(json!({ "rows": RedisLists::new(&rest.server, only.as_deref()).adds().await.map_err(unreadable)? }))
 }
 
 pub async fn redis_keys(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
     let only = read_queue(&rest, request).await?;
-    success(json!({ "rows": PortLists::new(&rest.connections, only.as_deref()).keys().await.map_err(unreadable)? }))
+    success(json!({ "rows": RedisLists::new(&rest.server, only.as_deref()).keys().await.map_err(unreadable)? }))
 }
 
 async fn read_queue(rest: &Rest, request: Request) -> Result<Option<Arc<str>>> {

@@ -70,7 +70,11 @@ pub async fn faults(State(rest): State<Arc<Rest>>, request: Request) -> Result<R
         fault.ok_or_else(|| invalid(&format!("fault must be one of: {}", Fault::ALL.map(Fault::as_str).join(", "))))?;
     let count = FaultCount::new(fields.integer("count", FAULT_COUNT_MAX)?.unwrap_or(1));
     rest.broker.set_fault(Arc::clone(&queue), fault, count.clone()).await?;
-    rest.connections.redis_port().call(move |server| server.set_fault(queue, fault, count)).await;
+    if rest.server.redis().address().is_some() {
+        // The first Redis client may connect later.
+        rest.server.start_redis().await.map_err(|error| invalid(&error.message))?;
+    }
+    rest.server.redis().call(move |server| server.set_fault(queue, fault, count)).await;
     success(json!({ "faults": pending_faults(&rest).await? }))
 }
 
@@ -80,7 +84,7 @@ async fn pending_faults(rest: &Rest) -> Result<Value> {
 }
 
 async fn clock_response(rest: &Rest, ClockState { now, offset }: ClockState) -> Result<Response> {
-    rest.connections.redis_port().follow_broker().await;
+    rest.server.redis().follow_broker().await;
     success(json!({ "now": now, "offsetMs": offset }))
 }
 
@@ -117,7 +121,7 @@ impl Fields {
     fn queue(&self, rest: &Rest) -> Result<Option<Arc<str>>> {
         let Some(value) = self.0.get("queue") else { return Ok(None) };
         let name = value.as_str().ok_or_else(|| invalid("queue must be a string"))?;
-        if rest.connections.redis_port().url().is_some() && (1..=REDIS_QUEUE_BYTES_MAX).contains(&name.len()) {
+        if rest.server.redis().address().is_some() && (1..=REDIS_QUEUE_BYTES_MAX).contains(&name.len()) {
             return Ok(Some(name.into()));
         }
         decode(&Call::new("Count").text("queue", name).frame()).result.map_err(|error| invalid(&error.text))?;

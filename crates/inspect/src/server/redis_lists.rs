@@ -1,38 +1,57 @@
 //! Reads all adds, keys or jobs on the local broker's Redis port, as JSON for the testing routes (docs/http.md, "Lists").
 
-use crate::Connections;
+use super::LocalServer;
 use onceover_backend::{
-    Add, AddsMode, Backend, Content, Error, ErrorKind, Guarded, Job, JobField, JobState, JobsQuery, Key, KeyKind,
-    Omission, Pages, QueueName, QueueSystem, Result,
+    Add, Backend, Content, Error, ErrorKind, Job, JobField, JobState, JobsQuery, Key, KeyKind, Omission, Pages,
+    QueueIdentity, QueueName, Result,
 };
-use onceover_connect::ServerUrl;
+use onceover_broker::observe::add_log::AddEntry;
 use onceover_explain::text::content::incomplete_note;
 use onceover_explain::text::decision::{timing_advice, timing_sentence};
-use onceover_redis_server::RedisPort;
+use onceover_inspect_remote::Connection;
 use serde_json::{Value, json};
 use std::collections::HashSet;
+use std::sync::Arc;
 
 /// Each list is oldest first, and fails unless it is complete.
-pub struct PortLists<'a> {
-    port: &'a RedisPort,
+pub struct RedisLists<'a> {
+    server: &'a LocalServer,
     queue: Option<&'a str>,
 }
 
-impl<'a> PortLists<'a> {
+impl<'a> RedisLists<'a> {
     /// `queue` may leave out the prefix. `None` means all queues.
     #[must_use]
-    pub fn new(connections: &'a Connections, queue: Option<&'a str>) -> PortLists<'a> {
-        PortLists { port: connections.redis_port(), queue }
+    pub fn new(server: &'a LocalServer, queue: Option<&'a str>) -> RedisLists<'a> {
+        RedisLists { server, queue }
     }
 
     /// # Errors
     /// Part of the log cannot be read.
     pub async fn adds(&self) -> Result<Vec<Value>> {
-        let mut adds = Vec::new();
-        for database in self.connect().await? {
-            adds.extend(database.read(database.backend.adds(None, AddsMode::Past), "add", |add| &add.queue).await?);
+        let named = self.named_queues().await;
+        let entries = self
+            .server
+            .broker()
+            .view(|core| Vec::from_iter(core.add_log.after(0).filter(|entry| entry.scripted().is_some()).cloned()));
+        let entries = entries.await.map_err(|error| Error::new(ErrorKind::Other, error.to_string()))?;
+        let is_wanted = |entry: &&AddEntry| {
+            named.as_ref().is_none_or(|queues| queues.iter().any(|queue| entry.queue() == Some(&queue.local_id())))
+        };
+        let mut adds: Vec<Add> =
+            entries.iter().filter(is_wanted).filter_map(|entry| Some(entry.scripted()?.to_add(entry))).collect();
+        // Only a queue's data shows whether a colon is part of its name.
+        if adds.iter().any(|add| !add.queue.has_default_prefix()) {
+            let databases = self.databases().await?;
+            for add in &mut adds {
+                let known = databases
+                    .iter()
+                    .find_map(|database| database.connection.cache().names.find(&add.queue.id()).cloned());
+                if let Some(queue) = known.filter(|queue| queue.id() == add.queue.id()) {
+                    add.queue = queue;
+                }
+            }
         }
-        adds.sort_by_key(|add| add.id.parse::<u64>().ok());
         let mut seen = HashSet::new();
         let rows = adds.iter().map(|add| {
             let identity = add.key.as_ref().or(add.requested_id.as_ref());
@@ -45,8 +64,8 @@ impl<'a> PortLists<'a> {
     /// Part of the data cannot be read.
     pub async fn keys(&self) -> Result<Vec<Value>> {
         let mut keys = Vec::new();
-        for database in self.connect().await? {
-            keys.extend(database.read(database.backend.keys(None), "key", |key| &key.queue).await?);
+        for database in self.databases().await? {
+            keys.extend(database.read(database.connection.backend.keys(None), "key", |key| &key.queue).await?);
         }
         keys.sort_by_cached_key(|key| key.owner.as_ref().map(|owner| (owner.added_at, owner.id.parse::<u64>().ok())));
         Ok(keys.iter().filter(|key| key.kind == KeyKind::Key).filter_map(key_row).collect())
@@ -56,8 +75,9 @@ impl<'a> PortLists<'a> {
     /// Part of the data cannot be read.
     pub async fn jobs(&self) -> Result<Vec<Value>> {
         let mut rows = Vec::new();
-        for database in self.connect().await? {
-            let mut jobs = database.read(database.backend.jobs(JobsQuery::default()), "job", |job| &job.queue).await?;
+        for database in self.databases().await? {
+            let mut jobs =
+                database.read(database.connection.backend.jobs(JobsQuery::default()), "job", |job| &job.queue).await?;
             jobs.sort_by_cached_key(|job| (job.added_at, job.id.parse::<u64>().ok()));
             for job in jobs {
                 let is_loaded = job.error.iter().chain([&job.data]).all(Content::is_loaded);
@@ -66,35 +86,33 @@ impl<'a> PortLists<'a> {
                     continue;
                 }
                 let fields = [JobField::Data, JobField::Result, JobField::Errors];
-                let detail = database.backend.load_job(&job.queue.to_string(), &job.id, &fields).await?;
+                let detail = database.connection.backend.load_job(&job.queue.to_string(), &job.id, &fields).await?;
                 rows.extend(detail.map(|detail| job_row(&detail.job, detail.result.as_ref())));
             }
         }
         Ok(rows)
     }
 
-    /// Connects to each database that has received an add.
-    async fn connect(&self) -> Result<Vec<Database>> {
-        let (status, mut databases) = (self.port.status(), Vec::new());
-        let Some(address) = status.address else { return Ok(databases) };
-        let name = self.queue.map(str::to_owned);
-        let named = self.port.call(move |server| name.map(|name| server.queues_named(&name))).await;
-        let Some(named) = named else { return Ok(databases) };
-        for database in status.usage.databases {
-            let queues = named.as_ref().map(|queues| {
-                let stored = queues.iter().filter(|queue| queue.system == QueueSystem::BullMq { database });
-                stored.map(|queue| queue.name.to_string()).collect()
-            });
-            let url = ServerUrl::parse(&format!("redis://{address}/{database}"))?;
-            let backend = onceover_connect::open(&url.or_password(self.port.password())).await?;
-            databases.push(Database { backend, queues });
-        }
-        Ok(databases)
+    /// Returns the queues that the test has named, or `None` for all.
+    async fn named_queues(&self) -> Option<Vec<QueueIdentity>> {
+        let name = self.queue?.to_owned();
+        Some(self.server.redis().call(move |server| server.queues_named(&name)).await.unwrap_or_default())
+    }
+
+    async fn databases(&self) -> Result<Vec<Database>> {
+        self.server.invalidate();
+        let databases = self.server.databases().await.map_err(|error| Error::new(ErrorKind::Other, error.message))?;
+        let named = self.named_queues().await;
+        let databases = databases.into_iter().map(|(system, connection)| {
+            let stored = named.as_ref().map(|queues| queues.iter().filter(|queue| queue.system == system));
+            Database { connection, queues: stored.map(|queues| queues.map(|queue| queue.name.to_string()).collect()) }
+        });
+        Ok(databases.collect())
     }
 }
 
 struct Database {
-    backend: Guarded,
+    connection: Arc<Connection>,
     /// The qualified names of the queues to list, or `None` for all.
     queues: Option<Vec<String>>,
 }

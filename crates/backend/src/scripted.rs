@@ -1,0 +1,74 @@
+//! Interprets the adds of BullMQ and Bull, which the local broker records and a Redis backend reads.
+
+use crate::{Add, Content, Decision, Dedup, JobLinks, format_bytes};
+use serde_json::Value;
+
+/// Returns the deduplication options among a job's options.
+pub fn parse_dedup(options: &Value) -> Option<Dedup> {
+    // `debounce` is Bull's name for them.
+    let dedup = options.get("de").or_else(|| options.get("debounce"))?;
+    let flag = |name: &str| dedup[name] == true;
+    let ttl_ms = dedup["ttl"].as_f64().filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
+    Some(Dedup {
+        ttl_ms,
+        extend: flag("extend"),
+        replace: flag("replace"),
+        keep_last: flag("keepLastIfActive"),
+        is_inferred: false,
+    })
+}
+
+/// Returns the schedule that a job ID belongs to.
+pub fn schedule(job: &str) -> Option<String> {
+    let (schedule, _) = job.strip_prefix("repeat:")?.rsplit_once(':')?;
+    Some(schedule.to_owned())
+}
+
+/// Returns a job's name, or its size if it is too long to load.
+pub fn label(name: Content) -> String {
+    match name {
+        Content::Loaded(name) => name,
+        Content::NotLoaded { bytes, .. } => format!("(name of {}, not loaded)", format_bytes(bytes.unwrap_or(0))),
+    }
+}
+
+/// Returns the label of a client, with the name that it gave its connection.
+pub fn client_label(client: String, connection_name: Option<&str>) -> String {
+    match connection_name {
+        Some(name) => format!("{name} ({client})"),
+        None => client,
+    }
+}
+
+/// Derives the remaining fields of a recorded add. `error` is what the script returned instead of a job ID.
+pub fn complete(add: Add, name: Option<Content>, has_children: bool, error: Option<&str>) -> Add {
+    let schedule = add.job.as_deref().and_then(schedule);
+    let options = add.options.as_ref().and_then(|options| options.text()?.parse().ok()).filter(Value::is_object);
+    let links = options.as_ref().filter(|_| name.as_ref().is_some_and(Content::is_loaded)).map(|options| JobLinks {
+        is_in_flow: has_children || !options["parent"].is_null(),
+        is_scheduled: schedule.is_some() || !options["repeat"].is_null(),
+        is_in_group: !options["group"].is_null(),
+        dedup: parse_dedup(options).unwrap_or_default(),
+        ..JobLinks::default()
+    });
+    Add {
+        explanation: match add.decision {
+            Decision::Unknown => Some("Unknown: the script's writes match none of the known decisions.".to_owned()),
+            _ => error.map(rejection),
+        },
+        requested_id: options.and_then(|options| options["jobId"].as_str().map(str::to_owned)),
+        is_payload_discarded: add.existing_data.is_some(),
+        name: name.map(label),
+        links: links.map(Box::new),
+        schedule,
+        ..add
+    }
+}
+
+fn rejection(error: &str) -> String {
+    match error {
+        "-5" => "Rejected: the parent job does not exist.".to_owned(),
+        "-7" => "Rejected: a job with this ID already has another parent.".to_owned(),
+        _ => format!("Rejected: the script returned the error `{error}`."),
+    }
+}

@@ -1,0 +1,23 @@
+//! Logs and counts what the scripts of BullMQ and Bull have done.
+
+use super::Core;
+use crate::observe::scripted::ScriptEvent;
+use onceover_engine::time::Timestamp;
+use onceover_store::Storage;
+
+impl<S: Storage> Core<S> {
+    /// Call this after the scripts' changes are committed.
+    pub(crate) fn record_scripts(&mut self, now: Timestamp, events: Vec<ScriptEvent>) {
+        self.revision += 1;
+        for event in events {
+            match event {
+                ScriptEvent::Add(add, source) => {
+                    add.decision.into_iter().for_each(|code| self.history.count_scripted_add(&add.queue, code));
+                    self.add_log.record_scripted(now, add, source);
+                }
+                ScriptEvent::Finished(queue, outcome) => self.history.count_scripted_outcome(&queue, outcome),
+                ScriptEvent::Flushed(database) => self.add_log.remove_database(database),
+            }
+        }
+    }
+}

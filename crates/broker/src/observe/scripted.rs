@@ -1,0 +1,134 @@
+//! What the scripts of BullMQ and Bull have done, as the Redis server reports it with each commit.
+
+use crate::observe::add_log::{AddEntry, AddSource, Category};
+use onceover_backend::{Add, Content, Decision, JobState, QueueName, QueueSystem, scripted};
+use onceover_engine::model::fault::Fault;
+use onceover_engine::model::history::JobOutcome;
+use onceover_engine::model::job_spec::{Payload, payload_as_hex};
+use onceover_engine::model::key::{DecisionCode, Outcome};
+use onceover_engine::time::Timestamp;
+use onceover_wire::json::to_json;
+use onceover_wire::msgpack::{Raw, Value};
+use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
+use std::sync::Arc;
+
+#[derive(Debug)]
+pub enum ScriptEvent {
+    Add(Arc<ScriptedAdd>, AddSource),
+    /// A job has completed or failed permanently in the queue with this local ID.
+    Finished(Arc<str>, JobOutcome),
+    /// One database, or all of them, was emptied. The job IDs in its adds would name other jobs.
+    Flushed(Option<u8>),
+}
+
+/// An add of BullMQ or Bull, and what its script decided.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ScriptedAdd {
+    pub at: Timestamp,
+    pub database: u8,
+    /// The queue's local ID, such as `mail@bullmq`.
+    pub queue: Arc<str>,
+    /// `None` if the script's writes match no known decision.
+    pub decision: Option<DecisionCode>,
+    pub name: Option<Content>,
+    pub key: Option<Box<str>>,
+    pub custom_id: Option<Box<str>>,
+    /// The job that was created or returned.
+    pub job: Option<Box<str>>,
+    pub replaced_job: Option<Box<str>>,
+    /// JSON.
+    pub data: Option<Content>,
+    /// As the client sent them, because most are never read. `None` if they were too long to keep.
+    #[serde(with = "payload_as_hex", skip_serializing_if = "Option::is_none")]
+    pub options: Option<Payload>,
+    pub options_bytes: u64,
+    /// The payload of the returned job, if it differs.
+    pub existing_data: Option<Content>,
+    /// The name of the returned job's state.
+    pub existing_state: Option<Cow<'static, str>>,
+    /// The returned job has been removed, so only the add log can have its payload.
+    #[serde(skip)]
+    pub is_owner_gone: bool,
+    pub has_children: bool,
+    /// What the script returned instead of a job ID.
+    pub error: Option<Box<str>>,
+    pub fault: Option<Fault>,
+    /// The name that the client gave its connection.
+    pub connection_name: Option<Box<str>>,
+    /// The entry that this add replays.
+    pub replay_of: Option<u64>,
+}
+
+impl ScriptedAdd {
+    #[must_use]
+    pub fn outcome(&self) -> Option<Outcome> {
+        self.decision.map(DecisionCode::outcome)
+    }
+
+    #[must_use]
+    pub fn backend_decision(&self) -> Decision {
+        self.decision.map_or(Decision::Unknown, |code| Decision::parse(code.as_str()))
+    }
+
+    /// See [`QueueName::from_redis_id`].
+    #[must_use]
+    pub fn queue_name(&self) -> QueueName {
+        QueueName::from_redis_id(QueueSystem::split_local_id(&self.queue).1)
+    }
+
+    /// Converts the options. BullMQ sends MessagePack, Bull 3 sends JSON, and Bull 4 sends JSON in a MessagePack string.
+    #[must_use]
+    pub fn options_json(&self) -> Content {
+        let Some(options) = &self.options else { return Content::not_loaded(Some(self.options_bytes)) };
+        let text = |bytes: &[u8]| Content::from(&*String::from_utf8_lossy(bytes));
+        match Raw::parse(options).map(Raw::value) {
+            Ok(Value::Str(json)) => text(json),
+            Ok(_) => text(to_json(options).as_ref()),
+            Err(_) => text(options),
+        }
+    }
+
+    /// Returns the add as a backend reports it. `entry` is its entry in the log.
+    #[must_use]
+    pub fn to_add(&self, entry: &AddEntry) -> Add {
+        let owned = |text: &Option<Box<str>>| text.as_deref().map(str::to_owned);
+        let add = Add {
+            job: owned(&self.job),
+            key: owned(&self.key),
+            replaced_job: owned(&self.replaced_job),
+            data: self.data.clone(),
+            options: Some(self.options_json()),
+            existing_data: self.existing_data.clone(),
+            existing_state: self
+                .existing_state
+                .as_deref()
+                .map(|state| JobState::parse(state).unwrap_or(JobState::Gone)),
+            client: Some(entry.client_label()),
+            fault: self.fault.map(|fault| fault.as_str().to_owned()),
+            ..Add::new(self.queue_name(), self.at.0, entry.seq.to_string(), self.backend_decision())
+        };
+        scripted::complete(add, self.name.clone(), self.has_children, self.error.as_deref())
+    }
+
+    pub(crate) fn is_in(&self, category: Category) -> bool {
+        match category {
+            Category::Deduplicated => self.outcome() == Some(Outcome::Deduplicated),
+            Category::Rejected => self.outcome() == Some(Outcome::Rejected),
+            Category::DataDiffers => self.existing_data.is_some(),
+            Category::Replay => self.replay_of.is_some(),
+            Category::MayRunTwice => false,
+        }
+    }
+
+    /// Returns the size of the fields that have no fixed one.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        let texts = [&self.key, &self.custom_id, &self.job, &self.replaced_job, &self.error, &self.connection_name];
+        let texts = texts.into_iter().flatten().map(|text| text.len());
+        let values =
+            [&self.name, &self.data, &self.existing_data].into_iter().flatten().map(|value| value.known_text().len());
+        self.queue.len() + texts.chain(values).chain(self.options.as_ref().map(|options| options.len())).sum::<usize>()
+    }
+}

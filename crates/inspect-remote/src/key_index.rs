@@ -1,0 +1,111 @@
+//! Indexes the cached keys of the local server, so that the default page and the counts do not take a pass over all of them.
+
+use crate::cache::{KeyName, key_name};
+use onceover_backend::{JobState, Key, KeyKind, QueueName};
+use onceover_explain::api::request::{KeysChip, KeysSort};
+use onceover_explain::api::view::KeyCounts;
+use onceover_explain::rows::key::{EXPIRING, ParsedQuery};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Bound;
+
+/// Refers to keys by their number in the cache.
+#[derive(Debug, Default)]
+pub struct KeyIndex {
+    names: HashMap<u64, KeyName>,
+    by_expiry: BTreeSet<(i64, u64)>,
+    /// By the hash of the queue and the owner's ID.
+    by_owner: BTreeSet<(u64, u64)>,
+    /// The keys that have an alert.
+    flagged: BTreeSet<u64>,
+    /// The keys whose owners wait for other jobs.
+    parents: BTreeSet<u64>,
+    pub per_queue: BTreeMap<QueueName, u64>,
+    job_ids: u64,
+    without_ttl: u64,
+}
+
+impl KeyIndex {
+    pub fn insert(&mut self, id: u64, key: &Key) {
+        self.names.insert(id, key_name(key));
+        self.by_expiry.insert((key.expires_at().unwrap_or(i64::MAX), id));
+        if let Some(owner) = &key.owner {
+            self.by_owner.insert((job_hash(&key.queue, &owner.id), id));
+            self.flagged.extend((key.is_stuck() || owner.abandoned).then_some(id));
+            self.parents.extend((owner.state == JobState::WaitingChildren).then_some(id));
+        }
+        *self.per_queue.entry(key.queue.clone()).or_default() += 1;
+        self.job_ids += u64::from(key.kind == KeyKind::JobId);
+        self.without_ttl += u64::from(key.ttl_ms.is_none());
+    }
+
+    /// `key` must be as it was inserted.
+    pub fn remove(&mut self, id: u64, key: &Key) {
+        self.names.remove(&id);
+        self.by_expiry.remove(&(key.expires_at().unwrap_or(i64::MAX), id));
+        key.owner.iter().for_each(|owner| _ = self.by_owner.remove(&(job_hash(&key.queue, &owner.id), id)));
+        self.flagged.remove(&id);
+        self.parents.remove(&id);
+        match self.per_queue.get_mut(&key.queue) {
+            Some(keys @ 2..) => *keys -= 1,
+            _ => _ = self.per_queue.remove(&key.queue),
+        }
+        self.job_ids -= u64::from(key.kind == KeyKind::JobId);
+        self.without_ttl -= u64::from(key.ttl_ms.is_none());
+    }
+
+    pub fn flagged(&self) -> impl Iterator<Item = &KeyName> {
+        self.flagged.iter().map(|id| &self.names[id])
+    }
+
+    pub fn parents(&self) -> impl Iterator<Item = &KeyName> {
+        self.parents.iter().map(|id| &self.names[id])
+    }
+
+    pub fn owned_by(&self, queue: &QueueName, job: &str) -> impl Iterator<Item = &KeyName> {
+        let hash = job_hash(queue, job);
+        self.by_owner.range((hash, 0)..=(hash, u64::MAX)).map(|(_, id)| &self.names[id])
+    }
+
+    pub fn expiring_before(&self, time: i64) -> impl Iterator<Item = &KeyName> {
+        self.by_expiry.range(..(time, 0)).map(|(_, id)| &self.names[id])
+    }
+
+    pub fn next_expiry(&self) -> Option<i64> {
+        self.by_expiry.first().map(|(at, _)| *at).filter(|at| *at != i64::MAX)
+    }
+
+    pub fn counts(&self, stuck: u64, now: i64) -> KeyCounts {
+        KeyCounts {
+            all: self.names.len() as u64,
+            attention: stuck,
+            stuck,
+            expiring: self.expiring_before(now.saturating_add(EXPIRING.0)).count() as u64,
+            no_ttl: self.without_ttl,
+            hot: 0,
+            job_ids: self.job_ids,
+        }
+    }
+
+    /// Returns a few keys that include the requested page and its successor, or `None` unless the query is the default one.
+    pub fn candidates(&self, query: &ParsedQuery) -> Option<Vec<&KeyName>> {
+        if !query.filter.is_empty()
+            || query.chip != KeysChip::All
+            || query.sort != KeysSort::Attention
+            || query.page.reverse
+        {
+            return None;
+        }
+        // If the cursor is at a key with an alert, the keys without alerts start from the beginning.
+        let after = query.page.after.as_ref().filter(|after| after.numbers().0 == 0);
+        let start = after.map_or(Bound::Unbounded, |after| Bound::Excluded((after.numbers().1, after.tiebreaker())));
+        let rest = self.by_expiry.range((start, Bound::Unbounded)).filter(|(_, id)| !self.flagged.contains(id));
+        Some(self.flagged().chain(rest.take(query.page.limit + 1).map(|(_, id)| &self.names[id])).collect())
+    }
+}
+
+fn job_hash(queue: &QueueName, job: &str) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (queue, job).hash(&mut hasher);
+    hasher.finish()
+}

@@ -1,0 +1,275 @@
+//! Keeps the cache of a local Redis database current. Nothing is polled: the server reports which Redis keys have changed, and only the
+//! rows that depend on them are read again.
+
+use crate::cache::{Cache, KeyName, key_name};
+use crate::connection::{Connection, locked};
+use crate::key_index::KeyIndex;
+use crate::names::Ids;
+use crate::omissions::Source;
+use crate::{alerts, history, queues};
+use onceover_backend::scripted::schedule;
+use onceover_backend::{
+    Backend, Decision, Guarded, JobState, Key, KeyKind, Owner, Pages, QueueName, QueueSystem, WriteAccess,
+};
+use onceover_broker::observe::scripted::ScriptedAdd;
+use onceover_broker::{BrokerDown, BrokerHandle};
+use onceover_explain::api::view::{ApiError, ApiErrorCode};
+use onceover_monitoring::alerts::monitor::Check;
+use onceover_monitoring::history::hotspots::Hotspots;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The most keys of flow parents that are read after any change, and the most duplicated keys that are read ahead of a scan.
+const EXTRA_KEYS_MAX: usize = 500;
+
+/// What has happened in a database since the last update.
+pub struct LocalChanges {
+    /// The Redis keys that have changed, or `None` if any may have.
+    pub names: Option<Vec<Arc<[u8]>>>,
+    /// The new entries of the add log, oldest first.
+    pub adds: Vec<Arc<ScriptedAdd>>,
+    /// The time of the log's oldest entry.
+    pub logged_since: i64,
+}
+
+pub struct LocalCounts {
+    pub queues: u64,
+    pub jobs: u64,
+    pub keys: u64,
+    pub stuck: u64,
+    pub schedules: u64,
+    pub next_expiry: Option<i64>,
+}
+
+/// Updates one connection.
+pub struct LocalReader {
+    pub connection: Arc<Connection>,
+    scan: Option<Box<dyn Pages<Key>>>,
+    /// Whether keys may have changed unnoticed since the last scan began.
+    needs_scan: bool,
+}
+
+impl LocalReader {
+    #[must_use]
+    pub fn new(broker: BrokerHandle, database: u8, backend: Guarded) -> LocalReader {
+        backend.set_write_access(WriteAccess::Always);
+        let mut connection = Connection::new(String::new(), backend);
+        connection.cache().record_response(broker.now().0);
+        (connection.ids, connection.broker) = (Ids(Some(QueueSystem::BullMq { database })), Some(broker));
+        connection.cache().names.ids = connection.ids;
+        connection.cache().index = Some(KeyIndex::default());
+        LocalReader { connection: Arc::new(connection), scan: None, needs_scan: true }
+    }
+
+    /// Reads the queues, and the keys that have changed. Returns the number of rows that it read.
+    ///
+    /// # Errors
+    /// The database cannot be read. The changes are lost then, so the reader must be replaced.
+    pub async fn update(&mut self, changes: LocalChanges) -> Result<usize, ApiError> {
+        let connection = &*self.connection;
+        let queues = read_queues(connection).await?;
+        let mut names = connection.cache().count_adds(&changes.adds);
+        connection.cache().prune_stats(changes.logged_since);
+        let mut has_schedule_changed = true;
+        if let Some(changed) = &changes.names {
+            let changed = || changed.iter().filter_map(|name| str::from_utf8(name).ok());
+            has_schedule_changed = changed().any(|name| name.contains(":repeat"));
+            names.extend(connection.cache().dependent_keys(changed()));
+        } else {
+            self.needs_scan = true;
+            connection.cache().scan.is_done = false;
+            names = names.into_iter().take(EXTRA_KEYS_MAX).collect();
+        }
+        if changes.names.is_none_or(|names| !names.is_empty()) {
+            // A search that started over after each change would never finish.
+            locked(&connection.searches).retain(|search| search.interrupted_at.is_some());
+            locked(&connection.sample).take();
+        }
+        let keys = connection.cache().rows_to_read(names);
+        let mut rows = queues + keys.len();
+        connection.refresh_keys(keys).await?;
+        if has_schedule_changed {
+            let (schedules, _) = queues::read_schedules(connection).await?;
+            rows += schedules.len();
+            connection.cache().alerts.set_schedules(schedules);
+        }
+        Ok(rows)
+    }
+
+    /// Returns whether the keys are incomplete until [`LocalReader::scan_page`] has read them all.
+    #[must_use]
+    pub fn is_scan_pending(&self) -> bool {
+        self.needs_scan || self.scan.is_some()
+    }
+
+    /// Reads the next page of a scan of all keys.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub async fn scan_page(&mut self) -> Result<(), ApiError> {
+        let connection = &*self.connection;
+        let scan = self.scan.get_or_insert_with(|| {
+            self.needs_scan = false;
+            connection.cache().begin_scan();
+            connection.backend.keys(None)
+        });
+        if let Some(page) = scan.next().await? {
+            connection.cache().insert_keys(page);
+            return Ok(());
+        }
+        let job_ids = {
+            let mut cache = connection.cache();
+            cache.record_omissions(Source::Keys, scan.omissions());
+            // The add log knows of duplicates that left no event.
+            cache.rows_to_read(cache.stats.keys().filter(|name| name.2 == KeyKind::JobId).cloned().collect())
+        };
+        connection.refresh_keys(job_ids).await?;
+        let mut cache = connection.cache();
+        cache.end_scan(None);
+        (cache.scan.is_done, self.scan) = (!self.needs_scan, None);
+        Ok(())
+    }
+}
+
+async fn read_queues(connection: &Connection) -> Result<usize, ApiError> {
+    let (mut queues, mut pages) = (Vec::new(), connection.backend.queues());
+    while let Some(page) = pages.next().await? {
+        queues.extend(page.rows);
+    }
+    for queue in &queues {
+        let is_new = !connection.cache().libraries.contains_key(&queue.name);
+        // The queue may have been deleted since it was listed.
+        if is_new && let Ok(policy) = connection.backend.policy(&queue.name.to_string()).await {
+            connection.cache().libraries.insert(queue.name.clone(), policy.system);
+        }
+    }
+    let cache = &mut *connection.cache();
+    cache.record_omissions(Source::Queues, pages.omissions());
+    cache.queues.clear();
+    cache.insert_queues(queues);
+    cache.libraries.retain(|name, _| cache.queues.contains_key(name));
+    cache.names.is_complete = true;
+    Ok(cache.queues.len())
+}
+
+impl Cache {
+    /// Counts each key's adds since its owner was created. Returns the keys and job IDs that had duplicates.
+    fn count_adds(&mut self, adds: &[Arc<ScriptedAdd>]) -> BTreeSet<KeyName> {
+        let mut duplicated = BTreeSet::new();
+        for add in adds.iter().filter(|add| add.error.is_none() && (add.key.is_some() || add.custom_id.is_some())) {
+            let (Some(queue), decision) = (self.names.find(&add.queue), add.backend_decision()) else { continue };
+            let named = |text: &Option<Box<str>>, kind| Some((queue.clone(), text.as_deref()?.to_owned(), kind));
+            let name = match decision {
+                Decision::Created if !self.stats.is_empty() => {
+                    let names = [named(&add.key, KeyKind::Key), named(&add.custom_id, KeyKind::JobId)];
+                    names.iter().flatten().for_each(|name| _ = self.stats.remove(name));
+                    None
+                }
+                Decision::Created | Decision::Unknown => None,
+                Decision::ExistingJobId => named(&add.job, KeyKind::JobId).filter(|name| schedule(&name.1).is_none()),
+                _ => named(&add.key, KeyKind::Key),
+            };
+            let Some(name) = name else { continue };
+            if !duplicated.contains(&name) {
+                duplicated.insert(name.clone());
+            }
+            let stats = self.stats.entry(name).or_default();
+            stats.record(&decision, add.at.0, 1);
+            stats.data_differs += u64::from(add.existing_data.is_some());
+        }
+        duplicated
+    }
+
+    /// Returns the keys and job IDs whose rows depend on these Redis keys.
+    fn dependent_keys<'a>(&self, changed: impl Iterator<Item = &'a str>) -> BTreeSet<KeyName> {
+        let (Some(index), mut names, mut is_changed) = (&self.index, BTreeSet::new(), false) else {
+            return BTreeSet::new();
+        };
+        // Any colon could end the name of the queue.
+        let splits = changed.flat_map(|name| name.match_indices(':').map(|(at, _)| (&name[..at], &name[at + 1..])));
+        for (base, rest) in splits.filter(|(base, _)| base.contains(':')) {
+            let Some(queue) = self.names.find(&self.names.ids.queue(&QueueName::from_redis_id(base))) else { continue };
+            is_changed = true;
+            let key = rest.strip_prefix("de:").or(rest.strip_prefix("dn:"));
+            names.extend(key.map(|key| (queue.clone(), key.to_owned(), KeyKind::Key)));
+            let job = rest.strip_suffix(":lock").unwrap_or(rest);
+            names.extend(index.owned_by(queue, job).cloned());
+            names.extend(
+                Some((queue.clone(), job.to_owned(), KeyKind::JobId)).filter(|name| self.stats.contains_key(name)),
+            );
+        }
+        names.extend(index.parents().take(if is_changed { EXTRA_KEYS_MAX } else { 0 }).cloned());
+        names
+    }
+
+    /// Returns each key as it is cached, or else without details.
+    fn rows_to_read(&self, names: BTreeSet<KeyName>) -> Vec<Key> {
+        let row = |name: KeyName| match (self.keys.get(&name), name) {
+            (Some(held), _) => held.key.clone(),
+            (None, (queue, key, KeyKind::Key)) => Key::new(queue, key, None, 0),
+            (None, (queue, id, KeyKind::JobId)) => Key::job_id(queue, Owner::new(id, JobState::Gone), 0),
+        };
+        names.into_iter().map(row).collect()
+    }
+}
+
+impl Connection {
+    /// Sets the time, and drops the keys that have expired. Returns whether there were any.
+    pub fn advance_to(&self, now: i64) -> bool {
+        let mut cache = self.cache();
+        cache.record_response(now);
+        let expired: Vec<KeyName> = cache.index.iter().flat_map(|index| index.expiring_before(now)).cloned().collect();
+        expired.iter().for_each(|name| cache.remove_key(name, "expired"));
+        !expired.is_empty()
+    }
+
+    #[must_use]
+    pub fn local_counts(&self) -> LocalCounts {
+        let cache = self.cache();
+        LocalCounts {
+            queues: cache.queues.len() as u64,
+            jobs: cache.job_counts(None).all,
+            keys: cache.keys.len() as u64,
+            stuck: cache.limits.cached.stuck as u64,
+            schedules: cache.activity.schedules.as_ref().map_or(0, |(_, schedules, _)| schedules.len() as u64),
+            next_expiry: cache.index.as_ref().and_then(KeyIndex::next_expiry),
+        }
+    }
+
+    /// Explains why the cached keys may not be all keys.
+    #[must_use]
+    pub fn incomplete_keys_note(&self) -> Option<String> {
+        let cache = self.cache();
+        let scanning = || "Many BullMQ keys have changed, and they have not all been read yet.".to_owned();
+        if cache.scan.is_done { cache.missing_keys_note() } else { Some(scanning()) }
+    }
+
+    /// Returns the cached keys and job IDs, with the duplicates that the add log has counted.
+    #[must_use]
+    pub fn cached_keys(&self) -> Vec<Key> {
+        let cache = self.cache();
+        let current = |key: &Key| Key {
+            duplicates: cache.stats(&key_name(key)).duplicates_of(key),
+            ..crate::cache::with_current_ttl(key, cache.now())
+        };
+        cache.keys.values().map(|held| current(&held.key)).collect()
+    }
+
+    /// Returns the facts for an alert check.
+    #[must_use]
+    pub fn alert_check(&self) -> Check {
+        alerts::check(&self.cache())
+    }
+
+    /// Adds the most recently finished jobs to the hotspots.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub async fn record_hotspots(&self, hotspots: &mut Hotspots) -> Result<(), ApiError> {
+        history::record_finished_jobs(self, hotspots).await
+    }
+}
+
+pub fn broker_down(error: BrokerDown) -> ApiError {
+    ApiError::new(ApiErrorCode::NotRunning, error.to_string())
+}

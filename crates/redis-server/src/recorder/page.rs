@@ -1,0 +1,79 @@
+//! Serves `ONCEOVER ADDS` from the broker's add log. `crates/bullmq/src/add_log.rs` reads the fields.
+
+use onceover_backend::Content;
+use onceover_broker::BrokerHandle;
+use onceover_broker::observe::add_log::{AddEntry, AddLog};
+use onceover_broker::observe::scripted::ScriptedAdd;
+use onceover_keyspace::Reply;
+use std::sync::Arc;
+
+/// A page ends with the add that exceeds this size.
+const PAGE_BYTES: usize = 1 << 20;
+const PAGE_ADDS_MAX: usize = 20_000;
+
+pub struct PageRequest {
+    pub(crate) database: u8,
+    /// A local ID.
+    pub(crate) queue: Option<Arc<str>>,
+    /// Whether the page has the adds after `start`, oldest first, or those before it, newest first.
+    pub(crate) is_ascending: bool,
+    pub(crate) start: u64,
+    pub(crate) count: usize,
+}
+
+impl PageRequest {
+    /// Returns the numbers of the last evicted add and of the newest one, and the page. Blocks until the core has selected it.
+    pub(crate) fn read(self, broker: &BrokerHandle) -> Option<Reply> {
+        let (evicted, newest, entries) =
+            broker.read_add_log(move |log| (log.last_evicted_scripted(), log.newest_seq(), self.select(log)))?;
+        let adds = entries.iter().filter_map(|entry| Some(encode(entry, entry.scripted()?))).collect();
+        Some(Reply::Array(vec![integer(evicted), integer(newest), Reply::Array(adds)]))
+    }
+
+    fn select(&self, log: &AddLog) -> Vec<AddEntry> {
+        let entries: &mut dyn Iterator<Item = &AddEntry> =
+            if self.is_ascending { &mut log.after(self.start) } else { &mut log.before(self.start) };
+        let is_wanted = |add: &&Arc<ScriptedAdd>| {
+            add.database == self.database && self.queue.as_ref().is_none_or(|queue| *queue == add.queue)
+        };
+        let wanted = entries.filter_map(|entry| Some((entry, entry.scripted().filter(is_wanted)?.bytes())));
+        let (mut page, mut page_bytes) = (Vec::new(), 0);
+        for (entry, bytes) in wanted.take(self.count.min(PAGE_ADDS_MAX)) {
+            page.push(entry.clone());
+            page_bytes += bytes;
+            if page_bytes > PAGE_BYTES {
+                break;
+            }
+        }
+        page
+    }
+}
+
+fn integer(number: u64) -> Reply {
+    Reply::Integer(number.cast_signed())
+}
+
+fn encode(entry: &AddEntry, add: &ScriptedAdd) -> Reply {
+    // A number stands for a value of that many bytes, which was too long to keep.
+    let content = |value: &Content| value.text().map_or_else(|| integer(value.bytes().unwrap_or(0)), Reply::bulk);
+    let fields = [
+        ("number", Some(integer(entry.seq))),
+        ("at", Some(Reply::Integer(add.at.0))),
+        ("queue", Some(Reply::bulk(add.queue_name().to_string()))),
+        ("decision", Some(Reply::bulk(add.backend_decision().as_str()))),
+        ("existingState", add.existing_state.as_deref().map(Reply::bulk)),
+        ("name", add.name.as_ref().map(content)),
+        ("key", add.key.as_deref().map(Reply::bulk)),
+        ("data", add.data.as_ref().map(content)),
+        ("options", Some(content(&add.options_json()))),
+        ("hasChildren", add.has_children.then(|| Reply::bulk("1"))),
+        ("job", add.job.as_deref().map(Reply::bulk)),
+        ("replacedJob", add.replaced_job.as_deref().map(Reply::bulk)),
+        ("existingData", add.existing_data.as_ref().map(content)),
+        ("error", add.error.as_deref().map(Reply::bulk)),
+        ("fault", add.fault.map(|fault| Reply::bulk(fault.as_str()))),
+        ("client", Some(Reply::bulk(entry.source.label()))),
+        ("clientName", add.connection_name.as_deref().map(Reply::bulk)),
+    ];
+    Reply::Map(fields.into_iter().filter_map(|(name, value)| Some([Reply::bulk(name), value?])).flatten().collect())
+}
