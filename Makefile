@@ -103,6 +103,7 @@ bench-instructions: setup-test-all ## Count instructions per operation in an opt
 bench-lists: setup-test ui/dist/index.html ## Measure how list queries scale with the number of jobs; ARGS=--full
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@$(PYTHON) tests/budget/lists.py $(ARGS)
+	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/bullmq_lists.py
 
 bench-hostile: setup-test ui/dist/index.html ## Measure latency for normal clients while another client is abusive; ARGS="large_acks silent"
 	cargo build --quiet --release --package onceover-headless --bin onceoverd

@@ -14,7 +14,6 @@ from pathlib import Path
 from kit.broker import ROOT, TARGET, Broker
 from kit.certificates import authority
 from kit.assertions import same
-from redis_server.client import RedisBroker, redis_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MODULES = os.path.join(HERE, "sdk", "npm", "node_modules")
@@ -59,8 +58,8 @@ def runs_first_bullmq_job(folder):
     (folder / "node_modules").mkdir(parents=True)
     (folder / "node_modules/bullmq").symlink_to(Path(HERE, "attach/npm/node_modules/bullmq6"))
     [program] = re.findall(r"^```mjs\n(.*?)^```", Path(ROOT, "README.md").read_text(), re.MULTILINE | re.DOTALL)
-    with RedisBroker() as broker:
-        (folder / "first.mjs").write_text(program.replace("6379", str(redis_port(broker))))
+    with Broker() as broker:
+        (folder / "first.mjs").write_text(program.replace("6789", str(broker.port)))
         same(subprocess.check_output(["node", "first.mjs"], cwd=folder, text=True), "true\n")
 
 

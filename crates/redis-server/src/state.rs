@@ -138,11 +138,12 @@ impl State {
         let (at, replay_of, client) = (Timestamp(self.now), self.replay_of, self.client());
         client.has_added = true;
         let (database, is_internal) = (client.db, client.is_internal());
+        let peer = client.identity.as_ref().map(|identity| identity.peer);
         let source = client.identity.clone().map_or(AddSource::App, AddSource::Client);
         let connection_name = (!is_internal && !client.name.is_empty()).then(|| client.name.as_str().into());
         let (queue, replay_of) = (self.queue_ids.get(database, prefix), replay_of.filter(|_| is_internal));
         self.events.push(ScriptEvent::Add(
-            Arc::new(ScriptedAdd { at, database, queue, connection_name, replay_of, ..add }),
+            Arc::new(ScriptedAdd { at, database, queue, peer, connection_name, replay_of, ..add }),
             source,
         ));
     }

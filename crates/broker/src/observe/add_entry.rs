@@ -113,9 +113,15 @@ impl AddEntry {
         if let LoggedAdd::Scripted(add) = &self.add { Some(add) } else { None }
     }
 
+    /// Names the sender. A Redis client is named by its connection or else its process, followed by its address.
     #[must_use]
     pub fn client_label(&self) -> String {
-        client_label(self.source.label(), self.scripted().and_then(|add| add.connection_name.as_deref()))
+        let label = self.source.label();
+        let Some((add, peer)) = self.scripted().and_then(|add| Some((add, add.peer?.to_string()))) else {
+            return label;
+        };
+        let process = Some(&*label).filter(|label| !label.starts_with(&peer));
+        client_label(peer, add.connection_name.as_deref().or(process))
     }
 
     /// Returns the engine's record, which only a valid bunqueue add has.

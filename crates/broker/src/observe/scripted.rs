@@ -11,6 +11,7 @@ use onceover_wire::json::to_json;
 use onceover_wire::msgpack::{Raw, Value};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 #[derive(Debug)]
@@ -55,6 +56,8 @@ pub struct ScriptedAdd {
     /// What the script returned instead of a job ID.
     pub error: Option<Box<str>>,
     pub fault: Option<Fault>,
+    /// The client's address. `None` for an add from the UI.
+    pub peer: Option<SocketAddr>,
     /// The name that the client gave its connection.
     pub connection_name: Option<Box<str>>,
     /// The entry that this add replays.

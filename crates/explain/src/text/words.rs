@@ -345,6 +345,11 @@ pub fn strategy(request: &DedupRequest) -> Strategy {
     }
 }
 
+/// Returns a queue's name as its users know it, without the library in its local ID.
+pub fn queue_name(id: &str) -> &str {
+    onceover_backend::QueueSystem::split_local_id(id).1
+}
+
 #[cfg(test)]
 #[path = "words_tests.rs"]
 mod words_tests;

@@ -14,7 +14,9 @@ use onceover_engine::api::view::QueueView;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::request::HistoryQuery;
 use onceover_explain::api::result::Outcome;
-use onceover_explain::api::view::{ActionResult, Alert, AlertCause, AlertSummary, AlertsView, ApiError, HistoryView};
+use onceover_explain::api::view::{
+    ActionResult, Alert, AlertCause, AlertSummary, AlertsView, ApiError, HistoryView, UndetectedAlert,
+};
 use onceover_explain::text::words::plural;
 use onceover_monitoring::alerts::AlertCauseExt;
 use onceover_monitoring::alerts::monitor::{Check, QueueMetrics};
@@ -111,7 +113,23 @@ impl Alerts {
         health.get(broker).await?;
         self.refresh(server, health, REQUEST_MAX_AGE).await?;
         let (revision, now) = (broker.revision(), broker.now().0);
-        self.with_state(broker, move |state| state.tracker.view(revision, now)).await
+        let mut view = self.with_state(broker, move |state| state.tracker.view(revision, now)).await?;
+        let gap = |title: &str, reason: String| UndetectedAlert { title: title.to_owned(), reason };
+        match server.databases().await {
+            Ok(databases) if databases.values().all(|database| database.local_counts().queues == 0) => {}
+            Ok(databases) => {
+                let title = "Long waits, postponed jobs, disconnected workers, repeated stalls and shared keys";
+                view.undetected.push(gap(title, "Detected only in bunqueue queues.".to_owned()));
+                view.undetected.extend(
+                    databases
+                        .values()
+                        .find_map(|database| database.incomplete_keys_note())
+                        .map(|note| gap("Stuck keys", note)),
+                );
+            }
+            Err(error) => view.undetected.push(gap("BullMQ queues", error.message)),
+        }
+        Ok(view)
     }
 
     /// Returns the charts, with the queue depth and the alerts.

@@ -6,7 +6,7 @@ use onceover_engine::time::Millis;
 use onceover_explain::api::view::{
     AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity,
 };
-use onceover_explain::text::words::{code, count, period, plural, spelled_duration, visible};
+use onceover_explain::text::words::{code, count, period, plural, queue_name, spelled_duration, visible};
 use strum::VariantArray;
 
 pub trait AlertKindExt: Copy {
@@ -82,7 +82,7 @@ impl AlertKindExt for AlertKind {
     }
 
     fn title(self, queue: &str, affected: u64) -> String {
-        let (queue, keys) = (format!("queue \"{}\"", visible(queue)), plural(affected, "key"));
+        let (queue, keys) = (format!("queue \"{}\"", visible(queue_name(queue))), plural(affected, "key"));
         match self {
             AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait | AlertKind::PostponedJobs => {
                 format!("{} on {queue}", self.label())

@@ -6,7 +6,7 @@ use crate::alerts::monitor::{MINUTE, RECENT_PERIOD, WAIT_MAX};
 use onceover_engine::time::Millis;
 use onceover_explain::api::view::{AlertCause, AlertKind, AlertedQueue};
 use onceover_explain::text::key::stuck_rows;
-use onceover_explain::text::words::{code, period, plural, spelled_duration};
+use onceover_explain::text::words::{code, period, plural, queue_name, spelled_duration};
 use std::collections::BTreeMap;
 
 /// An alert that recurs within this period is not announced again.
@@ -92,7 +92,7 @@ fn groups<'a>(alerts: impl Iterator<Item = &'a OpenAlert>) -> BTreeMap<(AlertCau
 }
 
 fn describe(cause: AlertCause, queue: &str, Group { count, job_ids, .. }: Group) -> AlertedQueue {
-    let (name, jobs) = (code(queue), plural(count, "job"));
+    let (name, jobs) = (code(queue_name(queue)), plural(count, "job"));
     let text = match cause {
         AlertCause::StuckKeys => {
             format!("Queue {name} has {} blocking new jobs.", stuck_rows(count - job_ids, job_ids).unwrap_or_default())

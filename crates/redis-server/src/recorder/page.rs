@@ -72,8 +72,7 @@ fn encode(entry: &AddEntry, add: &ScriptedAdd) -> Reply {
         ("existingData", add.existing_data.as_ref().map(content)),
         ("error", add.error.as_deref().map(Reply::bulk)),
         ("fault", add.fault.map(|fault| Reply::bulk(fault.as_str()))),
-        ("client", Some(Reply::bulk(entry.source.label()))),
-        ("clientName", add.connection_name.as_deref().map(Reply::bulk)),
+        ("client", Some(Reply::bulk(entry.client_label()))),
     ];
     Reply::Map(fields.into_iter().filter_map(|(name, value)| Some([Reply::bulk(name), value?])).flatten().collect())
 }

@@ -1,0 +1,167 @@
+"""The local broker's lists, alerts and add log cover bunqueue's queues and those of BullMQ."""
+import json
+import random
+from contextlib import ExitStack
+from types import SimpleNamespace
+
+import pytest
+
+from attach.servers import Program, rows
+from kit.assertions import contains, same, until
+from redis_server.client import Client
+
+HOUR = 3_600_000
+
+
+class Local:
+    def __init__(self, broker, stack):
+        self.broker, self.stack, self.programs = broker, stack, {}
+
+    def ask(self, kind, **fields):
+        return self.broker.rpc({"type": kind, **fields})
+
+    def bullmq(self, do, queue="mail", prefix="bull", db=0, **more):
+        if db not in self.programs:
+            self.programs[db] = self.stack.enter_context(Program(SimpleNamespace(url=f"redis://127.0.0.1:{self.broker.port}/{db}")))
+        return self.programs[db].ask(do, "bullmq6", prefix, queue, **more)
+
+    def push(self, **fields):
+        with self.broker.connect() as wire:
+            assert wire.call("PUSH", queue="mail", data={}, **fields)["ok"]
+
+    def pages(self, kind, limit=200, **query):
+        found, after = [], None
+        while True:
+            page = self.ask(kind, limit=limit, after=after, **query)
+            found += page["rows"]
+            if not (after := page["next"]):
+                return found
+
+    def fill(self, count):
+        """Spreads the keys over four queues named `mail`."""
+        places = [None, {}, {"prefix": "shop"}, {"db": 3}]
+        for number in range(count):
+            key, ttl = f"user:{number:02}", HOUR * (number + 1)
+            if (place := places[number % 4]) is None:
+                self.push(uniqueKey=key, dedup={"ttl": ttl})
+            else:
+                self.bullmq("send", options={"deduplication": {"id": key, "ttl": ttl}}, **place)
+
+
+@pytest.fixture
+def local(broker):
+    with ExitStack() as stack:
+        yield Local(broker, stack)
+
+
+def test_one_log_with_search_groups_export_and_restart(local, broker):
+    for word in ("first", "second", "third"):
+        local.bullmq("send", data={"pad": "x" * 2000, "word": word}, options={"deduplication": {"id": "user:42"}})
+        local.push()
+    local.stack.close()
+    for _ in range(2):
+        adds = local.pages("adds")
+        same([(add["seq"], add["queue"]) for add in adds], [(seq, "mail@bullmq" if seq % 2 else "mail") for seq in range(6, 0, -1)])
+        same([add["lost"] for add in local.pages("adds", filter="third")], ['word="third" (job will use "first")'])
+        same(sum(add["group"]["count"] for add in local.pages("adds", grouped=True, chip="dataDiffers")), 2)
+        contains(local.ask("add", seq=5)["ownerData"]["text"], "first")
+        exported = json.loads(local.ask("exportAdds", query={"filter": "third"}, format="ndjson")["text"])
+        same((exported["key"], exported["job"], json.loads(exported["data"])["word"]), ("user:42", "1", "third"))
+        total = local.ask("history", period="hour")["total"]
+        same((total["created"], total["absorbed"]), (4, 2))
+        same([(key["collapsed"], key["lastDecision"]["chip"]) for key in local.pages("keys")], [(2, "returned")])
+        broker.stop()
+        broker.start()
+
+
+def test_a_flush_removes_only_its_own_rows(local, broker):
+    local.fill(4)
+    same(len(local.pages("keys")), 4)
+    with Client(broker.port) as client:
+        client("FLUSHDB")
+    for kind in ("adds", "keys", "jobs"):
+        same(sorted(row["queue"] for row in local.pages(kind)), ["mail", "mail@bullmq-3"])
+
+
+def test_pages_have_each_row_once_and_in_order(local):
+    local.fill(22)
+    keys = [f"user:{number:02}" for number in range(22)]
+    for limit in (1, 5, 22):
+        for sort in ("attention", "timeLeft", "key"):
+            same([row["key"] for row in local.pages("keys", limit, sort=sort)], keys)
+        same([row["key"] for row in local.pages("keys", limit, sort="key", reverse=True)], keys[::-1])
+        same(sorted(row["key"]["key"] for row in local.pages("jobs", limit)), keys)
+        times = [row["createdAt"] for row in local.pages("jobs", limit, sort="created")]
+        same((len(times), times), (22, sorted(times, reverse=True)))
+    counts = local.ask("overview")["counts"]
+    same([counts[name] for name in ("logged", "keys", "jobs", "queues")], [22, 22, 22, 4])
+    for kind in ("adds", "keys", "jobs"):
+        for queue, wanted in (("mail", "mail"), ("mail@bullmq", "mail@bullmq"), ("shop:mail", "shop:mail@bullmq")):
+            same({row["queue"] for row in local.pages(kind, filter=f'queue:="{queue}"')}, {wanted})
+    contains(local.ask("jobs", filter="priority:0", limit=5)["note"], "BullMQ queues were not searched")
+
+
+def test_a_mixed_selection_changes_only_what_its_preview_showed(local):
+    local.fill(3)
+    everything = {"by": "matching", "filter": ""}
+    released = local.ask("releaseKeys", keys=local.ask("keysPreview", keys={**everything, "chip": "all"})["keys"], leaveOutActive=False)
+    same((released["message"], local.pages("keys")), ("bunqueue: Released 1 key. BullMQ: Released 2 keys.", []))
+    preview = local.ask("jobsPreview", action="remove", jobs=everything)
+    same(preview["possible"], 3)
+    later = [f"mail@bullmq-3/{local.bullmq('send', db=3)}", f"mail@bullmq/{local.bullmq('send')}"]
+    assert local.ask("bulkJobs", action="remove", jobs=everything, plan=preview["plan"])["ok"]
+    for queue in (None, "mail"):
+        local.ask("bulkJobs", action="remove", jobs={**everything, "queue": queue})
+    same(sorted(row["id"] for row in local.pages("jobs")), later)
+
+
+def test_keys_follow_every_commit(local, broker):
+    """Compares the incrementally updated list with a scan by the command line."""
+    chance, active = random.Random(1), []
+    for step in range(90):
+        name = f"k{chance.randrange(5)}"
+        match chance.choice(["key", "ttl", "id", "take", "take", "finish", "finish", "release", "clean"]):
+            case "key" | "ttl" as kind:
+                local.bullmq("send", options={"deduplication": {"id": f"{kind}:{name}", **({"ttl": HOUR} if kind == "ttl" else {})}})
+            case "id":
+                for _ in range(2):
+                    local.bullmq("send", options={"jobId": name})
+            case "take":
+                active += filter(None, [local.bullmq("take")])
+            case "finish" if active:
+                local.bullmq(chance.choice(["complete", "fail"]), id=active.pop())
+            case "release":
+                local.bullmq("release", key=f"ttl:{name}")
+            case "clean":
+                local.bullmq("clean", state="failed", limit=1)
+        listed = sorted((row["key"], row["ownerState"], row["stuck"]) for row in local.pages("keys"))
+        if step % 10 == 9:
+            same(listed, sorted((row["key"], row["ownerState"], row["stuck"]) for row in rows("keys", f"redis://127.0.0.1:{broker.port}")))
+
+
+def test_more_changes_than_the_server_lists_are_found_by_a_scan(local, broker):
+    local.bullmq("add", key="released")
+    same(len(local.pages("keys")), 1)
+    with Client(broker.port) as client:
+        filler = [word for number in range(5000) for word in (f"cache:{number}", "")]
+        client.pipeline([["MSET", *filler], ["DEL", "bull:mail:de:released"], ["SET", "bull:mail:de:stray", "99"]])
+    same([(row["key"], row["ownerState"]) for row in local.pages("keys")], [("stray", "gone")])
+
+
+def test_a_stuck_job_id_raises_an_alert_without_a_window(local, broker):
+    local.bullmq("send", options={"jobId": "order-42"})
+    local.bullmq("fail", id=local.bullmq("take"))
+    local.bullmq("send", options={"jobId": "order-42"})
+    until("the alert is logged", lambda: "Stuck" in "".join(broker.output))
+    same([(alert["kind"], alert["queue"]) for alert in local.ask("alerts")["active"]], [("stuck_job_ids", "mail@bullmq")])
+    assert local.ask("why", queue="mail", key="order-42")["answers"][0]["stuck"]
+    same(local.ask("history", queue="mail", period="hour")["total"]["failed"], 1)
+
+
+def test_the_queues_are_listed_and_writable_after_a_reset(local):
+    local.fill(4)
+    same(len(local.pages("keys")), 4)
+    assert local.ask("changeSetting", change={"setting": "startAfresh"})["ok"]
+    same([local.pages(kind) for kind in ("adds", "keys", "jobs")], [[], [], []])
+    added = local.ask("sendAdd", queue="sms@bullmq", name="n", dataText="1")
+    same([(row["seq"], row["jobId"], row["client"]) for row in local.pages("adds")], [(added["seq"], "sms@bullmq/1", "UI")])
