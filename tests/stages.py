@@ -47,8 +47,9 @@ MAIN = [
     Stage("sdk-python", "Every method of the official Python client", ["sdk/python"]),
     Stage("sdk-npm", "Every method of the official TypeScript client, the bunqueue CLI, and MCP", ["sdk/npm"]),
     Stage("kill", "Acknowledged changes survive kill -9", ["kill"]),
-    Stage("browser", "The main flows of the web UI in Chromium", files("browser", "browser")),
+    Stage("browser", "The main flows of the web UI in Chromium", files("browser", "browser both_libraries")),
     Stage("redis-server", "Redis commands, scripts and BullMQ programs behave on --redis-port as they do on Redis", ["redis_server"]),
+    Stage("one-server", "The UI, commands, MCP, REST and metrics agree about a mixed workload", files("redis_server", "front_ends")),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", ["cli"]),
     Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", files(
         "http", "rest rules events websocket webhooks metrics why long_numbers rule_input ingest keys_and_adds access ephemeral")),
@@ -108,7 +109,7 @@ EXTENDED = [
           files("attach", "move_safety move_plan")),
     Stage("linux", "Process metrics, /dev/full, and commands that find an ephemeral broker by its abstract socket", [
         "http/test_metrics.py::test_dashboard", "http/test_rest.py::test_memory", "http/test_ephemeral.py::test_maintenance",
-        "cli/test_terminal.py::test_write_errors",
+        "cli/test_terminal.py::test_write_errors", "redis_server/test_one_address.py::test_the_redis_server_starts_with_its_first_client",
     ]),
     Stage("http-remote", "The HTTP API from another address, over TLS and behind a proxy; webhooks to this machine's name",
           ["http/test_elsewhere.py", "http/test_webhooks.py::test_strict"]),
@@ -151,6 +152,8 @@ EXTENDED = [
     Stage("plan-effects", "Previews cover rules, other jobs with the same key, and reused job IDs",
           files("conformance", "reused_ids rule_plans twins") + files("attach", "plan_dialogs")),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
+    Stage("local-actions", "Replay, drain, obliterate and the other actions on local BullMQ and Bull queues",
+          files("redis_server", "actions replay")),
     Stage("compose", "The Compose example works across network namespaces", files("redis_server", "compose")),
     Stage("frameworks", "NestJS and Bull Board run on --redis-port", ["frameworks"]),
     Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", ["rule_sets"]),

@@ -144,15 +144,15 @@ fn the_redis_port_is_remembered() {
     std::fs::write(&file, r#"{"redisPort": 0}"#).unwrap();
     let (app, window) = app(DataLocation::Folder(folder.0.clone()));
     let rpc = |request| invoke(&window, "rpc", json!({ "request": request })).unwrap();
-    let address = || rpc(json!({ "type": "overview" }))["redis"]["connections"][0]["address"].clone();
+    let address = || rpc(json!({ "type": "overview" }))["redis"]["port"].clone();
     let switch = |on: bool| {
         assert_eq!(rpc(json!({ "type": "changeSetting", "change": { "setting": "redisPort", "on": on } }))["ok"], true);
         serde_json::from_slice::<Value>(&std::fs::read(&file).unwrap()).unwrap()["redisPort"].clone()
     };
-    assert!(address().is_string());
+    assert!(address().is_number());
     assert_eq!((switch(false), address()), (Value::Null, Value::Null));
     let port = switch(true);
-    assert_eq!(address(), format!("redis://127.0.0.1:{port}"));
+    assert_eq!(address(), port);
     app.state::<AppState>().stop();
 }
 

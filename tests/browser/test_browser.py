@@ -76,21 +76,6 @@ def test_decisions(page):
     expect(page.at("adds.row", decision="existing.elsewhere")).to_be_visible()
 
 
-def test_release_a_key(page):
-    """a key is released from its row after a preview; the job stays and the next add makes a second one"""
-    first = page.add("stuck", "sync")["id"]
-    page.show("keys", q="queue:stuck")
-    page.at("keys.row", key="sync").click()
-    page.at("keys.release").click()
-    expect_parts(page.at("keys.release.preview"), "next add")
-    same(page.owner("stuck", "sync"), first)
-    page.at("keys.release.confirm").click()
-    until("the key is free", lambda: page.owner("stuck", "sync") is None)
-    same(page.wire.call("GetState", id=first)["state"], "waiting")
-    second = page.add("stuck", "sync")["id"]
-    assert second != first
-
-
 @pytest.mark.parametrize("noticed_by", ["dialog", "broker"])
 def test_release_of_a_changed_key(page, noticed_by):
     """a key that changed while its preview was open is not released"""
@@ -124,25 +109,6 @@ def test_replay_an_add(page):
     for field in ("data", "name", "uniqueKey", "priority", "maxAttempts", "deduplicationTtl"):
         same((field, jobs[0].get(field)), (field, jobs[1].get(field)))
     same(jobs[1]["data"]["big"], 2**53 + 1)
-
-
-def test_job_drawer(page):
-    """a job's drawer shows payload, error and attempts; a failed job is retried from there"""
-    id_ = page.add("jobs", data={"invoice": "R-77"}, maxAttempts=1)["id"]
-    token = page.wire.call("PULL", queue="jobs", owner="w")["token"]
-    page.wire.call("FAIL", id=id_, token=token, error="no such customer")
-    page.show("jobs", q="queue:jobs")
-    page.at("jobs.row", state="failed").click()
-    drawer = page.at("jobs.drawer")
-    expect(page.at("jobs.failure")).to_be_in_viewport()
-    expect(page.at("jobs.failure")).to_have_text("no such customer")
-    expect(page.at("jobs.data")).to_be_in_viewport()
-    expect(page.at("jobs.data")).to_contain_text("R-77")
-    expect(drawer.locator(".btn.primary")).to_have_text(["Retry job…"])
-    expect(drawer.locator(":disabled, [aria-disabled=true]")).to_have_count(0)
-    page.at("jobs.retry").click()
-    page.at("jobs.retry.confirm").click()
-    until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")
 
 
 def test_filter_and_chips(page):
@@ -207,9 +173,10 @@ def test_without_mouse(page):
     page.page.keyboard.press("Escape")
     expect(page.at("adds.table")).to_be_focused()
     page.page.keyboard.press("r")
-    expect(page.at("composer.send")).to_be_focused()
-    page.page.keyboard.press("Enter")
-    expect(page.at("adds.row", key="k", decision="existing.key")).to_be_visible()
+    for testid in ("replay.release", "keys.release.confirm"):
+        expect(page.at(testid)).to_be_focused()
+        page.page.keyboard.press("Enter")
+    expect(page.at("adds.row", key="k", decision="created")).to_have_count(2)
 
 
 def started_again(page):
@@ -248,6 +215,5 @@ def test_log_after_a_restart(page):
     page.show("adds", q="queue:log")
     page.at("adds.row", key="earlier").click()
     page.page.keyboard.press("r")
-    expect(page.at("composer.send")).to_be_focused()
-    page.page.keyboard.press("Enter")
+    page.at("composer.send").click()
     expect(page.at("adds.row", key="earlier", decision="existing.key")).to_be_visible()

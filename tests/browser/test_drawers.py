@@ -90,7 +90,7 @@ def test_an_old_add_says_what_has_changed(page):
     owner = open_duplicate(page)
     expect(page.at("adds.since")).to_have_count(0)
     expect(page.at("adds.fact")).to_have_text("Payload discarded")
-    expect(page.page.get_by_role("columnheader", name="Client")).to_have_count(0)
+    expect(page.page.get_by_role("columnheader", name="Job name")).to_have_count(0)
     page.wire.call("PULL", queue="mail")
     page.wire.call("ACK", id=owner)
     expect(page.at("adds.since")).to_have_text("The job has since completed.")

@@ -1,126 +1,147 @@
-"""The queues of the Redis port appear in the UI by themselves."""
-import json
-from types import SimpleNamespace
+"""The UI shows BullMQ and bunqueue queues together, and tells them apart."""
+import subprocess
+from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 from playwright.sync_api import expect
 
-from attach.servers import Program
-from kit.assertions import contains, same, until
-from kit.scenes import SIZES, THEMES, Stage
-from redis_server.client import Client, RedisBroker, error_text
+from browser.libraries import HOUR, BullMq, Bunqueue
+from browser.waits import expect_parts
+from kit.assertions import contains, same
+from kit.page import Page
+from redis_server.client import Client, error_text
 
-KEY = {"deduplication": {"id": "user:42"}}
+QUEUES = {"mail": "mail bunqueue", "mail@bullmq": "mail BullMQ", "shop:mail@bullmq": "shop:mail BullMQ", "mail@bullmq-3": "mail BullMQ, db 3"}
 
 
 @pytest.fixture
-def app(server, browser):
-    stage = Stage(browser, server, SIZES[0], THEMES[0])
-    stage.go("start")
-    return stage
+def mixed(page):
+    """Adds one job to each of `QUEUES`. Yields the BullMQ program of database 0."""
+    with BullMq(page.broker) as first, BullMq(page.broker, 3) as third:
+        for library, queue in ((Bunqueue(page.wire), "mail"), (first, "mail"), (first, "shop:mail"), (third, "mail")):
+            library.add(queue, "user:42")
+        expect(page.at("nav.queues")).to_contain_text("4")
+        yield first
 
 
-@pytest.mark.parametrize("database", [0, 3])
-def test_from_the_first_add_to_its_replay(server, app, database):
-    expect(app.at("start.redis.address")).to_have_text(server.redis_url)
-    expect(app.at("start.redis.status")).to_contain_text("Waiting for an add")
-    with Program(SimpleNamespace(url=f"{server.redis_url}/{database}")) as program:
-        # The payload is longer than what the list keeps of it.
-        for plan in ("free", "pro"):
-            program.ask("send", "bullmq6", "bull", "mail", name="welcome", data={"text": "x" * 2_000, "plan": plan}, options=KEY)
-    app.page.get_by_role("button", name="Show adds").click()
-    expect(app.at("adds.row")).to_have_count(2)
-    expect(app.at("header.place")).to_contain_text("Local BullMQ")
-    app.at("adds.row").first.click()
-    for text in ("Deduplicated", "Payload discarded", '"pro"', '"free"', 'deduplication: {"id":"user:42"}', "127.0.0.1:"):
-        expect(app.at("adds.drawer")).to_contain_text(text)
-
-    app.press("g", "k")
-    app.click("keys.row", key="user:42")
-    app.click("keys.release")
-    app.click("keys.release.confirm")
-    app.click("keys.showAdds")
-    app.at("adds.row").first.click()
-    app.click("adds.remoteReplay")
-    expect(app.at("jobs.replay.dialog")).to_contain_text("with key user:42", use_inner_text=True)
-    app.at("jobs.replay.dialog.cancel").press("Control+Enter")
-    expect(app.at("adds.row")).to_have_count(3)
-    expect(app.at("adds.row").first).to_contain_text("Created job")
-    same(server.rpc({"type": "overview"})["redis"]["warning"], None)
+def open_link(page, address, route):
+    page.page.goto("about:blank")
+    page.page.goto(f"{page.broker.url}/#/at/{quote(address, safe='')}/{route}")
 
 
-def test_a_replay_has_the_name_and_options_of_the_add_and_needs_no_job(server, app):
-    with Program(SimpleNamespace(url=server.redis_url)) as program, server.client() as client:
-        program.ask("send", "bullmq6", "bull", "mail", name="welcome", data={"v": 1}, options=KEY)
-        program.ask("send", "bullmq6", "bull", "mail", name="receipt", data={"v": 2}, options={**KEY, "attempts": 5})
-        client("DEL", "bull:mail:1", "bull:mail:wait", "bull:mail:de:user:42")
-        app.page.get_by_role("button", name="Show adds").click()
-        expect(app.at("adds.row")).to_have_count(2)
-        app.at("adds.row").first.click()
-        app.click("adds.remoteReplay")
-        expect(app.at("jobs.replay.dialog")).to_contain_text("its original name and options, with key user:42")
-        app.click("jobs.replay.dialog.confirm")
-        expect(app.at("adds.row")).to_have_count(3)
-        name, data, options = client("HMGET", "bull:mail:3", "name", "data", "opts")
-        same((name, data, json.loads(options)), (b"receipt", b'{"v":2}', {"attempts": 5, "de": {"id": "user:42"}}))
+def test_the_samples_duplicate_is_one_click_away_and_the_app_reopens_there(page):
+    expect(page.at("start.snippet")).to_contain_text("from 'bullmq'")
+    source = page.at("start.snippet").inner_text().replace("'bullmq'", "'bullmq6'")
+    subprocess.run(["node", "--input-type=module", "--eval", source], cwd=Path(__file__).parents[1] / "attach" / "npm", check=True, timeout=120)
+    page.at("start.duplicate").click()
+    expect_parts(page.at("adds.why"), "Deduplicated", "user-42")
+    page.at("adds.why").get_by_role("link", name="user-42").click()
+    expect(page.at("keys.drawer")).to_be_visible()
+    page.page.goto(page.broker.url)
+    expect(page.at("keys.row", key="user-42")).to_be_visible()
 
 
-def test_the_add_that_created_a_custom_job_id_shows_it(server, app):
-    with Program(SimpleNamespace(url=server.redis_url)) as program:
-        program.ask("send", "bullmq6", "bull", "mail", options={"jobId": "invoice-7"})
-    app.page.get_by_role("button", name="Show adds").click()
-    app.see("adds.row", key="invoice-7")
+def test_queues_with_one_name_are_told_apart(page, mixed):
+    for screen in ("adds", "keys", "jobs", "queues"):
+        page.show(screen)
+        for queue, label in QUEUES.items():
+            expect(page.at(f"{screen}.row", queue=queue)).to_contain_text(label)
+        expect(page.page.locator("body")).not_to_contain_text("@bullmq")
+        for queue in QUEUES if screen != "queues" else ():
+            page.at("nav.queue", queue=queue).click()
+            expect(page.at(f"{screen}.row", queue=queue)).to_be_visible()
+            expect(page.at(f"{screen}.row")).to_have_count(1)
 
 
-def test_a_replay_that_deletes_a_job_needs_its_button(server, app):
-    with Program(SimpleNamespace(url=server.redis_url)) as program:
-        options = {"deduplication": {"id": "user:42", "replace": True}, "delay": 3_600_000}
-        program.ask("send", "bullmq6", "bull", "mail", name="welcome", data={}, options=options)
-    app.page.get_by_role("button", name="Show adds").click()
-    app.click("adds.row")
-    app.click("adds.remoteReplay")
-    expect(app.at("jobs.replay.warning")).to_contain_text("deletes job 1")
-    app.at("jobs.replay.dialog.cancel").press("Control+Enter")
-    app.settle()
-    with server.client() as client:
-        same(client("GET", "bull:mail:de:user:42"), b"1")
-    app.click("jobs.replay.dialog.confirm")
-    expect(app.at("adds.row").first).to_contain_text("Replaced")
+def test_menus_follow_the_rows_library(page, mixed):
+    page.show("queues")
+    for queue, count in (("mail", 1), ("mail@bullmq", 0)):
+        page.at("queues.row", queue=queue).get_by_test_id("queues.actions").click()
+        expect(page.at("queues.obliterate")).to_be_visible()
+        for action in ("whatif", "limits", "settings"):
+            expect(page.at(f"queues.{action}")).to_have_count(count)
+        page.page.keyboard.press("Escape")
+    for queue in ("mail", "shop:mail"):
+        mixed.call("schedule", queue, id="nightly", repeat={"every": HOUR})
+    page.show("schedules")
+    page.at("schedules.row", queue="shop:mail@bullmq").get_by_test_id("schedules.actions").click()
+    expect(page.at("schedules.delete")).to_be_visible()
+    expect(page.at("schedules.run")).to_have_count(0)
+    page.at("schedules.delete").click()
+    page.at("schedules.delete.dialog.confirm").click()
+    expect(page.at("schedules.row")).to_have_count(1)
+    expect(page.at("schedules.row", queue="mail@bullmq")).to_be_visible()
 
 
-def test_the_switch_keeps_the_data_and_the_card_names_unsupported_commands(server, app):
+def test_the_composer_asks_for_the_library_of_a_new_or_ambiguous_name(page, mixed):
+    page.show("adds")
+    for name, library, queue in (("mail", "BullMQ, db 3", "mail@bullmq-3"), ("new", "BullMQ", "new@bullmq")):
+        page.at("adds.add").click()
+        page.at("composer.queue").fill(name)
+        page.at("composer.library").click()
+        page.page.get_by_role("option", name=library, exact=True).click()
+        page.at("composer.dedup.key").fill("typed")
+        expect(page.at("composer.key.hash")).to_have_count(0)
+        expect(page.at("composer.ifSent")).to_have_attribute("data-decision", "created")
+        page.at("composer.send").click()
+        expect(page.at("adds.row", queue=queue, key="typed")).to_be_visible()
+
+
+def test_links_to_the_brokers_redis_address_lead_to_local_rows(page, mixed):
+    address = f"redis://127.0.0.1:{page.broker.port}"
+    open_link(page, f"{address}/3", "jobs?queue=mail&open=mail%2F1")
+    expect(page.at("jobs.drawer")).to_contain_text("mail BullMQ, db 3")
+    expect(page.at("jobs.row")).to_have_count(1)
+    open_link(page, address, "keys?open=shop%253Amail%2Fuser%253A42")
+    expect(page.at("keys.holds")).to_have_attribute("data-owner", "shop:mail@bullmq/1")
+    expect(page.at("header.place")).to_have_count(0)
+
+
+def test_previews_count_both_libraries_and_all_queues_are_deleted(page, mixed):
+    page.show("settings")
+    page.at("settings.startAfresh").click()
+    expect_parts(page.at("settings.startAfresh.dialog"), "4 queues with 4 jobs (3 in BullMQ", "3 connected clients")
+    page.at("settings.startAfresh.dialog.cancel").click()
+    page.at("settings.data.empty").click()
+    page.at("settings.empty.dialog.typed").fill("delete")
+    page.at("settings.empty.dialog.confirm").click()
+    expect(page.page.get_by_text("The local broker has no queues.")).to_be_visible()
+    same(mixed.state("shop:mail", "1"), None)
+
+
+def test_read_only_mode_blocks_only_changes(page, mixed, redis):
+    page.show("settings")
+    page.at("settings.readOnly").click()
+    expect(page.at("header.readOnly")).to_be_visible()
+    page.show("keys")
+    expect(page.at("keys.row")).to_have_count(4)
+    open_link(page, redis.url, "keys")
+    page.at("closed.connect").click()
+    expect(page.at("footer.place")).to_contain_text("Connected to")
+    expect(page.at("header.readOnly")).to_be_visible()
+
+
+def test_the_extra_port_is_closed_in_settings_and_unsupported_commands_are_named(server, browser):
+    page = Page(browser, server)
     with server.client() as client:
         client("SET", "session", "ada")
         client("PFADD", "visitors", "ada")
-    expect(app.at("start.redis.warning")).to_contain_text("unsupported Redis commands: PFADD")
-    app.page.get_by_role("button", name="Show queues").click()
-    app.see("header.place")
-    app.page.get_by_role("link", name="Keys").click()
-    expect(app.page.get_by_text("unsupported Redis commands")).to_be_visible()
-    app.go("start")
-    app.click("start.redis")
-    expect(app.at("start.redis.address")).to_have_count(0)
+        page.show("clients")
+        expect(page.at("clients.row").get_by_test_id("unknown")).to_be_visible()
+    expect(page.at("banner.redis")).to_contain_text("unsupported Redis commands: PFADD")
+    page.show("settings")
+    page.at("settings.redis").click()
+    expect(page.at("settings.redis.port")).to_have_count(0)
     with pytest.raises(ConnectionRefusedError):
         server.client()
-    app.click("start.redis")
-    port = int(app.at("start.redis.address").inner_text().rsplit(":", 1)[1])
-    app.page.get_by_role("button", name="Show queues").click()
-    expect(app.page.get_by_role("button", name="Changes allowed")).to_be_visible()
-    with Client(port) as client:
+    page.at("settings.redis").click()
+    with Client(int(page.at("settings.redis.port").inner_text())) as client:
         same(client("GET", "session"), b"ada")
-        until("only the program counts as a client", lambda: server.rpc({"type": "overview"})["redis"]["clients"] == 1)
-
-
-def test_the_built_in_connection_sends_the_brokers_token():
-    with RedisBroker(env={"AUTH_TOKENS": "s3cret"}) as server:
-        opened = server.rpc({"type": "openPlace", "address": server.redis_url})
-        same(opened["mayChange"], True)
-        contains(opened["title"], "Onceover")
-        assert "s3cret" not in str(server.rpc({"type": "overview"}))
+    page.wire.close()
 
 
 def test_a_new_token_disconnects_redis_clients(server):
-    server.rpc({"type": "openPlace", "address": server.redis_url})
     with server.client() as client:
         client("SET", "session", "ada")
         same(server.rpc({"type": "changeSetting", "change": {"setting": "tokens", "tokens": ["s3cret"]}})["ok"], True)
@@ -129,4 +150,3 @@ def test_a_new_token_disconnects_redis_clients(server):
         contains(error_text(client("GET", "session")), "NOAUTH")
         client("AUTH", "s3cret")
         same(client("GET", "session"), b"ada")
-    same(server.rpc({"type": "openPlace", "address": server.redis_url})["mayChange"], True)

@@ -32,18 +32,20 @@
   import { pressOnCurrentRow } from './lib/currentRow.svelte';
   import { guardTextDirection } from './lib/bidi';
   import { live } from './lib/live.svelte';
-  import { colorOf, here, nameOf, places } from './lib/places.svelte';
+  import { localLink } from './lib/localLink';
+  import { colorOf, here, nameOf, places, savedConnection } from './lib/places.svelte';
   import {
     currentTarget,
     go,
     parsePlace,
+    redirect,
     route,
+    SCREENS,
     setParams,
     startRoute,
-    SCREENS,
     type Screen,
   } from './lib/route.svelte';
-  import { settings } from './lib/settings.svelte';
+  import { setSetting, settings } from './lib/settings.svelte';
   import { beginChord, endChord, inChord, isTyping, singleKey } from './lib/shortcuts';
   import { toasts } from './lib/toasts.svelte';
   import { presentation } from './playground/play.svelte';
@@ -108,6 +110,16 @@
     untrack(() => live.move());
   });
 
+  $effect.pre(() => {
+    const local = at && live.home && localLink(route.place, live.home);
+    if (local) untrack(() => redirect(local));
+  });
+
+  $effect(() => {
+    const id = savedConnection(at ?? '')?.id ?? '';
+    if (places.loaded) untrack(() => id !== settings.lastConnection && setSetting('lastConnection', id));
+  });
+
   // Who sees only the window's title has to know as well.
   $effect(() => {
     const place = here();
@@ -120,7 +132,7 @@
     settled = true;
     // The address names a place, or the user went to one meanwhile.
     if (parsePlace(location.hash)) return;
-    if (!live.overview.everConnected) go('start');
+    if (!live.overview.everConnected && live.overview.counts.logged === 0) go('start');
     else if (!settings.lastScreen || settings.lastScreen === 'start') go('adds');
   });
 

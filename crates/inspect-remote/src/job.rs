@@ -52,7 +52,7 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
         times: times.collect(),
         life: lifecycle(&detail, &options, cache.now()),
         in_flow: detail.parent.is_some() || !detail.children.is_empty() || detail.has_more_children,
-        family: family(&detail),
+        family: Family::default(),
         generation: 0,
         data_mark: data_mark(job),
         add_seq: origin.map(|(seq, _)| *seq),
@@ -251,13 +251,6 @@ fn lifecycle(detail: &BackendJob, options: &Value, now: i64) -> Vec<LifeSpan> {
         spans.push(LifeSpan { from, to: job.finished_at, state, text, worker: detail.worker.clone() });
     }
     spans
-}
-
-fn family(job: &BackendJob) -> Family {
-    let parent = job.parent.iter().map(|parent| format!("Job `{parent}` is waiting for this job."));
-    let children = (!job.children.is_empty()).then(|| format!("This job depends on `{}`.", job.children.join("`, `")));
-    let note: Vec<String> = parent.chain(children).collect();
-    Family { note: (!note.is_empty()).then(|| note.join(" ")), ..Family::default() }
 }
 
 /// Splits each loaded error into its first line and its stack trace, newest attempt first.

@@ -6,6 +6,7 @@
 
 mod activity;
 mod adds;
+mod administer;
 mod alerts;
 mod cache;
 mod changes;
@@ -38,6 +39,7 @@ pub use connection::Connection;
 pub use connections::Connections;
 pub use local::{LocalChanges, LocalCounts, LocalReader};
 pub use names::Names;
+pub use new_job::ADD_OPTIONS;
 pub use saved::fields::{build_address, parse_address};
 pub use saved::{Editor, Keychain, KeychainFuture};
 

@@ -26,6 +26,7 @@ use onceover_explain::api::request::{
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use onceover_explain::query::filter::exact_key_filter;
+use onceover_explain::text::words::queue_name;
 use onceover_inspect_remote::{Connections, Editor, build_address, parse_address};
 use onceover_playground as playground;
 use onceover_playground::Playgrounds;
@@ -200,6 +201,8 @@ impl Inspector {
         let recording = self.activity.record(server, change);
         if let Some(connection) = at.and_then(|address| self.connections.get(address).ok()) {
             recording.resolve_queue(|name| connection.cache().names.find(name).map(QueueName::short));
+        } else if at.is_none() {
+            recording.resolve_queue(|id| Some(queue_name(id).to_owned()).filter(|name| name != id));
         }
         recording.start();
         Some(recording)
@@ -213,7 +216,7 @@ impl Inspector {
     }
 
     fn read_activity(&self, at: Option<&str>, request: ActivityRequest) -> Result<Reply, ApiError> {
-        let viewer = Viewer { at, local: self.logged_server(), is_read_only: self.settings.read_only() };
+        let viewer = Viewer { at, local: self.logged_server(), is_read_only: self.settings.is_locked() };
         activity::respond(&self.activity, &viewer, request)
     }
 
@@ -225,7 +228,7 @@ impl Inspector {
         epoch: Option<u32>,
     ) -> Result<Reply, ApiError> {
         let read_only = self.settings.read_only();
-        if read_only && !self.connections.is_home(address) {
+        if self.settings.is_locked() && !self.connections.is_home(address) {
             return Err(error(ApiErrorCode::ReadOnly, "Cannot connect to remote servers in read-only mode."));
         }
         if let Request::Activity(request) = request {
@@ -270,12 +273,12 @@ impl Inspector {
 
     async fn handle_app(&self, request: AppRequest) -> Result<Reply, ApiError> {
         let now = Instant::now();
-        let editor = || Editor::new(&self.connections, self.settings.read_only());
+        let editor = || Editor::new(&self.connections, self.settings.is_locked());
         Ok(match request {
-            AppRequest::Connections => Reply::Connections(self.connections.view(self.settings.read_only())),
+            AppRequest::Connections => Reply::Connections(self.connections.view(self.settings.is_locked())),
             AppRequest::ParseAddress(typed) => Reply::ParsedAddress(parse_address(&typed.address)?),
             AppRequest::OpenConnection(request) => {
-                Reply::ConnectionOpened(self.connections.open(request, self.settings.read_only()).await?)
+                Reply::ConnectionOpened(self.connections.open(request, self.settings.is_locked()).await?)
             }
             AppRequest::BuildAddress { server } => Reply::ParsedAddress(build_address(&server)?),
             AppRequest::DetectServer { server } => Reply::Detection(editor()?.detect(&server).await),
@@ -338,6 +341,7 @@ impl Inspector {
     }
 
     async fn query_broker(&self, query: BrokerQuery) -> Result<Reply, ApiError> {
+        self.check_broker_query(&query).await?;
         let broker = self.broker()?;
         Ok(match query {
             BrokerQuery::AddData { seq, plain } => Reply::Text(compose::data_text(broker, seq, plain).await?),
@@ -390,6 +394,9 @@ impl Inspector {
         let broker = if toggles_read_only { self.broker() } else { self.writable_broker() }?;
         if let BrokerAction::ChangeSetting { change: SettingChange::MoveOut { address, .. } } = &action {
             self.connections.check_files(address)?;
+        }
+        if let Some(result) = Box::pin(self.change_bullmq(&action, plan)).await? {
+            return Ok(result);
         }
         match action {
             BrokerAction::ChangeSetting { change } => {

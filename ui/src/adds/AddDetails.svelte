@@ -3,21 +3,19 @@
   import { Tabs } from 'bits-ui';
   import type { AddDetail } from '../bindings/AddDetail';
   import type { AddRow } from '../bindings/AddRow';
-  import type { JobsPreview } from '../bindings/JobsPreview';
   import Drawer from '../components/Drawer.svelte';
   import DrawerActions from '../components/DrawerActions.svelte';
   import DrawerAnswer from '../components/DrawerAnswer.svelte';
   import Sentence from '../components/Sentence.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
-  import { openReplay, previewReplay } from '../jobs/remoteReplay';
   import { supports } from '../lib/capabilities';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { capitalized, clock, count, momentTitle, visible } from '../lib/format';
   import { hrefTo, jobLinks } from '../lib/links';
   import { ask, followPulse } from '../lib/live.svelte';
+  import { isBullMq } from '../lib/queueId';
   import { joinKey } from '../lib/route.svelte';
-  import type { RowAction } from '../lib/rowActions.svelte';
   import { settings } from '../lib/settings.svelte';
   import { afterToast } from '../lib/toasts.svelte';
   import { CHIPS } from '../lib/words';
@@ -45,29 +43,6 @@
   // The decision is final, but the payloads that replay and the diff need can be evicted.
   followPulse(1000, () => void detail.load(fetchAdd, false));
   afterToast(() => void detail.load(fetchAdd, false));
-
-  /** On a connection, only a preview shows whether the add can be replayed. */
-  const preview = new Detail<JobsPreview>();
-  const replayedId = $derived(!hasLog && supports('replay') && add?.data?.complete ? add.row.jobId : null);
-  $effect(() => {
-    const [id, number] = [replayedId, seq];
-    if (id) void preview.load(() => previewReplay(id, number), true);
-  });
-
-  const REMOTE_REPLAY: RowAction<AddRow> = {
-    id: 'remoteReplay',
-    label: 'Replay…',
-    icon: 'redo',
-    changes: true,
-    needs: 'replay',
-    hidden: () => hasLog,
-    blocked: () => {
-      if (!replayedId) return 'The payload of this add is not available.';
-      if (preview.gone) return 'The options are not available because the job no longer exists.';
-      return preview.value ? null : (preview.error ?? 'The add is still loading.');
-    },
-    run: (row) => openReplay({ id: replayedId, add: row, text: add?.data?.text ?? '' }),
-  };
 
   function linksOf(row: AddRow): [string, string][] {
     const links = jobLinks(row.jobId);
@@ -101,25 +76,15 @@
       <p><Sentence text={explanation(row)} links={linksOf(row)} /></p>
       {#if add.since}<div class="t2" data-testid="adds.since"><Sentence text={add.since} /></div>{/if}
     </DrawerAnswer>
-    <DrawerActions
-      testid="adds"
-      actions={[REMOTE_REPLAY, ...ADD_ACTIONS]}
-      prefer={[
-        'replay',
-        'remoteReplay',
-        ...(replayedId && !preview.value && !preview.gone && !preview.error ? [] : ['showJob', 'showKey']),
-      ]}
-      {row}
-      can={add.can}
-    />
+    <DrawerActions testid="adds" actions={ADD_ACTIONS} prefer={['replay', 'showJob', 'showKey']} {row} can={add.can} />
     <hr />
     <AddWarnings {add} {isCompared} />
-    {#if !isCompared || (!hasLog && !(add.data?.complete && add.ownerData?.complete))}
+    {#if !isCompared || ((!hasLog || isBullMq(row.queue)) && !(add.data?.complete && add.ownerData?.complete))}
       <h3>Payload</h3>
       <AddPayload {add} />
     {/if}
 
-    {#if hasLog}
+    {#if hasLog && !isBullMq(row.queue)}
       <Tabs.Root bind:value={tab}>
         <Tabs.List class="tabs" aria-label="Add details">
           {#each ['decision', 'request', 'response'] as name (name)}

@@ -3,11 +3,13 @@
   import type { AddDetail } from '../bindings/AddDetail';
   import type { KeySnapshot } from '../bindings/KeySnapshot';
   import Ident from '../components/Ident.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { supports } from '../lib/capabilities';
   import { brokerNow } from '../lib/clock.svelte';
   import { clock, span, visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
+  import { isBullMq } from '../lib/queueId';
   import { joinKey } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
   import { STATES } from '../lib/words';
@@ -45,7 +47,7 @@
 <dl class="facts-list">
   {#if row.queue}
     <dt>Queue</dt>
-    <dd><a href={hrefTo('jobs', { queue: row.queue })}>{row.queue}</a></dd>
+    <dd><a href={hrefTo('jobs', { queue: row.queue })}><QueueName id={row.queue} /></a></dd>
   {/if}
   {#if row.name}
     <dt>Job name</dt>
@@ -61,8 +63,6 @@
   {#if changedKey}
     {@render snapshot('Owner before add', add.keyBefore, 'adds.keyBefore')}
     {@render snapshot('Owner after add', add.keyAfter, 'adds.keyAfter')}
-  {:else if add.keyAfter}
-    {@render snapshot('Owner then', add.keyAfter, 'adds.keyAfter')}
   {/if}
   {#if row.client}
     <dt>Client</dt>
@@ -71,7 +71,8 @@
   {#if hasLog}
     <dt>Add number</dt>
     <dd>#{row.seq}</dd>
-  {:else if add.asked.length > 0}
+  {/if}
+  {#if (!hasLog || isBullMq(row.queue)) && add.asked.length > 0}
     <dt>Options</dt>
     <dd data-testid="adds.asked">
       {#each add.asked as { name, value } (name)}<div><code>{visible(`${name}: ${value}`)}</code></div>{/each}

@@ -6,7 +6,8 @@
   import Sentence from '../components/Sentence.svelte';
   import { supports } from '../lib/capabilities';
   import { capitalized } from '../lib/format';
-  import { live } from '../lib/live.svelte';
+  import { isBullMq } from '../lib/queueId';
+  import { connectedSystem } from '../lib/system';
   import { compareInPlayground } from '../playground/compare';
 
   interface Props {
@@ -16,10 +17,10 @@
   }
   let { add, isCompared }: Props = $props();
 
-  const hasLog = $derived(supports('addLog'));
+  const isOwnEngine = $derived(supports('addLog') && !isBullMq(add.row.queue));
   const warnings = $derived(add.row.facts.filter((fact) => fact.warn));
   /** The local broker does not warn if the payloads differ only in fields that a rule ignores. */
-  const isLoss = $derived(!hasLog || warnings.some((fact) => fact.kind === 'payloadDiscarded'));
+  const isLoss = $derived(!isOwnEngine || warnings.some((fact) => fact.kind === 'payloadDiscarded'));
 </script>
 
 {#snippet warning(label: string, text: string)}
@@ -32,7 +33,7 @@
 {#if isCompared && add.data && add.ownerData}
   {#if isLoss}{@render warning('Payload discarded', '')}
   {:else}<h3>Payload differences</h3>{/if}
-  {#if hasLog || (add.data.complete && add.ownerData.complete)}
+  {#if isOwnEngine || (add.data.complete && add.ownerData.complete)}
     <Diff removed={add.data.text} added={add.ownerData.text} removedLabel="Discarded" addedLabel="Kept" addedFirst />
   {:else}
     <p class="t2" data-testid="adds.notCompared">The payloads are too large to compare.</p>
@@ -40,7 +41,7 @@
   {#if isLoss && add.row.idKind === 'key'}
     <p class="t2 gap">
       To use the newest payload, set <code>replace: true</code>.
-      {#if live.overview?.place?.ruleSet === 'bullmq'}BullMQ replaces only a delayed job, so also set <code>delay</code
+      {#if connectedSystem(add.row.queue) === 'bullmq'}BullMQ replaces only a delayed job, so also set <code>delay</code
         >.{/if}
       <button class="link compare" type="button" onclick={() => compareInPlayground(add)}>Compare in Playground</button>
     </p>

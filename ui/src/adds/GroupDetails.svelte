@@ -8,6 +8,7 @@
   import DrawerAnswer from '../components/DrawerAnswer.svelte';
   import Ident from '../components/Ident.svelte';
   import { capitalized, plural, span } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
   import { setParams } from '../lib/route.svelte';
@@ -49,7 +50,8 @@
     {@const oldest = rows.at(-1) ?? newest}
     <DrawerAnswer tone={toneOf(newest)} icon={CHIPS[newest.chip].icon} title={capitalized(CHIPS[newest.chip].text)}>
       <p>
-        <b class="num" data-testid="adds.group.count">{plural(total, 'add')}</b> to <code>{newest.queue}</code>
+        <b class="num" data-testid="adds.group.count">{plural(total, 'add')}</b> to
+        <code>{queueText(newest.queue)}</code>
         {#if newest.idText}with <Ident text={newest.idText} max={40} />{/if}
         had the same decision{rows.length === total && newest.at > oldest.at
           ? ` within ${span(newest.at - oldest.at)}`

@@ -1,10 +1,12 @@
 // The actions on a logged add, for its shortcuts, its menus, its drawer and the palette.
 import type { AddRow } from '../bindings/AddRow';
 import { showAddAsCode } from '../code/remoteAdd.svelte';
+import { replayAdd } from '../composer/replay';
 import { askAboutOpenKey } from '../keys/keyActions.svelte';
-import { copyAsCode, replay, replayMany } from '../lib/actions';
+import { copyAsCode, replayMany } from '../lib/actions';
 import { supports } from '../lib/capabilities';
 import { ask } from '../lib/live.svelte';
+import { isBullMq } from '../lib/queueId';
 import { go, joinKey } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
@@ -23,27 +25,19 @@ async function showKey(row: AddRow): Promise<void> {
   go('keys', { open: joinKey(queue, idText) });
 }
 
-/** Only the local broker's add log can replay an add by its number. */
+/** Only the local broker's add log can turn an add into a draft. */
 const FROM_LOG = { can: 'replay', hidden: () => !supports('addLog') } as const;
 
 export const ADD_ACTIONS: RowAction<AddRow>[] = [
   {
-    ...FROM_LOG,
     id: 'replay',
     label: 'Replay…',
     icon: 'redo',
     key: 'R',
     changes: true,
-    run: (row) => void replay(row.seq, true),
-  },
-  {
-    ...FROM_LOG,
-    id: 'edit',
-    label: 'Edit and replay…',
-    icon: 'edit',
-    key: 'E',
-    changes: true,
-    run: (row) => void replay(row.seq),
+    can: 'replay',
+    needs: 'replay',
+    run: replayAdd,
   },
   {
     ...FROM_LOG,
@@ -51,16 +45,25 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
     label: 'Replay multiple times…',
     icon: 'redo',
     key: 'Shift R',
+    needs: 'loadRuns',
     changes: true,
     run: (row) => void replayMany(row.seq),
   },
-  { ...FROM_LOG, id: 'code', label: 'Copy as code…', icon: 'code', key: 'C', run: (row) => void copyAsCode(row.seq) },
+  {
+    ...FROM_LOG,
+    id: 'code',
+    label: 'Copy as code…',
+    icon: 'code',
+    key: 'C',
+    hidden: (row) => !supports('addLog') || isBullMq(row.queue),
+    run: (row) => void copyAsCode(row.seq),
+  },
   {
     id: 'bullmqCode',
     label: 'Copy as code…',
     icon: 'code',
     key: 'C',
-    hidden: () => connectedSystem() !== 'bullmq',
+    hidden: (row) => connectedSystem(row.queue) !== 'bullmq',
     run: (row) => void showAddAsCode(row),
   },
   {

@@ -7,6 +7,7 @@
   import { dayAndTime } from '../lib/calendar';
   import { timeSince } from '../lib/clock.svelte';
   import { age, visible } from '../lib/format';
+  import { queueBadge } from '../lib/libraries.svelte';
   import { live } from '../lib/live.svelte';
   import { settings } from '../lib/settings.svelte';
   import { fixLabel, openFix, setMuted } from './alertActions';
@@ -28,7 +29,11 @@
   <span class="icon toned tone-{toneOf(alert.severity)}"><Icon name="warn" size={16} /></span>
   <div class="grow">
     <div class="hstack heading">
-      <b class="grow">{visible(alert.title)}</b>
+      <b class="grow"
+        >{visible(alert.title)}{#if queueBadge(alert.queue)}<span class="library gap-left"
+            >{queueBadge(alert.queue)}</span
+          >{/if}</b
+      >
       <time
         class="sub num"
         datetime={new Date(alert.startedAt).toISOString()}

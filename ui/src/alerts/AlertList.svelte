@@ -8,6 +8,7 @@
   import { second } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { plural, visible } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { ask, live } from '../lib/live.svelte';
   import { settings } from '../lib/settings.svelte';
   import ActiveAlertRow from './ActiveAlertRow.svelte';
@@ -124,9 +125,9 @@
       <h2 class="group-head">{view.mutedCauses.length > 0 ? 'Muted' : 'Muted queues'}</h2>
       <ul>
         {#each view.mutedQueues as { queue, until } (queue)}
-          <LogRow icon="mute" tone="gray" heading={visible(queue)} data-testid="alerts.muted" data-queue={queue}>
+          <LogRow icon="mute" tone="gray" heading={queueText(queue)} data-testid="alerts.muted" data-queue={queue}>
             {mutedText(queue, until, view.now)}
-            {#snippet end()}{@render unmute({ type: 'muteQueue', queue, muted: false }, visible(queue))}{/snippet}
+            {#snippet end()}{@render unmute({ type: 'muteQueue', queue, muted: false }, queueText(queue))}{/snippet}
           </LogRow>
         {/each}
         {#each view.mutedCauses as { cause, title } (cause)}

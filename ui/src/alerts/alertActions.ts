@@ -8,6 +8,7 @@ import { askAboutOpenKey, bulk } from '../keys/keyActions.svelte';
 import { rowId } from '../keys/why';
 import { brokerNow } from '../lib/clock.svelte';
 import { act, live } from '../lib/live.svelte';
+import { queueLabel } from '../lib/queueId';
 import { currentTarget, go, type Target } from '../lib/route.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { closeAlerts } from './panel.svelte';
@@ -27,7 +28,7 @@ export function fixLabel({ fix }: ActiveAlert): string {
 export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> {
   closeAlerts();
   if (fix.action === 'viewQueue') return go('jobs', { queue });
-  if (fix.action === 'viewSchedules') return go('schedules', { q: queue });
+  if (fix.action === 'viewSchedules') return go('schedules', { q: queueLabel(queue) });
   if (fix.action === 'viewFailedJobs') return go('jobs', { queue, state: 'failed' });
   if (fix.action === 'viewWaitingJobs') return go('jobs', { queue, state: 'waiting' });
   const isJobId = fix.action === 'viewJobIds' || kind === 'stuck_job_ids';

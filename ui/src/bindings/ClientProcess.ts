@@ -10,7 +10,7 @@ export type ClientProcess = {
 /**
  * The process name, or its address and port if the name is unknown.
  */
-label: string, pid: number | null, connections: Array<number>, 
+label: string, usesRedis?: boolean, pid: number | null, connections: Array<number>, 
 /**
  * Inferred from the commands that it sends.
  */

@@ -5,7 +5,7 @@ import type { QueueConfig } from "./QueueConfig";
 import type { QueueLimits } from "./QueueLimits";
 import type { QueueNoteKind } from "./QueueNoteKind";
 
-export type QueueRow = { name: string, 
+export type QueueRow = { name: string, library?: string, 
 /**
  * Includes prioritized jobs.
  */

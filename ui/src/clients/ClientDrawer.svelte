@@ -8,6 +8,7 @@
   import Moment from '../components/Moment.svelte';
   import { second } from '../lib/clock.svelte';
   import { count, plural, rate, timeLeft, visible } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { go, term } from '../lib/route.svelte';
 
   let { process, onclose }: { process: ClientProcess | null; onclose: () => void } = $props();
@@ -51,8 +52,10 @@
           .join(' ')}{process.connections.length > 40 ? ' …' : ''}
       </dd>
     </dl>
-    <h3>{plural(process.leases, 'active job')}</h3>
-    {#if process.leased.length === 0}<p class="t2">This client is not processing any jobs.</p>{/if}
+    {#if !process.usesRedis || process.leases > 0}
+      <h3>{plural(process.leases, process.usesRedis ? 'active bunqueue job' : 'active job')}</h3>
+      {#if process.leased.length === 0}<p class="t2">This client is not processing any jobs.</p>{/if}
+    {/if}
     <ul data-testid="clients.leases">
       {#each process.leased as lease (lease.id)}
         <li>
@@ -80,14 +83,16 @@
         <dt>Host</dt>
         <dd>{visible(worker.host || 'not reported')}</dd>
         <dt>Queues</dt>
-        <dd>{worker.queues.join(', ')}</dd>
-        <dt>Concurrency</dt>
-        <dd>{count(worker.concurrency)}</dd>
-        <dt>Jobs</dt>
-        <dd>
-          {count(worker.active)} active, {count(worker.processed)} completed, {count(worker.failed)} failed
-          <span style:white-space="nowrap">(self-reported)</span>
-        </dd>
+        <dd>{worker.queues.map((id) => queueText(id)).join(', ')}</dd>
+        {#if worker.concurrency !== null && worker.active !== null && worker.processed !== null && worker.failed !== null}
+          <dt>Concurrency</dt>
+          <dd>{count(worker.concurrency)}</dd>
+          <dt>Jobs</dt>
+          <dd>
+            {count(worker.active)} active, {count(worker.processed)} completed, {count(worker.failed)} failed
+            <span style:white-space="nowrap">(self-reported)</span>
+          </dd>
+        {/if}
         <dt>Last seen</dt>
         <dd><Moment at={worker.lastSeenAt} ago /></dd>
       </dl>

@@ -3,6 +3,7 @@
   import type { ClientProcess } from '../bindings/ClientProcess';
   import DataTable from '../components/DataTable.svelte';
   import Moment from '../components/Moment.svelte';
+  import Unknown from '../components/Unknown.svelte';
   import EmptyState from '../controls/EmptyState.svelte';
   import { copyText } from '../lib/actions';
   import { address } from '../lib/broker';
@@ -65,13 +66,14 @@
     {:else if column === 'since'}<span class="t2"><Moment at={row.since} ago /></span>
     {:else if column === 'connections'}<span class="num">{count(row.connections.length)}</span>
     {:else if column === 'rate'}<span class="t2 num" title="{count(row.commands)} total">{rate(row.commandsPerS)}</span>
+    {:else if column === 'leases' && row.usesRedis}<Unknown />
     {:else if column === 'leases'}<span class="num" class:t3={row.leases === 0}>{count(row.leases)}</span>
     {:else if column === 'errors'}<span class="num {row.errors > 0 ? 'bad' : 't3'}">{count(row.errors)}</span>
     {/if}
   {/snippet}
   {#snippet empty()}
     <EmptyState icon="clients" title="No clients connected">
-      <p>Connect a bunqueue client to <code>{address(live.overview)}</code>.</p>
+      <p>Connect a client to <code>{address(live.overview)}</code>.</p>
       <button class="btn" type="button" onclick={() => go('start')}>View example code</button>
     </EmptyState>
   {/snippet}

@@ -2,9 +2,11 @@
 <script lang="ts">
   import DataTable from '../components/DataTable.svelte';
   import Moment from '../components/Moment.svelte';
+  import Unknown from '../components/Unknown.svelte';
   import EmptyState from '../controls/EmptyState.svelte';
   import { copyText } from '../lib/actions';
   import { count, visible } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { live } from '../lib/live.svelte';
   import type { Column } from '../lib/table';
   import { textWidth } from '../lib/textWidth';
@@ -12,7 +14,7 @@
 
   let { processes, ready, open, onopen }: TableProps = $props();
 
-  const queuesOf = (worker: ClientWorker): string => visible(worker.queues.join(', '));
+  const queuesOf = (worker: ClientWorker): string => worker.queues.map((id) => queueText(id)).join(', ');
   const COLUMNS: Column<ClientWorker>[] = [
     { id: 'name', label: 'Worker', width: 110, grow: 1, max: 240, fit: (row) => textWidth(row.name) },
     { id: 'queues', label: 'Queues', width: 110, grow: 1, max: 240, fit: (row) => textWidth(queuesOf(row)) },
@@ -52,9 +54,11 @@
     {:else if column === 'client' || column === 'host'}
       <span class="t2" title={visible(row[column])}>{visible(row[column])}</span>
     {:else if column === 'seen'}<span class="t2"><Moment at={row.lastSeenAt} ago /></span>
-    {:else if column === 'failed'}<span class="num {row.failed > 0 ? 'bad' : 't3'}">{count(row.failed)}</span>
-    {:else if column === 'concurrency' || column === 'active' || column === 'processed'}
-      <span class="num" class:t3={row[column] === 0}>{count(row[column])}</span>
+    {:else if column === 'concurrency' || column === 'active' || column === 'processed' || column === 'failed'}
+      {@const value = row[column]}
+      {#if value === null}<Unknown />
+      {:else}<span class="num" class:t3={value === 0} class:bad={column === 'failed' && value > 0}>{count(value)}</span
+        >{/if}
     {/if}
   {/snippet}
   {#snippet empty()}

@@ -8,7 +8,7 @@
 
 <Modal
   bind:open={() => remoteCode.text !== null, () => (remoteCode.text = null)}
-  title="Add as BullMQ code"
+  title="Add as code"
   testid="code.dialog"
   width={720}
 >

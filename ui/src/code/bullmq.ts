@@ -1,4 +1,4 @@
-// Writes an add as a BullMQ program that runs on BullMQ 5 and 6.
+// Writes an add as a BullMQ program that runs on BullMQ 5 and 6, or as a Bull program.
 import type { NewAdd } from '../bindings/NewAdd';
 import { clientOptions, nameOf, remarks, type Options } from './code';
 import { addArguments, pickOptions, plainPayload } from './plainCall';
@@ -69,20 +69,22 @@ export function fromStoredOptions(stored: Options): Pick<BullmqAdd, 'options' | 
 }
 
 /** Returns the program for the Redis server at `address`, which has no password. Throws a `SyntaxError` for invalid JSON. */
-export function bullmqProgram(add: BullmqAdd, address: string): string {
+export function bullmqProgram(add: BullmqAdd, address: string, isBull = false): string {
   // BullMQ allows colons in a prefix, but not in a queue name.
   const colon = add.queue.lastIndexOf(':');
   const prefix = colon < 0 ? DEFAULT_PREFIX : add.queue.slice(0, colon);
   const { data, notes } = plainPayload(add.dataText);
   const connection = redisOptions(address);
-  return `import { Queue } from 'bullmq';
+  const { deduplication, ...others } = add.options;
+  const options = isBull && deduplication ? { ...others, debounce: deduplication } : add.options;
+  return `import ${isBull ? "Queue from 'bull'" : "{ Queue } from 'bullmq'"};
 
 const connection = ${write(TYPESCRIPT, literal(connection))};
 const queue = new Queue(${jsonString(add.queue.slice(colon + 1))}, {
-  connection: { ...connection, password: process.env.REDIS_PASSWORD },
+  ${isBull ? 'redis' : 'connection'}: { ...connection, password: process.env.REDIS_PASSWORD },
   prefix: ${jsonString(prefix)},
 });
-${remarks('//', [], null, [...add.notes, ...notes, ...tlsNotes(address)])}const job = await queue.add(${addArguments(add.name, data, add.options)});
+${remarks('//', [], null, [...add.notes, ...notes, ...tlsNotes(address)])}const job = await queue.add(${addArguments(add.name, data, options)});
 console.log(job.id);
 await queue.close();
 `;

@@ -12,6 +12,8 @@ export interface CodeTarget {
   /** The address of a remote connection. Without one, the program connects to `place` or to the system's default port. */
   address?: string | undefined;
   place?: Place | undefined;
+  /** Whether the queue belongs to Bull instead of BullMQ. */
+  isBull?: boolean;
 }
 
 const DEFAULT_PLACE: Place = { host: 'localhost', port: 6789 };
@@ -23,7 +25,7 @@ export function languagesOf(system: RuleSet): typeof LANGUAGES {
 
 /** Returns the add as a program. Throws a `SyntaxError` for an invalid payload, and an `Error` if it cannot be written. */
 export function programFor(target: CodeTarget, language: Language, add: NewAdd): string {
-  if (target.system === 'bullmq') return bullmqProgram(fromDraft(add), target.address ?? '');
+  if (target.system === 'bullmq') return bullmqProgram(fromDraft(add), target.address ?? '', target.isBull);
   if (target.system === 'conveyor') return conveyorProgram(add);
   if (target.system === 'bunqueue' && language === 'raw') return bunqueueCommand(add);
   return codeFor(language, add, target.place ?? placeOf(target.address ?? ''));

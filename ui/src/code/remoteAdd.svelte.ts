@@ -1,7 +1,10 @@
 // Reconstructs the add of a BullMQ job as a program, from the job's stored name, options and payload.
 import type { AddRow } from '../bindings/AddRow';
+import type { JobRow } from '../bindings/JobRow';
 import { ask } from '../lib/live.svelte';
+import { isBullMq, queueLabel } from '../lib/queueId';
 import { connectionState, currentTarget } from '../lib/route.svelte';
+import { codeTarget } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
 import { bullmqProgram, fromStoredOptions, type BullmqAdd } from './bullmq';
 import type { Options } from './code';
@@ -9,12 +12,13 @@ import type { Options } from './code';
 /** The program in the "Copy as code" dialog, or null while the dialog is closed. */
 export const remoteCode = connectionState<{ text: string | null }>({ text: null });
 
-export function showJobAsCode(id: string): Promise<void> {
-  return show(() => readJob(id));
+export function showJobAsCode({ id, queue }: JobRow): Promise<void> {
+  return show(queue, () => readJob(id));
 }
 
 export function showAddAsCode(row: AddRow): Promise<void> {
-  return show(async () => {
+  return show(row.queue, async () => {
+    if (isBullMq(row.queue)) return readLoggedAdd(row.seq);
     if (row.jobId === null) throw new Error('Redis did not record the job of this add.');
     const add = await readJob(row.jobId);
     if (row.chip === 'created' || row.chip === 'replaced') return add;
@@ -29,14 +33,24 @@ export function showAddAsCode(row: AddRow): Promise<void> {
   });
 }
 
-async function show(read: () => Promise<BullmqAdd>): Promise<void> {
+async function show(queue: string, read: () => Promise<BullmqAdd>): Promise<void> {
   const target = currentTarget();
   try {
-    const text = bullmqProgram(await read(), target);
+    const { address = '', isBull } = codeTarget('bullmq', queue);
+    const text = bullmqProgram(await read(), address, isBull);
     if (target === currentTarget()) remoteCode.text = text;
   } catch (reason) {
     toasts.error(`Cannot generate code. ${reason instanceof Error ? reason.message : String(reason)}`);
   }
+}
+
+async function readLoggedAdd(seq: number): Promise<BullmqAdd> {
+  const [{ row, asked }, data] = await Promise.all([
+    ask({ type: 'add', seq }),
+    ask({ type: 'addData', seq, plain: true }),
+  ]);
+  const options = Object.fromEntries(asked.map(({ name, value }) => [name, JSON.parse(value) as Options[string]]));
+  return { queue: queueLabel(row.queue), name: row.name, dataText: data.text, ...fromStoredOptions(options) };
 }
 
 async function readJob(id: string): Promise<BullmqAdd> {
@@ -48,7 +62,7 @@ async function readJob(id: string): Promise<BullmqAdd> {
   const { queue, name, options } = JSON.parse(record.text) as { queue: string; name: string; options: Options | null };
   if (!options) throw new Error('The job has no valid options.');
   // Bull stores these three defaults with every job. BullMQ stores only `attempts`.
-  if (['attempts', 'delay', 'timestamp'].every((option) => option in options)) {
+  if (!isBullMq(id) && ['attempts', 'delay', 'timestamp'].every((option) => option in options)) {
     throw new Error('This job was added by Bull 3 or 4. Code generation supports only BullMQ.');
   }
   return { queue, name, dataText: data.text, ...fromStoredOptions(options) };

@@ -6,11 +6,13 @@
   import { Detail } from '../lib/detail.svelte';
   import { brief, count } from '../lib/format';
   import type { IconName } from '../lib/icons';
+  import { localQueues, queueTerm, queueText } from '../lib/libraries.svelte';
   import { ask, live } from '../lib/live.svelte';
   import { incompleteNote } from '../lib/places.svelte';
-  import { formatPlace, go, route, setParams, term, type Screen } from '../lib/route.svelte';
+  import { formatPlace, go, route, setParams, type Screen } from '../lib/route.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
   import Icon from './Icon.svelte';
+  import QueueName from './QueueName.svelte';
 
   const counts = $derived(live.overview?.counts);
   interface Entry {
@@ -36,7 +38,8 @@
     { screen: 'start', icon: 'start' },
     { screen: 'settings', icon: 'settings' },
   ]);
-  const entries = $derived(all.filter(({ screen }) => hasScreen(screen)));
+  const showsRules = $derived(route.place.screen === 'whatif' || localQueues.rows.some((row) => row.rule));
+  const entries = $derived(all.filter(({ screen }) => hasScreen(screen) && (screen !== 'whatif' || showsRules)));
   const firstAtBottom = $derived(entries.find(({ screen }) => screen === 'start' || screen === 'settings'));
   const narrowWindow = new MediaQuery('max-width: 1099px');
   const collapsed = $derived(settings.navCollapsed || narrowWindow.current);
@@ -47,23 +50,29 @@
   const queues = new Detail<QueuesView>();
   const screen = $derived(route.place.screen);
   const params = $derived(route.place.params);
-  const queueCount = $derived(['adds', 'keys', 'jobs'].includes(screen) ? (counts?.queues ?? 0) : 0);
-  const hasQueues = $derived(queueCount > 1 && queueCount <= QUEUES_MAX);
+  const queueCount = $derived(counts?.queues ?? 0);
+  const bullMqCount = $derived(live.home?.redis.queues);
+  const at = $derived(route.place.at);
+  const hasQueues = $derived(
+    !collapsed && ['adds', 'keys', 'jobs'].includes(screen) && queueCount > 1 && queueCount <= QUEUES_MAX,
+  );
   $effect(() => {
-    void [queueCount, screen];
-    if (hasQueues) void queues.load(() => ask({ type: 'queues' }), false);
+    void [queueCount, bullMqCount, screen];
+    if (at ? hasQueues : queueCount > 0) void queues.load(() => ask({ type: 'queues' }), false);
     else queues.clear();
   });
+  $effect(() => {
+    localQueues.rows = at ? [] : (queues.value?.rows ?? []);
+  });
 
-  const isSelected = (queue: string) =>
-    params.queue === queue || ` ${params.q} `.includes(` ${term('queue', queue, '=')} `);
+  const isSelected = (queue: string) => params.queue === queue || ` ${params.q} `.includes(` ${queueTerm(queue)} `);
 
   /** Limits the list to a queue, or removes that limit. The tab and the rest of the filter are kept. */
   function toggleQueue(name: string) {
     const queue = isSelected(name) ? '' : name;
     const q = (params.q ?? '').replace(QUEUE_TERM, '').trim();
     const filter: Record<string, string> =
-      screen === 'jobs' ? { q, queue } : { q: `${queue && term('queue', queue, '=')} ${q}`.trim() };
+      screen === 'jobs' ? { q, queue } : { q: `${queue && queueTerm(queue)} ${q}`.trim() };
     setParams({ ...filter, open: '', key: '', job: '' }, true);
   }
 
@@ -80,14 +89,13 @@
             class="hstack queue"
             class:on={isSelected(name)}
             type="button"
-            title={name}
-            aria-label={name}
+            aria-label={queueText(name)}
             aria-pressed={isSelected(name)}
             data-testid="nav.queue"
             data-queue={name}
             onclick={() => toggleQueue(name)}
           >
-            {#if collapsed}<small>{[...name].slice(0, 2).join('')}</small>{/if}<span class="cut">{name}</span>
+            <span class="cut"><QueueName id={name} /></span>
           </button>
         {/each}
       </div>
@@ -152,32 +160,6 @@
     padding: var(--s2) 1px;
     border-top: 1px solid var(--line);
     overflow: hidden auto;
-  }
-  /* The collapsed sidebar shows two letters of each name, and opens the list over the screen while it is in use. */
-  .collapsed .queues:not(:hover, :has(:focus-visible)) .cut {
-    display: none;
-  }
-  .collapsed:has(.queues:hover, .queue:focus-visible) {
-    z-index: 5;
-    overflow: visible;
-  }
-  .collapsed .queues:is(:hover, :has(:focus-visible)) {
-    width: 200px;
-    border-radius: var(--r2);
-    background: var(--bg2);
-    box-shadow:
-      0 0 0 1px var(--line),
-      var(--shadow2);
-  }
-  .queue small {
-    flex: none;
-    width: 24px;
-    margin-left: -4px;
-    border-radius: 4px;
-    background: var(--hover);
-    color: inherit;
-    line-height: 20px;
-    text-align: center;
   }
   .queue {
     width: 100%;

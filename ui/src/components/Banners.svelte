@@ -89,6 +89,13 @@
     <CopyButton text={`${broker.message}\n${broker.remedy}`} what="the message" />
   </Banner>
 {/if}
+{#if !place && live.overview?.redis.warning && route.place.screen !== 'playground' && !dismissed.includes(live.overview.redis.warning)}
+  {@const warning = live.overview.redis.warning}
+  <Banner kind="warn" testid="banner.redis">
+    <span><Sentence text={warning} /></span>
+    <button class="btn" type="button" onclick={() => dismissed.push(warning)}>Dismiss</button>
+  </Banner>
+{/if}
 {#if incomplete}
   <Banner kind="warn" testid="banner.incomplete"><span><Sentence text={incomplete} /></span></Banner>
 {/if}

@@ -27,7 +27,7 @@
     canKeep = reply?.canKeep ?? false;
     hasTray = reply?.hasTray ?? false;
     const local = route.place.at ? await ask({ type: 'overview' }, LOCAL).catch(() => live.home) : live.overview;
-    clients = local ? local.counts.clients + local.redis.clients : 0;
+    clients = local?.counts.clients ?? 0;
     isEphemeral = local?.clockOffsetMs !== undefined;
     if (settings.closing === 'keep' && canKeep) await leave(true);
     else if (clients === 0 && (settings.closing === 'quit' || !canKeep)) await leave(false);

@@ -2,12 +2,14 @@
 <script lang="ts">
   import Modal from '../controls/Modal.svelte';
   import { leftAlone } from '../lib/leftAlone.svelte';
-  import { go, joinKey } from '../lib/route.svelte';
+  import { go, joinKey, plainId } from '../lib/route.svelte';
   import type { Skipped } from '../bindings/Skipped';
   import CopyButton from './CopyButton.svelte';
   import Ident from './Ident.svelte';
 
-  const text = $derived(leftAlone.items.map((item) => `${item.id}\t${item.reason}`).join('\n'));
+  const text = $derived(
+    leftAlone.items.map((item) => `${item.queue ? item.id : plainId(item.id)}\t${item.reason}`).join('\n'),
+  );
 
   function show(item: Skipped) {
     leftAlone.open = false;

@@ -1,6 +1,6 @@
 <!-- @component The one key or job that a list is narrowed to, and the way back to all. -->
 <script lang="ts">
-  import { exactlyOf, route, setParams } from '../lib/route.svelte';
+  import { exactlyOf, plainId, route, setParams } from '../lib/route.svelte';
   import Icon from './Icon.svelte';
   import Ident from './Ident.svelte';
 
@@ -17,7 +17,7 @@
     onclick={() => setParams({ key: '', job: '' })}
   >
     {only.by === 'key' ? 'key' : 'job'}
-    <Ident text={only.by === 'key' ? only.key : only.id} max={20} />
+    <Ident text={only.by === 'key' ? only.key : plainId(only.id)} max={20} />
     <Icon name="close" size={12} />
   </button>
 {/if}

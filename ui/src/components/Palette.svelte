@@ -1,16 +1,19 @@
 <!-- @component Search or run a command. Text that is no command can be looked up as a job id or as a filter. -->
 <script lang="ts">
   import { Command, Dialog } from 'bits-ui';
+  import type { JobRow } from '../bindings/JobRow';
   import { openConnectionDialog } from '../connections/dialog.svelte';
   import { idOf, openWith } from '../keys/keyActions.svelte';
   import { rowsOf } from '../keys/why';
   import { hasScreen, supports } from '../lib/capabilities';
   import { paletteCommands, type PaletteCommand } from '../lib/commands';
   import { count, visible } from '../lib/format';
+  import { queueBadge, queueText, quotedQueue } from '../lib/libraries.svelte';
   import { focusList } from '../lib/listFocus';
   import { ask, live } from '../lib/live.svelte';
   import { places } from '../lib/places.svelte';
-  import { go, quoted, route } from '../lib/route.svelte';
+  import { queueLabel } from '../lib/queueId';
+  import { go, quoted, route, term } from '../lib/route.svelte';
   import { STATES } from '../lib/words';
   import Icon from './Icon.svelte';
   import Sentence from './Sentence.svelte';
@@ -107,40 +110,55 @@
     searches = order.map(({ id, label, n, all }) => ({ id, label, n: `${count(n)}${all ? '' : ' or more'}` }));
   }
 
+  /** Finds jobs by their ID. Each BullMQ queue numbers its own, so there can be several. */
+  async function findJobs(id: string): Promise<JobRow[]> {
+    const query = {
+      queue: null,
+      state: null,
+      filter: term('id', id, '='),
+      exactly: null,
+      after: null,
+      limit: FOUND_MAX,
+    };
+    const [job, page] = await Promise.all([
+      ask({ type: 'job', id }).catch(() => null),
+      live.overview?.redis.jobs ? ask({ type: 'jobs', ...query }).catch(() => null) : null,
+    ]);
+    return [...(job ? [job.row] : []), ...(page?.rows ?? []).filter((row) => row.id !== job?.row.id)];
+  }
+
   async function look(wanted: string, mine: number) {
     const keysQuery = { filter: `key:*${quoted(wanted)}*`, chip: 'all', sort: 'attention', reverse: false } as const;
-    const [job, keys, why, names] = await Promise.all([
-      ask({ type: 'job', id: wanted }).catch(() => null),
+    const [jobs, keys, why, names] = await Promise.all([
+      findJobs(wanted),
       ask({ type: 'keys', ...keysQuery, after: null, limit: FOUND_MAX }).catch(() => null),
       ask({ type: 'why', queue: null, key: wanted }).catch(() => null),
       queues,
     ]);
     if (mine !== asked) return;
-    const named = names.filter((name) => name.toLowerCase().includes(wanted.toLowerCase())).slice(0, FOUND_MAX);
+    const named = names
+      .filter((name) => queueLabel(name).toLowerCase().includes(wanted.toLowerCase()))
+      .slice(0, FOUND_MAX);
     found = [
-      ...(job
-        ? [
-            {
-              id: 'job',
-              kind: 'Job',
-              name: wanted,
-              hint: `${STATES[job.row.state].text} in "${job.row.queue}"`,
-              run: () => go('jobs', { open: wanted }),
-            },
-          ]
-        : []),
+      ...jobs.map((row) => ({
+        id: `job ${row.id}`,
+        kind: 'Job',
+        name: wanted,
+        hint: `${STATES[row.state].text} in ${quotedQueue(row.queue)}`,
+        run: () => go('jobs', { open: row.id }),
+      })),
       ...named.map((name) => ({
         id: `queue ${name}`,
         kind: 'Queue',
-        name,
-        hint: '',
+        name: queueLabel(name),
+        hint: queueBadge(name),
         run: () => go('jobs', { queue: name }),
       })),
       ...(keys?.rows ?? []).map((row) => ({
         id: `key ${idOf(row)}`,
         kind: row.kind === 'jobId' ? 'Job ID' : 'Key',
         name: row.key,
-        hint: `in "${row.queue}"`,
+        hint: `in ${quotedQueue(row.queue)}`,
         run: () => go('keys', { open: idOf(row) }),
       })),
       ...(why?.answers ?? []).flatMap((answer) =>
@@ -148,7 +166,7 @@
           id: `why ${id}`,
           kind: 'Explain adds with',
           name: wanted,
-          hint: `${diagnosis.title} · ${answer.queue}`,
+          hint: `${diagnosis.title} · ${queueText(answer.queue)}`,
           run: () => go('keys', { q: quoted(wanted), open: id }),
         })),
       ),
@@ -158,7 +176,7 @@
           id: `release ${row.queue} ${row.key}`,
           kind: 'Release key…',
           name: row.key,
-          hint: `in "${row.queue}"`,
+          hint: `in ${quotedQueue(row.queue)}`,
           run: () => openWith(row, 'release'),
         })),
     ];

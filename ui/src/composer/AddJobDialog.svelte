@@ -9,20 +9,26 @@
   import type { Choice } from '../controls/choice';
   import Modal from '../controls/Modal.svelte';
   import Segmented from '../controls/Segmented.svelte';
-  import UnblockButtons from '../keys/UnblockButtons.svelte';
+  import { previewJobChange } from '../jobs/jobChanges';
+  import { unblocking } from '../keys/unblock.svelte';
   import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { supports } from '../lib/capabilities';
-  import { composer, type ComposerTab } from '../lib/composer.svelte';
+  import { composer, type ComposerTab, type Predicted } from '../lib/composer.svelte';
   import { count, plural } from '../lib/format';
-  import { live } from '../lib/live.svelte';
+  import { ask, live } from '../lib/live.svelte';
+  import { mayChange } from '../lib/places.svelte';
+  import { isBullMq } from '../lib/queueId';
   import { currentTarget } from '../lib/route.svelte';
+  import { toasts } from '../lib/toasts.svelte';
   import CodeTab from './CodeTab.svelte';
   import JobForm from './JobForm.svelte';
   import JsonTab from './JsonTab.svelte';
   import Prediction from './Prediction.svelte';
+  import { editedPayload } from './replay';
   import RunPill from './RunPill.svelte';
   import SeriesFields from './SeriesFields.svelte';
+  import StoredForm from './StoredForm.svelte';
 
   const TABS: Choice<ComposerTab>[] = [
     { value: 'form', label: 'Form' },
@@ -33,38 +39,49 @@
   const CONFIRM_ABOVE = 100;
   /** Fits the form and the longest prediction. A fixed height keeps the buttons in place when the prediction arrives. */
   const HEIGHT_PX = 740;
+  const STORED_HEIGHT_PX = 540;
 
   const target = currentTarget();
   let isConfirming = $state(false);
   let isSending = false;
   let sendButton = $state<HTMLElement>();
   let body = $state<HTMLElement>();
-  let prediction = $state<{ confirm: (add: NewAdd) => Promise<boolean> }>();
+  let prediction = $state<{
+    confirm: (add: NewAdd, ready?: () => Promise<boolean>) => Promise<boolean>;
+    refresh: (add: NewAdd, replan?: boolean) => Promise<unknown>;
+  }>();
 
   /** Where no job can be added, the dialog only generates code. */
   const canSend = $derived(supports('addJobs') && !live.readOnly);
-  const { origin } = $derived(composer.draft);
-  const isSeries = $derived(composer.times > 1 && supports('loadRuns'));
+  const { isReplay, stored } = $derived(composer);
+  const isSeries = $derived(composer.times > 1 && supports('loadRuns', composer.draft.queue));
   const problem = $derived(Object.values(composer.problems)[0]);
-  const title = $derived(!canSend ? 'Generate code to add a job' : origin === null ? 'Add job' : 'Edit and replay');
+  const title = $derived(!canSend ? 'Generate code to add a job' : isReplay ? 'Replay add' : 'Add job');
+  const { blockingKey, blockingJob } = $derived<Partial<Predicted>>(
+    (isReplay && !isSeries && !problem && composer.dry) || {},
+  );
+  /** What has to happen before the replay can create a job. */
+  const wayOut = $derived(blockingJob ? 'remove' : blockingKey && 'release');
   const verb = $derived.by(() => {
-    if (isSeries) return `${origin === null ? 'Add' : 'Replay'} ${count(composer.times)} times`;
-    return origin === null ? 'Add job' : 'Replay';
+    if (wayOut) return `${blockingJob ? 'Remove job' : 'Release key'} and replay…`;
+    if (isSeries) return `${isReplay ? 'Replay' : 'Add'} ${count(composer.times)} times`;
+    return isReplay ? 'Replay' : 'Add job';
   });
 
   function focus(): void {
     if (composer.ready) beginAt(sendButton);
-    else body?.querySelector<HTMLElement>('input, button, [tabindex="0"]')?.focus();
+    else (body?.querySelector<HTMLElement>('input, button, [tabindex="0"]') ?? body)?.focus();
   }
 
-  async function submit(): Promise<void> {
+  /** With `anyway`, a blocked replay is sent as the duplicate that it is. */
+  async function submit(anyway = false): Promise<void> {
     await composer.parsed;
     if (!composer.open) return;
     if (problem || !canSend || !live.canAct || isConfirming || isSending) return;
     if (isSeries && composer.times > CONFIRM_ABOVE) isConfirming = true;
     else {
       isSending = true;
-      await runConfirmed(target, isSeries ? startRun : sendAsPredicted);
+      await runConfirmed(target, isSeries ? startRun : (send) => sendAsPredicted(send, anyway));
       isSending = false;
     }
   }
@@ -72,18 +89,65 @@
   async function startRun(send: Perform): Promise<void> {
     const { times, gapMs, connections } = composer;
     const add = $state.snapshot(composer.draft);
-    if (!(await prediction?.confirm(add))) return;
+    if (!(await prediction?.confirm(add, mayChange))) return;
     const started = await send({ type: 'startRun', add, times, gapMs, connections }, 'ok');
     if (started?.ok) composer.follow(true);
   }
 
-  async function sendAsPredicted(send: Perform): Promise<void> {
+  async function sendAsPredicted(send: Perform, anyway: boolean): Promise<void> {
     const add = $state.snapshot(composer.draft);
-    if (await prediction?.confirm(add)) await sendOnce(send, undefined, add);
+    // The confirmation of a way out asks for write access itself.
+    if (!(await prediction?.confirm(add, wayOut && !anyway ? undefined : mayChange))) return;
+    if (anyway || !wayOut) await sendOnce(send, add, { anyway });
+    else if (blockingJob) {
+      // The job may have the only copy of a large payload.
+      await composer.takeData();
+      previewJobChange('remove', blockingJob, undefined, (next) => sendUnblocked(next, true));
+    } else if (blockingKey) {
+      const release = await ask({ type: 'releasePreview', queue: blockingKey.queue, key: blockingKey.key });
+      Object.assign(unblocking, { what: 'release', release, replay: sendUnblocked });
+    }
   }
 
-  async function sendOnce(request: Perform, plan?: string, add = $state.snapshot(composer.draft)): Promise<void> {
-    if ((await request({ type: 'sendAdd', ...add, ...(plan && { replace: true, plan }) }))?.ok) composer.open = false;
+  /** If the add is still blocked, for example by a key as well as a job ID, the dialog stays open with the next way out. */
+  async function sendUnblocked(send: Perform, afterRemoval?: boolean): Promise<void> {
+    const add = $state.snapshot(composer.draft);
+    if (!stored) await prediction?.refresh(add);
+    if (stored || !wayOut) await sendOnce(send, add, { afterRemoval });
+  }
+
+  function askToReplace(replaces: string): void {
+    const replay = (send: Perform) => sendOnce(send, $state.snapshot(composer.draft), { replaces });
+    Object.assign(unblocking, { what: 'replace', job: replaces, replay });
+  }
+
+  /** `replaces` is the ID of the only job that the add may delete. After a refusal, the edited payload stays in the dialog. */
+  async function sendOnce(
+    send: Perform,
+    add: NewAdd,
+    { anyway, replaces, afterRemoval }: { anyway?: boolean; replaces?: string; afterRemoval?: boolean },
+  ): Promise<void> {
+    const { edition } = composer;
+    const result = await (stored
+      ? send(
+          {
+            type: 'replayJob',
+            id: stored.id,
+            dataText: editedPayload(stored) ?? null,
+            plan: stored.preview.plan,
+            replaces,
+            afterRemoval,
+          },
+          'notPossible',
+        )
+      : send({ type: 'sendAdd', ...add, ...(replaces && { replace: true, plan: replaces }) }));
+    // A stored replay that creates no job is reported as refused, even if that was predicted.
+    const isExpected = !!stored && !!result?.jobId && (anyway || composer.dry?.chip === 'held');
+    if (stored && result?.code === 'notPossible') toasts[isExpected ? 'done' : 'error'](result.message);
+    if (edition !== composer.edition) return;
+    if (result?.ok || isExpected) composer.open = false;
+    // The refusal is the error to show. If this preview fails too, the next attempt reports why.
+    else if (stored) await prediction?.refresh(add, true).catch(() => null);
   }
 
   function submitByKey(event: KeyboardEvent): void {
@@ -91,24 +155,34 @@
     if (!(event.target instanceof Node) || !body?.closest('[role="dialog"]')?.contains(event.target)) return;
     event.preventDefault();
     event.stopPropagation();
-    if (!event.repeat) void submit();
+    if (!event.repeat && !stored?.preview.note) void submit();
   }
 </script>
 
 <svelte:window onkeydowncapture={submitByKey} />
 
-<Modal bind:open={composer.open} {title} testid="composer" width={620} height={canSend ? HEIGHT_PX : undefined} {focus}>
-  <div class="views">
+<Modal
+  bind:open={composer.open}
+  {title}
+  testid="composer"
+  width={stored ? 700 : 620}
+  height={stored ? STORED_HEIGHT_PX : canSend ? HEIGHT_PX : undefined}
+  {focus}
+>
+  <div class="views" hidden={!!stored}>
     <Segmented
       label="Editor view"
       testid="composer.tab"
-      options={TABS.filter(({ value }) => canSend || value !== 'json')}
+      options={TABS.filter(
+        ({ value }) => value !== 'json' || composer.tab === 'json' || (canSend && !isBullMq(composer.draft.queue)),
+      )}
       bind:value={composer.tab}
     />
   </div>
-  <div class="vstack fields" bind:this={body}>
+  <div class="vstack fields" tabindex="-1" bind:this={body}>
     {#key composer.edition}
-      {#if composer.tab === 'form'}<JobForm />
+      {#if stored}<StoredForm {stored} />
+      {:else if composer.tab === 'form'}<JobForm />
       {:else if composer.tab === 'json'}<JsonTab />
       {:else}<CodeTab />{/if}
     {/key}
@@ -116,12 +190,9 @@
   <div class="vstack pinned">
     {#if canSend}
       <Prediction bind:this={prediction} />
-      {#if origin !== null && !isSeries && !problem && composer.dry?.blockingKey}
-        <UnblockButtons held={composer.dry.blockingKey} replay={sendOnce} />
-      {/if}
-      {#if supports('loadRuns')}
+      {#if supports('loadRuns', composer.draft.queue)}
         {#if composer.run}<div class="card"><RunPill /></div>{/if}
-        {#key composer.edition}{#if origin === null || untrack(() => isSeries)}<SeriesFields />{/if}{/key}
+        {#key composer.edition}{#if !isReplay || untrack(() => isSeries)}<SeriesFields />{/if}{/key}
       {/if}
     {:else}
       <p class={problem ? 'bad' : 'sub'} role="status">{problem ?? 'Nothing is sent to the server.'}</p>
@@ -133,10 +204,18 @@
       {canSend && !composer.run?.going ? 'Cancel' : 'Done'}
     </button>
     {#if canSend}
+      {@const replaceable = blockingKey?.replaceable}
+      {#if wayOut}<ActionButton testid="composer.send" run={() => submit(true)}>Replay anyway</ActionButton>{/if}
+      {#if replaceable}<button
+          class="btn"
+          type="button"
+          data-testid="replay.replace"
+          onclick={() => askToReplace(replaceable)}>Replace the job…</button
+        >{/if}
       <ActionButton
         kind="primary"
         bind:button={sendButton}
-        testid="composer.send"
+        testid={wayOut ? `replay.${wayOut}` : 'composer.send'}
         title="{verb} (Ctrl Enter)"
         can={problem ? { action: 'replay', allowed: false, reason: problem } : undefined}
         run={submit}>{verb}</ActionButton
@@ -171,6 +250,7 @@
   }
   .fields {
     gap: var(--s3);
+    outline: none;
   }
   /* Stays in view while the options above it scroll. */
   .pinned {

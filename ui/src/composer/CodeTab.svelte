@@ -6,16 +6,21 @@
   import { languagesOf, programFor } from '../code/program';
   import { composer } from '../lib/composer.svelte';
   import { bytes } from '../lib/format';
+  import { queueLabel } from '../lib/queueId';
   import { setSetting, settings } from '../lib/settings.svelte';
   import { codeTarget, connectedSystem } from '../lib/system';
   import LoadPayload from './LoadPayload.svelte';
 
-  const system = $derived(connectedSystem() ?? 'onceover');
+  const system = $derived(connectedSystem(composer.draft.queue) ?? 'onceover');
   const languages = $derived(languagesOf(system));
   const language = $derived<Language>(languages.find((one) => one.id === settings.language)?.id ?? 'typescript');
   const code = $derived.by(() => {
     try {
-      return { text: programFor(codeTarget(system), language, $state.snapshot(composer.draft)), error: '' };
+      const add = $state.snapshot(composer.draft);
+      return {
+        text: programFor(codeTarget(system, add.queue), language, { ...add, queue: queueLabel(add.queue) }),
+        error: '',
+      };
     } catch (reason) {
       const cause = reason instanceof SyntaxError ? 'the payload is not valid JSON.' : (reason as Error).message;
       return { text: '', error: `Cannot generate code: ${cause}` };

@@ -6,7 +6,6 @@
   import Select from '../controls/Select.svelte';
   import { composer } from '../lib/composer.svelte';
   import { bytes } from '../lib/format';
-  import { ask } from '../lib/live.svelte';
   import { connectedSystem } from '../lib/system';
   import CheckField from './CheckField.svelte';
   import DurationField from './DurationField.svelte';
@@ -15,6 +14,7 @@
   import LoadPayload from './LoadPayload.svelte';
   import MoreOptions from './MoreOptions.svelte';
   import { accepts, optionsSetIn, type AddOption } from './options';
+  import QueueField from './QueueField.svelte';
   import TextField from './TextField.svelte';
 
   const STRATEGIES = [
@@ -27,23 +27,17 @@
   const add = $derived(composer.draft);
   // An unsupported option that came with the draft stays visible, so that it can be removed.
   const preset = untrack(() => optionsSetIn(add));
-  const shows = (option: AddOption): boolean => accepts(option) || preset.includes(option);
+  const shows = (option: AddOption): boolean =>
+    accepts(option, add.queue) || [...preset, ...optionsSetIn(add)].includes(option);
 
-  let queues = $state.raw<string[]>([]);
   const strategy = $derived(STRATEGIES.find((one) => one.extend === add.extend && one.replace === add.replace));
   const strategies: Choice<string>[] = $derived(
     STRATEGIES.filter(({ extend, replace }) => (!extend || shows('extend')) && (!replace || shows('replace'))),
   );
   const strategyHint = $derived(
     `Default discards a duplicate. Extend also resets the TTL. Replace swaps in the duplicate if the existing job ${
-      connectedSystem() === 'bullmq' ? 'is delayed' : 'has not started'
+      connectedSystem(add.queue) === 'bullmq' ? 'is delayed' : 'has not started'
     }.`,
-  );
-
-  void ask({ type: 'queues' }).then(
-    ({ rows }) => (queues = rows.map(({ name }) => name)),
-    // The names are only suggestions.
-    () => (queues = []),
   );
 
   function setStrategy(value: string): void {
@@ -62,7 +56,7 @@
 </script>
 
 <div class="row">
-  <TextField label="Queue" name="queue" value={add.queue} options={queues} onchange={(text) => (add.queue = text)} />
+  <QueueField />
   <TextField
     label="Job name"
     name="name"

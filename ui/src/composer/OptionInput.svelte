@@ -31,7 +31,7 @@
 
   const add = $derived(composer.draft);
   const priorityHint = $derived(
-    connectedSystem() === 'bullmq'
+    connectedSystem(composer.draft.queue) === 'bullmq'
       ? 'Lower values run first'
       : 'Higher values run first. Within a group, lower values run first',
   );

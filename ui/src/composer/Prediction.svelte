@@ -1,17 +1,17 @@
 <!-- @component Predicts the decision for the draft. It is refreshed while the dialog is open, because keys expire. -->
 <script lang="ts">
   import type { Chip } from '../bindings/Chip';
-  import type { DryRun } from '../bindings/DryRun';
   import type { NewAdd } from '../bindings/NewAdd';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { composer } from '../lib/composer.svelte';
+  import { composer, type Predicted } from '../lib/composer.svelte';
   import { decisionReason } from '../lib/decisionReason';
   import { capitalized } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
-  import { mayChange } from '../lib/places.svelte';
+  import { isBullMq } from '../lib/queueId';
   import { route } from '../lib/route.svelte';
   import { CHIPS } from '../lib/words';
+  import { editedPayload, predictionOf, previewReplay } from './replay';
 
   const HEADLINES: Record<Chip, string> = {
     created: 'This add will create a job.',
@@ -41,11 +41,11 @@
   const problem = $derived(Object.values(composer.problems)[0]);
   const dry = $derived(composer.draft.queue === '' ? null : composer.dry);
 
-  const isDuplicate = ({ chip, uncertain }: DryRun) => !uncertain && (chip === 'returned' || chip === 'extended');
+  const isDuplicate = ({ chip, uncertain }: Predicted) => !uncertain && (chip === 'returned' || chip === 'extended');
 
   /** A remote prediction starts with its own headline. A local one is worded like an entry in the add log. */
-  function explain({ why, chip }: DryRun): { headline: string; reason: string } {
-    if (!route.place.at || chip === 'rejected')
+  function explain({ why, chip }: Predicted): { headline: string; reason: string } {
+    if (!(route.place.at || isBullMq(composer.draft.queue)) || chip === 'rejected')
       return { headline: HEADLINES[chip], reason: decisionReason(why, CHIPS[chip].text) };
     const end = why.indexOf('. ') + 1 || why.length;
     return { headline: why.slice(0, end), reason: why.slice(end + 1) };
@@ -80,21 +80,28 @@
     schedule(isStale ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
   }
 
+  /** Predicts again now. With `replan`, a stored replay also gets a new plan, because a plan can be sent only once. */
+  export async function refresh(add: NewAdd, replan = false): Promise<Predicted | null> {
+    const { stored } = composer;
+    const found = await (stored ? previewReplay(stored, editedPayload(stored)) : ask({ type: 'dryRun', ...add }));
+    if (!isMounted) return null;
+    if (stored && replan && 'plan' in found) composer.stored = { ...stored, preview: found };
+    return (composer.dry = 'plan' in found ? predictionOf(found) : found);
+  }
+
   /**
    * Returns whether `add`, a copy of the draft, may be sent. It may not if it is shown as a duplicate and is no longer one, or if it
-   * replaces a job that has not been shown.
+   * replaces a job that has not been shown. `ready` can wait for the user, so the check follows it.
    */
-  export async function confirm(add: NewAdd): Promise<boolean> {
+  export async function confirm(add: NewAdd, ready?: () => Promise<boolean>): Promise<boolean> {
     wasWithheld = false;
     const shown = isStale || !isCertain ? null : dry;
     const [wasDuplicate, namedJob] = [shown && isDuplicate(shown), dry?.replaces];
     // The user has seen that there is no prediction.
     if (error && !isStale) return true;
-    // The request for permission can stay open for any time, so it comes before the check.
-    if (!(await mayChange())) return false;
-    const latest = await ask({ type: 'dryRun', ...add });
-    if (!isMounted) return false;
-    composer.dry = latest;
+    if (ready && !(await ready())) return false;
+    const latest = await refresh(add);
+    if (!latest) return false;
     wasWithheld = wasDuplicate ? !isDuplicate(latest) : !!latest.replaces && latest.replaces !== namedJob;
     return !wasWithheld;
   }
@@ -102,9 +109,11 @@
   $effect(() => {
     void [composer.edition, ...Object.values(composer.draft)];
     changes += 1;
-    isStale = true;
     wasWithheld = false;
-    schedule(DEBOUNCE_MS);
+    // Each preview of a stored replay reads its payload and keeps a plan, so the next one waits for the confirmation.
+    const isPolled = !composer.stored;
+    isStale = isPolled;
+    if (isPolled) schedule(DEBOUNCE_MS);
   });
   $effect(() => () => {
     isMounted = false;
@@ -141,7 +150,7 @@
         <p><b><Sentence text={headline} /></b></p>
         <p class="t2"><Sentence text={reason} /></p>
       </div>
-      {#each dry.facts as fact (fact.label)}
+      {#each dry.facts ?? [] as fact (fact.label)}
         <p class="detail {fact.warn ? 'warn' : 't2'}">
           <b>{capitalized(fact.label)}.</b>
           <Sentence text={fact.text} />
@@ -150,6 +159,9 @@
     {:else}
       <p class="t2">{composer.draft.queue ? 'Checking…' : 'Enter a queue name to see what this add will do.'}</p>
     {/if}
+    {#if composer.stored?.preview.note}<p class="warn" data-testid="replay.warning">
+        <Sentence text={composer.stored.preview.note} />
+      </p>{/if}
     {#each notes as note, index (index)}<p class="detail t2" data-testid="composer.note">
         <Sentence text={note} />
       </p>{/each}

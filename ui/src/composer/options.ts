@@ -2,6 +2,7 @@
 import type { NewAdd } from '../bindings/NewAdd';
 import { supports } from '../lib/capabilities';
 import { live } from '../lib/live.svelte';
+import { isBullMq } from '../lib/queueId';
 
 export type AddOption = keyof NewAdd;
 
@@ -13,7 +14,7 @@ export function optionsSetIn(add: NewAdd): AddOption[] {
 }
 
 /** Returns whether the server accepts an option. Generated code can have every option, even if no job can be added. */
-export function accepts(option: AddOption): boolean {
-  const server = live.overview?.place;
+export function accepts(option: AddOption, queue: string): boolean {
+  const server = isBullMq(queue) ? live.overview?.redis : live.overview?.place;
   return !server || !supports('addJobs') || server.addOptions.includes(option);
 }

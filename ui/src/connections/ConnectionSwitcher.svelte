@@ -7,7 +7,7 @@
   import { address } from '../lib/broker';
   import { visible } from '../lib/format';
   import { live } from '../lib/live.svelte';
-  import { colorOf, goHome, here, knownConnection, knownConnections, placeOf, places } from '../lib/places.svelte';
+  import { colorOf, goHome, here, placeOf, places, savedConnection } from '../lib/places.svelte';
   import ConnectionSummary from './ConnectionSummary.svelte';
   import { manageConnections, openConnectionDialog } from './dialog.svelte';
   import { ENVIRONMENTS } from './labels';
@@ -66,10 +66,10 @@
           {@render mark(!current)}
         </DropdownMenu.Item>
         <DropdownMenu.Separator class="menu-line" />
-        {#if knownConnections().length > 0}
+        {#if places.saved.length > 0}
           <DropdownMenu.Group>
             <DropdownMenu.GroupHeading class="menu-note">Connections</DropdownMenu.GroupHeading>
-            {#each knownConnections() as saved (saved.id)}
+            {#each places.saved as saved (saved.id)}
               {@const isCurrent = saved.address === current?.address}
               <DropdownMenu.Item
                 class="menu-item {isCurrent ? 'current' : ''}"
@@ -86,7 +86,7 @@
           </DropdownMenu.Group>
           <DropdownMenu.Separator class="menu-line" />
         {/if}
-        {#if current && !knownConnection(current.address)}
+        {#if current && !savedConnection(current.address)}
           <DropdownMenu.Item
             class="menu-item"
             data-testid="places.save"

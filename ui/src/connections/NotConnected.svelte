@@ -4,17 +4,17 @@
   import Sentence from '../components/Sentence.svelte';
   import EmptyState from '../controls/EmptyState.svelte';
   import { visible } from '../lib/format';
-  import { goHome, knownConnection, placeOf, places, savedConnection } from '../lib/places.svelte';
+  import { goHome, placeOf, places, savedConnection } from '../lib/places.svelte';
   import { connecting, connectTo, editConnection } from './open.svelte';
 
   let { address }: { address: string } = $props();
 
   const name = $derived(visible(placeOf(address)?.name ?? ''));
-  const isKnown = $derived(knownConnection(address) !== undefined);
+  const isKnown = $derived(savedConnection(address) !== undefined);
   const isConnecting = $derived(!places.loaded || connecting.address === address);
   const failure = $derived(connecting.failure?.address === address ? connecting.failure.message : null);
 
-  // A link can name any server, so only saved and built-in connections open without a click.
+  // A link can name any server, so only saved connections open without a click.
   $effect(() => {
     if (places.loaded && isKnown) untrack(() => void connectTo(address));
   });

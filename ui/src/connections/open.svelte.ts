@@ -2,7 +2,8 @@
 import type { ParsedAddress } from '../bindings/ParsedAddress';
 import { ask, live } from '../lib/live.svelte';
 import { places, savedConnection } from '../lib/places.svelte';
-import { currentTarget, goAt, onSwitch, replaceTarget, type Screen } from '../lib/route.svelte';
+import { currentTarget, goAt, onSwitch, redirect, route, type Screen } from '../lib/route.svelte';
+import { settings } from '../lib/settings.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { HostError, theHost } from '../platform';
 import { askForPassword, connectionDialogs } from './dialog.svelte';
@@ -83,8 +84,9 @@ export function editConnection(address: string, error?: string): void {
   connectionDialogs.editor = { ...start, ...(error && { error }) };
 }
 
-/** Loads the saved connections, and opens the server that the program was started with. */
+/** Loads the saved connections, and opens the server that the program was started with or showed last. */
 export async function startConnections(hasRoute: boolean): Promise<void> {
+  const [{ screen }, lastConnection] = [route.place, places.loaded ? '' : settings.lastConnection];
   const [view] = await Promise.all([ask({ type: 'places' }).catch(() => null), redactBookmark()]);
   places.allowed = view?.allowed ?? false;
   if (places.allowed) {
@@ -93,7 +95,11 @@ export async function startConnections(hasRoute: boolean): Promise<void> {
     await loadSaved().catch(report);
   }
   places.loaded = true;
-  if (!view?.asked) return;
+  if (!view?.asked) {
+    const last = places.saved.find(({ id }) => id === lastConnection);
+    if (last && theHost().shell && !hasRoute) goAt(last.address, screen);
+    return;
+  }
   // The web UI receives its startup server on every load, but a reload must keep the current view.
   if (theHost().shell || !hasRoute || currentTarget() === view.asked) await connectTo(view.asked);
 }
@@ -102,5 +108,5 @@ export async function startConnections(hasRoute: boolean): Promise<void> {
 async function redactBookmark(): Promise<void> {
   const target = currentTarget();
   const parsed = target ? await parseAddress(target).catch(() => null) : null;
-  if (parsed?.hasSecret && target === currentTarget()) replaceTarget(parsed.address);
+  if (parsed?.hasSecret && target === currentTarget()) redirect({ ...route.place, at: parsed.address });
 }

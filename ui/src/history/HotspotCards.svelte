@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { HotspotsView } from '../bindings/HotspotsView';
   import { count, plural, took, visible } from '../lib/format';
+  import { queueTerm, quotedQueue } from '../lib/libraries.svelte';
   import { go, joinKey, quoted, term } from '../lib/route.svelte';
   import { rangeFilter, type TimeRange } from './periods';
 
@@ -20,7 +21,7 @@
 
   function showAdds({ queue: inQueue, key, isJobId }: HotspotsView['keys'][number]): void {
     const time = rangeFilter('added', range);
-    if (isJobId) go('adds', { q: `${term('queue', inQueue, '=')} ${term('id', key, '=')} ${time}` });
+    if (isJobId) go('adds', { q: `${queueTerm(inQueue)} ${term('id', key, '=')} ${time}` });
     else go('adds', { key: joinKey(inQueue, key), q: time });
   }
 
@@ -39,7 +40,7 @@
       (slow): Entry => ({
         name: slow.name,
         value: took(slow.p95),
-        details: `${plural(slow.jobs, 'job')} in "${slow.queue}" · median ${took(slow.median)}`,
+        details: `${plural(slow.jobs, 'job')} in ${quotedQueue(slow.queue)} · median ${took(slow.median)}`,
         open: () => showJobs(slow.queue, term('name', slow.name, '=')),
       }),
     ),
@@ -49,7 +50,7 @@
       (key): Entry => ({
         name: key.key,
         value: count(key.absorbed),
-        details: `${key.isJobId ? 'Job ID' : 'Key'} in "${key.queue}"`,
+        details: `${key.isJobId ? 'Job ID' : 'Key'} in ${quotedQueue(key.queue)}`,
         open: () => showAdds(key),
       }),
     ),

@@ -3,6 +3,7 @@ import { alertDuration, isLowerBound, toneOf } from '../alerts/alertText';
 import type { HistoryView } from '../bindings/HistoryView';
 import type { PastAlert } from '../bindings/PastAlert';
 import { middle, visible } from '../lib/format';
+import { queueLabel } from '../lib/queueId';
 import { valueOf, type ChartSpec } from './chartModel';
 import type { TimeRange } from './periods';
 
@@ -66,7 +67,7 @@ export function bandLabels(alerts: PastAlert[], range: TimeRange, plotWidth: num
   const ranked = [...alerts].sort((a, b) => Number(isOutage(b)) - Number(isOutage(a)) || length(b) - length(a));
   const labels: BandLabel[] = [];
   for (const alert of ranked) {
-    const queue = withQueue ? ` (queue "${middle(visible(alert.queue), 16)}")` : '';
+    const queue = withQueue ? ` (queue "${middle(visible(queueLabel(alert.queue)), 16)}")` : '';
     const text = `${alert.label} for ${alertDuration(alert)}${isLowerBound(alert) ? '+' : ''}${queue}`;
     const width = text.length * CHARACTER_PX + PADDING_PX;
     const center = ((fractionOf(alert.startedAt, range) + fractionOf(alert.endedAt, range)) / 2) * plotWidth;

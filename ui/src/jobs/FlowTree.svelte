@@ -8,6 +8,7 @@
   import WordMark from '../components/WordMark.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { count, shortId, visible } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { ask, followPulse } from '../lib/live.svelte';
   import { plainId, route, setParams } from '../lib/route.svelte';
   import { STATES } from '../lib/words';
@@ -53,7 +54,7 @@
           <button
             class="link mono cut"
             type="button"
-            title="{name} in {visible(job.queue)}"
+            title="{name} in {queueText(job.queue)}"
             disabled={job.state === 'gone'}
             onclick={() => setParams({ open: job.id }, true)}>{name}</button
           >

@@ -4,6 +4,7 @@
   import type { JobState } from '../bindings/JobState';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import SampleList from '../components/SampleList.svelte';
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
@@ -89,7 +90,7 @@
     {/if}
     <SampleList rows={seen.sample} total={seen.total} rowKey={(row) => row.id} columns="120px 1fr 1fr">
       {#snippet row(row)}
-        <Ident text={row.id} id /> <span class="t2 cut">{row.queue}</span>
+        <Ident text={row.id} id /> <span class="t2 cut"><QueueName id={row.queue} /></span>
         <span class="cut">{visible(row.name)}</span>
         {#if row.found}<span class="match" data-testid="jobs.bulk.match"><MatchText match={row.found} /></span>{/if}
       {/snippet}

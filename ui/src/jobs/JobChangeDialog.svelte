@@ -5,8 +5,10 @@
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { middle, plural, shortId, visible } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { ask } from '../lib/live.svelte';
   import { plainId, route } from '../lib/route.svelte';
   import { JOB_CHANGES, jobChange, type PendingJobChange } from './jobChanges';
@@ -19,7 +21,7 @@
     note?: string | null;
   }
 
-  const { change, jobId: id, keyRow, drawer } = untrack(() => pending);
+  const { change, jobId: id, keyRow, drawer, replay } = untrack(() => pending);
   const { can: action, label, danger = false, title, effect: describe, warning: warn } = JOB_CHANGES[change];
   const testid = `jobs.${change}`;
   const preview = new Detail<Preview>();
@@ -37,6 +39,12 @@
     return { job: sample[0] ?? row, plan, note };
   }
 
+  async function run(send: Perform): Promise<void> {
+    const result = await send({ type: `${action}Job`, id, plan: shown?.plan }, replay && 'ok');
+    // The replay dialog shows any error that follows.
+    if (result?.ok) await replay?.(send).finally(close);
+  }
+
   const refresh = () => preview.load(fetchPreview, false);
   const close = () => (jobChange.pending = null);
 
@@ -49,20 +57,20 @@
 <ConfirmDialog
   bind:open={() => shown !== null || refusal !== null, close}
   title={title(middle(visible(shortId(plainId(id))), 34))}
-  verb={label.replace('…', '')}
+  verb={label.replace('…', replay ? ' and replay' : '')}
   {danger}
   {testid}
   boxTestid="{testid}.dialog"
   ready={!refusal && !warning && !shown?.note && shown?.job.state !== 'active'}
   off={refusal}
-  run={(send) => send({ type: `${action}Job`, id, plan: shown?.plan })}
+  {run}
   {refresh}
 >
   <div class="vstack">
     {#if refusal}<p class="warn" data-testid="{testid}.refusal"><Sentence text={refusal} /></p>
     {:else if shown}
       {@const { job, note } = shown}
-      <p><Ident text={job.name} max={40} strong /> in queue <Ident text={job.queue} max={40} strong /></p>
+      <p><Ident text={job.name} max={40} strong /> in queue <Ident text={queueText(job.queue)} max={40} strong /></p>
       <p>{describe(job)}</p>
       {#if change === 'remove'}
         {#if job.key?.held}<p>The key <Ident text={job.key.key} max={40} /> will be released.</p>{/if}

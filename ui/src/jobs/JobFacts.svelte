@@ -4,6 +4,7 @@
   import type { Relative } from '../bindings/Relative';
   import Ident from '../components/Ident.svelte';
   import Moment from '../components/Moment.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import Sentence from '../components/Sentence.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
   import WordMark from '../components/WordMark.svelte';
@@ -78,7 +79,7 @@
 <hr />
 <dl class="facts-list">
   <dt>Queue</dt>
-  <dd><a href={hrefTo('jobs', { queue: row.queue })}>{row.queue}</a></dd>
+  <dd><a href={hrefTo('jobs', { queue: row.queue })}><QueueName id={row.queue} /></a></dd>
   {#if row.name}<dt>Job name</dt>
     <dd>{visible(row.name)}</dd>{/if}
   {#each job.times as time (time.label)}<dt>{capitalized(time.label)}</dt>

@@ -4,17 +4,16 @@ import type { JobRow } from '../bindings/JobRow';
 import type { JobSelection } from '../bindings/JobSelection';
 import type { JobState } from '../bindings/JobState';
 import { showJobAsCode } from '../code/remoteAdd.svelte';
-import { replay } from '../lib/actions';
-import { supports } from '../lib/capabilities';
+import { replayJob } from '../composer/replay';
+import { said } from '../lib/actions';
 import { listFilter } from '../lib/listFilter';
-import { ask, live } from '../lib/live.svelte';
+import { live } from '../lib/live.svelte';
+import { isBullMq } from '../lib/queueId';
 import { connectionState, exactlyOf, go, joinKey, plainId, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
-import { toasts } from '../lib/toasts.svelte';
 import { STATES, stateVerb } from '../lib/words';
 import { jobChangeAction, previewJobChange, type JobChangeId } from './jobChanges';
-import { replayJob } from './remoteReplay';
 
 /** The job whose drawer shows the payload editor. */
 export const editing = connectionState<{ id: string | null }>({ id: null });
@@ -52,13 +51,6 @@ function preview(row: JobRow, change: JobChangeId): void {
 function edit(row: JobRow): void {
   setParams({ open: row.id, tab: '' }, true);
   editing.id = row.id;
-}
-
-async function replayOf(row: JobRow) {
-  const job = await ask({ type: 'job', id: row.id }).catch(() => null);
-  const seq = job?.addSeq;
-  if (seq != null) await replay(seq);
-  else toasts.error('Cannot replay: the add that created this job is no longer in the add log.');
 }
 
 /** Selects all jobs of the current list. */
@@ -104,7 +96,7 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     can: 'edit',
     needs: 'editData',
     // Servers differ in which states can be edited, and say so in the job's details.
-    blocked: (row) => (live.overview?.place ? null : whyNotEditable(row)),
+    blocked: (row) => (live.overview?.place || isBullMq(row.queue) ? null : whyNotEditable(row)),
     run: edit,
   },
   {
@@ -114,29 +106,19 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
   },
   {
     id: 'replay',
-    label: 'Edit and replay…',
-    icon: 'plus',
-    changes: true,
-    can: 'replay',
-    hidden: () => !supports('addLog'),
-    run: (row) => void replayOf(row),
-  },
-  {
-    id: 'remoteReplay',
-    label: 'Edit and replay…',
+    label: 'Replay…',
     icon: 'plus',
     changes: true,
     can: 'replay',
     needs: 'replay',
-    hidden: () => supports('addLog'),
-    run: (row) => void replayJob(row.id),
+    run: (row) => void said(replayJob(row)),
   },
   {
     id: 'code',
     label: 'Copy as code…',
     icon: 'code',
-    hidden: () => connectedSystem() !== 'bullmq',
-    run: (row) => void showJobAsCode(row.id),
+    hidden: (row) => connectedSystem(row.queue) !== 'bullmq',
+    run: (row) => void showJobAsCode(row),
   },
   {
     id: 'key',
@@ -163,8 +145,9 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     ...jobChangeAction('remove', preview),
     group: 2,
     key: 'Delete',
-    // On a remote connection, the drawer knows whether a worker still holds the job's lock.
-    blocked: (row) => (row.state === 'active' && !live.overview?.place ? 'Cannot remove an active job.' : null),
+    // For a remote or BullMQ job, the drawer knows whether a worker still holds the job's lock.
+    blocked: (row) =>
+      row.state === 'active' && !live.overview?.place && !isBullMq(row.queue) ? 'Cannot remove an active job.' : null,
     bulk: many('remove', (n) => `Remove ${n}…`),
   },
 ];

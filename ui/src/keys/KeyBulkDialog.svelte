@@ -3,6 +3,7 @@
 <script lang="ts">
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import SampleList from '../components/SampleList.svelte';
   import WordMark from '../components/WordMark.svelte';
   import type { Perform } from '../lib/actions';
@@ -92,7 +93,7 @@
     {#if seen.outlook}<p>{seen.outlook}</p>{/if}
     <SampleList rows={seen.sample} total={held} rowKey={(row) => `${row.queue}/${row.key}`} columns="2.4fr 1fr 150px">
       {#snippet row(row)}
-        <Ident text={row.key} strong /> <span class="t2 cut">{row.queue}</span>
+        <Ident text={row.key} strong /> <span class="t2 cut"><QueueName id={row.queue} /></span>
         <WordMark word={{ ...STATES[row.ownerState], text: `job ${STATES[row.ownerState].text}` }} />
       {/snippet}
     </SampleList>

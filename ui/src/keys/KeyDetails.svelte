@@ -1,6 +1,7 @@
 <!-- @component The drawer of a key or job ID: what holds it, how to free it, and its recent adds. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { AddRow } from '../bindings/AddRow';
   import type { JobDetail } from '../bindings/JobDetail';
   import AddList from '../components/AddList.svelte';
   import CopyButton from '../components/CopyButton.svelte';
@@ -98,6 +99,11 @@
     return `Job \`${shortId(plainId(row.ownerId))}\` ${stateVerb(row.ownerState)}. ${windowNote ?? ''}`;
   }
 
+  function differsFromNewer({ decision, jobId, lost }: AddRow, index: number, adds: AddRow[]): boolean {
+    const newer = adds[index - 1];
+    return newer?.decision !== decision || newer.jobId !== jobId || !newer.lost !== !lost;
+  }
+
   const child = $derived(blocker?.blocker);
   const links = $derived([
     ...jobLinks(key?.row.ownerState === 'gone' ? null : key?.row.ownerId, child && blocker?.row.name),
@@ -168,7 +174,7 @@
           >
         {/if}
       </div>
-      {#if key.lastAdds.length > 0}<AddList rows={key.lastAdds} />
+      {#if key.lastAdds.length > 0}<AddList rows={key.lastAdds.filter(differsFromNewer)} />
       {:else}<p class="t2">The add log has no adds with this {noun}.</p>{/if}
     </div>
     {#if !isJobId}

@@ -8,6 +8,7 @@
   import Sentence from '../components/Sentence.svelte';
   import type { Perform } from '../lib/actions';
   import { middle, visible } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { ask, followPulse } from '../lib/live.svelte';
   import { STATES } from '../lib/words';
   import { HostError } from '../platform';
@@ -127,7 +128,7 @@
         </label>
       {/if}
       <p>
-        The key belongs to queue <code>{preview.queue}</code>.
+        The key belongs to queue <code>{queueText(preview.queue)}</code>.
         {seen.undoable && !replay ? 'You can undo the release within 10 seconds.' : 'This cannot be undone.'}
       </p>
     {/if}

@@ -6,8 +6,9 @@
   import Sentence from '../components/Sentence.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { KEYS_FIELDS } from '../lib/filter';
+  import { queueBadge } from '../lib/libraries.svelte';
   import { ask, followPulse } from '../lib/live.svelte';
-  import { go, quoted, setParams } from '../lib/route.svelte';
+  import { go, quoted, setParams, splitKey } from '../lib/route.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { questionOf, rowsOf } from './why';
 
@@ -56,10 +57,12 @@
 </script>
 
 {#each rows as { diagnosis, id } (id)}
+  {@const badge = queueBadge(splitKey(id).queue)}
   <div class="callout tone-{toneOf(diagnosis)}" data-testid="keys.why" data-blocked={diagnosis.blocked}>
     <Icon name={diagnosis.stuck ? 'warn' : diagnosis.blocked || !diagnosis.certain ? 'info' : 'check'} />
     <div class="grow">
       <b>{diagnosis.title}</b>
+      {#if badge}<span class="library">{badge}</span>{/if}
       <div class="t2"><Sentence text={diagnosis.explanation} /></div>
     </div>
     {#if diagnosis.kind !== null}

@@ -1,6 +1,7 @@
 // What the current connection supports. Screens ask here instead of testing which kind of server they show.
 import type { CapabilitiesView } from '../bindings/CapabilitiesView';
 import { live } from './live.svelte';
+import { isBullMq } from './queueId';
 import { route, type Screen } from './route.svelte';
 
 export type Capability = keyof CapabilitiesView;
@@ -40,9 +41,12 @@ const SCREEN_NEEDS: Partial<Record<Screen, Capability>> = { clients: 'clients', 
 const UNIVERSAL_SCREENS: Screen[] = ['keys', 'history', 'playground', 'settings', 'connect'];
 const NOT_CONNECTED = 'The server has not responded yet.';
 
-/** Returns whether the current connection has a capability. A remote connection has none until its overview arrives. */
-export function supports(capability: Capability): boolean {
-  return whyUnsupported(capability) === null;
+/** What the local broker offers only for bunqueue queues. */
+const BUNQUEUE_ONLY: Capability[] = ['rules', 'limits', 'queueSettings', 'loadRuns', 'failJobs', 'scheduleRuns'];
+
+/** Returns whether the current connection has a capability, for `queue` if given. A remote one has none until its overview arrives. */
+export function supports(capability: Capability, queue = ''): boolean {
+  return whyUnsupported(capability) === null && !(BUNQUEUE_ONLY.includes(capability) && isBullMq(queue));
 }
 
 /** Returns why the current connection lacks a capability, or null if it has it. */

@@ -10,7 +10,7 @@ import { SCREEN_LABELS, SCREEN_LETTERS, supports, whyNoScreen, whyUnsupported } 
 import { openComposer } from './composer.svelte';
 import type { TimesMode } from './format';
 import { live } from './live.svelte';
-import { colorOf, goHome, here, isLookingOnly, lookOnly, mayChange, knownConnections, places } from './places.svelte';
+import { colorOf, goHome, here, isLookingOnly, lookOnly, mayChange, places } from './places.svelte';
 import { go, route, SCREENS, type Screen } from './route.svelte';
 import { setSetting, settings, TIMES_LABEL, type Density, type Theme } from './settings.svelte';
 import { connectedSystem } from './system';
@@ -87,7 +87,7 @@ function jobCommands(): PaletteCommand[] {
 
 function connectionCommands(): PaletteCommand[] {
   const current = here();
-  const commands = knownConnections()
+  const commands = places.saved
     .filter((saved) => saved.address !== current?.address)
     .map((saved) =>
       command(`connection.${saved.id}`, `Connect to ${saved.name}`, () => void connectTo(saved.address), {

@@ -8,6 +8,8 @@ export interface Endpoint {
   port: number;
   /** Null while the HTTP API is off. */
   httpUrl: string | null;
+  /** Where Redis clients connect, if they can. */
+  redis?: { host: string; port: number } | undefined;
   needsToken: boolean;
   needsTls: boolean;
 }

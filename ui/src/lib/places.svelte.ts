@@ -34,7 +34,7 @@ function endPermission(): void {
 
 /** Connections that are saved as writable stay so. If this request is lost, the permission expires on the server. */
 async function revoke(target: Target): Promise<void> {
-  if (knownConnection(target)?.readOnly === false) return;
+  if (savedConnection(target)?.readOnly === false) return;
   await ask({ type: 'allowChanges', allowed: false, forMs: null }, target).catch(() => null);
 }
 
@@ -47,20 +47,13 @@ export async function withPermission(target: Target, change: () => Promise<unkno
 
 export const savedConnection = (address: Target) => places.saved.find((one) => one.address === address);
 
-/** Returns the built-in connections to the local broker's Redis port, and then the saved ones. */
-export function knownConnections(): SavedConnection[] {
-  return [...(live.home?.redis.connections ?? []), ...places.saved];
-}
-
-export const knownConnection = (address: Target) => knownConnections().find((one) => one.address === address);
-
 /** Returns the current connection, or null for the local broker. */
 export const here = () => placeOf(route.place.at ?? '');
 
 /** Returns the connection that a target names, or null for the local broker. An unsaved one is treated as production. */
 export function placeOf(address: Target): Place | null {
   if (!address) return null;
-  return knownConnection(address) ?? { address, name: shortAddress(address), environment: 'production' };
+  return savedConnection(address) ?? { address, name: shortAddress(address), environment: 'production' };
 }
 
 export const isProduction = (place: Place) => place.environment === 'production';

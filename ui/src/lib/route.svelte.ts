@@ -84,7 +84,6 @@ export function go(screen: Screen, params: Record<string, string> = {}): void {
 
 /** Goes to a screen of a place elsewhere; an empty address is the own broker's. */
 export function goAt(at: string, screen: Screen, params: Record<string, string> = {}): void {
-  if (screen !== 'connect') setSetting('lastScreen', screen);
   set({ ...(at && { at }), screen, params }, true);
 }
 
@@ -93,9 +92,9 @@ export function setParams(params: Record<string, string>, step = false): void {
   set({ ...route.place, params: { ...route.place.params, ...params } }, step);
 }
 
-/** Replaces the current connection's address without a step in the history. */
-export function replaceTarget(at: Target): void {
-  set({ ...route.place, at }, false);
+/** Replaces the current route without a step in the history. */
+export function redirect(place: Place): void {
+  set(place, false);
 }
 
 function set(place: Place, step: boolean): void {
@@ -112,7 +111,9 @@ function set(place: Place, step: boolean): void {
 
 function enter(place: Place): void {
   const switches = (place.at ?? LOCAL) !== currentTarget();
+  const isNewScreen = place.screen !== untrack(() => route.place.screen);
   route.place = place;
+  if (isNewScreen && place.screen !== 'connect') untrack(() => setSetting('lastScreen', place.screen));
   if (switches) resetConnectionState();
 }
 
@@ -131,8 +132,8 @@ export function splitKey(joined: string): { queue: string; key: string } {
   return { queue: decodeURIComponent(queue), key: decodeURIComponent(key) };
 }
 
-/** A job's id as its place has it: at a place elsewhere the window's name for a job begins with its queue. */
-export const plainId = (id: string) => (route.place.at ? id.slice(id.indexOf('/') + 1) : id);
+/** Returns a job's own ID. In rows and requests, the ID of a remote job or a local BullMQ job starts with its queue. */
+export const plainId = (id: string) => id.replace(route.place.at ? /^[^/]*\// : /^[^/]*@bullmq(-\d+)?\//, '');
 
 /** The one key or job that a list is narrowed to by its place. */
 export function exactlyOf(params: Record<string, string>): ExactMatch | null {

@@ -2,7 +2,7 @@
 // over a selection and the palette, so that no action is called differently in two places.
 import type { Action } from '../bindings/Action';
 import type { ActionStatus } from '../bindings/ActionStatus';
-import { supports, whyUnsupported, type Capability } from './capabilities';
+import { supports, type Capability } from './capabilities';
 import type { IconName } from './icons';
 import { live } from './live.svelte';
 import { route } from './route.svelte';
@@ -20,7 +20,7 @@ export interface RowAction<Row> {
   changes?: boolean;
   /** Its name in what the broker says is possible. */
   can?: Action;
-  /** The capability that the connection must have. */
+  /** The capability that the connection and the row's queue must have. */
   needs?: Capability;
   /** Menus draw a separator between actions of different groups. */
   group?: number;
@@ -41,16 +41,18 @@ export function offBecause<Row>(action: RowAction<Row>, row: Row, can?: ActionSt
   return action.blocked?.(row) ?? null;
 }
 
-/** Whether the window may do it at all, and the place that is looked at has it. */
-export function exists<Row>(action: RowAction<Row>): boolean {
+/** Returns whether the user's access, the connection and the row's queue have an action at all. */
+export function exists<Row>(action: RowAction<Row>, row?: Row): boolean {
+  // A queue's own row has its ID in `name`.
+  const { name, queue = name } = (row ?? {}) as { name?: string; queue?: string };
   if (action.changes && live.readOnly) return false;
-  if (action.needs) return supports(action.needs);
+  if (action.needs) return supports(action.needs, queue);
   return !(action.changes || action.can) || live.offers(action.can);
 }
 
 /** The actions that exist for a row in this window. */
 export function forRow<Row>(actions: RowAction<Row>[], row: Row): RowAction<Row>[] {
-  return actions.filter((action) => action.run && exists(action) && !action.hidden?.(row));
+  return actions.filter((action) => action.run && exists(action, row) && !action.hidden?.(row));
 }
 
 /** Returns the actions that can run on a row now. */
@@ -58,15 +60,14 @@ export function available<Row>(actions: RowAction<Row>[], row: Row, can?: Action
   return forRow(actions, row).filter((action) => offBecause(action, row, can) === null);
 }
 
-/** Returns the actions that a user may expect for a row but cannot run, each with the reason. */
+/** Returns the actions that exist for a row but cannot run now, each with the reason. */
 export function unavailable<Row>(
   actions: RowAction<Row>[],
   row: Row,
   can?: ActionStatus[],
 ): { action: RowAction<Row>; reason: string }[] {
-  return actions.flatMap((action) => {
-    if (!action.run || action.hidden?.(row) || (action.changes && live.readOnly)) return [];
-    const reason = exists(action) ? offBecause(action, row, can) : action.needs && whyUnsupported(action.needs);
+  return forRow(actions, row).flatMap((action) => {
+    const reason = offBecause(action, row, can);
     return reason ? [{ action, reason }] : [];
   });
 }

@@ -20,6 +20,8 @@ export interface Settings {
   closing: Closing;
   /** The screen shown last, to start with it next time. */
   lastScreen: string;
+  /** The ID of the saved connection that the desktop app showed last, or an empty string. */
+  lastConnection: string;
   /** The language in which adds are shown as code. */
   language: string;
 }
@@ -35,6 +37,7 @@ const DEFAULTS: Settings = {
   drawerWidth: 0,
   closing: 'ask',
   lastScreen: '',
+  lastConnection: '',
   language: 'typescript',
 };
 

@@ -9,6 +9,8 @@
   import WordMark from '../components/WordMark.svelte';
   import { openComposer } from '../lib/composer.svelte';
   import { live } from '../lib/live.svelte';
+  import { bullMqId } from '../lib/queueId';
+  import { route } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import { CHIPS } from '../lib/words';
   import { legendOf } from './labels';
@@ -40,7 +42,11 @@
       icon: 'plus',
       // The composer follows the rules of the connected system.
       hidden: (at) => live.readOnly || specs()[at]?.rules !== play.system,
-      run: (at) => openComposer(draftOf(specs()[at]!, run.scenario)),
+      run: (at) =>
+        openComposer({
+          ...draftOf(specs()[at]!, run.scenario),
+          ...(play.system === 'bullmq' && !route.place.at && { queue: bullMqId(run.scenario.queue) }),
+        }),
     },
     {
       id: 'remove',

@@ -1,6 +1,7 @@
 // Opens a deduplicated add in the playground.
 import type { AddDetail } from '../bindings/AddDetail';
 import { ask } from '../lib/live.svelte';
+import { queueLabel } from '../lib/queueId';
 import { currentTarget, go } from '../lib/route.svelte';
 import { connectedSystem } from '../lib/system';
 import { COMPARED_ID, COMPARED_KEY, play } from './play.svelte';
@@ -10,8 +11,8 @@ export async function compareInPlayground({ row, asked, keyBefore, data, ownerDa
   // Most remote servers do not record a duplicate's options, so those of the existing job are used.
   const job = asked.length === 0 && row.jobId ? await ask({ type: 'job', id: row.jobId }).catch(() => null) : null;
   const add = {
-    rules: connectedSystem() ?? 'onceover',
-    queue: row.queue,
+    rules: connectedSystem(row.queue) ?? 'onceover',
+    queue: queueLabel(row.queue),
     key: row.idText,
     options: job?.options ?? asked,
     keyBefore,

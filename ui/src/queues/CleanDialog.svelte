@@ -10,7 +10,8 @@
   import Select from '../controls/Select.svelte';
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
-  import { capitalized, plural, visible } from '../lib/format';
+  import { capitalized, plural } from '../lib/format';
+  import { quotedQueue } from '../lib/libraries.svelte';
   import { ask } from '../lib/live.svelte';
 
   let { queue, close }: { queue: string; close: (open: boolean) => void } = $props();
@@ -54,7 +55,7 @@
 
 <ConfirmDialog
   bind:open={() => true, close}
-  title={`Clean queue "${visible(queue)}"`}
+  title={`Clean queue ${quotedQueue(queue)}`}
   verb={preview.value ? `Delete ${plural(preview.value.matching, 'job')}` : 'Delete jobs'}
   off={blocked}
   testid="queues.clean.dialog"

@@ -7,6 +7,8 @@
   import Unknown from '../components/Unknown.svelte';
   import { secondsSince, timeSince } from '../lib/clock.svelte';
   import { age, count, middle, visible } from '../lib/format';
+  import { badgeWidth, queueBadge, queueText } from '../lib/libraries.svelte';
+  import { queueLabel } from '../lib/queueId';
   import { sum } from '../lib/spark';
   import { textWidth } from '../lib/textWidth';
   import { isCount, RULE_BADGE_PX } from './columns';
@@ -26,8 +28,8 @@
 
   /** Cuts a long name in the middle, because related queues often differ at the end. */
   function fittedName(): string {
-    const name = visible(row.name);
-    const share = (width - (row.rule ? RULE_BADGE_PX : 0)) / textWidth(name);
+    const name = visible(queueLabel(row.name));
+    const share = (width - badgeWidth(row.name) - (row.rule ? RULE_BADGE_PX : 0)) / textWidth(name);
     return share >= 1 || width <= 0 ? name : middle(name, Math.max(8, Math.floor(name.length * share) - 2));
   }
 
@@ -41,7 +43,8 @@
 
 {#if column === 'name'}
   <span class="hstack">
-    <span class="name medium cut" dir="auto" title={visible(row.name)} data-testid="ident">{fittedName()}</span>
+    <span class="name medium cut" dir="auto" title={queueText(row.name)} data-testid="ident">{fittedName()}</span>
+    {#if queueBadge(row.name)}<span class="library" data-testid="library">{queueBadge(row.name)}</span>{/if}
     {#if row.rule}
       <span class="badge tone-dedup" title={visible(row.rule.text.replaceAll('`', ''))} data-testid="queues.rule">
         <Icon name="rules" size={13} />Rule
@@ -73,7 +76,7 @@
   <!-- The table reuses cells, and an open menu must not pass to another queue. -->
   {#key row.name}<MoreMenu
       testid="queues"
-      label="Actions for queue {visible(row.name)}"
+      label="Actions for queue {queueText(row.name)}"
       actions={QUEUE_ACTIONS}
       {row}
     />{/key}

@@ -4,8 +4,10 @@
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { count, plural, visible } from '../lib/format';
+  import { count, plural } from '../lib/format';
+  import { quotedQueue } from '../lib/libraries.svelte';
   import { ask, followPulse } from '../lib/live.svelte';
+  import { queueLabel } from '../lib/queueId';
   import CleanDialog from './CleanDialog.svelte';
   import LimitsDialog from './LimitsDialog.svelte';
   import { queueAsking } from './queueActions.svelte';
@@ -56,9 +58,9 @@
 
 <ConfirmDialog
   bind:open={isOpen('drain'), close}
-  title={`Drain queue "${name}"`}
+  title={`Drain queue ${quotedQueue(name)}`}
   verb="Drain {plural(planned?.possible ?? 0, 'job')}"
-  typed={name}
+  typed={queueLabel(name)}
   {off}
   {refresh}
   testid="queues.drain.dialog"
@@ -98,7 +100,7 @@
 
 <ConfirmDialog
   bind:open={isOpen('pause'), close}
-  title={`Pause queue "${visible(name)}"`}
+  title={`Pause queue ${quotedQueue(name)}`}
   verb="Pause queue"
   danger={false}
   off={gone}
@@ -111,7 +113,7 @@
 
 <ConfirmDialog
   bind:open={isOpen('resume'), close}
-  title={`Resume queue "${visible(name)}"`}
+  title={`Resume queue ${quotedQueue(name)}`}
   verb="Resume queue"
   danger={false}
   off={gone}
@@ -124,9 +126,9 @@
 
 <ConfirmDialog
   bind:open={isOpen('obliterate'), close}
-  title={`Obliterate queue "${name}"`}
+  title={`Obliterate queue ${quotedQueue(name)}`}
   verb="Obliterate queue ({plural(planned?.possible ?? 0, 'job')})"
-  typed={name}
+  typed={queueLabel(name)}
   {off}
   {refresh}
   testid="queues.obliterate.dialog"
@@ -157,7 +159,7 @@
       </dd>
     </dl>
     {@render note()}
-    <p class="after">Adding a job to <code>{name}</code> recreates the queue.</p>
+    <p class="after">Adding a job to <code>{queueLabel(name)}</code> recreates the queue.</p>
   {:else}<p>{off ?? 'Counting…'}</p>{/if}
 </ConfirmDialog>
 

@@ -1,10 +1,12 @@
 <!-- @component A queue in one line above its jobs: what is wrong with it, its figures and its actions. -->
 <script lang="ts">
   import MoreMenu from '../components/MoreMenu.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import Sparkline from '../components/Sparkline.svelte';
   import { timeSince } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { age, count, plural, visible } from '../lib/format';
+  import { age, count, plural } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { ask, followPulse } from '../lib/live.svelte';
   import QueueDialogs from './QueueDialogs.svelte';
   import { QUEUE_ACTIONS } from './queueActions.svelte';
@@ -24,7 +26,7 @@
 
 {#if row}
   <div class="strip num" data-testid="jobs.queueStrip">
-    <b class="cut" title={visible(row.name)}>{visible(row.name)}</b>
+    <b class="cut"><QueueName id={row.name} /></b>
     <div class="facts chips">
       <StatusBadge {row} />
       {#if row.limits.concurrency !== null}<span class="t2"
@@ -39,7 +41,7 @@
         >{/if}
       <Sparkline at={queues.value?.now ?? 0} added={row.added} ended={row.ended} />
     </div>
-    <MoreMenu testid="queues" label="Actions for queue {visible(row.name)}" actions={ACTIONS} {row} />
+    <MoreMenu testid="queues" label="Actions for queue {queueText(row.name)}" actions={ACTIONS} {row} />
   </div>
 {/if}
 <QueueDialogs />

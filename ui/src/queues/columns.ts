@@ -1,6 +1,7 @@
 // The columns and tabs of the Queues screen.
 import type { QueueRow } from '../bindings/QueueRow';
-import { count, visible } from '../lib/format';
+import { count } from '../lib/format';
+import { queueWidth } from '../lib/libraries.svelte';
 import type { Column } from '../lib/table';
 import { textWidth } from '../lib/textWidth';
 import { isKnown, isRateLimited, lacksWorkers, rateBesideStatus, statusOf } from './status';
@@ -30,7 +31,7 @@ export const COLUMNS: Column<QueueRow>[] = [
     max: 280,
     grow: 1,
     sort: 'name',
-    fit: (row) => textWidth(visible(row.name)) + (row.rule ? RULE_BADGE_PX : 0) + 4,
+    fit: (row) => queueWidth(row.name) + (row.rule ? RULE_BADGE_PX : 0) + 4,
   },
   {
     id: 'note',

@@ -2,7 +2,8 @@
 import type { QueueRow } from '../bindings/QueueRow';
 import { hasScreen } from '../lib/capabilities';
 import { openComposer } from '../lib/composer.svelte';
-import { connectionState, go, term } from '../lib/route.svelte';
+import { queueTerm } from '../lib/libraries.svelte';
+import { connectionState, go } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { isKnown } from './status';
 
@@ -67,14 +68,14 @@ const VIEW: RowAction<QueueRow>[] = [
     label: 'View adds',
     icon: 'adds',
     hidden: () => !hasScreen('adds'),
-    run: (row) => go('adds', { q: term('queue', row.name, '=') }),
+    run: (row) => go('adds', { q: queueTerm(row.name) }),
   },
   {
     id: 'keys',
     label: 'View keys',
     icon: 'keys',
     needs: 'keys',
-    run: (row) => go('keys', { q: term('queue', row.name, '=') }),
+    run: (row) => go('keys', { q: queueTerm(row.name) }),
   },
   { id: 'history', label: 'View history', icon: 'history', run: (row) => go('history', { queue: row.name }) },
   {

@@ -16,9 +16,8 @@
   import ListScreen from '../components/ListScreen.svelte';
   import Moment from '../components/Moment.svelte';
   import OnlyThis from '../components/OnlyThis.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import { connectTo } from '../connections/open.svelte';
-  import ReplayDialog from '../jobs/ReplayDialog.svelte';
   import { supports } from '../lib/capabilities';
   import { brokerNow, minute } from '../lib/clock.svelte';
   import { openComposer } from '../lib/composer.svelte';
@@ -26,10 +25,13 @@
   import { exportAdds } from '../lib/export';
   import { brief, bytes, clock, count, daysOf, momentTitle, visible } from '../lib/format';
   import { ADDS_FIELDS } from '../lib/filter';
+  import { localQueues, queueWidth } from '../lib/libraries.svelte';
   import { listFilter } from '../lib/listFilter';
   import { ask, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
+  import { queueLabel } from '../lib/queueId';
   import { exactlyOf, go, route, setParams } from '../lib/route.svelte';
+  import { connectedSystem } from '../lib/system';
   import type { Column } from '../lib/table';
   import { monoWidth, sentenceWidth, textWidth } from '../lib/textWidth';
   import { CHIPS } from '../lib/words';
@@ -42,17 +44,26 @@
   const timeOf = (row: AddRow, now: number) => clock(row.at, now, settings.times === 'utc', false);
   const COLUMNS: Column<AddRow>[] = [
     { id: 'when', label: 'Time', width: 70, fit: (row) => timeOf(row, brokerNow()).length * 7 },
-    { id: 'client', label: 'Client', width: 60, fit: (row) => textWidth(row.client), max: 170, sparse: true, drop: 4 },
+    {
+      id: 'client',
+      label: 'Client',
+      width: 60,
+      fit: (row) => textWidth(row.client),
+      max: 170,
+      sparse: true,
+      drop: 6,
+      off: true,
+    },
     {
       id: 'queue',
       label: 'Queue',
       width: 64,
-      fit: (row) => textWidth(row.queue),
+      fit: (row) => queueWidth(row.queue),
       max: 150,
       drop: 1,
       cutsOthersTo: 150,
     },
-    { id: 'name', label: 'Job name', width: 76, fit: (row) => textWidth(row.name), max: 150, drop: 6, off: true },
+    { id: 'name', label: 'Job name', width: 76, fit: (row) => textWidth(row.name), max: 150, sparse: true, drop: 4 },
     {
       id: 'key',
       label: 'Key',
@@ -85,6 +96,10 @@
   const hasLog = $derived(supports('addLog'));
   const compact = $derived(settings.density === 'compact');
   const params = $derived(route.place.params);
+  const filteredQueue = $derived.by(() => {
+    const name = queueOf(params.q ?? '');
+    return localQueues.rows.find((row) => queueLabel(row.name) === name)?.name ?? name;
+  });
   const within = $derived(params.within ?? '');
 
   // Repeats are grouped while adds come faster than one can read, unless the user has chosen. The two limits lie apart,
@@ -136,7 +151,7 @@
   label="Adds"
   {pager}
   everyMs={0}
-  columns={COLUMNS.filter(({ id }) => id !== 'client' || !params.open)}
+  columns={COLUMNS.filter(({ id }) => id !== 'name' || !params.open)}
   placeholder="Filter by key or queue"
   icon="adds"
   emptyTitle="No adds yet"
@@ -177,12 +192,16 @@
   entries={!hasLog
     ? []
     : [
-        {
-          id: 'whatif',
-          label: 'Test a rule',
-          icon: 'rules',
-          run: () => go('whatif', { queue: queueOf(params.q ?? '') }),
-        },
+        ...(connectedSystem(filteredQueue) === 'bullmq'
+          ? []
+          : [
+              {
+                id: 'whatif',
+                label: 'Test a rule',
+                icon: 'rules' as const,
+                run: () => go('whatif', { queue: filteredQueue }),
+              },
+            ]),
         { id: 'ndjson', label: 'Export as NDJSON', icon: 'download', run: () => void exported('ndjson') },
         { id: 'csv', label: 'Export as CSV', icon: 'download', run: () => void exported('csv') },
         ...(live.readOnly
@@ -238,7 +257,7 @@
       </div>
     {:else if column === 'what'}<DecisionCell {row} {width} {compact} />
     {:else if column === 'client'}<span class="t3" title={visible(row.client)}>{visible(row.client)}</span>
-    {:else if column === 'queue'}<span class:t3={isOrdinary(row)} title={row.queue}>{row.queue}</span>
+    {:else if column === 'queue'}<span class:t3={isOrdinary(row)}><QueueName id={row.queue} /></span>
     {:else if column === 'name'}<span class:t3={isOrdinary(row)} title={visible(row.name)}>{visible(row.name)}</span>
     {:else if column === 'decision'}<WordMark word={CHIPS[row.chip]} />
     {:else if column === 'job'}{#if row.jobId}<Ident text={row.jobId} id room={width} />{/if}
@@ -264,10 +283,6 @@
     {/if}
     {#if hasLog && !live.readOnly}
       <div class="row-buttons">
-        {#if overview?.redis.addsAt}
-          {@const address = overview.redis.addsAt}
-          <button class="btn primary" type="button" onclick={() => connectTo(address, 'adds')}>Show BullMQ adds</button>
-        {/if}
         <button class="btn" type="button" onclick={() => go('start')}>Get started</button>
         <button
           class="btn"
@@ -285,7 +300,6 @@
     {/if}
   {/snippet}
 </ListScreen>
-<ReplayDialog />
 <ConfirmDialog
   bind:open={clearing}
   title="Clear the add log"

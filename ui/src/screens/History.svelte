@@ -17,9 +17,9 @@
   import { timeRange } from '../lib/calendar';
   import { minute } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { visible } from '../lib/format';
+  import { queueTerm, queueText } from '../lib/libraries.svelte';
   import { ask, followPulse, live } from '../lib/live.svelte';
-  import { go, route, setParams, term } from '../lib/route.svelte';
+  import { go, route, setParams } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
 
   /** The shortest time between reloads. A reload sends commands to a remote server, so it is rarer there. */
@@ -40,7 +40,7 @@
   const queues = $derived(
     [...new Set(['', ...(view?.queues ?? []), queue])].map((value) => ({
       value,
-      label: value ? `Queue: ${visible(value)}` : 'All queues',
+      label: value ? `Queue: ${queueText(value)}` : 'All queues',
     })),
   );
 
@@ -107,7 +107,7 @@
     </Banner>
   {/if}
   {#if selected && view}
-    {@const adds = `${queue && term('queue', queue, '=')} ${rangeFilter('added', selected)}`.trim()}
+    {@const adds = `${queue && queueTerm(queue)} ${rangeFilter('added', selected)}`.trim()}
     <div class="bar selection" role="group" aria-label="Selected range">
       <span class="t2">Selected</span>
       <b class="num grow" data-testid="history.chosen">

@@ -12,6 +12,7 @@
   import ListScreen from '../components/ListScreen.svelte';
   import Moment from '../components/Moment.svelte';
   import OnlyThis from '../components/OnlyThis.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
   import Unknown from '../components/Unknown.svelte';
   import Sentence from '../components/Sentence.svelte';
@@ -21,13 +22,14 @@
   import JobDetails from '../jobs/JobDetails.svelte';
   import LeaseLeft from '../jobs/LeaseLeft.svelte';
   import MatchText from '../jobs/MatchText.svelte';
-  import ReplayDialog from '../jobs/ReplayDialog.svelte';
   import { supports } from '../lib/capabilities';
   import { bytes, capitalized, plural, shortId, visible } from '../lib/format';
   import { JOBS_FIELDS } from '../lib/filter';
+  import { queueText, queueWidth } from '../lib/libraries.svelte';
   import { listFilter } from '../lib/listFilter';
   import { ask, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
+  import { queueLabel } from '../lib/queueId';
   import { exactlyOf, plainId, route, setParams } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
   import { lineCount, monoWidth, textWidth } from '../lib/textWidth';
@@ -43,7 +45,7 @@
     queue: {
       label: 'Queue',
       width: 64,
-      fit: (row) => textWidth(row.queue),
+      fit: (row) => queueWidth(row.queue),
       max: 150,
       grow: 0.4,
       drop: 3,
@@ -259,11 +261,11 @@
       <button
         class="btn"
         type="button"
-        title="Show all queues, not only {queue}"
+        title="Show all queues, not only {queueText(queue)}"
         data-testid="jobs.queue"
         onclick={() => setParams({ queue: '' })}
       >
-        Queue <code class="cut name">{queue}</code>
+        Queue <code class="cut name">{queueLabel(queue)}</code>
         <Icon name="close" size={12} />
       </button>
     {/if}
@@ -272,7 +274,7 @@
   {#snippet cell(row, column, width)}
     {#if column === 'id'}<Ident text={row.id} id room={width} strong />
     {:else if column === 'name'}<span title={visible(row.name)}>{visible(row.name)}</span>
-    {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
+    {:else if column === 'queue'}<span class="t2"><QueueName id={row.queue} /></span>
     {:else if column === 'state'}<WordMark
         word={{ ...STATES[row.state], text: capitalized(STATES[row.state].text) }}
         quiet={row.state !== 'failed'}
@@ -336,7 +338,6 @@
     <JobDetails id={open} onclose={close} />
   {/snippet}
 </ListScreen>
-<ReplayDialog />
 <JobBulkDialog ondone={() => (clearSelection += 1)} />
 
 <style>

@@ -8,6 +8,7 @@
   import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import ListScreen from '../components/ListScreen.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import StuckKeys from '../components/StuckKeys.svelte';
   import Moment from '../components/Moment.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
@@ -21,13 +22,14 @@
   import { openComposer } from '../lib/composer.svelte';
   import { capitalized, count, visible } from '../lib/format';
   import { KEYS_FIELDS } from '../lib/filter';
+  import { queueWidth } from '../lib/libraries.svelte';
   import { listFilter } from '../lib/listFilter';
   import { ask, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
   import { here } from '../lib/places.svelte';
   import { go, route } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
-  import { lineCount, monoWidth, plainText, sentenceWidth, textWidth } from '../lib/textWidth';
+  import { lineCount, monoWidth, plainText, sentenceWidth } from '../lib/textWidth';
   import { CHIPS, strategyName } from '../lib/words';
   import QueueDialogs from '../queues/QueueDialogs.svelte';
 
@@ -52,7 +54,7 @@
       id: 'queue',
       label: 'Queue',
       width: 68,
-      fit: (row) => textWidth(row.queue),
+      fit: (row) => queueWidth(row.queue),
       max: 150,
       grow: 0.3,
       sort: 'queue',
@@ -200,7 +202,7 @@
         <Ident text={keyText(row)} room={width - (isTagged(row) ? TAG_PX : 0)} strong />
         {#if isTagged(row)}<span class="sub">job ID</span>{/if}
       </span>
-    {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
+    {:else if column === 'queue'}<span class="t2"><QueueName id={row.queue} /></span>
     {:else if column === 'left'}
       {#if ended}<!-- The owner's cell says why. -->
       {:else if isRetained(row) && !row.stuck}<span class="hstack t3"><Icon name="stateGone" size={16} />Never</span>
@@ -245,6 +247,7 @@
     {:else if chip === 'jobIds'}
       <p>
         An ID appears here when a job is added with <code>jobId</code> and remains until the job finishes.
+        {#if live.overview?.redis.queues}A BullMQ job ID appears once its finished job has blocked an add.{/if}
       </p>
     {:else if route.place.at}
       <p>{live.overview?.place?.pass.text ?? 'Scanning for keys…'}</p>

@@ -14,8 +14,10 @@
   import { supports } from '../lib/capabilities';
   import { ColumnChoice } from '../lib/columns.svelte';
   import { Detail } from '../lib/detail.svelte';
+  import { queueText } from '../lib/libraries.svelte';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { incompleteNote } from '../lib/places.svelte';
+  import { queueLabel } from '../lib/queueId';
   import { go, route, setParams } from '../lib/route.svelte';
   import { rowHeight } from '../lib/settings.svelte';
   import { COLUMNS, DETAIL_COLUMNS, isCount, TABS, totalOf } from '../queues/columns';
@@ -40,7 +42,7 @@
   const sort = $derived(params.sort ?? 'name');
   const reverse = $derived(params.rev === '1');
   const all = $derived(queues.value?.rows ?? []);
-  const named = $derived(all.filter((row) => row.name.toLowerCase().includes(filter)));
+  const named = $derived(all.filter((row) => queueText(row.name).toLowerCase().includes(filter)));
   const rows = $derived.by(() => {
     if (!pinned?.length) return ordered(named.filter((row) => tab?.matches(row) ?? true));
     const byName = new Map(all.map((row) => [row.name, row]));
@@ -110,7 +112,7 @@
       rowHeight={rowHeight() + EXTRA_HEIGHT}
       rowKey={(row) => row.name}
       rowAttrs={(row) => ({ 'data-queue': row.name, 'data-state': stateOf(row) })}
-      nameOf={(row) => `queue ${row.name}`}
+      nameOf={(row) => `queue ${queueText(row.name)}`}
       actions={QUEUE_ACTIONS}
       {choice}
       ready={queues.value !== null}
@@ -119,7 +121,7 @@
       {reverse}
       onsort={toggleSort}
       onopen={(row) => go('jobs', { queue: row.name })}
-      oncopy={(row) => void copyText(row.name, 'the queue name')}
+      oncopy={(row) => void copyText(queueLabel(row.name), 'the queue name')}
       onhold={(now) => (pinned = now === 'pointing' || now === 'choosing' ? rows.map(({ name }) => name) : null)}
     >
       {#snippet cell(row, column, width)}

@@ -163,8 +163,8 @@
     <div class="under" data-testid="whatif.empty">
       <EmptyState icon="rules" title={ruled.length > 0 ? 'No adds to test a rule on' : 'No rules'}>
         <p>
-          Rules deduplicate jobs without changes to your code. Add some jobs, then test a rule on them before you
-          enforce it.
+          Rules deduplicate bunqueue jobs without changes to your code. Add some jobs, then test a rule on them before
+          you enforce it.
         </p>
         <button class="btn" type="button" onclick={() => go('start')}>See how to add jobs</button>
       </EmptyState>

@@ -13,15 +13,19 @@
   import ListMenu from '../components/ListMenu.svelte';
   import Moment from '../components/Moment.svelte';
   import MoreMenu from '../components/MoreMenu.svelte';
+  import QueueName from '../components/QueueName.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import Unknown from '../components/Unknown.svelte';
   import { copyText } from '../lib/actions';
   import { supports } from '../lib/capabilities';
   import { timeUntil } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import { count, momentTitle, timeLeft, visible } from '../lib/format';
+  import { queueWidth } from '../lib/libraries.svelte';
   import { ask, followPulse, live, renewalPause } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
-  import { go, route, setParams } from '../lib/route.svelte';
+  import { isBullMq } from '../lib/queueId';
+  import { go, joinKey, route, setParams } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import type { Column } from '../lib/table';
   import { monoWidth, textWidth } from '../lib/textWidth';
@@ -30,7 +34,7 @@
   const SORTS: SchedulesSort[] = ['name', 'queue', 'next', 'executions'];
   const COLUMNS: Column<ScheduleRow>[] = [
     { id: 'name', label: 'Schedule', width: 140, grow: 1, max: 180, fit: (row) => monoWidth(row.name), sort: 'name' },
-    { id: 'queue', label: 'Queue', width: 90, max: 110, fit: (row) => textWidth(row.queue), sort: 'queue', drop: 2 },
+    { id: 'queue', label: 'Queue', width: 90, max: 150, fit: (row) => queueWidth(row.queue), sort: 'queue', drop: 2 },
     {
       id: 'when',
       label: 'Frequency',
@@ -74,6 +78,7 @@
       label: 'Run now…',
       icon: 'live',
       key: 'R',
+      hidden: (row) => isBullMq(row.queue),
       changes: true,
       run: (row) => ask1('run', row),
     },
@@ -168,7 +173,7 @@
       {columns}
       rows={pager.rows}
       total={view?.total ?? 0}
-      rowKey={(row) => row.name}
+      rowKey={(row) => joinKey(row.queue, row.name)}
       rowAttrs={(row) => ({
         'data-schedule': row.name,
         'data-queue': row.queue,
@@ -191,7 +196,7 @@
     >
       {#snippet cell(row, column, room)}
         {#if column === 'name'}<Ident text={row.name} {room} strong />
-        {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
+        {:else if column === 'queue'}<span class="t2"><QueueName id={row.queue} /></span>
         {:else if column === 'when'}
           <div class="cut" title={row.words}>{row.words}</div>
           {#if row.pattern}
@@ -208,6 +213,7 @@
                 ? `Run limit reached. The schedule will be deleted: ${momentTitle(row.nextRun)}`
                 : momentTitle(row.nextRun))}>{nextRun(row)}</span
           >
+        {:else if column === 'executions' && !supports('scheduleRuns', row.queue)}<Unknown />
         {:else if column === 'executions'}<span class="num" class:t3={row.executions === 0}
             >{count(row.executions)}{row.limit === null ? '' : ` of ${count(row.limit)}`}</span
           >

@@ -1,10 +1,9 @@
-<!-- @component The first screen: a demo of deduplication, a first program, and the ways to use BullMQ. -->
+<!-- @component The first screen: a demo of deduplication, a first program, and the way to connect to a server. -->
 <script lang="ts">
   import { live } from '../lib/live.svelte';
   import { places } from '../lib/places.svelte';
   import ConnectCard from '../start/ConnectCard.svelte';
   import DemoCard from '../start/DemoCard.svelte';
-  import RedisCard from '../start/RedisCard.svelte';
   import SnippetCard from '../start/SnippetCard.svelte';
 </script>
 
@@ -15,7 +14,7 @@
     {#if live.overview}
       <div class="ways" class:both={places.allowed}>
         <SnippetCard overview={live.overview} />
-        {#if places.allowed}<div class="ways"><RedisCard port={live.overview.redis} /><ConnectCard /></div>{/if}
+        {#if places.allowed}<ConnectCard />{/if}
       </div>
     {/if}
   </div>

@@ -7,6 +7,7 @@
   import { plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { readDataId } from './changeSetting';
+  import { databaseContents } from './contents';
   import SettingRow from './SettingRow.svelte';
   import SettingsGroup from './SettingsGroup.svelte';
   import TaskReport from './TaskReport.svelte';
@@ -69,7 +70,7 @@
   <dl class="facts-list">
     <dt>To be deleted:</dt>
     <dd>
-      {queues} with {jobs}, their payloads and results, and {plural(counts.keys, 'key')}. Active jobs are also deleted,
+      {databaseContents()}, their payloads and results, and {plural(counts.keys, 'key')}. Active jobs are also deleted,
       and their workers' acknowledgments will be rejected.
     </dd>
     <dt>Not deleted:</dt>
@@ -86,6 +87,9 @@
   run={reset}
 >
   <p>
+    The broker has {databaseContents()}.
+  </p>
+  <p class="gap">
     {#if isInMemory}
       Permanently deletes all jobs, keys, queues, rules, schedules, webhooks and the add log. The clock returns to real
       time. Clients stay connected.

@@ -5,6 +5,7 @@
   import { toasts } from '../lib/toasts.svelte';
   import { theHost, type Shell } from '../platform';
   import ChangeDialog from './ChangeDialog.svelte';
+  import { databaseContents } from './contents';
   import { choosePath, FILE_TASKS, unquoted, type FileTask } from './fileTasks';
 
   interface Props {
@@ -64,6 +65,7 @@
   <p class="t2">
     {spec.description}
     {#if spec.restarts}
+      The current database has {databaseContents()}.
       {plural(live.overview?.counts.clients ?? 0, 'connected client')} will have to reconnect, and the add log will be cleared.
     {/if}
   </p>

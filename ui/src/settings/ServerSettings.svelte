@@ -31,6 +31,7 @@
   const SETTING_NAMES: Record<string, string> = {
     host: 'address',
     http: 'HTTP API',
+    redisPort: 'extra Redis port',
     authTokens: 'tokens',
     dataFile: 'database',
     dedupWindow: 'key release',
@@ -72,6 +73,22 @@
       <PortChoice port={overview.broker.port} suggestion={overview.broker.suggestion} />
     </div>
   {/if}
+  <SettingRow
+    label="Extra Redis port"
+    description={overview.redis.shared
+      ? 'BullMQ and Bull can also use the address above.'
+      : 'BullMQ and Bull cannot use the address above.'}
+  >
+    {#if overview.redis.port !== null}<code class="t2" data-testid="settings.redis.port">{overview.redis.port}</code
+      >{/if}
+    <Switch
+      label="Extra Redis port"
+      testid="settings.redis"
+      checked={overview.redis.port !== null}
+      disabled={!live.canAct}
+      onchange={(on) => change({ setting: 'redisPort', on })}
+    />
+  </SettingRow>
   <SettingRow label="HTTP API and web UI">
     {#snippet description()}
       {#if view.httpUrl === null}<span data-testid="settings.http.closed">Off</span>
@@ -103,7 +120,7 @@
   >
     {#if !live.readOnly}{@render opener('tokens', 'Manage', 'tokens')}{/if}
   </SettingRow>
-  <SettingRow label="Webhooks" description="Send job events and alerts to a URL.">
+  <SettingRow label="Webhooks" description="Send bunqueue job events and alerts to a URL.">
     {@render opener('webhooks', live.readOnly ? 'View' : 'Manage', 'webhooks')}
   </SettingRow>
   <SettingRow label="When to release keys that have a TTL" testid="settings.dedupWindow">

@@ -2,7 +2,7 @@
 import type { Endpoint } from '../lib/endpoint';
 
 export interface Snippet {
-  id: 'typescript' | 'python' | 'rust' | 'node' | 'http';
+  id: 'bullmq' | 'typescript' | 'python' | 'rust' | 'node' | 'http';
   label: string;
   language: 'typescript' | 'python' | 'rust' | 'shell';
   /** The command that installs the client library, if the program needs one. */
@@ -20,10 +20,27 @@ export const CA_FILE = 'ca.pem';
 /** Returns the programs for a broker. The last two need the HTTP API. */
 export function snippets(endpoint: Endpoint): Snippet[] {
   const http = endpoint.httpUrl === null ? [] : [node(endpoint), curl(endpoint)];
-  return [bun(endpoint), python(endpoint), rust(endpoint), ...http];
+  return [...bullmq(endpoint), bun(endpoint), python(endpoint), rust(endpoint), ...http];
 }
 
 const when = (condition: boolean, text: string): string => (condition ? text : '');
+
+function bullmq({ redis, needsToken }: Endpoint): Snippet[] {
+  if (!redis) return [];
+  const password = when(needsToken, `, password: process.env.${TOKEN_VARIABLE}`);
+  const code = `import { Queue } from 'bullmq';
+
+const connection = { host: '${redis.host}', port: ${redis.port}${password} };
+const queue = new Queue('emails', { connection });
+const once = { deduplication: { id: 'user-42', ttl: 60_000 } };
+await queue.add('welcome', { user: 42 }, once); // created
+await queue.add('welcome', { user: 42 }, once); // deduplicated
+await queue.close();`;
+  const setup = 'Save this as add.mjs, and install:';
+  return [
+    { id: 'bullmq', label: 'BullMQ', language: 'typescript', install: 'npm install bullmq ioredis', setup, code },
+  ];
+}
 
 function bun({ host, port, needsToken, needsTls }: Endpoint): Snippet {
   const security =

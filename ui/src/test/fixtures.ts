@@ -36,7 +36,7 @@ export function overview(over: Partial<Overview> = {}): Overview {
     host: '127.0.0.1',
     port: 6789,
     httpUrl: 'http://127.0.0.1:6790',
-    redis: { connections: [], clients: 0, addsAt: null, warning: null },
+    redis: { shared: true, port: null, queues: 0, jobs: 0, addOptions: [], warning: null },
     dataFile: '~/.local/share/onceover/onceover.db',
     dataBytes: 3_250_585,
     storageTrouble: null,

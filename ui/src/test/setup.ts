@@ -53,11 +53,11 @@ afterEach(async () => {
   const { live } = await import('../lib/live.svelte');
   const { composer } = await import('../lib/composer.svelte');
   const { places } = await import('../lib/places.svelte');
-  const { LOCAL, replaceTarget } = await import('../lib/route.svelte');
+  const { LOCAL, redirect, route } = await import('../lib/route.svelte');
   const { toasts } = await import('../lib/toasts.svelte');
   for (const toast of [...toasts.list]) toasts.close(toast.id);
   // Switching connections closes every dialog that belongs to one.
-  ['redis://other', LOCAL].forEach((target) => replaceTarget(target));
+  ['redis://other', LOCAL].forEach((at) => redirect({ ...route.place, at }));
   [live, composer].forEach(reset);
   Object.assign(places, { saved: [], allowed: false, loaded: false });
   history.replaceState(null, '', '/');

@@ -125,6 +125,11 @@ impl Settings {
         self.0.read_only.load(Ordering::Relaxed)
     }
 
+    /// Returns whether `--read-only` or a read-only link imposes read-only mode. Only then are other servers out of reach.
+    pub(crate) fn is_locked(&self) -> bool {
+        self.0.locked
+    }
+
     /// Returns a copy of the settings to use at the next start.
     #[must_use]
     pub fn saved(&self) -> SavedSettings {
@@ -193,7 +198,7 @@ pub async fn change(server: &LocalServer, settings: &Settings, change: SettingCh
         SettingChange::Tokens { tokens } => set_tokens(broker, settings, redis, tokens).await,
         SettingChange::Data { data } => open_data(broker, settings, data).await?,
         SettingChange::Empty { data_id } => match broker.lock_data(data_id.as_deref()).await {
-            Ok(_exclusive) => clear_workspace(broker).await?,
+            Ok(_exclusive) => Box::pin(clear_workspace(server)).await?,
             Err(error) => database_result(Err(error)),
         },
         SettingChange::BackUp { path } => {
@@ -347,12 +352,19 @@ async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice)
 }
 
 /// Deletes all queues with their jobs and keys.
-async fn clear_workspace(broker: &BrokerHandle) -> Result<ActionResult, ApiError> {
+async fn clear_workspace(server: &LocalServer) -> Result<ActionResult, ApiError> {
+    let (broker, mut number) = (server.broker(), 0);
+    server.invalidate();
+    for connection in server.databases().await?.into_values() {
+        let erased = connection.erase_queues().await;
+        server.invalidate();
+        number += erased?;
+    }
     let names = |core: &onceover_broker::CoreView<'_>| {
         core.engine.queues().into_iter().map(|queue| queue.name).collect::<Vec<_>>()
     };
     let queues = read_core(broker, names).await?;
-    let number = queues.len() as u64;
+    number += queues.len() as u64;
     for queue in queues {
         let _ = execute(broker, Command::Chunked(ChunkedCommand::Obliterate { queue })).await?;
     }

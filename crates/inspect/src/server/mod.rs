@@ -190,6 +190,7 @@ impl LocalServer {
         RedisPortView {
             shared: self.broker().redis_address().is_some(),
             port: status.extra_address.map(|address| address.port()),
+            add_options: onceover_inspect_remote::ADD_OPTIONS.map(str::to_owned).to_vec(),
             warning: combine::join_notes(warnings),
             ..RedisPortView::default()
         }

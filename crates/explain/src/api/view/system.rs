@@ -70,6 +70,9 @@ pub struct RedisPortView {
     /// The number of BullMQ and Bull queues, and of their jobs. The overview's `counts` include them.
     pub queues: u64,
     pub jobs: u64,
+    /// The fields of a `NewAdd` that those queues accept as options.
+    #[serde(default)]
+    pub add_options: Vec<String>,
     /// Why those queues cannot be read or the port could not be opened, and which unsupported commands clients have sent.
     pub warning: Option<String>,
 }
