@@ -106,7 +106,7 @@ EXTENDED = [
     Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers",
           files("attach", "bunqueue broker_reads import move import_values import_flows import_repeat")),
     Stage("move", "A move applies only its plan, overwrites nothing and removes only what the server has stored",
-          files("attach", "move_safety move_plan")),
+          [*files("attach", "move_safety move_plan"), "redis_server/test_front_ends.py::test_move_names_the_queues_that_stay"]),
     Stage("linux", "Process metrics, /dev/full, and commands that find an ephemeral broker by its abstract socket", [
         "http/test_metrics.py::test_dashboard", "http/test_rest.py::test_memory", "http/test_ephemeral.py::test_maintenance",
         "cli/test_terminal.py::test_write_errors", "redis_server/test_one_address.py::test_the_redis_server_starts_with_its_first_client",

@@ -52,6 +52,8 @@ const ACTIONS = {
   },
   /** Deletes a job's hash, as an eviction does. */
   lose: async (queue, { id }) => void (await queue.client.del(queue.toKey(id))),
+  /** Calls any method of the queue. */
+  call: async (queue, { method, args = [] }) => void (await queue[method](...args)),
   pause: queue => queue.pause(),
   resume: queue => queue.resume(),
   clean: (queue, { grace = 0, state }) => queue.clean(grace, state),

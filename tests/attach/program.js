@@ -94,6 +94,8 @@ const ACTIONS = {
   trimEvents: async queue => void (await redis.xtrim(queue.toKey('events'), 'MAXLEN', 0)),
   /** Deletes a job's hash, as an eviction does. */
   lose: async (queue, { id }) => void (await redis.del(queue.toKey(id))),
+  /** Calls any method of the queue. */
+  call: async (queue, { method, args = [] }) => void (await queue[method](...args)),
   pause: queue => queue.pause(),
   resume: queue => queue.resume(),
   /** Like `send`, but returns null if the library throws. */

@@ -28,13 +28,13 @@ def open_replay(stage, redis):
     stage.click("jobs.row")
     stage.see("jobs.answer")
     stage.at("jobs.drawer").get_by_role("button", name="More actions").click()
-    stage.page.get_by_role("menuitem", name="Edit and replay").click()
-    expect(stage.at("jobs.replay.dialog")).to_contain_text("will be deduplicated")
+    stage.page.get_by_role("menuitem", name="Replay…").click()
+    expect(stage.at("composer")).to_contain_text("will be deduplicated")
 
 
 def write_payload(stage, text):
     """`fill` selects the old text in the DOM, and the editor can reset that selection when it gets the focus."""
-    stage.at("jobs.replay.data").get_by_role("textbox").press("ControlOrMeta+a")
+    stage.at("composer.data").get_by_role("textbox").press("ControlOrMeta+a")
     stage.page.keyboard.insert_text(text)
 
 
@@ -53,14 +53,15 @@ def test_a_replay_that_was_shown_as_a_duplicate_creates_no_job(stage, redis, cal
     call("send", options=KEY)
     open_replay(stage, redis)
     call("release", key="order-42")
-    stage.click("jobs.replay.dialog.confirm")
-    expect(stage.at("jobs.replay.prediction")).to_contain_text(re.compile(r"Nothing was added.*This add will create a job", re.S))
+    stage.click("composer.send")
+    stage.click("allow.confirm")
+    expect(stage.at("composer.ifSent")).to_contain_text(re.compile(r"Nothing was added.*This add will create a job", re.S))
     expect(stage.at("replay.release")).to_have_count(0)
     # The second click of a double click.
-    stage.at("jobs.replay.dialog.confirm").dispatch_event("click", {"detail": 2})
+    stage.at("composer.send").dispatch_event("click", {"detail": 2})
     stage.settle()
     same(redis("LLEN", "bull:mail:wait"), 1)
-    stage.click("jobs.replay.dialog.confirm")
+    stage.click("composer.send")
     expect(stage.at("jobs.row")).to_have_count(2)
 
 
@@ -68,14 +69,14 @@ def test_an_invalid_payload_stays_in_the_dialog_and_releases_no_key(stage, redis
     call("send", options=KEY)
     open_replay(stage, redis)
     write_payload(stage, '{"to": "ann",}')
-    expect(stage.at("jobs.replay.invalid")).to_contain_text("The payload is not valid JSON")
-    expect(stage.at("jobs.replay.dialog.confirm")).to_have_attribute("aria-disabled", "true")
+    expect(stage.at("composer.problem")).to_contain_text("The payload is not valid JSON")
+    expect(stage.at("composer.send")).to_have_attribute("aria-disabled", "true")
     expect(stage.at("replay.release")).to_have_count(0)
     write_payload(stage, '{"to": "ann"}')
     stage.click("replay.release")
     stage.click("keys.release.confirm")
     expect(stage.at("jobs.row")).to_have_count(2)
-    expect(stage.at("jobs.replay.dialog")).to_have_count(0)
+    expect(stage.at("composer")).to_have_count(0)
     same(json.loads(redis("HGET", "bull:mail:2", "data")), {"to": "ann"})
 
 
@@ -86,17 +87,17 @@ def test_a_refused_replay_keeps_its_payload_and_can_be_sent_again(stage, redis, 
     write_payload(stage, '{"to": "ann"}')
     # Redis now refuses adds, but still releases keys.
     redis("CONFIG", "SET", "maxmemory", 1)
-    for testid in ("replay.release", "keys.release.confirm") if releases else ("jobs.replay.dialog.confirm",):
+    for testid in ("replay.release", "keys.release.confirm") if releases else ("composer.send", "allow.confirm"):
         stage.click(testid)
-    expect(stage.at("jobs.replay.dialog.error")).to_contain_text("memory")
+    expect(stage.at("composer.error")).to_contain_text("memory")
     expect(stage.at("keys.release.dialog")).to_have_count(0)
     expect(stage.at("toast")).to_have_count(0)
-    expect(stage.at("jobs.replay.prediction")).to_contain_text("will create a job" if releases else "will be deduplicated")
+    expect(stage.at("composer.ifSent")).to_contain_text("will create a job" if releases else "will be deduplicated")
     redis("CONFIG", "SET", "maxmemory", 0)
-    expect(stage.at("jobs.replay.dialog.confirm")).to_have_attribute("aria-disabled", "false")
-    stage.click("jobs.replay.dialog.confirm")
+    expect(stage.at("composer.send")).to_have_attribute("aria-disabled", "false")
+    stage.click("composer.send")
     expect(stage.at("toast", kind="done")).to_be_visible()
-    expect(stage.at("jobs.replay.dialog")).to_have_count(0)
+    expect(stage.at("composer")).to_have_count(0)
     payloads = [json.loads(redis("HGET", f"bull:mail:{job}", "data")) for job in redis("LRANGE", "bull:mail:wait", 0, -1)]
     same(payloads, [{"to": "ann"}] * releases + [{"order": 42}])
 
@@ -105,10 +106,8 @@ def test_a_replay_says_that_its_job_was_removed(stage, redis, call):
     job = call("send", options=KEY)
     open_replay(stage, redis)
     call("remove", id=job)
-    stage.click("jobs.replay.dialog.confirm")
-    expect(stage.at("jobs.replay.warning")).to_contain_text("no longer exists")
-    expect(stage.at("jobs.replay.prediction")).to_have_count(0)
-    expect(stage.at("jobs.replay.dialog.confirm")).to_have_attribute("aria-disabled", "true")
+    stage.click("replay.release")
+    expect(stage.at("composer.error")).to_contain_text("Job not found")
     same(redis("LLEN", "bull:mail:wait"), 0)
 
 
@@ -135,9 +134,29 @@ def test_an_add_is_checked_again_after_changes_are_allowed(stage, redis, call):
 def test_a_replay_is_deduplicated_by_its_job_id_as_predicted(stage, redis, bullmq, library, job_id, note_bytes):
     bullmq.ask("send", library, "bull", "mail", options={"jobId": job_id, "note": "x" * note_bytes})
     open_replay(stage, redis)
-    stage.click("jobs.replay.dialog.confirm")
+    stage.click("composer.send")
+    stage.click("allow.confirm")
     expect(stage.at("toast", kind="done")).to_contain_text("Deduplicated")
     same(redis("LLEN", "bull:mail:wait"), 1)
+
+
+@pytest.mark.parametrize(("library", "is_full"), [("bullmq5", False), ("bull4", False), ("bullmq6", True)])
+def test_a_job_is_replayed_after_its_own_removal(stage, redis, bullmq, library, is_full):
+    bullmq.ask("send", library, "bull", "mail", options={"jobId": "invoice-7", "attempts": 7})
+    open_replay(stage, redis)
+    write_payload(stage, '{"to": "ann"}')
+    stage.click("replay.remove")
+    stage.see("jobs.remove.dialog")
+    redis("CONFIG", "SET", "maxmemory", int(is_full))
+    stage.click("jobs.remove.confirm")
+    if is_full:
+        expect(stage.at("composer.error")).to_contain_text("memory")
+        expect(stage.at("composer.ifSent")).to_contain_text("will create a job")
+        redis("CONFIG", "SET", "maxmemory", 0)
+        stage.click("composer.send")
+    expect(stage.at("composer")).to_have_count(0)
+    data, options = map(json.loads, redis("HMGET", "bull:mail:invoice-7", "data", "opts"))
+    same((data, options["attempts"]), ({"to": "ann"}, 7))
 
 
 def test_names_from_redis_cli_lead_to_their_key(stage, redis, call):
@@ -228,7 +247,7 @@ def test_a_duplicate_is_not_replayed_under_the_name_of_another_job(stage, redis,
     stage.click("adds.row", decision="existing.key")
     stage.at("adds.drawer").get_by_role("button", name="More actions").click()
     stage.click("adds.unavailable")
-    expect(stage.at("adds.unavailable.remoteReplay")).to_contain_text("the job has another name")
+    expect(stage.at("adds.unavailable.replay")).to_contain_text("the job has another name")
 
 
 def test_a_key_in_a_paused_queue_suggests_resuming(stage, redis, call):

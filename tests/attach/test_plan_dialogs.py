@@ -41,12 +41,26 @@ def test_edited_replay_names_the_job_that_a_rule_replaces(stage):
         stage.click("jobs.row", id=f"docs/{replayed}")
         stage.see("jobs.answer")
         stage.at("jobs.drawer").get_by_role("button", name="More actions").click()
-        stage.page.get_by_role("menuitem", name="Edit and replay").click()
-        stage.see("jobs.replay.warning")
-        stage.at("jobs.replay.data").get_by_role("textbox").fill('{"id": 2}')
-        stage.click("jobs.replay.dialog.confirm")
-        expect(stage.at("jobs.replay.warning")).to_contain_text(other[-6:])
+        stage.page.get_by_role("menuitem", name="Replay…").click()
+        stage.see("replay.warning")
+        stage.at("composer.data").get_by_role("textbox").fill('{"id": 2}')
+        stage.click("composer.send")
+        stage.click("allow.confirm")
+        expect(stage.at("replay.warning")).to_contain_text(other[-6:])
         same(wire.call("GetState", id=other)["state"], "waiting")
-        stage.click("jobs.replay.dialog.confirm")
-        expect(stage.at("jobs.replay.dialog")).to_have_count(0)
+        stage.click("composer.send")
+        expect(stage.at("composer")).to_have_count(0)
         same(wire.call("GetState", id=other)["state"], "unknown")
+
+
+def test_a_job_on_a_remote_broker_is_replayed_after_its_own_removal(stage):
+    with Broker() as remote, remote.connect() as wire:
+        wire.call("PUSH", queue="docs", name="save", data={"id": 1}, jobId="doc-1", maxAttempts=7)
+        before = wire.call("GetJob", id="doc-1")["job"]
+        connect(stage, f"bunqueue://127.0.0.1:{remote.port}")
+        stage.see("keys.table")
+        for testid in ("nav.jobs", "jobs.row", "jobs.actions", "jobs.replay", "replay.remove", "jobs.remove.confirm"):
+            stage.click(testid)
+        expect(stage.at("composer")).to_have_count(0)
+        job = wire.call("GetJob", id="doc-1")["job"]
+        same((job["data"], job["maxAttempts"], job["createdAt"] > before["createdAt"]), (before["data"], 7, True))

@@ -109,7 +109,7 @@ def test_replayed(page):
     seq = newest(page, "queue:runs")["seq"]
     page.at("adds.row", seq=seq).click()
     open_with(page, "Shift+R")
-    expect(page.page.get_by_role("heading", name="Edit and replay")).to_be_visible()
+    expect(page.page.get_by_role("heading", name="Replay add")).to_be_visible()
     page.at("composer.times").fill("1000")
     page.at("composer.connections").fill("16")
     page.at("composer.send").click()
@@ -124,11 +124,16 @@ def test_replayed(page):
 
 @pytest.mark.parametrize("width, height", [(1280, 800), (960, 600)], ids=["1280x800", "960x600"])
 def test_send_button_stays_in_place(page, width, height):
-    """the Replay button does not move when the payload, a short or long prediction, or an error arrives"""
+    """the primary button keeps its corner when the payload, a short or long prediction, or an error arrives"""
     page.page.set_viewport_size({"width": width, "height": height})
     page.add("mail", "user-42")
     page.at("adds.row").click()
-    send, prediction = page.at("composer.send"), page.at("composer.ifSent")
+    send, prediction = page.at("composer").locator(".primary"), page.at("composer.ifSent")
+
+    def corner():
+        found = send.bounding_box()
+        return round(found["x"] + found["width"]), found["y"]
+
     with requests_held(page.page, "dryRun") as predictions:
         with requests_held(page.page, "addData"):
             page.at("adds.replay").click()
@@ -136,15 +141,15 @@ def test_send_button_stays_in_place(page, width, height):
             until("the first prediction is requested", predictions.take).abort()
             expect(page.at("composer.untouched")).to_be_visible()
             expect(prediction).to_contain_text("Checking…")
-            box = send.bounding_box()
+            box = corner()
         expect(page.at("composer.data").get_by_test_id("editor")).to_be_visible()
-        same(send.bounding_box(), box)
+        same(corner(), box)
 
         route = until("a prediction is requested", predictions.take)
         real = page.broker.rpc(route.request.post_data_json)
         route.fulfill(json=real)
         expect(prediction).to_contain_text("This add will be deduplicated.")
-        same(send.bounding_box(), box)
+        same(corner(), box)
 
         for status, response, text in (
             (200, {**real, "notes": ["A long note. " * 100]}, "A long note."),
@@ -152,7 +157,7 @@ def test_send_button_stays_in_place(page, width, height):
         ):
             until("the prediction is refreshed", predictions.take).fulfill(status=status, json=response)
             expect(prediction).to_contain_text(text)
-            same(send.bounding_box(), box)
+            same(corner(), box)
     expect(send).to_be_in_viewport(ratio=1)
 
 
@@ -185,8 +190,7 @@ def test_large(page):
     page.at("adds.data.copy").click()
     until("the whole is copied", lambda: page.page.evaluate("async () => (await navigator.clipboard.readText()).length") > 9_000_000)
     same(json.loads(page.page.evaluate("() => navigator.clipboard.readText()")), data)
-    page.at("adds.actions").click()
-    page.at("adds.edit").click()
+    page.at("adds.replay").click()
     page.at("composer.takeData").click()
     editor = page.at("composer.data").get_by_test_id("editor")
     expect(editor).to_be_visible()

@@ -145,7 +145,9 @@ def test_adds(keys):
     keys.at("adds.table")
     before = keys.stage.broker.rpc({"type": "overview"})["counts"]["adds"]
     keys.press("r")
-    keys.at("composer.send")
+    keys.at("replay.release")
+    keys.press("Enter")
+    keys.at("keys.release.confirm")
     same(keys.stage.broker.rpc({"type": "overview"})["counts"]["adds"], before)
     keys.press("Enter")
     until("the add was sent again", lambda: keys.stage.broker.rpc({"type": "overview"})["counts"]["adds"] == before + 1)

@@ -128,7 +128,7 @@ def test_replay(page):
     """the composer with an add full of markup, and the program it would be in each language"""
     page.show("adds", q=f"queue:{QUEUE}")
     page.at("adds.row", queue=QUEUE, decision="created").click()
-    page.page.keyboard.press("e")
+    page.page.keyboard.press("r")
     expect_focus_within(page.page, "composer")
     shows(page, page.at("composer.data").get_by_test_id("editor"))
     shows(page, page.at("composer.why"), "deduplicated")

@@ -259,7 +259,7 @@ def composer_tab(name):
     def scene(stage):
         stage.go("adds?q=key:user-42")
         stage.focus("adds")
-        stage.press("e")
+        stage.press("r")
         stage.see("composer.ifSent")
         stage.click(f"composer.tab.{name}")
     return scene
@@ -291,8 +291,7 @@ def toast(stage):
     stage.go("adds")
     stage.focus("adds")
     stage.press("r")
-    stage.at("composer.send").and_(stage.page.locator(":focus")).wait_for()
-    stage.press("Enter")
+    stage.click("composer.send")
     # A toast stays while the pointer is on it.
     stage.at("toast").hover()
 

@@ -132,7 +132,9 @@ pub async fn replay(backend: &Guarded, plan: Plan<ReplayJob>) -> Result<AddRepor
         ReplaySource::Job(_) => {
             "Nothing was added. The job was edited or removed after it was loaded, or the replay would delete work that the preview did not name."
         }
-        ReplaySource::Add(_) => "Nothing was added. The job that holds the key changed after the preview.",
+        ReplaySource::Add(_) | ReplaySource::Copy(_) => {
+            "Nothing was added. The job that holds the key changed after the preview."
+        }
     };
     let losses = plan.losses.clone();
     Ok(AddReport::new(backend.replay(plan).await?.ok_or_else(|| ActionError::Refused(changed.to_owned()))?, &losses))

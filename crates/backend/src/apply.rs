@@ -64,6 +64,7 @@ impl Guarded {
         let write = match &source {
             ReplaySource::Job(job) => self.backend.replay(job, data.as_deref(), replace),
             ReplaySource::Add(add) => self.backend.replay_add(add, data.as_deref(), replace),
+            ReplaySource::Copy(copy) => self.backend.replay_copy(copy, data.as_deref(), replace),
         };
         self.write_one(Capability::Replay, write).await.map(Some)
     }
@@ -132,7 +133,7 @@ impl Guarded {
     }
 
     /// Returns a plan's change if changes are allowed and the plan was made for this server.
-    async fn open<C>(&self, plan: Plan<C>, capability: Capability) -> Result<C> {
+    pub(crate) async fn open<C>(&self, plan: Plan<C>, capability: Capability) -> Result<C> {
         self.check_write(capability)?;
         // A connection that was lost during the confirmation shows only when it is used.
         self.counted_error(self.now().await)?;
@@ -185,7 +186,7 @@ impl Guarded {
     }
 
     /// Sends one change. A timeout is [`ErrorKind::Unconfirmed`], because `Unreachable` would invite a retry.
-    async fn write_one<T: Counted>(
+    pub(crate) async fn write_one<T: Counted>(
         &self,
         capability: Capability,
         change: impl Future<Output = Result<T>>,
@@ -201,7 +202,7 @@ impl Guarded {
 
     /// Applies a change in batches, and stops at the first error. The call fails only if nothing was changed, because an error would
     /// hide the earlier outcomes.
-    async fn write<'a, T, F: Future<Output = Result<Vec<Outcome>>>>(
+    pub(crate) async fn write<'a, T, F: Future<Output = Result<Vec<Outcome>>>>(
         &self,
         capability: Capability,
         items: &'a [T],

@@ -40,6 +40,8 @@ pub enum Capability {
     CleanUnfinished,
     /// Replacing a job's payload.
     EditData,
+    /// Draining and obliterating a queue, deleting a schedule, and setting a key's TTL.
+    Administer,
 }
 
 /// The capabilities of one connection. Each missing capability has a reason that is shown to users.

@@ -106,7 +106,7 @@ impl Guarded {
         Error::new(ErrorKind::Unreachable, message)
     }
 
-    async fn read<T>(&self, request: impl Future<Output = Result<T>>) -> Result<T> {
+    pub(crate) async fn read<T>(&self, request: impl Future<Output = Result<T>>) -> Result<T> {
         let response = timeout(self.time_limit, request).await.unwrap_or_else(|_| Err(self.timed_out()));
         self.identity.require_same().and(response)
     }

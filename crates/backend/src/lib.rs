@@ -24,6 +24,7 @@
 //! ```
 
 mod add;
+mod administer;
 mod apply;
 pub mod budget;
 mod capability;
@@ -35,6 +36,7 @@ mod guarded;
 mod identity;
 mod job;
 mod key;
+mod labeled;
 mod list_cursor;
 mod loss;
 mod pages;
@@ -50,6 +52,7 @@ mod twins;
 mod writer;
 
 pub use add::{Add, AddResult, AddsMode, Decision};
+pub use administer::{DeleteSchedule, LOCAL_ONLY, ListedJob, Purge, PurgeQueue, Purged, SetKeyTtl};
 pub use async_trait::async_trait;
 pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
@@ -67,7 +70,8 @@ pub use list_cursor::ListCursor;
 pub use loss::{AddKey, AddSource, Loss};
 pub use pages::{Omission, Page, Pages};
 pub use plan::{
-    AddJob, Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, ReplayJob, ReplaySource, RestoreKeys, SetPaused,
+    AddJob, Change, ChangeJobs, CleanJobs, EditJob, JobCopy, Plan, ReleaseKeys, ReplayJob, ReplaySource, RestoreKeys,
+    SetPaused,
 };
 pub use queue::{
     Limits, MinuteCount, Queue, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle,

@@ -1,8 +1,8 @@
 //! What an add or a replay would delete. Its plan names these losses, and is not applied if there is another one.
 
 use crate::{
-    AddJob, Backend, Dedup, ErrorKind, Guarded, Job, JobAction, JobState, NewJob, Plan, QueueName, Refusal, ReplayJob,
-    ReplaySource, Result, System,
+    AddJob, Backend, Dedup, ErrorKind, Guarded, Job, JobAction, JobCopy, JobState, NewJob, Plan, QueueName, Refusal,
+    ReplayJob, ReplaySource, Result, System,
 };
 
 /// Displays as a sentence.
@@ -54,6 +54,13 @@ impl Plan<ReplayJob> {
         self
     }
 
+    /// Replays a copy instead of its job, which has been removed.
+    #[must_use]
+    pub fn with_copy(mut self, copy: JobCopy) -> Plan<ReplayJob> {
+        self.change.source = ReplaySource::Copy(Box::new(copy));
+        self
+    }
+
     /// Sets `replace`, and allows the add to delete the job `owner`. The plan is not applied if it would delete another job.
     #[must_use]
     pub fn replacing(mut self, owner: String) -> Plan<ReplayJob> {
@@ -75,6 +82,12 @@ impl Guarded {
         Ok(self.plan(ReplayJob { source, data, replace: false, losses }))
     }
 
+    /// Reads all that a replay needs of a job that has a custom ID and allows a replay.
+    pub async fn copy_job(&self, job: &Job, dedup: Dedup) -> Result<JobCopy> {
+        let (fields, data) = self.read(self.backend.stored_add(job)).await?;
+        Ok(JobCopy { job: job.clone(), dedup, fields, data })
+    }
+
     /// Returns the key of a new add, which is its own or comes from the queue's rule.
     pub async fn add_key(&self, queue: &QueueName, job: &NewJob) -> Result<AddKey> {
         let dedup = Dedup { extend: job.extend, replace: job.replace, ..Dedup::default() };
@@ -83,11 +96,7 @@ impl Guarded {
     }
 
     pub(crate) async fn add_losses(&self, queue: &QueueName, job: &NewJob) -> Result<Vec<Loss>> {
-        match self.losses(&queue.to_string(), job.id.as_deref(), self.add_key(queue, job).await?).await {
-            // The add will create its queue.
-            Err(error) if error.kind == ErrorKind::InvalidInput => Ok(Vec::new()),
-            losses => losses,
-        }
+        self.losses(&queue.to_string(), job.id.as_deref(), self.add_key(queue, job).await?).await
     }
 
     /// Returns the custom job ID and the key of a replay. Fails if the replay is not allowed.
@@ -104,6 +113,7 @@ impl Guarded {
                 let links = self.job_links(std::slice::from_ref(job), &[action]).await?.pop().unwrap_or_default();
                 (action.refusal(&capabilities, job, &links), links.has_custom_id.then_some(&*job.id), links.dedup)
             }
+            ReplaySource::Copy(copy) => (None, Some(&*copy.job.id), copy.dedup),
             ReplaySource::Add(add) => {
                 let links = add.links.as_deref().ok_or(Refusal::NotRecorded)?;
                 (action.job_refusal(JobState::Waiting, links), add.requested_id.as_deref(), links.dedup)
@@ -112,8 +122,8 @@ impl Guarded {
         refusal.map_or(Ok(()), Err)?;
         let under_rule = match source {
             ReplaySource::Job(job) => self.key_under_rule(AddSource::Replay { job, data, replace }).await?,
-            // Only the Redis port records whole adds, and it has no rules.
-            ReplaySource::Add(_) => None,
+            // Only the Redis port records whole adds, and it has no rules. No rule applies to a custom ID.
+            ReplaySource::Add(_) | ReplaySource::Copy(_) => None,
         };
         let (key, dedup) = (source.key().map(str::to_owned), Dedup { replace: replace || dedup.replace, ..dedup });
         Ok((id, under_rule.unwrap_or(AddKey { key, dedup, is_from_rule: false })))
@@ -130,6 +140,14 @@ impl Guarded {
     }
 
     async fn losses(&self, queue: &str, id: Option<&str>, key: AddKey) -> Result<Vec<Loss>> {
+        match self.losses_in_queue(queue, id, key).await {
+            // The add will create its queue.
+            Err(error) if error.kind == ErrorKind::InvalidInput => Ok(Vec::new()),
+            losses => losses,
+        }
+    }
+
+    async fn losses_in_queue(&self, queue: &str, id: Option<&str>, key: AddKey) -> Result<Vec<Loss>> {
         let AddKey { key, dedup, is_from_rule } = key;
         let replaced = if is_from_rule { Loss::OwnerUnderRule } else { Loss::Owner };
         let (is_bullmq, mut losses) = (matches!(self.system(), System::BullMq | System::Bull), Vec::new());

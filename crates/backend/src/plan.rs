@@ -1,8 +1,8 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
 use crate::{
-    Add, Backend, Candidate, Cleanup, Guarded, Instant, Job, JobAction, JobChange, Key, Loss, NewJob, QueueName,
-    Refusal, Result, Selection, Target, Targets,
+    Add, Backend, Candidate, Cleanup, Dedup, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange, Key, Loss,
+    NewJob, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
@@ -63,6 +63,17 @@ pub enum ReplaySource {
     Job(Box<Job>),
     /// An add that has [`Add::links`].
     Add(Box<Add>),
+    Copy(Box<JobCopy>),
+}
+
+/// The add of a job that has a custom ID. It can be replayed after the job has been removed to free that ID.
+#[derive(Clone, Debug)]
+pub struct JobCopy {
+    pub job: Job,
+    pub dedup: Dedup,
+    /// The name and options, and then the payload, in the backend's own format.
+    pub fields: serde_json::Value,
+    pub data: Option<Vec<u8>>,
 }
 
 impl ReplaySource {
@@ -70,6 +81,7 @@ impl ReplaySource {
         match self {
             ReplaySource::Job(job) => &job.queue,
             ReplaySource::Add(add) => &add.queue,
+            ReplaySource::Copy(copy) => &copy.job.queue,
         }
     }
 
@@ -77,6 +89,7 @@ impl ReplaySource {
         match self {
             ReplaySource::Job(job) => job.key.as_deref(),
             ReplaySource::Add(add) => add.key.as_deref(),
+            ReplaySource::Copy(copy) => copy.job.key.as_deref(),
         }
     }
 }
@@ -141,6 +154,9 @@ queue_of! {
     EditJob: |plan| Some(&plan.job.queue),
     ChangeJobs: |plan| plan.targets.first().map(|target| &target.job).or(plan.skipped.first().map(|(job, _)| job)).map(|job| &job.queue),
     CleanJobs: |plan| Some(&plan.queue),
+    PurgeQueue: |plan| Some(&plan.queue),
+    SetKeyTtl: |plan| Some(&plan.key.queue),
+    DeleteSchedule: |plan| Some(&plan.queue),
 }
 
 impl Guarded {

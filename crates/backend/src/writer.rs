@@ -1,8 +1,8 @@
 //! The changes that a backend can make.
 
 use crate::{
-    Add, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, Key, NewJob, Outcome,
-    QueueName, Result, async_trait,
+    Add, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, JobCopy, Key, ListedJob,
+    NewJob, Outcome, Purge, QueueName, Result, async_trait,
 };
 use std::sync::Arc;
 
@@ -42,6 +42,16 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
+    /// Reads [`JobCopy::fields`] and [`JobCopy::data`]. Changes nothing.
+    async fn stored_add(&self, _job: &Job) -> Result<(serde_json::Value, Option<Vec<u8>>)> {
+        Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
+    /// Works like [`Writer::replay`], without reading the job.
+    async fn replay_copy(&self, _copy: &JobCopy, _data: Option<&str>, _replace: bool) -> Result<AddResult> {
+        Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
     /// Replaces a job's payload with JSON, unless the job or its payload has changed. [`Job::data`] is loaded, and the caller has
     /// checked [`JobAction::refusal`](crate::JobAction::refusal).
     async fn edit_data(&self, _job: &Job, _data: &str) -> Result<Outcome> {
@@ -56,6 +66,31 @@ pub trait Writer: Backend {
     /// Pauses or resumes a queue. Active jobs continue, and adds are still accepted.
     async fn set_paused(&self, _queue: &QueueName, _is_paused: bool) -> Result<()> {
         Err(self.capabilities().unsupported(Capability::Pause))
+    }
+
+    /// Sets the remaining time of a key, or removes its TTL.
+    async fn set_key_ttl(&self, _key: &Key, _ttl_ms: Option<u64>) -> Result<Outcome> {
+        Err(self.capabilities().unsupported(Capability::Administer))
+    }
+
+    /// Deletes a schedule, and its next job if that is still delayed. [`Outcome::Stale`] means that it does not exist.
+    async fn delete_schedule(&self, _queue: &QueueName, _id: &str) -> Result<Outcome> {
+        Err(self.capabilities().unsupported(Capability::Administer))
+    }
+
+    /// Lists the jobs and schedules that a purge selects. Changes nothing.
+    async fn purge_targets(&self, _queue: &QueueName, _purge: Purge) -> Result<(Vec<ListedJob>, Vec<String>)> {
+        Err(self.capabilities().unsupported(Capability::Administer))
+    }
+
+    /// Removes the jobs that are still as they were listed, with their keys.
+    async fn purge_jobs(&self, _queue: &QueueName, _purge: Purge, _jobs: &[ListedJob]) -> Result<Vec<Outcome>> {
+        Err(self.capabilities().unsupported(Capability::Administer))
+    }
+
+    /// Deletes a queue's settings and keys. Except for [`Purge::Erase`], a queue with jobs or schedules is [`Outcome::Stale`].
+    async fn delete_queue(&self, _queue: &QueueName, _purge: Purge) -> Result<Outcome> {
+        Err(self.capabilities().unsupported(Capability::Administer))
     }
 
     /// Removes jobs from [`Backend::old_jobs`] as the server's own cleanup would, and releases their keys.

@@ -6,6 +6,8 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+pub(crate) const LOCAL_TITLE: &str = "the local broker";
+
 /// The settings for connecting to Redis.
 pub struct Settings {
     pub endpoint: Endpoint,
@@ -19,6 +21,8 @@ pub struct Settings {
     pub sentinel_login: Login,
     /// Pairs of an endpoint that a cluster or Sentinel announces and the endpoint at which that server can be reached.
     pub nat: Vec<(Endpoint, Endpoint)>,
+    /// Whether the endpoint is the private port of this process's own Redis server, which users never see.
+    pub is_local: bool,
 }
 
 /// Credentials. A user without a password is sent with an empty one.
@@ -43,6 +47,7 @@ pub struct Address {
     pub(crate) login: Login,
     /// Whether a cluster or Sentinel supplied this address, which may then be valid only in their network.
     pub(crate) is_announced: bool,
+    is_local: bool,
     database: u32,
     nat: Arc<[(Endpoint, Endpoint)]>,
 }
@@ -56,6 +61,7 @@ impl Address {
             tls: tls.transpose()?,
             login: settings.login.clone(),
             is_announced: false,
+            is_local: settings.is_local,
             database: settings.database,
             nat: settings.nat.as_slice().into(),
         })
@@ -111,6 +117,7 @@ impl fmt::Display for Endpoint {
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.database {
+            _ if self.is_local => f.write_str(LOCAL_TITLE),
             0 => write!(f, "{}", self.endpoint),
             database => write!(f, "{}/{database}", self.endpoint),
         }

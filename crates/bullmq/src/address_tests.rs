@@ -8,6 +8,7 @@ fn tcp(host: &str, port: u16) -> Endpoint {
 
 fn address() -> Address {
     let settings = Settings {
+        is_local: false,
         endpoint: tcp("::1", 26379),
         tls: Some(TlsOptions { insecure: true, ..TlsOptions::default() }),
         login: Login { user: Some("ada".to_owned()), password: Some("secret".to_owned()) },

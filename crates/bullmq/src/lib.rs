@@ -48,6 +48,7 @@ mod old_jobs;
 mod owners;
 mod pin;
 mod probe;
+mod purge;
 mod queues;
 mod ranges;
 mod redirect;
@@ -83,9 +84,9 @@ use crate::mistyped::reporting;
 use crate::servers::Servers;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup, Error,
-    ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind,
-    MinuteCount, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch,
-    Writer, async_trait,
+    ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobLinks, JobsQuery, Key,
+    KeyKind, LOCAL_ONLY, ListedJob, MinuteCount, NewJob, Outcome, Pages, Purge, Queue, QueueName, QueuePolicy,
+    QueueUpdate, Schedule, System, TwinSearch, Writer, async_trait,
 };
 use redis::cmd;
 use std::sync::{Arc, Mutex};
@@ -149,10 +150,14 @@ impl Backend for BullMq {
     }
 
     fn capabilities(&self) -> Capabilities {
+        let capabilities = match self.servers.info.is_local {
+            true => Capabilities::all(),
+            false => Capabilities::all().without(Capability::Administer, LOCAL_ONLY),
+        };
         if self.servers.info.has_add_log {
-            return Capabilities::all().without(Capability::LiveCapture, "This server already records every add.");
+            return capabilities.without(Capability::LiveCapture, "This server already records every add.");
         }
-        let capabilities = Capabilities::all()
+        let capabilities = capabilities
             .without(Capability::AddClient, "BullMQ does not record which client sent an add.")
             .without(Capability::DuplicatePayloads, "The payloads of duplicates are not stored in Redis.");
         if self.servers.role() == replica::Role::Primary {
@@ -316,11 +321,20 @@ impl Writer for BullMq {
     }
 
     async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
-        replay::replay(&self.servers, job, data, replace).await
+        let fields = replay::stored_fields(&self.servers, job, data.is_none()).await?;
+        replay::send_fields(&self.servers, job, &fields, data, replace).await
     }
 
     async fn replay_add(&self, add: &Add, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
         replay::replay_add(&self.servers, add, data, replace).await
+    }
+
+    async fn stored_add(&self, job: &Job) -> Result<(serde_json::Value, Option<Vec<u8>>), Error> {
+        Ok((replay::stored_fields(&self.servers, job, true).await?, None))
+    }
+
+    async fn replay_copy(&self, copy: &JobCopy, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+        replay::send_fields(&self.servers, &copy.job, &copy.fields, data, replace).await
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
@@ -333,6 +347,26 @@ impl Writer for BullMq {
 
     async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
         control::set_paused(&self.servers, queue, is_paused).await
+    }
+
+    async fn set_key_ttl(&self, key: &Key, ttl_ms: Option<u64>) -> Result<Outcome, Error> {
+        release::set_ttl(&self.servers, key, ttl_ms).await
+    }
+
+    async fn delete_schedule(&self, queue: &QueueName, id: &str) -> Result<Outcome, Error> {
+        purge::delete_schedule(&self.servers, queue, id).await
+    }
+
+    async fn purge_targets(&self, queue: &QueueName, purge: Purge) -> Result<(Vec<ListedJob>, Vec<String>), Error> {
+        purge::targets(&self.servers, queue, purge).await
+    }
+
+    async fn purge_jobs(&self, queue: &QueueName, purge: Purge, jobs: &[ListedJob]) -> Result<Vec<Outcome>, Error> {
+        purge::remove_jobs(&self.servers, queue, purge, jobs).await
+    }
+
+    async fn delete_queue(&self, queue: &QueueName, purge: Purge) -> Result<Outcome, Error> {
+        purge::delete_queue(&self.servers, queue, purge).await
     }
 
     async fn clean(&self, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {

@@ -45,7 +45,8 @@ async fn check_access(conn: &Connection, base: &str) -> Result<(), Error> {
 
 /// Resolves the name of a queue that must exist.
 pub async fn resolve(servers: &Servers, queue: &str) -> Result<(Connection, Keyspace), Error> {
-    let missing = || format!("BullMQ queue `{queue}` was not found on {}.", servers.info.title);
+    let name = if servers.info.is_local { Keyspace::new(queue).queue().short() } else { queue.to_owned() };
+    let missing = || format!("BullMQ queue `{name}` was not found on {}.", servers.info.title);
     find(servers, queue).await?.ok_or_else(|| Error::new(ErrorKind::InvalidInput, missing()))
 }
 

@@ -134,6 +134,20 @@ async fn restore_key(conn: &Connection, key: &Key, now: i64) -> Result<Outcome, 
     })
 }
 
+/// Sets the remaining time of a key whose owner is unchanged, or removes its TTL.
+pub async fn set_ttl(servers: &Servers, key: &Key, ttl_ms: Option<u64>) -> Result<Outcome, Error> {
+    if ttl_ms.is_none() && key.verdict() != Verdict::Held {
+        return Ok(Outcome::Refused(
+            "Without a TTL, the key would be stuck, because no unfinished job holds it.".to_owned(),
+        ));
+    }
+    let conn = servers.for_queue(&Keyspace::from(&key.queue)).await?;
+    let Expected { owner, version, redis_keys } = Expected::new(key);
+    let args = [&*owner, &version, &ttl_ms.unwrap_or(0).to_string()];
+    let response = script::run(&conn, include_str!("scripts/set_ttl.lua"), &redis_keys[..2], &args).await?;
+    Ok(crate::change::outcome(&response))
+}
+
 /// Reads keys again. A key that is free and has no deferred add is `None`.
 pub async fn refresh(servers: &Servers, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
     let mut refreshed = Vec::with_capacity(keys.len());

@@ -4,25 +4,38 @@ use crate::add::{self, StoredJob};
 use crate::bull;
 use crate::connection::Connection;
 use crate::fields::{self, Selection};
-use crate::flavor::{self, Flavor};
+use crate::flavor::{self, Detection, Flavor};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use onceover_backend::{Add, AddResult, Content, Error, ErrorKind, Job, Refusal};
 use serde_json::Value as Json;
 
-/// Adds a job again. If `data` (JSON) is given, it replaces the payload.
-pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+/// Reads the fields of a job's hash that a replay sends.
+pub async fn stored_fields(servers: &Servers, job: &Job, with_data: bool) -> Result<Json, Error> {
     let keyspace = Keyspace::from(&job.queue);
     let conn = servers.for_queue(&keyspace).await?;
     // `deid` is the job's deduplication key.
     let (hash, values) = (keyspace.key(&job.id), ["name", "opts", "deid", "data"]);
-    let values = &values[..values.len() - usize::from(data.is_some())];
+    let values = &values[..values.len() - usize::from(!with_data)];
     let selection = Selection { values, ..Selection::default() };
     let mut record = fields::read(&conn, std::slice::from_ref(&hash), selection).await?.pop().unwrap_or_default();
     for (field, what) in [("name", "the job's name"), ("opts", "the job's options"), ("data", "the job's payload")] {
         record.load(&conn, &hash, field, what).await?;
     }
-    let [name, options, key, stored_data] = ["name", "opts", "deid", "data"].map(|field| record.text(field));
+    Ok(values.iter().map(|field| (*field, record.text(field))).collect())
+}
+
+/// Adds a job again from its [`stored_fields`]. If `data` (JSON) is given, it replaces the payload.
+pub async fn send_fields(
+    servers: &Servers,
+    job: &Job,
+    fields: &Json,
+    data: Option<&str>,
+    replace: bool,
+) -> Result<AddResult, Error> {
+    let keyspace = Keyspace::from(&job.queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    let [name, options, key, stored_data] = ["name", "opts", "deid", "data"].map(|field| fields[field].as_str());
     let (Some(name), Some(options), Some(data)) = (name, options, data.or(stored_data)) else {
         let message = format!("Job {} no longer exists, or its payload is not UTF-8 text.", job.id);
         return Err(Error::new(ErrorKind::InvalidInput, message));
@@ -59,7 +72,11 @@ async fn send(conn: &Connection, keyspace: &Keyspace, job: StoredJob<'_>, replac
         parsed.to_string()
     });
     let job = StoredJob { options: changed.as_deref().unwrap_or(job.options), ..job };
-    match flavor::current(conn, keyspace).await? {
+    // If the queue is gone, only the options show which library sent the add.
+    let sender =
+        if parsed["de"].is_null() && bull::is_bull_options(job.options) { Flavor::Bull } else { Flavor::BullMq };
+    let detected = flavor::detect(conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor);
+    match detected.unwrap_or(sender) {
         Flavor::BullMq => add::send(conn, keyspace, &job).await,
         Flavor::Bull => bull::replay(conn, keyspace, &job).await,
     }

@@ -90,7 +90,7 @@ impl Chain {
 }
 
 /// Returns the hashes that Bull or BullMQ can have derived from an ID that starts with `NAME:JOB_ID:`. Both parts can contain colons.
-fn hashed_names(id: &str) -> Vec<String> {
+pub fn hashed_names(id: &str) -> Vec<String> {
     let namespace = format!("{:x}", md5::compute(id));
     let hash = |start: &str| format!("{:x}", md5::compute([start, &namespace].concat()));
     let mut names = Vec::new();

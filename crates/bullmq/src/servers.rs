@@ -26,6 +26,8 @@ pub struct ServerInfo {
     pub title: String,
     /// Whether the server records every add.
     pub has_add_log: bool,
+    /// See [`Settings::is_local`].
+    pub is_local: bool,
     /// Whether `ONCEOVER QUEUES` can replace a scan.
     pub has_queue_index: bool,
     /// The `maxmemory-policy`, if the server can evict keys.
@@ -51,6 +53,10 @@ impl Servers {
         let pin = Pin::new(identity.mode);
         let conn = if identity.mode == Mode::Sentinel { conn } else { conn.pinned(&pin).await? };
         let (deployment, info) = match identity.mode {
+            Mode::Single if settings.is_local => {
+                let title = crate::address::LOCAL_TITLE.to_owned();
+                (Deployment::Single(conn), ServerInfo { title, is_local: true, ..ServerInfo::new(identity, "") })
+            }
             Mode::Single => {
                 let label = if identity.is_replica == Some(true) { " (replica)" } else { "" };
                 (Deployment::Single(conn), ServerInfo::new(identity, &format!("at {address}{label}")))
@@ -184,6 +190,7 @@ impl ServerInfo {
         ServerInfo {
             title: format!("{product} {location}"),
             has_add_log: is_onceover,
+            is_local: false,
             has_queue_index,
             eviction_policy,
             version_warning,

@@ -7,8 +7,9 @@ use crate::onceover::rules::RuleClient;
 use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceover, parse, single_page};
 use onceover_backend::{
     Add, AddKey, AddResult, AddSource, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
-    Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob,
-    Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, Writer, async_trait,
+    Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobLinks, JobsQuery, Key,
+    LOCAL_ONLY, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch,
+    Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -88,11 +89,16 @@ impl Backend for BrokerBackend {
 
     fn warnings(&self) -> Vec<String> {
         let warning = "bunqueue does not report when a key's TTL is extended, so keys may be held longer than shown.";
-        (self.client.kind() == ServerKind::Bunqueue).then(|| warning.to_owned()).into_iter().collect()
+        (self.client.kind() == ServerKind::Bunqueue)
+            .then(|| warning.to_owned())
+            .into_iter()
+            .chain(self.client.cache().hidden_queues_note.clone())
+            .collect()
     }
 
     fn capabilities(&self) -> Capabilities {
         let in_protocol = Capabilities::all()
+            .without(Capability::Administer, LOCAL_ONLY)
             .without(Capability::Restore, "Released keys cannot be restored over this connection.")
             .without(Capability::RemoveCompleted, change::COMPLETED_NOT_REMOVABLE)
             .without(Capability::LiveCapture, "Live capture would show nothing more on this server.");
@@ -240,6 +246,16 @@ impl Writer for BrokerBackend {
 
     async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
         self.send(&self.client.replay_command(job, data, replace).await?).await
+    }
+
+    async fn stored_add(&self, job: &Job) -> Result<(serde_json::Value, Option<Vec<u8>>), Error> {
+        let Push { fields, data } = self.client.replay_command(job, None, false).await?;
+        Ok((fields, data.map(Vec::from)))
+    }
+
+    async fn replay_copy(&self, copy: &JobCopy, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
+        let stored = Push { fields: copy.fields.clone(), data: copy.data.clone().map(Into::into) };
+        self.send(&self.client.edited(stored, data, replace)?).await
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {

@@ -54,11 +54,19 @@ impl Client {
             let [ttl, extend, replace] =
                 ["Ttl", "Extend", "Replace"].map(|name| &record[format!("deduplication{name}")]);
             fields["dedup"] = json!({ "ttl": ttl, "extend": extend, "replace": replace });
-            if must_replace {
-                fields["dedup"]["replace"] = true.into();
-            }
         }
-        Ok(Push { fields, data: data.map_or(stored, |data| self.pack_payload(data).map(Some))? })
+        // A stored payload that cannot be sent again does not matter if it is being replaced.
+        let stored = if data.is_some() { None } else { stored? };
+        self.edited(Push { fields, data: stored }, data, must_replace)
+    }
+
+    /// Gives a stored add another payload (JSON) or the `replace` option.
+    pub(crate) fn edited(&self, add: Push, data: Option<&str>, must_replace: bool) -> Result<Push, Error> {
+        let Push { mut fields, data: stored } = add;
+        if must_replace && fields["dedup"].is_object() {
+            fields["dedup"]["replace"] = true.into();
+        }
+        Ok(Push { fields, data: data.map_or(Ok(stored), |data| self.pack_payload(data).map(Some))? })
     }
 }
 

@@ -9,6 +9,7 @@
 //! # Ok::<(), onceover_connect::AddressError>(())
 //! ```
 
+mod all_queues;
 mod certificate_folder;
 mod detect;
 mod probe;
@@ -16,6 +17,7 @@ mod problem;
 mod server_url;
 mod survey;
 
+pub use all_queues::{AllQueues, NamedQueue};
 pub use detect::{Detected, detect};
 pub use onceover_client::RuleClient;
 pub use onceover_tls::TlsOptions;
@@ -45,6 +47,14 @@ pub async fn open(url: &ServerUrl) -> Result<Guarded> {
         Target::Broker(address) => Arc::new(BrokerBackend::new(Client::connect(address).await?)),
     };
     Ok(Guarded::new(backend))
+}
+
+/// Opens a database of this process's own Redis server, at its private address.
+pub async fn open_local(url: &ServerUrl) -> Result<Guarded> {
+    let Target::Redis(settings) = target(url)? else {
+        return Err(Error::new(ErrorKind::InvalidInput, "The address is not a Redis address."));
+    };
+    Ok(Guarded::new(Arc::new(BullMq::open(Settings { is_local: true, ..settings }).await?)))
 }
 
 /// Connects to an Onceover broker to manage its deduplication rules.
@@ -84,6 +94,7 @@ fn target(url: &ServerUrl) -> Result<Target> {
         return Err(Error::sentinel_login(message));
     }
     Ok(Target::Redis(Settings {
+        is_local: false,
         endpoint,
         tls,
         login: Login { user, password },

@@ -4,13 +4,14 @@ use crate::cache::{Cache, KeyName, with_current_ttl};
 use crate::compose::if_queue_exists;
 use crate::connection::Connection;
 use crate::local::broker_down;
+use crate::replay;
 use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem, StuckReason};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::{
-    AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, Named, Text,
+    Action, ActionStatus, AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, Named, Text,
 };
 use onceover_explain::payload;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
@@ -153,7 +154,9 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
     let is_job_gone = add.job.is_some() && state == JobState::Gone;
     let since = current_state(connection, add, state).await?;
-    let (data, owner_data, asked) = match connection.backend.load_add(add).await? {
+    let recorded = connection.backend.load_add(add).await?;
+    let refusal = replay::refusal(connection, recorded.as_ref().unwrap_or(add), job.as_ref()).await;
+    let (data, owner_data, asked) = match recorded {
         Some(add) => (add.data, add.existing_data, add.options.as_ref().map(option_list).unwrap_or_default()),
         None => {
             let (recorded, stored) = (add.data.clone(), job.map(|job| job.data));
@@ -166,6 +169,11 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
         }
     };
     let cache = connection.cache();
+    let reason = match &data {
+        Some(data) if data.is_loaded() => refusal,
+        _ => Some("The payload of this add is not available.".to_owned()),
+    };
+    let replay = ActionStatus { action: Action::Replay, allowed: reason.is_none(), reason };
     let row = cache.add_row(seq, add);
     Ok(AddDetail {
         revision: cache.revision,
@@ -181,7 +189,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
         data: data.as_ref().map(text),
         owner_data: owner_data.as_ref().map(text),
         answered: String::new(),
-        can: connection.can(),
+        can: connection.can().into_iter().chain([replay]).collect(),
     })
 }
 

@@ -54,7 +54,8 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
     let Prediction { decision, why, held } =
         predict(&connection.backend, &target.queue.to_string(), job.id.as_deref(), &key).await?;
     let replaced = held.and_then(|(key, _)| key.owner).filter(|_| decision == Some(DecisionCode::Replaced));
-    let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&target.queue.to_string()));
+    let name = if connection.broker.is_some() { target.queue.short() } else { target.queue.to_string() };
+    let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&name));
     let code = decision.unwrap_or(DecisionCode::Created);
     Ok(DryRun {
         decision: code,

@@ -9,7 +9,7 @@ use crate::poller::{Poller, is_disconnected};
 use crate::{adds, changes, compose, control, flow, history, job, keys, queues, release, replay, why};
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::{
-    Backend, Capability, CleanJobs, ErrorKind, Guarded, Instant, Key, KeyKind, Plan, ReplayJob, Verdict, WriteAccess,
+    Backend, Capability, CleanJobs, ErrorKind, Guarded, Instant, Key, KeyKind, Plan, PurgeQueue, Verdict, WriteAccess,
 };
 use onceover_broker::BrokerHandle;
 use onceover_engine::time::Millis;
@@ -48,7 +48,8 @@ pub struct Connection {
     /// When this connection replaced one whose server had changed.
     replaced_at: Option<Instant>,
     pub job_plans: PlanStore<changes::JobsPlan>,
-    pub replay_plans: PlanStore<Plan<ReplayJob>>,
+    pub replays: replay::Replays,
+    pub purge_plans: PlanStore<Plan<PurgeQueue>>,
     pub clean_plans: PlanStore<Plan<CleanJobs>>,
     /// When the live capture that this window started ends.
     own_capture: Mutex<Option<Instant>>,
@@ -73,7 +74,8 @@ impl Connection {
             epoch: 0,
             replaced_at: None,
             job_plans: PlanStore::default(),
-            replay_plans: PlanStore::default(),
+            replays: replay::Replays::default(),
+            purge_plans: PlanStore::default(),
             clean_plans: PlanStore::default(),
             own_capture: Mutex::default(),
             loaded_payloads: Mutex::default(),
@@ -178,6 +180,9 @@ impl Connection {
             QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
             QueueQuery::JobsPreview { action: Action::Replay, jobs, add, data_text } => {
                 Reply::JobsPreview(replay::preview(self, jobs, add, data_text).await?)
+            }
+            QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
+                Reply::JobsPreview(self.preview_purge(action, jobs).await?)
             }
             QueueQuery::JobsPreview { action, jobs, .. } => {
                 Reply::JobsPreview(changes::preview(self, action, jobs).await?)

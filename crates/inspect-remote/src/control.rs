@@ -12,7 +12,7 @@ use onceover_explain::changes::queues as clean;
 use onceover_explain::changes::queues::{leftover_note, pause_message};
 use onceover_explain::query::limits::CLEAN_PREVIEW_TIME_MAX;
 use onceover_explain::query::plan_store::Subject;
-use onceover_explain::text::words::{backend_state_view, code};
+use onceover_explain::text::words::{backend_state_view, code, queue_name};
 
 pub async fn set_paused(connection: &Connection, name: &str, is_paused: bool) -> Outcome {
     connection.backend.check_write(Capability::Pause)?;
@@ -97,8 +97,9 @@ fn backend_state(request: &CleanRequest) -> Result<JobState, ApiError> {
 }
 
 /// Reads a queue by its name. Some servers forget a queue that has no jobs, so one that is still displayed counts.
-async fn find(connection: &Connection, name: &str) -> Result<Option<Queue>, ApiError> {
+pub async fn find(connection: &Connection, name: &str) -> Result<Option<Queue>, ApiError> {
     let displayed = connection.cache().names.find(name).map(ToString::to_string);
+    let name = &connection.cache().names.qualified(name);
     let read = async {
         match &displayed {
             None if !connection.backend.has_queue(name).await? => Ok(None),
@@ -111,6 +112,6 @@ async fn find(connection: &Connection, name: &str) -> Result<Option<Queue>, ApiE
     }
 }
 
-fn queue_gone(name: &str) -> ActionResult {
-    refused(RefusalCode::Gone, format!("Queue {} was not found.", code(name)))
+pub fn queue_gone(name: &str) -> ActionResult {
+    refused(RefusalCode::Gone, format!("Queue {} was not found.", code(queue_name(name))))
 }

@@ -149,6 +149,7 @@ async fn a_replay_requires_valid_json() {
     let replay = |data: &str| {
         Request::Connection(ConnectionRequest::ReplayJob(ReplayJob {
             replaces: None,
+            after_removal: None,
             id: id.clone(),
             data_text: Some(data.to_owned()),
         }))

@@ -8,8 +8,8 @@ use onceover_actions::keys::DeferredAdd;
 use onceover_backend::{Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Queue, Verdict};
 use onceover_explain::api::request::{KeysChip, KeysQuery};
 use onceover_explain::api::view::{
-    ApiError, JobState, KeyAlert, KeyAlertCode, KeyCounts, KeyDetail, KeyRow, KeysPage, ReleasePreview, ReleasedKey,
-    Severity, Strategy,
+    Action, ActionStatus, ApiError, JobState, KeyAlert, KeyAlertCode, KeyCounts, KeyDetail, KeyRow, KeysPage,
+    ReleasePreview, ReleasedKey, Severity, Strategy,
 };
 use onceover_explain::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
 use onceover_explain::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
@@ -122,9 +122,24 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
         hashed_text: None,
         release: preview(connection, &now, &row),
         last_adds: last_adds.iter().map(|(seq, add)| cache.add_row(*seq, add)).collect(),
-        can: connection.can(),
+        can: action_statuses(connection, &now, !last_adds.is_empty()),
         row,
     })
+}
+
+fn action_statuses(connection: &Connection, key: &Key, has_adds: bool) -> Vec<ActionStatus> {
+    let status = |action, allowed: bool, reason: &str| ActionStatus {
+        action,
+        allowed,
+        reason: (!allowed).then(|| reason.to_owned()),
+    };
+    let mut statuses = connection.can();
+    if connection.backend.capabilities().supports(Capability::Administer) {
+        let is_held = key.kind == BackendKind::Key && key.owner.is_some();
+        statuses.push(status(Action::Window, is_held, "Only a held deduplication key can have a TTL."));
+    }
+    statuses.push(status(Action::Replay, has_adds, "The add log has no adds with this key."));
+    statuses
 }
 
 /// Returns the alert for a key whose owner cannot start because of its queue.
@@ -240,7 +255,11 @@ impl Cache {
         let (held, stats, now) = (self.keys.get(name)?, self.stats(name), self.now());
         let key = Key { duplicates: stats.duplicates_of(&held.key), ..with_current_ttl(&held.key, now) };
         let row = self.key_facts(name, held, now).row(generation(&key), alert(&key, stats).into_iter().collect());
+        // The TTL in the job's options no longer applies if the user has removed it or set a longer one.
+        let applies =
+            |ttl: &i64| self.names.ids.0.is_none() || held.key.ttl_ms.is_some_and(|left| left <= ttl.unsigned_abs());
         Some(KeyRow {
+            ttl_ms: row.ttl_ms.filter(applies),
             holder: Some(holder(&key)),
             data_differs: stats.data_differs,
             missing_owner: missing_owner(&key),

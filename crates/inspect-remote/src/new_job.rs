@@ -1,7 +1,7 @@
 //! Converts the composer's add to a job for a backend. An option that would be ignored is an error.
 
 use onceover_actions::adds::compact_payload;
-use onceover_backend::{NewJob, RetryDelay};
+use onceover_backend::{NewJob, QueueSystem, RetryDelay};
 use onceover_explain::api::new_add::{BackoffKind, NewAdd};
 use onceover_explain::compose::check::Invalid;
 use serde_json::json;
@@ -24,8 +24,12 @@ pub const ADD_OPTIONS: [&str; 12] = [
 const NEEDS_KEY: &str = "has no effect without a deduplication key.";
 
 pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
-    check_options(add)?;
+    let is_local = QueueSystem::split_local_id(&add.queue).0 != QueueSystem::Bunqueue;
+    check_options(add, is_local)?;
     let data = match add.data_text.as_deref().map(str::trim) {
+        None if add.origin.is_some() && is_local => {
+            return Err(invalid("data", "must be given for a BullMQ or Bull queue."));
+        }
         None if add.origin.is_some() => {
             return Err(invalid("data", "must be given, because this server has no add log."));
         }
@@ -52,9 +56,16 @@ pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
     })
 }
 
-fn check_options(add: &NewAdd) -> Result<(), Invalid> {
+fn check_options(add: &NewAdd, is_local: bool) -> Result<(), Invalid> {
     if let Some(field) = unsupported_option(add) {
-        return Err(invalid(&field, "cannot be sent over a remote connection. Remove the option."));
+        return Err(invalid(
+            &field,
+            if is_local {
+                "cannot be sent to a BullMQ or Bull queue from here. Remove the option."
+            } else {
+                "cannot be sent over a remote connection. Remove the option."
+            },
+        ));
     }
     let lacks_key = add.dedup_id.as_ref().is_none_or(String::is_empty);
     let rules = [

@@ -74,6 +74,13 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
 
 fn action_statuses(capabilities: &Capabilities, queue: &Queue) -> Vec<ActionStatus> {
     let is_empty = JobState::LISTED.iter().all(|state| queue.counts.get(state) == Some(&0));
+    let is_drained = [JobState::Waiting, JobState::Prioritized, JobState::Delayed]
+        .iter()
+        .all(|state| queue.counts.get(state) == Some(&0));
+    let local_actions = [
+        (Action::Drain, Capability::Administer, is_drained, "The queue has no waiting or delayed jobs."),
+        (Action::Obliterate, Capability::Administer, false, ""),
+    ];
     let actions = [
         (Action::Pause, Capability::Pause, queue.is_paused == Some(true), "The queue is already paused."),
         (
@@ -88,7 +95,8 @@ fn action_statuses(capabilities: &Capabilities, queue: &Queue) -> Vec<ActionStat
         let reason = capabilities.reason(capability).or(is_pointless.then_some(why)).map(str::to_owned);
         ActionStatus { action, allowed: reason.is_none(), reason }
     };
-    actions.map(status).to_vec()
+    let local_actions = local_actions.into_iter().filter(|_| capabilities.supports(Capability::Administer));
+    actions.into_iter().chain(local_actions).map(status).collect()
 }
 
 fn unknown_fields(cache: &Cache, queue: &Queue) -> Vec<String> {

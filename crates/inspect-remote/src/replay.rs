@@ -2,20 +2,71 @@
 
 use crate::changes::failed_change;
 use crate::compose::{Prediction, blocking_key, predict};
-use crate::connection::Connection;
+use crate::connection::{Connection, locked};
 use crate::job::read;
-use onceover_actions::adds;
+use onceover_actions::{adds, jobs};
 use onceover_activity::Ending;
-use onceover_backend::{self as backend, Backend, Capability, JobState, ReplaySource};
+use onceover_backend::{
+    self as backend, Add, Backend, Capability, Decision, Job, JobAction, JobCopy, JobState, KeyKind, Plan, ReplaySource,
+};
+use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::request::{JobSelection, ReplayJob};
 use onceover_explain::api::result::{bad_request, done, refused};
 use onceover_explain::api::view::{
-    Action, ActionResult, ApiError, ApiErrorCode, JobCounts, JobsPreview, RefusalCode, ReplayPrediction,
+    Action, ActionResult, ApiError, ApiErrorCode, Chip, JobCounts, JobsPreview, RefusalCode, ReplayPrediction,
 };
-use onceover_explain::query::plan_store::Subject;
+use onceover_explain::query::plan_store::{PlanStore, Subject};
+use onceover_explain::rows::values::split_qualified_id;
 use onceover_explain::text::plan::joined;
-use onceover_explain::text::words::is_deduplicated;
+use onceover_explain::text::words::{chip, is_deduplicated};
 use serde_json::Value;
+use std::sync::Mutex;
+
+const OTHER_NAME: &str = "The server did not record this add's options, and the job has another name.";
+
+/// The previewed replays of one connection.
+#[derive(Default)]
+pub struct Replays {
+    plans: PlanStore<Previewed>,
+    /// A job that was removed for a replay that then created no job. It is kept so that the user can try again.
+    removed: Mutex<Option<JobCopy>>,
+}
+
+struct Previewed {
+    plan: Plan<backend::ReplayJob>,
+    seq: Option<u64>,
+    /// Set if the job to be replayed blocks its own replay with its ID.
+    copy: Option<JobCopy>,
+}
+
+impl Connection {
+    /// Returns the number of the add that a replay repeats: the one in its preview, or else the one that created the job `id`.
+    pub async fn replayed_add(&self, id: &str, plan: Option<&str>) -> Option<u64> {
+        if let Some(seq) = plan.and_then(|plan| self.replays.plans.peek(plan, |previewed| previewed.seq)?) {
+            return Some(seq);
+        }
+        let (queue, id) = split_qualified_id(id)?;
+        let queue = self.cache().names.find(&queue)?.clone();
+        let adds = self.adds_of(&(queue, id.to_owned(), KeyKind::JobId), usize::MAX).await.ok()?;
+        adds.iter().find(|(_, add)| matches!(add.decision, Decision::Created | Decision::Replaced)).map(|(seq, _)| *seq)
+    }
+}
+
+/// Explains why an add cannot be replayed, apart from its payload. `job` is the one that it created or returned.
+pub async fn refusal(connection: &Connection, add: &Add, job: Option<&Job>) -> Option<String> {
+    let refusal = match (&add.links, job) {
+        (Some(links), _) => JobAction::Replay.job_refusal(JobState::Waiting, links),
+        (None, None) => return Some("The options are not available because the job no longer exists.".to_owned()),
+        (None, Some(job)) if add.name.as_ref().is_some_and(|name| *name != job.name) => {
+            return Some(OTHER_NAME.to_owned());
+        }
+        // If the links cannot be read, the preview reports that.
+        (None, Some(job)) => {
+            jobs::refusals(&connection.backend, job, [JobAction::Replay]).await.ok().and_then(|[refusal]| refusal)
+        }
+    };
+    refusal.map(|refusal| refusal.to_string())
+}
 
 /// Plans the replay of one job, or of the add number `seq`. The note says what it would delete, and the sample is the job whose name and
 /// options are used, if any.
@@ -31,13 +82,13 @@ pub async fn preview(
     };
     let source = match seq {
         Some(seq) => source_of_add(connection, seq, id).await?,
-        None => ReplaySource::Job(Box::new(read(connection, id).await?.job)),
+        None => source_of_job(connection, id).await?,
     };
     let plan = connection.backend.plan_replay(source, data).await?;
-    let prediction = Some(predict_replay(connection, &plan).await?);
+    let (prediction, copy) = predict_replay(connection, &plan).await?;
     let cache = connection.cache();
     Ok(JobsPreview {
-        prediction,
+        prediction: Some(prediction),
         revision: cache.revision,
         now: cache.now(),
         total: 1,
@@ -46,10 +97,11 @@ pub async fn preview(
         keys: 0,
         sample: match &plan.source {
             ReplaySource::Job(job) => vec![cache.job_row(job, &Value::Null)],
+            ReplaySource::Copy(copy) => vec![cache.job_row(&copy.job, &Value::Null)],
             ReplaySource::Add(_) => Vec::new(),
         },
         note: joined(adds::loss_warnings(&plan.losses)),
-        plan: connection.replay_plans.insert(Subject::job(Action::Replay, id), 1, plan),
+        plan: connection.replays.plans.insert(Subject::job(Action::Replay, id), 1, Previewed { plan, seq, copy }),
     })
 }
 
@@ -59,24 +111,51 @@ async fn source_of_add(connection: &Connection, seq: u64, id: &str) -> Result<Re
     if let Some(recorded) = backend.load_add(&add).await?.filter(|add| add.links.is_some()) {
         return Ok(ReplaySource::Add(Box::new(recorded)));
     }
-    let job = read(connection, id).await?.job;
-    if add.name.is_some_and(|name| name != job.name) {
-        let message = "The server did not record this add's options, and the job has another name.";
-        return Err(ApiError::new(ApiErrorCode::Refused, message));
+    match source_of_job(connection, id).await? {
+        ReplaySource::Job(job) if add.name.as_ref().is_some_and(|name| *name != job.name) => {
+            Err(ApiError::new(ApiErrorCode::Refused, OTHER_NAME))
+        }
+        source => Ok(source),
     }
-    Ok(ReplaySource::Job(Box::new(job)))
 }
 
-async fn predict_replay(connection: &Connection, plan: &backend::ReplayJob) -> Result<ReplayPrediction, ApiError> {
+async fn source_of_job(connection: &Connection, id: &str) -> Result<ReplaySource, ApiError> {
+    match read(connection, id).await {
+        Err(error) if error.code == ApiErrorCode::NotFound => {
+            let removed = locked(&connection.replays.removed).clone();
+            let copy = removed.filter(|copy| connection.ids.job(&copy.job.queue, &copy.job.id) == id);
+            copy.map(|copy| ReplaySource::Copy(Box::new(copy))).ok_or(error)
+        }
+        detail => Ok(ReplaySource::Job(Box::new(detail?.job))),
+    }
+}
+
+async fn predict_replay(
+    connection: &Connection,
+    plan: &backend::ReplayJob,
+) -> Result<(ReplayPrediction, Option<JobCopy>), ApiError> {
     let (backend, queue) = (&connection.backend, plan.source.queue().to_string());
     let (id, add) = backend.replay_options(&plan.source, plan.data.as_deref(), plan.replace).await?;
     let Prediction { decision, why, held } = predict(backend, &queue, id, &add).await?;
     if add.dedup.keep_last && held.iter().flat_map(|(key, _)| &key.owner).any(|owner| owner.state == JobState::Active) {
         let why = "This add will be deferred until the job that holds the key finishes.".to_owned();
-        return Ok(ReplayPrediction { why, is_duplicate: false, blocking_key: None });
+        let chip = Some(Chip::Held);
+        return Ok((ReplayPrediction { why, is_duplicate: false, chip, blocking_key: None, blocking_job: None }, None));
     }
     let blocking_key = held.and_then(|(key, system)| blocking_key(connection.ids, &add, &key, system));
-    Ok(ReplayPrediction { why, is_duplicate: decision.is_some_and(is_deduplicated), blocking_key })
+    let mut holder = match id.filter(|_| decision == Some(DecisionCode::ExistingJobId)) {
+        Some(id) => backend.job_id(&queue, id).await?,
+        None => None,
+    };
+    let mut copy = None;
+    if let (ReplaySource::Job(job), Some(_)) = (&plan.source, &holder) {
+        // A job that is too large to copy could not be replayed after its removal, so that is not offered.
+        copy = backend.copy_job(job, add.dedup).await.ok();
+        holder = holder.filter(|_| copy.is_some());
+    }
+    let blocking_job = holder.and_then(|held| Some(connection.ids.job(&held.queue, &held.owner?.id)));
+    let is_duplicate = decision.is_some_and(is_deduplicated);
+    Ok((ReplayPrediction { why, is_duplicate, chip: decision.map(chip), blocking_key, blocking_job }, copy))
 }
 
 /// Applies the plan of a preview, or without one plans first. The request can have another payload.
@@ -85,7 +164,7 @@ pub async fn apply(
     plan_id: Option<&str>,
     request: ReplayJob,
 ) -> Result<ActionResult, ApiError> {
-    let (ReplayJob { id, data_text, replaces }, backend) = (request, &connection.backend);
+    let (ReplayJob { id, data_text, replaces, after_removal }, backend) = (request, &connection.backend);
     // The plan remains available until changes are allowed and the payload is valid.
     if plan_id.is_some() {
         backend.check_write(Capability::Replay)?;
@@ -93,8 +172,12 @@ pub async fn apply(
     if let Some(Err(error)) = data_text.as_deref().map(adds::check_payload) {
         return failed_change(error.into());
     }
-    let plan = match connection.replay_plans.take(plan_id, &Subject::job(Action::Replay, &id))? {
-        Some(plan) => plan,
+    let plan = match connection.replays.plans.take(plan_id, &Subject::job(Action::Replay, &id))? {
+        Some(Previewed { plan, copy: Some(copy), .. }) if after_removal == Some(true) => {
+            *locked(&connection.replays.removed) = Some(copy.clone());
+            plan.with_copy(copy)
+        }
+        Some(previewed) => previewed.plan,
         None => match adds::plan_replay(backend, &read(connection, &id).await?.job, data_text.as_deref()).await {
             Ok(plan) => plan,
             Err(error) => return failed_change(error.into()),
@@ -109,6 +192,7 @@ pub async fn apply(
         Ok(report) => report,
         Err(error) => return failed_change(error),
     };
+    locked(&connection.replays.removed).take_if(|copy| report.is_created && copy.job.id == report.result.job);
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
     let job_id = Some(connection.ids.job(&queue, &report.result.job));
     let result =

@@ -12,9 +12,11 @@ mod history;
 mod inspector;
 mod jobs;
 mod keys;
+mod local_admin;
 mod local_changes;
 mod local_queries;
 mod query;
+pub mod rest;
 mod server;
 mod whatif;
 mod why;
@@ -25,11 +27,11 @@ pub use crate::admin::overview::StartupFailure;
 pub use crate::admin::settings::{SaveSettings, SavedSettings, Settings};
 pub use crate::alerts::local_keys::stuck_keys;
 pub use crate::inspector::Inspector;
-pub use crate::jobs::row::page as search_jobs;
+
 pub use crate::query::local_key::are_stuck;
 pub use crate::server::LocalServer;
 pub use crate::server::redis_lists::RedisLists;
-pub use crate::why::ask_broker;
+
 pub use onceover_inspect_remote::Names;
 
 #[cfg(test)]

@@ -54,7 +54,8 @@ impl Inspector {
         let QueueSystem::BullMq { database } = self.local_server()?.system_of_job(&request.id).await? else {
             return Err(bad_request("at: must be a server address"));
         };
-        self.add_to_database(database, Request::Connection(ConnectionRequest::ReplayJob(request)), plan, None).await
+        let seq = self.local_server()?.database(database).await?.replayed_add(&request.id, plan).await;
+        self.add_to_database(database, Request::Connection(ConnectionRequest::ReplayJob(request)), plan, seq).await
     }
 
     async fn change_part(&self, system: QueueSystem, action: QueueAction, plan: Option<&str>) -> Outcome {

@@ -35,4 +35,8 @@ replaces?: string,
 /**
  * Set only by the local broker.
  */
-blockingKey?: BlockingKey, };
+blockingKey?: BlockingKey, 
+/**
+ * The job that already has the add's job ID.
+ */
+blockingJob?: string, };

@@ -8,4 +8,8 @@ dataText: string | null,
 /**
  * Sets `replace`. The value is the preview's `replaceable` job, and no other job is deleted.
  */
-replaces?: string, };
+replaces?: string, 
+/**
+ * Whether the user has removed the preview's `blockingJob`. The replay then uses the preview's copy of that job.
+ */
+afterRemoval?: boolean, };

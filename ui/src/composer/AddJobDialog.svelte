@@ -165,7 +165,7 @@
   bind:open={composer.open}
   {title}
   testid="composer"
-  width={stored ? 700 : 620}
+  width={isReplay ? 700 : 620}
   height={stored ? STORED_HEIGHT_PX : canSend ? HEIGHT_PX : undefined}
   {focus}
 >

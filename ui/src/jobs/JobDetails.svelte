@@ -160,7 +160,7 @@
         <DrawerActions
           testid="jobs"
           actions={[RETRY_CHILD, ...JOB_ACTIONS]}
-          prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'remoteReplay']}
+          prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay']}
           {row}
           can={job.can}
         />

@@ -1,6 +1,7 @@
 // The changes to one job, each with its confirmation. The Jobs and Keys screens build their actions from these definitions.
 import type { JobRow } from '../bindings/JobRow';
 import type { KeyRow } from '../bindings/KeyRow';
+import type { Replay } from '../keys/unblock.svelte';
 import { connectionState, route } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { jobInState } from '../lib/words';
@@ -74,13 +75,15 @@ export interface PendingJobChange {
   keyRow: KeyRow | undefined;
   /** The `open` parameter of the drawer. The dialog closes with that drawer. */
   drawer: string | undefined;
+  /** Runs once the change has been made. */
+  replay: Replay | undefined;
 }
 
 export const jobChange = connectionState<{ pending: PendingJobChange | null }>({ pending: null });
 
 /** Opens the confirmation of a change, over the current drawer. */
-export function previewJobChange(change: JobChangeId, jobId: string, keyRow?: KeyRow): void {
-  jobChange.pending = { change, jobId, keyRow, drawer: route.place.params.open };
+export function previewJobChange(change: JobChangeId, jobId: string, keyRow?: KeyRow, replay?: Replay): void {
+  jobChange.pending = { change, jobId, keyRow, replay, drawer: route.place.params.open };
 }
 
 /** Returns a change as a row's action. `preview` finds the row's job and calls `previewJobChange`. */

@@ -47,7 +47,7 @@
 
 <Modal
   bind:open={() => open, (next) => !next && onclose()}
-  title={row.ttlMs === null ? 'Set TTL' : 'Change TTL'}
+  title={row.expiresAt === null ? 'Set TTL' : 'Change TTL'}
   testid="keys.window.dialog"
   focus={() => input?.focus()}
 >
@@ -81,7 +81,7 @@
         {formatDuration(ttl)}{ttl === row.ttlMs ? ' (current TTL)' : ''}
       </button>
     {/each}
-    {#if row.ttlMs !== null}
+    {#if row.expiresAt !== null}
       <button class="btn small" type="button" data-testid="keys.window.none" onclick={() => set(null)}
         >Remove TTL</button
       >

@@ -10,7 +10,7 @@
 
   /** Closes even after an error, which the replay dialog then shows beside its new prediction. */
   async function replace(send: Perform): Promise<void> {
-    await unblocking.replay(send, unblocking.job);
+    await unblocking.replay(send);
     onclose();
   }
 </script>

@@ -6,9 +6,10 @@ import type { KeyRow } from '../bindings/KeyRow';
 import type { KeysChip } from '../bindings/KeysChip';
 import type { KeysPage } from '../bindings/KeysPage';
 import type { KeySelection } from '../bindings/KeySelection';
+import { replayAdd } from '../composer/replay';
 import { askForMany } from '../jobs/jobActions.svelte';
 import { jobChangeAction, previewJobChange, type JobChangeId } from '../jobs/jobChanges';
-import { copyText, replay } from '../lib/actions';
+import { copyText } from '../lib/actions';
 import { supports } from '../lib/capabilities';
 import { count } from '../lib/format';
 import { listFilter } from '../lib/listFilter';
@@ -62,9 +63,9 @@ export function ownerAction(change: JobChangeId): RowAction<KeyRow> {
 }
 
 async function replayLast(row: KeyRow) {
-  const key = await ask({ type: 'key', queue: row.queue, key: row.key }).catch(() => null);
+  const key = await ask({ type: 'key', queue: row.queue, key: row.key, jobId: isJobId(row) }).catch(() => null);
   const last = key?.lastAdds[0];
-  if (last) await replay(last.seq, true);
+  if (last) replayAdd(last);
   else toasts.error('Cannot replay: the add log no longer has any adds with this key.');
 }
 

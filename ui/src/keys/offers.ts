@@ -1,8 +1,9 @@
 // What can be done about each thing that deserves a look, for the drawer of a key.
 import type { KeyAlertCode } from '../bindings/KeyAlertCode';
 import type { KeyRow } from '../bindings/KeyRow';
+import { replayAdd } from '../composer/replay';
 import { previewJobChange } from '../jobs/jobChanges';
-import { copyText, replay } from '../lib/actions';
+import { copyText } from '../lib/actions';
 import { ask } from '../lib/live.svelte';
 import { go } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
@@ -78,7 +79,7 @@ const REPLAY_LOST: Offer = {
   id: 'replayLost',
   label: 'Replay…',
   changes: true,
-  run: (row) => void withLost(row, replay),
+  run: (row) => void withLost(row, (seq) => replayAdd({ seq, queue: row.queue })),
 };
 const DIAGNOSTICS: Offer = {
   id: 'diagnostics',

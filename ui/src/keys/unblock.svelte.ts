@@ -3,8 +3,7 @@ import type { ReleasePreview } from '../bindings/ReleasePreview';
 import type { Perform } from '../lib/actions';
 import { connectionState } from '../lib/route.svelte';
 
-/** Sends the replay. `replaces` is the ID of the only job that it may delete. */
-export type Replay = (send: Perform, replaces?: string) => Promise<void>;
+export type Replay = (send: Perform) => Promise<void>;
 
 export const unblocking = connectionState<{
   what: 'release' | 'replace' | null;

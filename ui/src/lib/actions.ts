@@ -68,11 +68,6 @@ export async function runConfirmed(
 /** Returns the full text of a result. */
 export const resultText = ({ message, detail }: ActionResult): string => (detail ? `${message} ${detail}` : message);
 
-/** Opens the composer with a logged add, to be changed before it is sent again. `ready` begins at the button that sends it. */
-export function replay(seq: number, ready = false): Promise<void> {
-  return said(openLogged(seq, { ready }));
-}
-
 /** Opens the composer with a logged add that is to be sent many times. */
 export function replayMany(seq: number): Promise<void> {
   return said(openLogged(seq, { times: 100 }));

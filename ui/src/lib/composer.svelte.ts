@@ -1,7 +1,9 @@
 // The composer's state: the add being written, how often it is to be sent, the run that sends it, and whether its sheet is
 // open. The draft survives closing the sheet, and a run the window.
+import type { AddRow } from '../bindings/AddRow';
 import type { DraftView } from '../bindings/DraftView';
 import type { DryRun } from '../bindings/DryRun';
+import type { JobsPreview } from '../bindings/JobsPreview';
 import type { NewAdd } from '../bindings/NewAdd';
 import type { RunProgress } from '../bindings/RunProgress';
 import { blankAdd } from './blankAdd';
@@ -12,6 +14,19 @@ import { currentTarget, goAt, LOCAL, onSwitch } from './route.svelte';
 export { blankAdd };
 
 export type ComposerTab = 'form' | 'json' | 'code';
+export type Predicted = Pick<DryRun, 'chip' | 'why'> & Partial<DryRun>;
+
+/** A replay whose name and options the server keeps. */
+export interface StoredReplay {
+  /** The job that the add created or returned. */
+  id: string;
+  /** The add, unless the replay starts from the job. */
+  add?: AddRow;
+  /** The original payload. */
+  text: string;
+  /** The plan to confirm, with its warning. Later predictions do not replace it. */
+  preview: JobsPreview;
+}
 
 /** Payloads up to this size are written into the form at once; larger ones when somebody wants to edit them. Bytes. */
 const TEXT_AT_ONCE_BYTES = 64 * 1024;
@@ -23,6 +38,7 @@ class Composer {
   ready = false;
   tab = $state<ComposerTab>('form');
   draft = $state<NewAdd>(blankAdd());
+  stored = $state.raw<StoredReplay | null>(null);
   /** What is different when the draft's origin is sent again. */
   notes = $state.raw<string[]>([]);
   /** Size of the origin's payload. */
@@ -30,7 +46,7 @@ class Composer {
   /** Fields whose text says nothing that can be sent, by name, with what is wrong. */
   problems = $state<Record<string, string>>({});
   /** What would become of the draft now; null while that is not known. */
-  dry = $state.raw<DryRun | null>(null);
+  dry = $state.raw<Predicted | null>(null);
   /** Counts the drafts, so that fields forget the text of the one before. */
   edition = $state(0);
   /** Resolves once the draft has what was typed in the JSON tab, which the host parses. */
@@ -46,12 +62,17 @@ class Composer {
     return this.dry?.field ?? null;
   }
 
+  get isReplay(): boolean {
+    return this.draft.origin !== null || this.stored !== null;
+  }
+
   /** Whether the end of the run is still to be told. */
   private follows = false;
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   set(draft: NewAdd): void {
     this.draft = draft;
+    this.stored = null;
     this.notes = [];
     this.originBytes = 0;
     this.renew();
@@ -131,7 +152,7 @@ onSwitch(() => {
  */
 export function openComposer(draft?: Partial<NewAdd>, origin: number | null = null): void {
   if (draft) composer.set({ ...blankAdd(), dataText: origin === null ? '' : null, ...draft, origin });
-  else if (composer.draft.origin !== null) composer.set(blankAdd());
+  else if (composer.isReplay) composer.set(blankAdd());
   composer.tab = 'form';
   composer.ready = false;
   composer.open = true;

@@ -65,8 +65,7 @@ const globalShortcuts = (): Shortcut[] => [
 ];
 
 const addShortcuts = (): Shortcut[] => [
-  ['E', 'Edit and replay', canChange('addLog')],
-  ['R then Enter', 'Replay', canChange('addLog')],
+  ['R then Enter', 'Replay', canChange('replay')],
   ['Shift R', 'Replay multiple times', canChange('loadRuns')],
   ['C', 'Copy as code', supports('addLog') || connectedSystem() === 'bullmq'],
   ['O', 'Show key'],

@@ -131,13 +131,13 @@ it('takes a logged add with its payload, and points back to it', async () => {
   await openLogged(812);
   await waitFor(() => expect(composer.draft.dataText).toBe('{"n": 9007199254740993}'));
   expect(composer.draft.origin).toBe(812);
-  expect(screen.getByRole('heading', { name: 'Edit and replay' })).toBeTruthy();
+  expect(screen.getByRole('heading', { name: 'Replay add' })).toBeTruthy();
 });
 
 it('Add job does not reopen an earlier replay', async () => {
   const user = await opened();
   await openLogged(812);
-  await screen.findByRole('heading', { name: 'Edit and replay' });
+  await screen.findByRole('heading', { name: 'Replay add' });
   await user.click(screen.getByTestId('composer.close'));
   await waitFor(() => expect(screen.queryByTestId('composer')).toBeNull());
   openComposer();

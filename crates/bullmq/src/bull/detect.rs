@@ -123,7 +123,7 @@ async fn has_bull_jobs(conn: &Connection, keyspace: &Keyspace, ids: Vec<String>)
 }
 
 /// Bull stores these three defaults with every job. BullMQ stores only `attempts`.
-fn is_bull_options(options: &str) -> bool {
+pub fn is_bull_options(options: &str) -> bool {
     let options: serde_json::Value = options.parse().unwrap_or_default();
     ["attempts", "delay", "timestamp"].iter().all(|name| options.get(name).is_some())
 }

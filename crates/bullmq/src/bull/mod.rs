@@ -20,7 +20,7 @@ pub use add::{add, replay};
 pub use adds::AddsWithBull;
 pub use change::{complete_links, remove_jobs, run_job};
 pub use control::set_paused;
-pub use detect::{Candidate, has_workers, newest_jobs, recognize};
+pub use detect::{Candidate, has_workers, is_bull_options, newest_jobs, recognize};
 pub use job_ids::KeysWithJobIds;
 pub use memory::Memory;
 pub use queues::complete_queues;

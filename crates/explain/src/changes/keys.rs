@@ -1,11 +1,14 @@
 //! The requests and messages of key releases.
 
 use crate::api::request::KeyRef;
-use crate::api::result::not_found;
+use crate::api::result::{bad_request, not_found};
 use crate::api::view::{ApiError, ApiErrorCode, KeyGroup, Skipped};
-use crate::query::limits::BULK_KEYS_MAX;
-use crate::text::words::{code, count, job_in_state, jobs_in_state, plural, state_view};
+use crate::query::limits::{BULK_KEYS_MAX, KEY_TTL_MS_MAX};
+use crate::text::words::{
+    code, count, exact_duration, job_in_state, jobs_in_state, plural, remaining_time, state_view,
+};
 use onceover_engine::model::job_state::JobState;
+use onceover_engine::time::{Millis, Timestamp};
 
 pub const JOB_ID_NOT_RELEASABLE: &str = "A job ID cannot be released. Remove the job instead.";
 
@@ -91,4 +94,30 @@ pub fn were(total: u64) -> &'static str {
 
 pub fn key_not_found(key: &str) -> ApiError {
     not_found(format!("Key {} is no longer held by any job.", code(key)))
+}
+
+/// Checks the times of a `setKeyWindow`, and returns when the key will expire.
+pub fn requested_expiry(
+    ttl_ms: Option<i64>,
+    expires_at: Option<i64>,
+    now: Timestamp,
+) -> Result<Option<Timestamp>, ApiError> {
+    let out_of_range = |field: &str| Err(bad_request(&format!("{field}: must be between 1ms and 365 days from now")));
+    if ttl_ms.is_some_and(|ttl| !(1..=KEY_TTL_MS_MAX).contains(&ttl)) {
+        return out_of_range("ttlMs");
+    }
+    match expires_at.map(Timestamp).or(ttl_ms.map(|ttl| now.plus(Millis(ttl)))) {
+        Some(until) if until.since(now).0 > KEY_TTL_MS_MAX => out_of_range("expiresAt"),
+        until => Ok(until),
+    }
+}
+
+pub fn ttl_message(key: &str, ttl: Option<Millis>, until: Option<Timestamp>, now: Timestamp) -> String {
+    match (ttl, until) {
+        (Some(ttl), Some(until)) if until == now.plus(ttl) => {
+            format!("Key {} now expires in {}.", code(key), exact_duration(ttl))
+        }
+        (_, Some(until)) => format!("Key {} is held for another {}.", code(key), remaining_time(until.since(now))),
+        (_, None) => format!("Key {} no longer has a TTL. It is held until its job finishes.", code(key)),
+    }
 }

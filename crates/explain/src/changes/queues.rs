@@ -3,7 +3,7 @@
 use crate::api::request::CleanRequest;
 use crate::api::result::bad_request;
 use crate::api::view::{ApiError, CleanPreview, CleanableState, JobState};
-use crate::text::words::{code, count, plural, state_name, state_word};
+use crate::text::words::{code, count, plural, queue_name, state_name, state_word};
 use onceover_engine::model::job_state::CleanState;
 
 /// Why a cleanup keeps an old job.
@@ -18,9 +18,22 @@ pub fn leftover_note(kept: u64, changed: u64) -> String {
 
 pub fn pause_message(queue: &str, is_paused: bool) -> String {
     match is_paused {
-        true => format!("Paused {}. Adds are still accepted, but no jobs will start.", code(queue)),
-        false => format!("Resumed {}.", code(queue)),
+        true => format!("Paused {}. Adds are still accepted, but no jobs will start.", code(queue_name(queue))),
+        false => format!("Resumed {}.", code(queue_name(queue))),
     }
+}
+
+/// Describes a drain that removed this many jobs, and left that many of those it selected.
+pub fn drain_summary(queue: &str, removed: u64, left: u64) -> String {
+    let queue = code(queue_name(queue));
+    match (removed, left) {
+        (0, 0) => format!("{queue} had no waiting jobs. Nothing was removed."),
+        _ => format!("Drained {queue}: {} removed.", plural(removed, "job")),
+    }
+}
+
+pub fn obliterated_message(queue: &str) -> String {
+    format!("Obliterated {}: its jobs, results and keys were deleted.", code(queue_name(queue)))
 }
 
 pub const STATES: [(JobState, CleanState); 5] = [
@@ -35,7 +48,7 @@ pub const STATES: [(JobState, CleanState); 5] = [
 pub fn summary(queue: &str, removed: u64, left: u64) -> String {
     match (removed, left) {
         (0, 0) => "No jobs are that old. Nothing was removed.".to_owned(),
-        _ => format!("Cleaned {}: {} removed.", code(queue), plural(removed, "job")),
+        _ => format!("Cleaned {}: {} removed.", code(queue_name(queue)), plural(removed, "job")),
     }
 }
 

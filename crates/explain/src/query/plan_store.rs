@@ -65,6 +65,12 @@ impl<T> PlanStore<T> {
         id
     }
 
+    /// Reads a plan without removing it.
+    pub fn peek<R>(&self, id: &str, read: impl FnOnce(&T) -> R) -> Option<R> {
+        let plans = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        plans.iter().find(|stored| stored.id == id).map(|stored| read(&stored.plan))
+    }
+
     /// Removes and returns the plan that a request names. A request without one plans and applies in one step.
     pub fn take(&self, id: Option<&str>, subject: &Subject) -> Result<Option<T>, ApiError> {
         let Some(id) = id else { return Ok(None) };

@@ -10,7 +10,7 @@ use onceover_explain::api::request::{
 };
 use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, DataChoice, RefusalCode, Reply, SettingChange};
 use onceover_explain::rows::values::split_qualified_id;
-use onceover_explain::text::words::{plural, state_name, state_word};
+use onceover_explain::text::words::{plural, queue_name, state_name, state_word};
 use std::path::Path;
 
 const RESTORE_KEYS: Verb = Verb::new("restore-keys", "Restore", "Restored");
@@ -52,9 +52,11 @@ fn queue_action(action: &QueueAction, is_remote: bool) -> Option<Change> {
     })
 }
 
-/// Returns a job's queue, which only the ID of a remote job includes, and its own ID.
+/// Returns a job's queue, which only the ID of a remote or BullMQ job includes, and its own ID.
 fn job_name(id: &str, is_remote: bool) -> (Option<String>, &str) {
-    split_qualified_id(id).filter(|_| is_remote).map_or((None, id), |(queue, id)| (Some(queue), id))
+    split_qualified_id(id)
+        .filter(|(queue, _)| is_remote || queue_name(queue) != queue)
+        .map_or((None, id), |(queue, id)| (Some(queue), id))
 }
 
 fn keys(verb: Verb, refs: &[KeyRef]) -> Change {
@@ -122,6 +124,7 @@ fn broker_action(action: &BrokerAction) -> Option<Change> {
                 ScheduleVerb::Delete => ("Delete", "Deleted"),
             };
             Change::named(Verb::new("schedule", imperative, past), "schedule", &schedule.name)
+                .in_queue(schedule.queue.as_deref())
         }
         BrokerAction::AddWebhook(new) => {
             Change::new(Verb::new("webhook", "Add", "Added"), "a webhook").in_queue(new.queue.as_deref()).confidential()

@@ -12,7 +12,7 @@ use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
-use onceover_explain::changes::queues::leftover_note;
+use onceover_explain::changes::queues::{drain_summary, leftover_note, obliterated_message};
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::job::add_to_counts;
 use onceover_explain::text::plan::{Reasons, joined};
@@ -139,16 +139,12 @@ pub async fn apply(
     let (applied, queue) = (plan.apply(broker).await?, code(&name));
     let removed = plural(applied.changed, "job");
     if action == Action::Drain {
-        let summary = match (applied.changed, applied.stale + plan.kept) {
-            (0, 0) if applied.error.is_none() => format!("{queue} had no waiting jobs. Nothing was removed."),
-            _ => format!("Drained {queue}: {removed} removed."),
-        };
+        let summary = drain_summary(&name, applied.changed, applied.stale + plan.kept);
         return Ok(result(summary, plan.kept, &applied));
     }
+    let obliterated = obliterated_message(&name);
     match read_core(broker, move |core| core.engine.listed_len(Some(&name), None) as u64).await? {
-        0 if applied.error.is_none() => {
-            Ok(done(format!("Obliterated {queue}: its jobs, results and keys were deleted.")))
-        }
+        0 if applied.error.is_none() => Ok(done(obliterated)),
         _ if applied.error.is_some() => Ok(result(format!("Removed {removed} from {queue}."), 0, &applied)),
         left => {
             let message = format!(

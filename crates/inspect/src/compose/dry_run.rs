@@ -88,6 +88,12 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
         uncertain: None,
         replaces: replaced_owner(record),
         blocking_key: blocking_key.clone(),
+        blocking_job: record
+            .decision
+            .job
+            .as_ref()
+            .filter(|_| decision == DecisionCode::ExistingJobId)
+            .map(ToString::to_string),
     }
 }
 

@@ -9,8 +9,8 @@ use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request};
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{ActionResult, ApiError, ApiErrorCode, JobState, RefusalCode};
-use onceover_explain::query::limits::KEY_TTL_MS_MAX;
-use onceover_explain::text::words::{ago, code, exact_duration, remaining_time, short_id, state_view};
+use onceover_explain::changes::keys::{requested_expiry, ttl_message};
+use onceover_explain::text::words::{ago, code, short_id, state_view};
 use std::sync::Arc;
 
 pub const OWNER_STATE_CHANGED: &str =
@@ -122,12 +122,7 @@ pub fn restore_refused(core: &CoreView<'_>, key: &KeyRef, text: &str) -> ActionR
 
 /// Changes or removes a key's TTL. The result includes an undo request.
 pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
-    let out_of_range = |field: &str| {
-        ApiError::new(ApiErrorCode::BadRequest, format!("{field}: must be between 1ms and 365 days from now"))
-    };
-    if request.ttl_ms.is_some_and(|ttl| !(1..=KEY_TTL_MS_MAX).contains(&ttl)) {
-        return Err(out_of_range("ttlMs"));
-    }
+    let KeyTtl { ttl_ms, expires_at, .. } = request;
     let key = KeyRef {
         queue: request.queue,
         key: request.key,
@@ -142,11 +137,7 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
         (core.now, entry.map(|entry| (entry.ttl(), entry.expires_at())))
     })
     .await?;
-    let ttl = request.ttl_ms.map(Millis);
-    let until = request.expires_at.map(Timestamp).or(ttl.map(|ttl| now.plus(ttl)));
-    if until.is_some_and(|until| until.since(now).0 > KEY_TTL_MS_MAX) {
-        return Err(out_of_range("expiresAt"));
-    }
+    let (ttl, until) = (ttl_ms.map(Millis), requested_expiry(ttl_ms, expires_at, now)?);
     let change = TtlChange {
         queue: Arc::from(&*key.queue),
         key: Arc::from(&*key.key),
@@ -171,16 +162,6 @@ pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
 fn ttl_request(key: &KeyRef, ttl: Option<Millis>, until: Option<Timestamp>) -> KeyTtl {
     let KeyRef { queue, key, owner_id, generation, .. } = key.clone();
     KeyTtl { queue, key, owner_id, generation, ttl_ms: ttl.map(|ttl| ttl.0), expires_at: until.map(|until| until.0) }
-}
-
-fn ttl_message(key: &str, ttl: Option<Millis>, until: Option<Timestamp>, now: Timestamp) -> String {
-    match (ttl, until) {
-        (Some(ttl), Some(until)) if until == now.plus(ttl) => {
-            format!("Key {} now expires in {}.", code(key), exact_duration(ttl))
-        }
-        (_, Some(until)) => format!("Key {} is held for another {}.", code(key), remaining_time(until.since(now))),
-        (_, None) => format!("Key {} no longer has a TTL. It is held until its job finishes.", code(key)),
-    }
 }
 
 #[cfg(test)]

@@ -221,7 +221,7 @@ impl LocalServer {
     async fn connect(&self, database: u8) -> Result<LocalReader, ApiError> {
         let (address, password) = self.redis().internal_login().map_err(internal)?;
         let url = ServerUrl::parse(&format!("redis://{address}/{database}")).map_err(internal)?;
-        let backend = onceover_connect::open(&url.or_password(Some(password.to_string()))).await?;
+        let backend = onceover_connect::open_local(&url.or_password(Some(password.to_string()))).await?;
         Ok(LocalReader::new(self.broker().clone(), database, backend))
     }
 }

@@ -47,6 +47,10 @@ pub struct ReplayJob {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub replaces: Option<String>,
+    /// Whether the user has removed the preview's `blockingJob`. The replay then uses the preview's copy of that job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub after_removal: Option<bool>,
 }
 
 /// A field of a job that can be large.

@@ -37,6 +37,10 @@ pub enum SchedulesSort {
 pub struct ScheduleAct {
     pub name: String,
     pub act: ScheduleVerb,
+    /// The queue in the schedule's row. Required for BullMQ and Bull.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub queue: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -64,6 +64,10 @@ pub struct DryRun {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub blocking_key: Option<BlockingKey>,
+    /// The job that already has the add's job ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub blocking_job: Option<String>,
 }
 
 /// The held key that would keep an add from creating a job.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ActionStatus, BlockingKey, JobState, LifeSpan, Named, Strategy, Text};
+use super::{ActionStatus, BlockingKey, Chip, JobState, LifeSpan, Named, Strategy, Text};
 use crate::api::request::JobPart;
 
 /// A page of jobs. Processing order is by state and then by queue: active, ready (next to run first), delayed (soonest first),
@@ -301,5 +301,11 @@ pub struct ReplayPrediction {
     pub why: String,
     /// Whether the replay would certainly create no job.
     pub is_duplicate: bool,
+    /// Absent if the decision is uncertain.
+    pub chip: Option<Chip>,
     pub blocking_key: Option<BlockingKey>,
+    /// The job that already has the add's job ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub blocking_job: Option<String>,
 }

@@ -1,0 +1,105 @@
+//! The changes that need [`Capability::Administer`]. Only the local server's BullMQ and Bull queues have it.
+
+use crate::{Backend, Capability, Cleaned, Guarded, JobState, Key, Outcome, Plan, QueueName, Result};
+
+/// Why a connection lacks [`Capability::Administer`].
+pub const LOCAL_ONLY: &str = "This action is available only on the local broker.";
+
+/// Sets the remaining time of a key, or removes its TTL.
+#[derive(Debug)]
+pub struct SetKeyTtl {
+    pub key: Key,
+    pub ttl_ms: Option<u64>,
+}
+
+#[derive(Debug)]
+pub struct DeleteSchedule {
+    pub queue: QueueName,
+    pub id: String,
+}
+
+/// A removal that concerns a whole queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
+pub enum Purge {
+    /// Removes the waiting and delayed jobs, except those that a flow, a schedule or a deferred add needs.
+    Drain,
+    /// Removes the jobs that no other queue needs and the schedules, and then the queue if it is empty.
+    Obliterate,
+    /// Removes the queue with everything that it has by then.
+    Erase,
+}
+
+/// A job that a [`Purge`] selects.
+#[derive(Debug)]
+pub struct ListedJob {
+    pub id: String,
+    pub state: JobState,
+    /// Opaque token for detecting changes to the job, its payload and its deferred add.
+    pub version: String,
+    pub holds_key: bool,
+    pub has_deferred_add: bool,
+    /// Whether the purge has to keep the job for other work.
+    pub is_needed: bool,
+}
+
+/// Only [`Guarded::plan_purge`] creates one.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct PurgeQueue {
+    pub queue: QueueName,
+    pub purge: Purge,
+    pub jobs: Vec<ListedJob>,
+    pub schedules: Vec<String>,
+    /// The number of selected jobs that other work still needs.
+    pub kept: u64,
+}
+
+#[derive(Debug)]
+pub struct Purged {
+    pub jobs: Cleaned,
+    pub schedules: u64,
+    pub is_queue_deleted: bool,
+}
+
+impl Guarded {
+    pub async fn set_key_ttl(&self, plan: Plan<SetKeyTtl>) -> Result<Outcome> {
+        let SetKeyTtl { key, ttl_ms } = self.open(plan, Capability::Administer).await?;
+        self.write_one(Capability::Administer, self.backend.set_key_ttl(&key, ttl_ms)).await
+    }
+
+    /// Returns [`Outcome::Stale`] if the schedule does not exist.
+    pub async fn delete_schedule(&self, plan: Plan<DeleteSchedule>) -> Result<Outcome> {
+        let DeleteSchedule { queue, id } = self.open(plan, Capability::Administer).await?;
+        self.write_one(Capability::Administer, self.backend.delete_schedule(&queue, &id)).await
+    }
+
+    pub async fn plan_purge(&self, queue: QueueName, purge: Purge) -> Result<Plan<PurgeQueue>> {
+        self.capabilities().require(Capability::Administer)?;
+        let (mut jobs, schedules) = self.read(self.backend.purge_targets(&queue, purge)).await?;
+        let kept = jobs.extract_if(.., |job| job.is_needed).count() as u64;
+        Ok(self.plan(PurgeQueue { queue, purge, jobs, schedules, kept }))
+    }
+
+    /// Fails only if nothing was changed. A later error is in [`Cleaned::error`].
+    pub async fn purge(&self, plan: Plan<PurgeQueue>) -> Result<Purged> {
+        let (capability, backend) = (Capability::Administer, &self.backend);
+        let PurgeQueue { queue, purge, jobs, schedules, kept } = self.open(plan, capability).await?;
+        let outcomes = self.write(capability, &jobs, |batch| backend.purge_jobs(&queue, purge, batch)).await?;
+        let (mut jobs, mut deleted) = (Cleaned { kept, ..Cleaned::of_outcomes(&outcomes) }, 0);
+        if purge == Purge::Drain || jobs.error.is_some() {
+            return Ok(Purged { jobs, schedules: 0, is_queue_deleted: false });
+        }
+        let rest = async {
+            for id in &schedules {
+                let outcome = self.write_one(capability, backend.delete_schedule(&queue, id)).await?;
+                deleted += u64::from(outcome == Outcome::Applied);
+            }
+            self.write_one(capability, backend.delete_queue(&queue, purge)).await
+        };
+        let result = rest.await;
+        let is_queue_deleted = result == Ok(Outcome::Applied);
+        jobs.error = result.err();
+        Ok(Purged { jobs, schedules: deleted, is_queue_deleted })
+    }
+}

@@ -1,0 +1,128 @@
+-- The steps of draining or obliterating a BullMQ or Bull queue. They run only on the local server, so no permissions are checked.
+-- KEYS: the prefix of the queue's keys
+-- ARGV: the name of a function in `steps`, its mode, then its arguments
+local base, mode, steps = KEYS[1], ARGV[2], {}
+
+-- Returns a range of a list or sorted set. In a Bull queue, the name of one of BullMQ's sets can be a job ID.
+local function members(name, first, last)
+  local command = ({list = 'LRANGE', zset = 'ZRANGE'})[redis.call('TYPE', base .. name).ok]
+  return command and redis.call(command, base .. name, first, last) or {}
+end
+
+-- Returns whether a job in another queue waits for this one, directly or through parents in this queue.
+local function is_awaited_outside(hash)
+  local seen = {}
+  while not seen[hash] do
+    seen[hash] = true
+    local parent_key, parent = unpack(redis.pcall('HMGET', hash, 'parentKey', 'parent'))
+    if not is_awaited(hash, parent_key) then return false end
+    if not parent or cjson.decode(parent).queueKey ~= string.sub(base, 1, -2) then return true end
+    hash = parent_key
+  end
+  return false
+end
+
+-- Bull's jobs do not name their schedule, so any schedule with the same next time counts.
+local function continues_schedule(id, schedule)
+  if schedule then return is_next_run(base .. 'repeat', id, schedule) end
+  local at = string.match(id, '^repeat:.*:(%d+)$')
+  return at and redis.call('ZCOUNT', base .. 'repeat', at, at) > 0
+end
+
+local function read_job(id)
+  local hash = base .. id
+  local fields = redis.pcall('HMGET', hash, 'deid', 'parentKey', 'rjk', 'timestamp', 'processedOn', 'finishedOn', 'data')
+  local job = {id = id, key = fields[1] and redis.pcall('GET', base .. 'de:' .. fields[1]) == id and fields[1]}
+  local facts = job.key and redis.call('HGETALL', base .. 'dn:' .. job.key) or {}
+  job.has_deferred_add = #facts > 0
+  for index = 4, 7 do table.insert(facts, fields[index] or '') end
+  job.version = redis.sha1hex(table.concat(facts, ' '))
+  if mode == 'drain' then
+    job.is_needed = job.has_deferred_add or is_awaited(hash, fields[2]) or continues_schedule(id, fields[3])
+  elseif mode == 'obliterate' then
+    job.is_needed = fields[2] and is_awaited_outside(hash)
+  end
+  return job
+end
+
+local function delete_job(job)
+  local hash = base .. job.id
+  redis.call('DEL', hash, hash .. ':lock', hash .. ':logs')
+  -- The type matters: `mail:1:failed` can also be the failed jobs of the queue `mail:1`.
+  for suffix, kind in pairs({dependencies = 'set', processed = 'hash', failed = 'hash', unsuccessful = 'zset'}) do
+    if redis.call('TYPE', hash .. ':' .. suffix).ok == kind then redis.call('DEL', hash .. ':' .. suffix) end
+  end
+  if job.key then redis.call('DEL', base .. 'de:' .. job.key, base .. 'dn:' .. job.key) end
+  -- Bull's indexes.
+  redis.pcall('ZREM', base .. 'priority', job.id)
+  local limited = redis.pcall('HMGET', base .. 'limiter:index', job.id)[1]
+  if limited then
+    redis.call('SREM', limited, job.id)
+    redis.call('HDEL', base .. 'limiter:index', job.id)
+  end
+end
+
+-- Takes a job out of the collection of its state. Returns whether it was there.
+local function unlist(id, state)
+  local function take(list) return redis.call('LREM', base .. list, 1, id) == 1 end
+  if state == 'waiting' then return take('wait') or take('paused') end
+  if state == 'active' then return take(state) end
+  return redis.call('ZREM', base .. state, id) == 1
+end
+
+-- Arguments: a collection, and the first and last index. Returns the fields of a `ListedJob` for each job.
+function steps.list()
+  local rows = {}
+  for index, id in ipairs(members(ARGV[3], ARGV[4], ARGV[5])) do
+    local job = read_job(id)
+    rows[index] = {id, job.version, job.key and 1 or 0, job.has_deferred_add and 1 or 0, job.is_needed and 1 or 0}
+  end
+  return rows
+end
+
+-- Arguments: the ID, state and version of each job.
+function steps.remove()
+  local outcomes = {}
+  for first = 3, #ARGV, 3 do
+    local job = read_job(ARGV[first])
+    local is_removed = job.version == ARGV[first + 2] and not job.is_needed and unlist(job.id, ARGV[first + 1])
+    if is_removed then delete_job(job) end
+    table.insert(outcomes, is_removed and 'applied' or 'stale')
+  end
+  return outcomes
+end
+
+-- The mode is the library. Arguments: the schedule's ID, then the other names that the IDs of its jobs can contain.
+function steps.schedule()
+  local next_at = redis.call('ZSCORE', base .. 'repeat', ARGV[3])
+  if not next_at then return 'stale' end
+  redis.call('ZREM', base .. 'repeat', ARGV[3])
+  redis.call('DEL', base .. 'repeat:' .. ARGV[3])
+  for index = 3, #ARGV do
+    local id = table.concat({'repeat', ARGV[index], next_at}, ':')
+    if unlist(id, 'delayed') then
+      delete_job(read_job(id))
+      if mode == 'bullmq' then redis.call('XADD', base .. 'events', '*', 'event', 'removed', 'jobId', id, 'prev', 'delayed') end
+    end
+  end
+  return 'applied'
+end
+
+-- Arguments: the Redis keys of the queue's remaining deduplication keys and deferred adds.
+function steps.finish()
+  local collections = 'active completed delayed failed paused prioritized repeat wait waiting-children '
+  for name in string.gmatch(collections, '%S+') do
+    if mode ~= 'erase' and members(name, 0, 0)[1] then return 'stale' end
+    for _, id in ipairs(members(name, 0, -1)) do delete_job({id = name == 'repeat' and 'repeat:' .. id or id}) end
+  end
+  local others = 'delay events id limiter limiter:index marker meta meta-paused pc priority stalled stalled-check'
+  for name in string.gmatch(collections .. others, '%S+') do redis.call('DEL', base .. name) end
+  for _, state in ipairs({'completed', 'failed'}) do
+    local metrics = base .. 'metrics:' .. state
+    if redis.call('TYPE', metrics).ok == 'hash' then redis.call('DEL', metrics, metrics .. ':data') end
+  end
+  for index = 3, #ARGV do redis.call('DEL', ARGV[index]) end
+  return 'applied'
+end
+
+return steps[ARGV[1]]()

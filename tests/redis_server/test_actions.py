@@ -1,0 +1,242 @@
+"""The UI's changes to local BullMQ and Bull queues leave the same data as the libraries' own calls."""
+import json
+from urllib.error import HTTPError
+
+import pytest
+
+from attach.servers import Program, Redis
+from kit.assertions import contains, same
+from redis_server.client import TextClient
+
+HOUR = 3_600_000
+MAIL = "mail@bullmq"
+ALL = pytest.mark.parametrize("local", ["bullmq5", "bullmq6", "bull4"], indirect=True)
+
+
+class Local(TextClient):
+    meaning, _value = Redis.meaning, Redis._value
+
+    def __init__(self, broker, library):
+        super().__init__(broker)
+        self.broker, self.library, self.is_bull, self.program = broker, library, library == "bull4", Program(self)
+
+    def ask(self, kind, **fields):
+        try:
+            return self.broker.rpc({"type": kind, **fields})
+        except HTTPError as error:
+            return {"ok": False, **json.load(error)}
+
+    def rows(self, kind):
+        return self.ask(kind, limit=200)["rows"]
+
+    def do(self, action, queue="mail", prefix="bull", **fields):
+        return self.program.ask(action, self.library, prefix, queue, **fields)
+
+    def key(self, name, **options):
+        return {"debounce" if self.is_bull else "deduplication": {"id": name, **options}}
+
+    def data(self, queue):
+        """Leaves out what differs between two queues that were filled alike."""
+        found = {name.split(":", 2)[2]: value for name, value in self.meaning(f"bull:{queue}:").items()}
+        return {name: value.get("data") if isinstance(value, dict) else name.endswith(":lock") or value for name, value in found.items()}
+
+    def fill(self, queue):
+        """Adds one finished job of each kind, an active one, three that wait, and a schedule. Returns the IDs of those three."""
+        for ending in ("complete", "fail", None):
+            job = self.do("send", queue, options=self.key(f"to-{ending}", ttl=HOUR))
+            self.do("take", queue)
+            if ending:
+                self.do(ending, queue, id=job)
+        jobs = [self.do("send", queue, options=options) for options in (self.key("k"), {"priority": 3}, {"delay": HOUR, "jobId": "later"})]
+        self.do("log", queue, id=jobs[0], line="hello")
+        self.do("schedule", queue, id="yearly", repeat={"pattern": "0 0 29 2 *"})
+        return jobs
+
+    def preview(self, action, queue=MAIL):
+        return self.ask("jobsPreview", action=action, jobs={"by": "matching", "queue": queue, "filter": ""})
+
+    def purge(self, action, queue=MAIL):
+        return self.ask(f"{action}Queue", queue=queue, plan=self.preview(action, queue)["plan"])
+
+    def ref(self):
+        (row,) = self.rows("keys")
+        return {name: row[name] for name in ("queue", "key", "ownerId", "generation")}
+
+
+@pytest.fixture
+def local(request, server):
+    with Local(server, getattr(request, "param", "bullmq6")) as opened, opened.program:
+        yield opened
+
+
+@ALL
+@pytest.mark.parametrize("is_paused", [False, True])
+def test_drain(local, is_paused):
+    for queue in ("mail", "twin"):
+        jobs = local.fill(queue)
+        local.do("pause" if is_paused else "open", queue)
+    preview = local.preview("drain")
+    same((preview["possible"], preview["keys"], preview["counts"]["delayed"]), (3, 1, 1))
+    contains(local.purge("drain")["message"], "Drained `mail`: 3 jobs removed.", "Kept 1 job")
+    if local.is_bull:
+        # Bull's own `empty()` leaves stuck keys and job IDs behind, stops schedules and resumes the queue.
+        for job in jobs:
+            local.do("remove", "twin", id=job)
+    else:
+        local.do("call", "twin", method="drain", args=[True])
+    same(local.data("mail"), local.data("twin"))
+    same([can["allowed"] for can in local.rows("queues")[0]["can"] if can["action"] == "obliterate"], [True])
+
+
+@ALL
+def test_obliterate_spares_similar_names(local):
+    for prefix, queue in (("bull", "mail2"), ("bull:mail", "de"), ("bull:mail", "1"), ("bull:mail", "metrics"), ("shop", "mail")):
+        local.do("send", queue, prefix, options=local.key("k", ttl=HOUR))
+        local.do("fail", queue, prefix, id=local.do("take", queue, prefix))
+    local("SET", "bull:mail:template", "Hello")
+    others = local.meaning("")
+    local.fill("mail")
+    contains(local.preview("obliterate")["note"], "1 schedule will also be deleted")
+    contains(local.purge("obliterate")["message"], "Obliterated `mail`")
+    same(local.meaning(""), others)
+    same([row for kind in ("keys", "jobs", "schedules") for row in local.rows(kind) if row["queue"] == MAIL], [])
+    same(local.preview("obliterate")["message"], "Queue `mail` was not found.")
+    local.fill("twin")
+    local.do("call", "twin", method="obliterate", args=[{"force": True}])
+    # Bull leaves its keys behind.
+    same([name for name in local.data("twin") if not (local.is_bull and name.startswith("de:"))], [])
+
+
+@ALL
+@pytest.mark.parametrize("action", ["drain", "obliterate"])
+def test_jobs_that_changed_after_the_preview_are_kept(local, action):
+    taken, edited, reused, planned = [local.do("send", options={"jobId": name}) for name in "abcd"]
+    plan = local.preview(action)["plan"]
+    local.do("take")
+    local("HSET", f"bull:mail:{edited}", "data", "{}")
+    local.do("remove", id=reused)
+    local.do("send", options={"jobId": reused})
+    added = local.do("send")
+    result = local.ask(f"{action}Queue", queue=MAIL, plan=plan)
+    contains(result["message"], "Skipped 3 jobs" if action == "drain" else "The queue was kept")
+    same([local.do("state", id=job) for job in (taken, edited, reused, added, planned)], ["active", "waiting", "waiting", "waiting", None])
+    contains(local.ask(f"{action}Queue", queue=MAIL, plan=plan)["message"], "already confirmed")
+
+
+def test_flows_lose_no_child_that_a_remaining_parent_needs(local):
+    family = {"name": "parent", "queueName": "mail", "children": [{"name": "child", "queueName": "mail"}]}
+    for tree in (family, {"name": "report", "queueName": "reports", "children": [family]}):
+        local.do("flow", tree=tree)
+    same(local.preview("drain")["possible"], 0)
+    contains(local.purge("obliterate")["message"], "Removed 2 jobs", "The queue was kept")
+    local("SET", "bull:mail:de:stuck", "99")
+    for queue in ("reports@bullmq", MAIL):
+        assert local.purge("obliterate", queue)["ok"]
+    same(local("KEYS", "*"), [])
+
+
+def test_a_queue_of_several_pages(local):
+    local.do("many", count=700, options=[{}, {"delay": HOUR}])
+    contains(local.purge("drain")["message"], "1,400 jobs removed")
+
+
+@ALL
+def test_delete_a_schedule(local):
+    for queue in ("mail", "twin"):
+        local.fill(queue)
+        local.do("schedule", queue, id="yearly2", repeat={"pattern": "0 0 29 2 *"})
+    name = local.rows("schedules")[0]["name"]
+    with local.broker.connect() as wire:
+        assert wire.call("Cron", name=name, queue="other", data={}, repeatEvery=HOUR)["ok"]
+        same([local.ask("actOnSchedule", name=name, act="delete", queue=queue)["ok"] for queue in ("mail", MAIL, MAIL)], [False, True, False])
+        assert wire.call("CronGet", name=name)["ok"]
+    local.do("call", "twin", method="removeRepeatableByKey" if local.is_bull else "removeJobScheduler", args=[name])
+    same(local.data("mail"), local.data("twin"))
+
+
+@ALL
+def test_set_ttl_and_release_can_be_undone(local):
+    job = local.do("send", options=local.key("k"))
+    before = local.data("mail")
+    for kind, fields, minutes in (("setKeyWindow", {"ttlMs": HOUR}, 60), ("releaseKey", {}, 0)):
+        undo = local.ask(kind, **local.ref(), **fields)["undo"]
+        same(round(local("PTTL", "bull:mail:de:k") / 60_000), minutes)
+        assert local.data("mail") != before
+        assert local.broker.rpc(undo)["ok"]
+        same(local.data("mail"), before)
+    seen = local.ref()
+    contains(local.ask("setKeyWindow", **seen, ttlMs=0)["message"], "ttlMs")
+    local.do("remove", id=job)
+    local.do("send", options=local.key("k"))
+    same((local.ask("setKeyWindow", **seen, ttlMs=HOUR)["code"], local("PTTL", "bull:mail:de:k")), ("changed", -1))
+
+
+@ALL
+def test_a_finished_jobs_key_can_be_held_longer_but_not_forever(local):
+    local.do("send", options=local.key("k", ttl=HOUR))
+    local.do("complete", id=local.do("take"))
+    local.do("send", options=local.key("k", ttl=HOUR))
+    contains(local.ask("setKeyWindow", **local.ref())["message"], "would be stuck")
+    assert local.ask("setKeyWindow", **local.ref(), ttlMs=9 * HOUR)["ok"]
+    page = local.ask("keys", limit=1)
+    (row,) = page["rows"]
+    same((round((row["expiresAt"] - page["now"]) / HOUR), row["ttlMs"], row["attention"]), (9, None, []))
+
+
+@ALL
+def test_replay_after_a_restart_without_the_queue(local, server):
+    options = {**local.key("k", replace=True), "attempts": 5}
+    for queue, name in (("mail", "first"), ("mail", "second"), ("twin", "second")):
+        local.do("send", queue, name=name, data={"v": name}, options=options)
+    assert local.ask("replayAdd", seq=2)["ok"]
+    assert local.purge("obliterate")["ok"]
+    local.program.end()
+    server.stop()
+    server.start()
+    with Local(server, local.library) as again, again.program:
+        assert again.ask("replayAdd", seq=2)["ok"]
+        same([(row["replayOf"], row["chip"]) for row in again.rows("adds")[:2]], [(2, "created"), (2, "returned")])
+        same({**again.data("mail"), "meta": None}, {**again.data("twin"), "meta": None})
+        same(len({row["library"] for row in again.rows("queues")}), 1)
+        same(again.do("take"), "1")
+        same([entry["summary"] for entry in again.ask("activity")["rows"][:2]], ["Replayed add #2", "Obliterated queue `mail`"])
+
+
+@ALL
+def test_delete_all_queues(local):
+    local("SET", "session:1", "kept")
+    local.fill("mail")
+    local("SELECT", 3)
+    for queue in ("mail", "shop:mail@bullmq-3"):
+        assert local.ask("sendAdd", queue=queue, name="n", dataText="{}")["ok"]
+    contains(local.ask("changeSetting", change={"setting": "empty"})["message"], "3 queues")
+    same((local("KEYS", "*"), local("SELECT", 0), local("KEYS", "*"), local.rows("queues")), ([], "OK", ["session:1"], []))
+
+
+def test_bunqueues_own_features_are_refused(local):
+    local.fill("mail")
+    before, config = local.meaning(""), local.rows("queues")[0]["config"]
+    rule = {"rule": {"extend": False, "replace": False}, "mark": False}
+    by_queue = {"useRule": rule, "rulePreview": rule, "whatIf": {}, "whatIfScenario": {}, "groups": {}, "changeLimits": {"concurrency": 1},
+                "pauseGroup": {"group": "g", "paused": True}, "configureQueue": {"config": config},
+                "addWebhook": {"url": local.broker.url, "events": ["job.failed"]}}
+    requests = [(kind, {**fields, "queue": queue}) for kind, fields in by_queue.items() for queue in (MAIL, "mail")]
+    requests += [("failJob", {"id": f"{MAIL}/3"}), ("returnJob", {"id": f"{MAIL}/3"}),
+                 ("actOnSchedule", {"name": "yearly", "act": "run", "queue": MAIL}),
+                 ("startRun", {"add": {"queue": MAIL}, "times": 2, "gapMs": 0, "connections": 1})]
+    for kind, fields in requests:
+        contains(local.ask(kind, **fields)["message"], "Only bunqueue queues support", "`mail` is a BullMQ")
+    same((local.meaning(""), [row["name"] for row in local.rows("queues")]), (before, [MAIL]))
+    same(local.ask("job", id="gone@bullmq/1")["message"], "BullMQ queue `gone` was not found on the local broker.")
+
+
+def test_a_redis_connection_cannot_be_drained(local):
+    with Redis() as redis, Program(redis) as program:
+        program.ask("send", "bullmq6", "bull", "mail")
+        at = local.ask("openPlace", address=redis.url)["address"]
+        assert local.ask("allowChanges", at=at, allowed=True)["ok"]
+        for action in ("drain", "obliterate"):
+            preview = local.ask("jobsPreview", at=at, action=action, jobs={"by": "matching", "queue": "mail", "filter": ""})
+            contains(preview["message"], "only on the local broker")
+            contains(local.ask(f"{action}Queue", at=at, queue="mail")["message"], "not supported")
+        same(redis("LLEN", "bull:mail:wait"), 1)

@@ -1,0 +1,107 @@
+"""The replay dialog on the local broker, with each library."""
+import json
+
+import pytest
+from playwright.sync_api import expect
+
+from browser.libraries import HOUR, BullMq
+from kit.assertions import same
+from redis_server.client import Client
+
+
+@pytest.fixture(params=["bunqueue", "bullmq5", "bullmq6", "bull4"])
+def add(request, page):
+    """Returns a function that adds a job to `mail`."""
+    with BullMq(page.broker) as program:
+        def send(version, key=None, **options):
+            if request.param == "bunqueue":
+                return page.add("mail", key, {"v": version}, **options)
+            keyed = {"debounce" if request.param == "bull4" else "deduplication": {"id": key}} if key else {}
+            return program.ask("send", request.param, "bull", "mail", data={"v": version}, options={**options, **keyed})
+        yield send
+
+
+def jobs(page):
+    return [row["id"] for row in page.broker.rpc({"type": "jobs", "limit": 9})["rows"]]
+
+
+def versions(page):
+    return sorted(json.loads(page.broker.rpc({"type": "jobData", "id": job})["text"])["v"] for job in jobs(page))
+
+
+def replay_newest(page, payload=None):
+    page.show("adds")
+    page.at("adds.row", seq=page.broker.rpc({"type": "adds", "limit": 0})["newestSeq"]).click()
+    page.page.keyboard.press("r")
+    if payload:
+        page.at("composer.data").get_by_test_id("editor").press("ControlOrMeta+a")
+        page.page.keyboard.insert_text(payload)
+
+
+def test_remove_job_and_replay_spares_a_job_that_has_changed(page, add):
+    page.page.set_viewport_size({"width": 960, "height": 600})
+    for version in (1, 2):
+        add(version, jobId="order-2", delay=HOUR)
+    replay_newest(page, '{"v": 3}')
+    primary = page.at("composer").locator(".primary")
+    expect(primary).to_have_text("Remove job and replay…")
+    expect(primary).to_be_in_viewport(ratio=1)
+    primary.click()
+    expect(page.at("jobs.remove.dialog")).to_contain_text("The delayed job")
+    assert page.broker.rpc({"type": "promoteJob", "id": jobs(page)[0]})["ok"]
+    page.at("jobs.remove.confirm").click()
+    page.at("jobs.remove.refresh").click()
+    expect(page.at("jobs.remove.dialog")).to_contain_text("The waiting job")
+    same(versions(page), [1])
+    page.at("jobs.remove.confirm").click()
+    expect(page.page.get_by_role("dialog")).to_have_count(0)
+    same((versions(page), page.broker.rpc({"type": "add", "seq": 3})["row"]["replayOf"]), ([3], 2))
+
+
+def test_a_job_id_and_a_key_are_cleared_in_turn(page, add):
+    add(1, jobId="order-2")
+    add(2, "user:42")
+    add(3, "user:42", jobId="order-2")
+    replay_newest(page, '{"v": 4}')
+    for testid in ("replay.remove", "jobs.remove.confirm", "replay.release", "keys.release.confirm"):
+        page.at(testid).click()
+    expect(page.page.get_by_role("dialog")).to_have_count(0)
+    same(versions(page), [2, 4])
+
+
+def test_a_keys_menu_replays_its_last_add(page, add):
+    for version in (1, 2):
+        add(version, "user:42")
+    page.show("keys")
+    page.at("keys.row").click(button="right")
+    page.page.get_by_role("menuitem", name="Replay last add").click()
+    for testid in ("replay.release", "keys.release.confirm"):
+        page.at(testid).click()
+    expect(page.page.get_by_role("dialog")).to_have_count(0)
+    same(versions(page), [1, 2])
+
+
+def test_a_replay_has_the_name_and_options_of_the_add_and_needs_no_queue(page):
+    with BullMq(page.broker) as program, Client(page.broker.port) as client:
+        program.add("mail", "user:42")
+        program.call("send", "mail", name="receipt", data={"v": 2}, options={"deduplication": {"id": "user:42"}, "attempts": 5})
+        program.call("call", "mail", method="obliterate")
+        replay_newest(page)
+        expect(page.at("composer")).to_contain_text("its original name and options, with key user:42")
+        expect(page.at("composer.send")).to_be_focused()
+        page.page.keyboard.press("Enter")
+        expect(page.at("adds.row")).to_have_count(3)
+        name, data, options = client("HMGET", "bull:mail:1", "name", "data", "opts")
+        same((name, data, json.loads(options)), (b"receipt", b'{"v":2}', {"attempts": 5, "de": {"id": "user:42"}}))
+
+
+def test_a_replay_that_deletes_a_job_needs_its_button(page):
+    with BullMq(page.broker) as program:
+        program.call("send", "mail", options={"deduplication": {"id": "user:42", "replace": True}, "delay": HOUR})
+    replay_newest(page)
+    expect(page.at("replay.warning")).to_contain_text("deletes job 1")
+    page.page.keyboard.press("Control+Enter")
+    page.at("composer.data").get_by_test_id("editor").click()
+    same(jobs(page), ["mail@bullmq/1"])
+    page.at("composer.send").click()
+    expect(page.at("adds.row").first).to_contain_text("Replaced")
