@@ -172,7 +172,7 @@ def test_banner():
             return "\n".join(line for line in visible_lines(terminal.finish()) if "open-file limit" not in line)
 
     link = r"http://127\.0\.0\.1:\d+/#token=\S+"
-    addresses = rf"  Broker +127\.0\.0\.1:\d+\n  Web UI +{link}\n  Read-only link +{link}\n"
+    addresses = rf"  Broker +127\.0\.0\.1:\d+ \(BullMQ, Bull and bunqueue\)\n  Web UI +{link}\n  Read-only link +{link}\n"
     expected = rf"Onceover [\d.]+\n\n{addresses}\nThe read-only link restricts only the web UI\..*\n\nPress Ctrl-C to stop\.\n"
     output = start()
     assert re.fullmatch(expected, output), output

@@ -1,6 +1,6 @@
 //! Checks a queue name that a user typed, so that a misspelled name is an error instead of an empty result.
 
-use onceover_backend::{Backend, Error, ErrorKind, QueueName, System};
+use onceover_backend::{Backend, Error, ErrorKind, QueueIdentity, QueueName, System};
 use onceover_explain::text::words::code;
 
 const SUGGESTIONS_MAX: usize = 3;
@@ -32,7 +32,7 @@ pub fn unlisted(queue: &str, server: &str, known: &[QueueName]) -> Result<String
     match suggestion(queue, known) {
         Some(suggestion) => Err(Error::new(ErrorKind::InvalidInput, format!("{missing} {suggestion}"))),
         None => Ok(format!(
-            "{missing} The name is misspelled, or the queue has no jobs. For a BullMQ queue, use its Redis address."
+            "{missing} The name is misspelled, or the queue has no jobs. For a queue on a Redis server, use that server's address."
         )),
     }
 }
@@ -80,7 +80,11 @@ fn suggestion(typed: &str, known: &[QueueName]) -> Option<String> {
         }
         // A correct name under a wrong prefix is similar too.
         let without_prefix = queue.prefix.as_ref().and(typed.rsplit_once(':')).map_or(typed, |(_, name)| name);
-        let distance = [typos(typed, &full_name), typos(without_prefix, &queue.name)].into_iter().flatten().min();
+        let without_library = QueueIdentity::parse(&queue.name).name.name;
+        let distance = [typos(typed, &full_name), typos(typed, &without_library), typos(without_prefix, &queue.name)]
+            .into_iter()
+            .flatten()
+            .min();
         similar.extend(distance.map(|distance| (distance, full_name)));
     }
     similar.sort();

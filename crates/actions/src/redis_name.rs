@@ -1,10 +1,11 @@
 //! Recognizes a key or job ID that was copied from Redis, where its name starts with its queue.
 
-use onceover_backend::{Backend, QueueName};
+use onceover_backend::{Backend, QueueIdentity, QueueName};
 use onceover_explain::text::words::code;
 
 /// Returns the key or job ID in a name such as `bull:mail:de:KEY` or `bull:mail:ID`, which may be quoted as by `redis-cli`.
 pub fn parse(queue: &QueueName, text: &str) -> Option<String> {
+    let queue = if queue.prefix.is_some() { queue } else { &QueueIdentity::parse(&queue.name).name };
     queue.prefix.as_ref()?;
     let quoted = text.strip_prefix('"').and_then(|text| text.strip_suffix('"'));
     let unescaped = quoted.or(text.contains("\\x").then_some(text)).and_then(unescape);

@@ -53,6 +53,8 @@ pub enum Omission {
         /// The full name of one of them.
         example: String,
     },
+    /// The server has queues that this connection cannot read. The text says which, in complete sentences.
+    HiddenQueues(String),
     /// The server is a replica that may not have received the latest changes.
     Outdated,
     /// A stored value is not what its name implies, so it holds none of the list's rows.

@@ -1,5 +1,6 @@
 //! What identifies a queue, and which queues a name refers to.
 
+use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::fmt;
 
@@ -43,6 +44,8 @@ pub enum NameMatch {
 
 /// A bunqueue name cannot contain `@`, so this suffix never makes an ID ambiguous.
 const BULLMQ_SUFFIX: &str = "@bullmq";
+/// Lets a user name a bunqueue queue without its BullMQ namesakes.
+const BUNQUEUE_SUFFIX: &str = "@bunqueue";
 
 impl QueueSystem {
     /// Turns a [`QueueName::id`] into the queue's ID on the local server: `mail` for bunqueue, `mail@bullmq` for database 0, and
@@ -53,6 +56,26 @@ impl QueueSystem {
             QueueSystem::BullMq { database: 0 } => format!("{id}{BULLMQ_SUFFIX}").into(),
             QueueSystem::BullMq { database } => format!("{id}{BULLMQ_SUFFIX}-{database}").into(),
         }
+    }
+
+    /// Splits what a user typed into the system, if it names one, and the queue.
+    pub fn split_typed(text: &str) -> (Option<QueueSystem>, &str) {
+        match (text.strip_suffix(BUNQUEUE_SUFFIX), QueueSystem::split_local_id(text)) {
+            (Some(name), _) => (Some(QueueSystem::Bunqueue), name),
+            (None, (system, name)) => (Some(system).filter(|system| *system != QueueSystem::Bunqueue), name),
+        }
+    }
+
+    /// Returns whether a read of the `typed` queue includes the one with this local ID. A bare name includes all its namesakes.
+    pub fn selects(typed: &str, local_id: &str) -> bool {
+        let ((wanted, text), (system, id)) = (QueueSystem::split_typed(typed), QueueSystem::split_local_id(local_id));
+        let loosest = if wanted.is_some() { NameMatch::Exact } else { NameMatch::OtherPrefix };
+        let is_alias = || {
+            system != QueueSystem::Bunqueue
+                && (id.ends_with(text) || text.ends_with(id))
+                && QueueIdentity::parse(local_id).name.match_name(text).is_some_and(|found| found <= loosest)
+        };
+        wanted.is_none_or(|wanted| wanted == system) && (id == text || is_alias())
     }
 
     /// Reverses [`QueueSystem::local_id`].
@@ -66,6 +89,19 @@ impl QueueSystem {
 }
 
 impl QueueIdentity {
+    /// Reverses [`QueueIdentity::local_id`]. After the default prefix, a colon counts as part of the name.
+    pub fn parse(local_id: &str) -> QueueIdentity {
+        let (system, id) = QueueSystem::split_local_id(local_id);
+        let name = match (system, id.split_once(':')) {
+            (QueueSystem::Bunqueue, _) => QueueName { prefix: None, name: id.to_owned() },
+            (_, Some((prefix @ QueueName::DEFAULT_PREFIX, name))) => {
+                QueueName { prefix: Some(prefix.to_owned()), name: name.to_owned() }
+            }
+            _ => QueueName::from_redis_id(id),
+        };
+        QueueIdentity { system, name }
+    }
+
     /// See [`QueueSystem::local_id`].
     pub fn local_id(&self) -> Cow<'_, str> {
         self.system.local_id(self.name.id())
@@ -81,6 +117,24 @@ impl QueueName {
     pub fn from_redis_id(id: &str) -> QueueName {
         let (prefix, name) = id.rsplit_once(':').unwrap_or((QueueName::DEFAULT_PREFIX, id));
         QueueName { prefix: Some(prefix.to_owned()), name: name.to_owned() }
+    }
+
+    /// Returns the fields that identify the queue in JSON output. Only a name that is a BullMQ queue's local ID has more than two.
+    pub fn json_fields(&self) -> Value {
+        match QueueIdentity::parse(&self.name) {
+            QueueIdentity { system: QueueSystem::BullMq { database }, name } if self.prefix.is_none() => {
+                json!({ "prefix": name.prefix, "queue": name.name, "queueId": self.name, "system": "bullmq", "database": database })
+            }
+            _ => json!({ "prefix": self.prefix, "queue": self.name }),
+        }
+    }
+
+    /// Adds [`QueueName::json_fields`] to a JSON object.
+    pub fn in_json(&self, mut row: Value) -> Value {
+        if let (Some(row), Value::Object(fields)) = (row.as_object_mut(), self.json_fields()) {
+            row.extend(fields);
+        }
+        row
     }
 
     pub fn has_default_prefix(&self) -> bool {

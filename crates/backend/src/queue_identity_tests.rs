@@ -40,3 +40,17 @@ fn the_same_name_in_another_system_or_database_is_ambiguous() {
     assert_eq!(resolve_queue("mail", queues.clone()), queues[1..]);
     assert_eq!(resolve_queue("bull:mail", queues.clone()), queues[2..]);
 }
+
+#[test]
+fn a_bare_name_selects_its_namesakes_and_an_id_only_one_queue() {
+    let ids = ["mail", "mail@bullmq", "shop:mail@bullmq", "mail@bullmq-3", "bull:eu:mail@bullmq", "email@bullmq"];
+    let selected = |typed| ids.into_iter().filter(|id| QueueSystem::selects(typed, id)).collect::<Vec<_>>();
+    assert_eq!(selected("mail"), ids[..4]);
+    assert_eq!(selected("mail@bunqueue"), ["mail"]);
+    assert_eq!(selected("bull:mail@bullmq"), ["mail@bullmq"]);
+    assert_eq!(selected("eu:mail"), ["bull:eu:mail@bullmq"]);
+    for id in &ids[1..] {
+        assert_eq!(selected(id), [*id]);
+        assert_eq!(QueueIdentity::parse(id).local_id(), *id);
+    }
+}

@@ -1,7 +1,43 @@
 //! Interprets the adds of BullMQ and Bull, which the local broker records and a Redis backend reads.
 
-use crate::{Add, Content, Decision, Dedup, JobLinks, format_bytes};
+use crate::{
+    Add, Backend, Content, Decision, Dedup, JobLinks, JobState, Key, KeyKind, Owner, Result, Verdict, format_bytes,
+};
 use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// An ordinary `PING` for any Redis server. On a broker's own port, this spelling gets [`PROBE_REPLY`] instead, without a login.
+pub const PROBE: &[u8] = b"*1\r\n$4\r\npInG\r\n";
+pub const PROBE_REPLY: &[u8] = b"+PONG onceover\r\n";
+
+/// Returns the key or job ID that made an add a duplicate, with no details.
+fn unread_key(add: &Add) -> Option<Key> {
+    let (queue, job) = (add.queue.clone(), add.job.clone()?);
+    match add.decision {
+        Decision::ExistingJobId => {
+            (!job.starts_with("repeat:")).then(|| Key::job_id(queue, Owner::new(job, JobState::Gone), 0))
+        }
+        Decision::ExistingKey | Decision::Extended | Decision::Deferred | Decision::DeferredUpdated => {
+            Some(Key::new(queue, add.key.clone()?, None, 0))
+        }
+        Decision::Created | Decision::Replaced | Decision::Unknown | Decision::Other(_) => None,
+    }
+}
+
+/// Sets [`Add::held_key`] for the duplicates whose key or job ID is still held by the same job. Returns the rows that it read.
+pub async fn attach_keys(backend: &dyn Backend, adds: Vec<&mut Add>) -> Result<Vec<Key>> {
+    let name = |key: &Key| (key.queue.clone(), key.kind, key.key.clone());
+    let unread: BTreeMap<_, Key> = adds.iter().filter_map(|add| unread_key(add)).map(|key| (name(&key), key)).collect();
+    let unread: Vec<Key> = unread.into_values().collect();
+    let found: Vec<Key> = backend.refresh_keys(&unread).await?.into_iter().flatten().collect();
+    let held = found.iter().filter(|key| key.kind == KeyKind::Key || key.verdict() == Verdict::Retained);
+    let held: BTreeMap<_, &Key> = held.map(|key| (name(key), key)).collect();
+    for add in adds {
+        let key = unread_key(add).and_then(|key| held.get(&name(&key)).copied());
+        add.held_key = key.filter(|key| key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref()).cloned();
+    }
+    Ok(found)
+}
 
 /// Returns the deduplication options among a job's options.
 pub fn parse_dedup(options: &Value) -> Option<Dedup> {

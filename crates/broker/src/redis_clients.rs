@@ -21,6 +21,12 @@ impl BrokerHandle {
         self.0.listener.serves_redis_at(addr).then_some(addr)
     }
 
+    /// Sets the extra Redis port that clients are told about.
+    pub fn announce_redis_port(&self, port: Option<u16>) {
+        // The core may have stopped.
+        let _ = self.0.inbox.send(Message::View(Box::new(move |core| core.redis_queues.extra_port.set(port))));
+    }
+
     /// Numbers a client of another port like the broker's own, and looks up its process.
     #[must_use]
     pub fn identify_client(&self, peer: SocketAddr, local: SocketAddr) -> Arc<Client> {

@@ -1,19 +1,18 @@
 //! Reads the add log of an Onceover broker's Redis port, which has the exact request and decision of every add.
 
 use crate::connection::{Connection, locked};
-use crate::duplicates::is_scheduled;
+
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
-use crate::{BullMq, lookup, queues};
+use crate::{BullMq, queues};
 use onceover_backend::scripted;
 use onceover_backend::{
-    Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages,
-    QueueName, Verdict, async_trait,
+    Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, KeyKind, Omission, Page, Pages, async_trait,
 };
 use redis::{Pipeline, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The server also ends a page after 1 MiB.
 const PAGE_ADDS_MAX: usize = 1_000;
@@ -65,22 +64,12 @@ impl LoggedAdds {
 
     /// Sets [`Add::held_key`] for the duplicates whose key or job ID is still held by the same job.
     async fn attach_keys(&self, conn: &Connection, adds: &mut [Add]) -> Result<(), Error> {
-        let unread: BTreeMap<_, Key> = adds.iter().filter_map(unread_key).map(|key| (name(&key), key)).collect();
-        let unread: Vec<Key> = unread.into_values().collect();
-        let mut held = BTreeMap::new();
-        for key in lookup::refresh(&self.backend.servers, &unread).await?.into_iter().flatten() {
+        for key in scripted::attach_keys(&self.backend, adds.iter_mut().collect()).await? {
             let keyspace = Keyspace::from(&key.queue);
             // Bull leaves no trace of a duplicate, so its key list depends on the adds that were seen.
             if key.kind == KeyKind::JobId && flavor::of(conn, &keyspace).await? == Flavor::Bull {
                 locked(&self.backend.bull).record_blocking_id(&keyspace, &key.key);
             }
-            if key.kind == KeyKind::Key || key.verdict() == Verdict::Retained {
-                held.insert(name(&key), key);
-            }
-        }
-        for add in adds {
-            let key = unread_key(add).and_then(|key| held.get(&name(&key)));
-            add.held_key = key.filter(|key| key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref()).cloned();
         }
         Ok(())
     }
@@ -190,22 +179,4 @@ impl Record<'_> {
 
 fn position(add: &Add) -> Option<i64> {
     add.id.parse().ok()
-}
-
-/// Returns the key or job ID that made an add a duplicate, with no details.
-fn unread_key(add: &Add) -> Option<Key> {
-    let (queue, job) = (add.queue.clone(), add.job.clone()?);
-    match add.decision {
-        Decision::ExistingJobId => {
-            (!is_scheduled(&job)).then(|| Key::job_id(queue, Owner::new(job, JobState::Gone), 0))
-        }
-        Decision::ExistingKey | Decision::Extended | Decision::Deferred | Decision::DeferredUpdated => {
-            Some(Key::new(queue, add.key.clone()?, None, 0))
-        }
-        Decision::Created | Decision::Replaced | Decision::Unknown | Decision::Other(_) => None,
-    }
-}
-
-fn name(key: &Key) -> (QueueName, KeyKind, String) {
-    (key.queue.clone(), key.kind, key.key.clone())
 }

@@ -38,10 +38,10 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
     };
     let (queue, result) = (&target.queue, &report.result);
     match args.json {
-        true => terminal::print_json(&json!({
-            "prefix": queue.prefix, "queue": queue.name, "decision": result.decision.as_str(), "job": result.job,
+        true => terminal::print_json(&queue.in_json(json!({
+            "decision": result.decision.as_str(), "job": result.job,
             "created": report.is_created, "why": report.message,
-        })),
+        }))),
         false => terminal::print(report.message),
     }
     Ok(0)
@@ -67,7 +67,7 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
         Err(error) => return exit_code(error),
     };
     let (queue, decision) = (&job.queue, report.result.decision.as_str());
-    let row = json!({ "prefix": queue.prefix, "queue": queue.name, "id": job.id, "decision": decision, "job": report.result.job });
+    let row = queue.in_json(json!({ "id": job.id, "decision": decision, "job": report.result.job }));
     print_result(args.json, &row);
     note(&report.message);
     Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })

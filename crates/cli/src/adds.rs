@@ -4,11 +4,12 @@ use crate::{FAILURE, note, search};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_actions::queue_name;
-use onceover_backend::{Add, AddsMode, Backend, Capability, Content, Error, ErrorKind};
+use onceover_backend::{Add, AddsMode, Backend, Capability, Content, Error, ErrorKind, System};
 use onceover_explain::text::decision::remote_sentence;
 use onceover_explain::text::visible;
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
+use serde_json::Value;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,8 +24,8 @@ const DATA_BYTES_MAX: usize = 256 * 1024 * 1024;
 struct Line<'a> {
     /// Unix time in milliseconds.
     at: i64,
-    prefix: Option<&'a str>,
-    queue: &'a str,
+    #[serde(flatten)]
+    queue: Value,
     decision: &'a str,
     /// The number of adds that this line represents.
     count: u64,
@@ -35,7 +36,7 @@ struct Line<'a> {
     schedule: Option<&'a str>,
     name: Option<&'a str>,
     data: Option<&'a RawValue>,
-    /// Only the Redis port of an Onceover broker reports this field and the next.
+    /// Only BullMQ and Bull adds on an Onceover broker have this field and the next.
     #[serde(skip_serializing_if = "Option::is_none")]
     options: Option<&'a RawValue>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -79,7 +80,10 @@ pub async fn list(
     }
     // Each queue's adds arrive newest first. Reversing them before the stable sort keeps adds with equal timestamps in order.
     adds.reverse();
-    adds.sort_by_key(|add: &Add| add.at);
+    // A broker's log is already in order.
+    if backend.system() != System::Onceover {
+        adds.sort_by_key(|add: &Add| add.at);
+    }
     print(&adds, json);
     Ok(pages.finish())
 }
@@ -149,8 +153,7 @@ fn print(adds: &[Add], json: bool) {
 fn print_json(add: &Add, why: &str) {
     let line = Line {
         at: add.at,
-        prefix: add.queue.prefix.as_deref(),
-        queue: &add.queue.name,
+        queue: add.queue.json_fields(),
         decision: add.decision.as_str(),
         count: add.count,
         job: add.job.as_deref(),

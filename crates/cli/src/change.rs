@@ -51,10 +51,7 @@ pub async fn change(backend: &Guarded, args: &ChangeOptions) -> Result<u8, Error
     let print = |job: &Job, outcome: &Outcome| {
         // Neither `true` nor `false` would be a fact for an unknown outcome.
         let is_applied = (!matches!(outcome, Outcome::Unknown(_))).then_some(*outcome == Outcome::Applied);
-        print_result(
-            args.json,
-            &json!({ "prefix": job.queue.prefix, "queue": job.queue.name, "id": job.id, verb: is_applied }),
-        );
+        print_result(args.json, &job.queue.in_json(json!({ "id": job.id, verb: is_applied })));
         done += 1;
         progress(&format!("{done} of {total} jobs"));
     };

@@ -22,10 +22,7 @@ pub async fn set_paused(backend: &Guarded, args: &QueueOptions, is_paused: bool)
         }
     }
     let name = &queue.name;
-    print_result(
-        args.json,
-        &json!({ "prefix": name.prefix, "queue": name.name, "paused": is_paused, "changed": is_change }),
-    );
+    print_result(args.json, &name.in_json(json!({ "paused": is_paused, "changed": is_change })));
     note(match (is_change, is_paused) {
         (true, true) => "Paused.",
         (true, false) => "Resumed.",
@@ -69,11 +66,11 @@ pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOption
             break;
         }
     }
-    let row = json!({
-        "prefix": queue.name.prefix, "queue": queue.name.name, "state": state.as_str(), "removed": cleaned.removed, "kept": cleaned.kept,
+    let row = queue.name.in_json(json!({
+        "state": state.as_str(), "removed": cleaned.removed, "kept": cleaned.kept,
         "skipped": cleaned.skipped,
         "mayHaveRemovedMore": cleaned.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed),
-    });
+    }));
     print_result(args.json, &row);
     note(actions::clean_summary(state, &cleaned));
     Ok(match cleaned {

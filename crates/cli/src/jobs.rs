@@ -7,12 +7,14 @@ use onceover_actions::jobs::not_found;
 use onceover_actions::queue_name;
 use onceover_args::jobs::{JobsOptions, SearchText};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
+use onceover_connect::{AllQueues, NamedQueue};
 use onceover_explain::rows::job::is_job_filter;
 use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::queue::GONE_JOB;
 use onceover_explain::text::visible;
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
+use serde_json::Value;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -26,8 +28,8 @@ pub const PROMPT_BYTES_MAX: usize = 1_000;
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Line<'a> {
-    prefix: Option<&'a str>,
-    queue: &'a str,
+    #[serde(flatten)]
+    queue: Value,
     id: &'a str,
     name: &'a str,
     state: &'a str,
@@ -134,8 +136,37 @@ async fn load_row(backend: &dyn Backend, job: &mut Job) -> Result<Option<String>
     Ok(too_large)
 }
 
+/// Returns the queues with this name that have a job with this ID, or else the first one.
+pub async fn queues_with_job(server: &AllQueues, queue: &str, id: &str) -> Result<Vec<NamedQueue>, Error> {
+    let (queues, mut found, mut first) = (server.for_read(queue).await?, Vec::new(), None);
+    let is_unique = queues.len() == 1;
+    for named in queues {
+        if is_unique || named.backend.job(&named.queue, id).await?.is_some() {
+            found.push(named);
+        } else {
+            first.get_or_insert(named);
+        }
+    }
+    Ok(if found.is_empty() { Vec::from_iter(first) } else { found })
+}
+
+/// Prints the job with this ID in each queue with this name. Scripts expect one object, so JSON has only the first.
+pub async fn show(server: &AllQueues, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
+    server.hidden_note(Some(queue)).inspect(|hidden| terminal::warn(hidden));
+    let mut code = 0;
+    for (index, NamedQueue { backend, queue }) in queues_with_job(server, queue, id).await?.iter().enumerate() {
+        if index > 0 {
+            note(format!("\n{} also has a job with this ID.", visible(queue)));
+        }
+        if index == 0 || !json {
+            code = show_one(backend, queue, id, json).await?;
+        }
+    }
+    Ok(code)
+}
+
 /// Prints one job, including those of its large values that the server has room to send.
-pub async fn show(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
+async fn show_one(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
     let detail = match load(backend, queue, id).await {
         Ok(Some(detail)) => detail,
         Ok(None) => {
@@ -183,8 +214,7 @@ async fn load(backend: &dyn Backend, queue: &str, id: &str) -> Result<Option<Job
 
 fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
     Line {
-        prefix: job.queue.prefix.as_deref(),
-        queue: &job.queue.name,
+        queue: job.queue.json_fields(),
         id: &job.id,
         name: &job.name,
         state: job.state.as_str(),

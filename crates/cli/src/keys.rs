@@ -6,6 +6,7 @@ use onceover_backend::{Backend, Error, Key, KeyKind, StuckReason, Verdict};
 use onceover_explain::text::key::{assumption, holder, summary, time_left};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
+use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -20,8 +21,8 @@ const ASSUMPTIONS_MAX: usize = 3;
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Line<'a> {
-    prefix: Option<&'a str>,
-    queue: &'a str,
+    #[serde(flatten)]
+    queue: Value,
     key: &'a str,
     owner: Option<&'a str>,
     owner_state: Option<&'a str>,
@@ -51,8 +52,8 @@ struct IgnoredAdds {
 
 #[derive(Serialize)]
 struct BlockedBy<'a> {
-    prefix: Option<&'a str>,
-    queue: &'a str,
+    #[serde(flatten)]
+    queue: Value,
     id: &'a str,
     state: &'a str,
     depth: u32,
@@ -127,8 +128,7 @@ pub fn unchecked_note(key: &Key) -> Option<String> {
 fn print_json(key: &Key) {
     let reason = key.stuck();
     terminal::print_json(&Line {
-        prefix: key.queue.prefix.as_deref(),
-        queue: &key.queue.name,
+        queue: key.queue.json_fields(),
         key: &key.key,
         owner: key.owner.as_ref().map(|owner| owner.id.as_str()),
         owner_state: key.owner.as_ref().map(|owner| owner.state.as_str()),
@@ -142,8 +142,7 @@ fn print_json(key: &Key) {
         }),
         renewed_for_ms: if let Some(StuckReason::Renewed { for_ms }) = reason { Some(for_ms) } else { None },
         blocked_by: key.owner.as_ref().and_then(|owner| owner.blocked_by.as_ref()).map(|job| BlockedBy {
-            prefix: job.queue.prefix.as_deref(),
-            queue: &job.queue.name,
+            queue: job.queue.json_fields(),
             id: &job.id,
             state: job.state.as_str(),
             depth: job.depth,

@@ -23,9 +23,9 @@ pub use generate::generate;
 
 use crate::recorder::{Completion, Recorder};
 use onceover_activity::Source;
-use onceover_args::client::{Operation, Request};
-use onceover_backend::{Backend, Error, ErrorKind, Guarded};
-use onceover_connect::ServerUrl;
+use onceover_args::client::{Operation, Request, RuleAction};
+use onceover_backend::{Backend, Error, ErrorKind};
+use onceover_connect::{AllQueues, ServerUrl};
 use onceover_terminal::{self as terminal, is_confirmed, note, progress};
 use serde::Serialize;
 
@@ -36,7 +36,8 @@ const CHANGED: u8 = 3;
 /// The exit code with which a shell reports Ctrl-C.
 const INTERRUPTED: u8 = 130;
 
-const NO_QUEUES: &str = "The broker has no queues of its own. For BullMQ queues, including those on its Redis port, pass their address, such as redis://127.0.0.1:6379.";
+const NO_QUEUES: &str =
+    "The broker has no queues. For queues on a Redis server, pass its address, such as redis://127.0.0.1:6379.";
 
 /// Runs a command and returns its exit code.
 #[must_use]
@@ -72,8 +73,8 @@ async fn execute(request: Request) -> Result<u8, Error> {
 }
 
 /// Connects to a server and prints its warnings. `hint` is added to the error if the server is unreachable.
-async fn open(address: &ServerUrl, hint: Option<&str>) -> Result<Guarded, Error> {
-    let backend = onceover_connect::open(address).await.map_err(|error| match (error.kind, hint) {
+async fn open(address: &ServerUrl, hint: Option<&str>) -> Result<AllQueues, Error> {
+    let backend = AllQueues::open(address).await.map_err(|error| match (error.kind, hint) {
         (ErrorKind::Unreachable, Some(hint)) => Error::new(error.kind, format!("{error} {hint}")),
         _ => error,
     })?;
@@ -89,7 +90,14 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         if reads_default_broker && backend.known_queues().await.is_ok_and(|queues| queues.is_empty()) {
             note(NO_QUEUES);
         }
-        Ok::<_, Error>(recorder.map(|recorder| recorder.writable(&backend)).unwrap_or(backend))
+        Ok::<_, Error>(backend)
+    };
+    // Replaces the typed name with that of the one queue that is changed.
+    let select = async |queue: &mut String| {
+        let (named, namesakes) = connect().await?.for_change(queue).await?;
+        namesakes.inspect(|namesakes| terminal::warn(namesakes));
+        *queue = named.queue;
+        Ok::<_, Error>(recorder.map(|recorder| recorder.writable(&named.backend)).unwrap_or(named.backend))
     };
     match operation {
         Operation::Keys(options) => keys::list(&connect().await?, &options).await,
@@ -102,14 +110,30 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         Operation::Jobs(options) => jobs::list(&connect().await?, options).await,
         Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
-        Operation::Release(options) => release::release(&connect().await?, &address, &options, recorder).await,
-        Operation::Change(options) => change::change(&connect().await?, &options).await,
-        Operation::Replay(options) => add::replay(&connect().await?, options).await,
+        Operation::Release(mut options) => {
+            release::release(&select(&mut options.queue).await?, &address, &options, recorder).await
+        }
+        Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &options).await,
+        Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, options).await,
         Operation::Queues { json } => queues::list(&connect().await?, json).await,
-        Operation::Add(options, job) => add::add(&connect().await?, &options, job).await,
-        Operation::SetPaused(options, is_paused) => control::set_paused(&connect().await?, &options, is_paused).await,
-        Operation::Clean(options, clean) => control::clean(&connect().await?, &options, &clean).await,
-        Operation::Rule { action, yes, json } => rule::run(&address, action, yes, json, recorder).await,
+        Operation::Add(mut options, job) => add::add(&select(&mut options.queue).await?, &options, job).await,
+        Operation::SetPaused(mut options, is_paused) => {
+            control::set_paused(&select(&mut options.queue).await?, &options, is_paused).await
+        }
+        Operation::Clean(mut options, clean) => {
+            control::clean(&select(&mut options.queue).await?, &options, &clean).await
+        }
+        Operation::Rule { action, yes, json } => {
+            // `rule::run` reports a failed connection.
+            if let RuleAction::Set(rule) = &action
+                && address.is_broker()
+                && let Ok(server) = AllQueues::open(&address).await
+                && let Some(queue) = server.redis_queues(rule["queue"].as_str()).first()
+            {
+                terminal::warn(&format!("Rules apply only to bunqueue queues, so this one does not affect `{queue}`."));
+            }
+            rule::run(&address, action, yes, json, recorder).await
+        }
         Operation::Mcp { allow_changes } => mcp::serve(address.clone(), address_hint, allow_changes).await,
     }
 }

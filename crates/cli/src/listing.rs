@@ -105,6 +105,7 @@ impl<'a, T> Listing<'a, T> {
                     | Omission::ForbiddenQueues { .. }
                     | Omission::WrongType { .. }
                     | Omission::Outdated
+                    | Omission::HiddenQueues(_)
             )
         };
         self.omissions().iter().all(is_harmless)
@@ -135,7 +136,8 @@ impl<'a, T> Listing<'a, T> {
     /// user may read. On a shared server, a user is often limited to some of the queues on purpose.
     pub fn finish(&self) -> u8 {
         self.incomplete_note().inspect(|reasons| onceover_terminal::warn(reasons));
-        let is_forbidden = |omission: &_| matches!(omission, Omission::ForbiddenQueues { .. });
+        let is_forbidden =
+            |omission: &_| matches!(omission, Omission::ForbiddenQueues { .. } | Omission::HiddenQueues(_));
         if self.omissions().iter().all(is_forbidden) { 0 } else { FAILURE }
     }
 }

@@ -38,13 +38,11 @@ pub async fn list(backend: &dyn Backend, json: bool) -> Result<u8, Error> {
 /// Returns a queue for `--json` output. Scripts rely on these field names. Unknown values are null.
 fn line(queue: &Queue) -> Value {
     let count = |state: JobState| (state.as_str().to_owned(), json!(queue.counts.get(&state)));
-    json!({
-        "prefix": queue.name.prefix,
-        "queue": queue.name.name,
+    queue.name.in_json(json!({
         "counts": JobState::LISTED.into_iter().map(count).collect::<Map<_, _>>(),
         "paused": queue.is_paused,
         "workers": queue.workers,
-    })
+    }))
 }
 
 fn cells(queue: &Queue) -> [Text; 9] {

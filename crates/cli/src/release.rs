@@ -42,7 +42,7 @@ pub async fn release(
     let result = actions::release(backend, plan).await.into_result("key");
     if matches!(result, Ok(()) | Err(ActionError::Refused(_))) {
         let (queue, owner) = (&key.queue, key.owner.as_ref().map(|owner| &owner.id));
-        let row = json!({ "prefix": queue.prefix, "queue": queue.name, "key": key.key, "owner": owner, "released": result.is_ok() });
+        let row = queue.in_json(json!({ "key": key.key, "owner": owner, "released": result.is_ok() }));
         print_result(args.json, &row);
     }
     result.map_or_else(exit_code, |()| {

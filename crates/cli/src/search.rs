@@ -2,10 +2,13 @@
 
 use crate::listing::Listing;
 use onceover_args::jobs::SearchText;
-use onceover_backend::{Add, AddsMode, Backend, Error, Instant, Job, JobSearch, JobsQuery, Key, System};
+use onceover_backend::{
+    Add, AddsMode, Backend, Error, Instant, Job, JobSearch, JobsQuery, Key, Omission, QueueName, QueueSystem, System,
+};
 use onceover_explain::api::view::{ApiError, SearchMatch};
 use onceover_explain::query::filter::{Filter, Row, exact_key_filter};
 use onceover_explain::query::filter_times::{TimeZone, with_utc_offsets};
+use onceover_explain::rows::values::Queue as QueueLabel;
 use onceover_explain::rows::{add, job, key, remote};
 use onceover_explain::text::visible;
 use onceover_inspect::Names;
@@ -13,6 +16,7 @@ use std::sync::Arc;
 
 /// The [`Error::field`] of an invalid search, which is a usage error.
 pub const FIELD: &str = "filter";
+const UNREPORTED_ON_REDIS: &[job::Field] = &[job::Field::Priority];
 const LOCAL_ONLY: &str = "this field is available only in the UI of the local broker.";
 
 /// A parsed filter, and the server's time for its ages and dates.
@@ -50,6 +54,15 @@ impl<F> Search<F> {
     }
 }
 
+/// Returns the names that select a queue in a filter. A broker's queues are named by their local IDs.
+fn label<'a>(names: &'a Names, queue: &'a QueueName, id: &'a str) -> QueueLabel<'a> {
+    if queue.prefix.is_some() {
+        names.label(queue, id)
+    } else {
+        QueueLabel::local(id, |name| names.find(name).is_some())
+    }
+}
+
 /// Lists the keys that match a filter.
 pub async fn keys<'a>(backend: &'a dyn Backend, queue: Option<&'a str>, text: &str) -> Result<Listing<'a, Key>, Error> {
     let parse = |text: &str| {
@@ -61,7 +74,8 @@ pub async fn keys<'a>(backend: &'a dyn Backend, queue: Option<&'a str>, text: &s
         Ok(filter)
     };
     let Search { filter, now, names, invalid } = Search::new(backend, text, parse).await?;
-    let decide = move |key: &Key| filter.decide(&remote::key_facts(key, names.label(&key.queue, &key.queue.id()), now));
+    let decide =
+        move |key: &Key| filter.decide(&remote::key_facts(key, label(&names, &key.queue, &key.queue.id()), now));
     Ok(Listing::new(backend, queue, "key", backend.keys(queue)).filtered(decide).failing_if_empty(invalid))
 }
 
@@ -79,7 +93,7 @@ pub async fn adds<'a>(
     invalid.take_if(|_| mode != AddsMode::Past).map_or(Ok(()), Err)?;
     let decide = move |add: &Add| {
         let now = now.saturating_add(i64::try_from(started.elapsed().as_millis()).unwrap_or(i64::MAX));
-        filter.decide(&remote::add_facts(0, add, names.label(&add.queue, &add.queue.id()), now))
+        filter.decide(&remote::add_facts(0, add, label(&names, &add.queue, &add.queue.id()), now))
     };
     Ok(Listing::new(backend, queue, "add", backend.adds(queue, mode)).filtered(decide).failing_if_empty(invalid))
 }
@@ -89,12 +103,14 @@ pub async fn adds<'a>(
 pub struct JobMatcher {
     search: Search<job::Field>,
     id: Option<String>,
+    /// The broker's BullMQ queues, if the filter has a field that they do not report.
+    unsearchable: Vec<QueueName>,
 }
 
 impl JobMatcher {
     pub async fn new(backend: &dyn Backend, text: &SearchText) -> Result<Arc<JobMatcher>, Error> {
         let unreported: &[job::Field] = match backend.system() {
-            System::BullMq | System::Bull => &[job::Field::Priority],
+            System::BullMq | System::Bull => UNREPORTED_ON_REDIS,
             _ => &[],
         };
         let parse = |filter: &str| {
@@ -103,7 +119,12 @@ impl JobMatcher {
             text.words.iter().try_fold(filter, |filter, words| filter.with_words(words))
         };
         let id = text.filter.is_empty().then(|| text.words.join(" ").trim().to_owned());
-        Ok(Arc::new(JobMatcher { search: Search::new(backend, &text.filter, parse).await?, id }))
+        let (search, mut unsearchable) = (Search::new(backend, &text.filter, parse).await?, Vec::new());
+        if parse(&text.filter).is_ok_and(|filter| filter.refuse_unreported(UNREPORTED_ON_REDIS).is_err()) {
+            unsearchable = backend.known_queues().await?;
+            unsearchable.retain(|queue| QueueSystem::split_local_id(&queue.name).0 != QueueSystem::Bunqueue);
+        }
+        Ok(Arc::new(JobMatcher { search, id, unsearchable }))
     }
 
     /// Fails if the filter is invalid. A change does not guess that such a text was meant as a key.
@@ -120,22 +141,31 @@ impl JobMatcher {
     ) -> Listing<'a, Job> {
         let search = (!self.search.filter.is_empty()).then(|| Arc::clone(self) as Arc<dyn JobSearch>);
         let pages = backend.jobs(JobsQuery { queue: queue.map(str::to_owned), search, ..query });
-        Listing::new(backend, queue, "job", pages).failing_if_empty(self.search.invalid.clone())
+        let mut listing = Listing::new(backend, queue, "job", pages).failing_if_empty(self.search.invalid.clone());
+        if self.unsearchable.iter().any(|id| queue.is_none_or(|queue| QueueSystem::selects(queue, &id.name))) {
+            listing.omit(Omission::HiddenQueues(
+                "BullMQ queues were not searched, because they do not support the `priority` filter.".to_owned(),
+            ));
+        }
+        listing
     }
 
     /// Returns what matched in a listed job.
     pub fn matches(&self, job: &Job) -> Matches {
         let Search { filter, now, names, .. } = &self.search;
         let queue = job.queue.id();
-        let facts = remote::job_facts(job, names.label(&job.queue, &queue), *now);
+        let facts = remote::job_facts(job, label(names, &job.queue, &queue), *now);
         Matches { found: facts.matches(filter), has_unloaded: filter.words().any(|word| !facts.has_word(word)) }
     }
 }
 
 impl JobSearch for JobMatcher {
     fn decide(&self, job: &Job) -> Option<bool> {
+        if self.unsearchable.contains(&job.queue) {
+            return Some(false);
+        }
         let Search { filter, now, names, .. } = &self.search;
-        filter.decide(&remote::job_facts(job, names.label(&job.queue, &job.queue.id()), *now))
+        filter.decide(&remote::job_facts(job, label(names, &job.queue, &job.queue.id()), *now))
     }
 
     fn reads_data(&self) -> bool {

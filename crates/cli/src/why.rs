@@ -1,24 +1,58 @@
 //! `onceoverd why`: says what an add with a key or job ID would do now, why, and how to fix that.
 
 use crate::adds::time;
-use onceover_actions::why::ask;
+use onceover_actions::queue_name;
+use onceover_actions::why::{Answer, ask, to_json};
 use onceover_args::client::WhyOptions;
-use onceover_backend::{Backend, Error};
-use onceover_connect::ServerUrl;
+use onceover_backend::Error;
+use onceover_connect::{AllQueues, ServerUrl};
 use onceover_explain::api::view::{Diagnosis, Fix, FixAction, Why};
+use onceover_explain::text::diagnosis::add_doubts;
 use onceover_terminal::{self as terminal, Style, Text};
 
-pub async fn run(backend: &dyn Backend, address: &ServerUrl, options: &WhyOptions) -> Result<u8, Error> {
-    let why = ask(backend, address, &options.queue, &options.key).await?.why;
+/// Answers for each queue with this name.
+pub async fn ask_all(server: &AllQueues, address: &ServerUrl, queue: &str, text: &str) -> Result<Vec<Answer>, Error> {
+    let (mut answers, hidden) = (Vec::new(), server.hidden_note(Some(queue)));
+    if !server.redis_queues(None).is_empty() {
+        // Only the whole server can suggest a queue of the other library.
+        queue_name::check(server, queue).await?;
+    }
+    for named in server.for_read(queue).await? {
+        let answer = ask(&named.backend, address, &named.queue, text).await;
+        let mut answer = answer.map_err(|error| match &hidden {
+            Some(hidden) => Error::new(error.kind, format!("{error} {hidden}")),
+            None => error,
+        })?;
+        add_doubts(&mut answer.why.diagnosis, hidden.as_slice());
+        answers.push(answer);
+    }
+    Ok(answers)
+}
+
+pub async fn run(server: &AllQueues, address: &ServerUrl, options: &WhyOptions) -> Result<u8, Error> {
+    let answers = ask_all(server, address, &options.queue, &options.key).await?;
+    let answers: Vec<Why> = answers.into_iter().map(|answer| answer.why).collect();
     if options.json {
-        terminal::print_json(&why);
+        match &answers[..] {
+            // This keeps the order of the fields.
+            [why] if server.redis_queues(Some(&options.queue)).is_empty() => terminal::print_json(why),
+            _ => terminal::print_json(&to_json(&answers)),
+        }
         return Ok(0);
     }
-    let adds = why.recent_adds.iter().flatten().map(|add| format!("{}  {}", time(add.at), add.why));
-    for (style, line) in lines(&why, adds.collect()) {
-        terminal::print(Text::styled(style, line));
+    for (index, why) in answers.iter().enumerate() {
+        if answers.len() > 1 {
+            terminal::print(Text::styled(
+                Style::Strong,
+                format!("{}Queue {}", if index > 0 { "\n" } else { "" }, why.queue),
+            ));
+        }
+        let adds = why.recent_adds.iter().flatten().map(|add| format!("{}  {}", time(add.at), add.why));
+        for (style, line) in lines(why, adds.collect()) {
+            terminal::print(Text::styled(style, line));
+        }
     }
-    if address.has_secret() && has_command(&why) {
+    if address.has_secret() && answers.iter().any(has_command) {
         let (secret, variable) =
             if address.is_broker() { ("token", "AUTH_TOKENS") } else { ("password", "REDISCLI_AUTH") };
         terminal::note(format!("\nThe commands above do not contain the {secret}. They read it from {variable}."));

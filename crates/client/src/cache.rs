@@ -71,6 +71,8 @@ pub struct ListStart {
 
 #[derive(Default)]
 pub struct Cache {
+    /// Names the BullMQ queues that the queue watcher cannot report.
+    pub hidden_queues_note: Option<String>,
     /// By job ID, which is unique on a server. Only jobs that were read by their ID have details.
     jobs: HashMap<String, (Row, Option<JobDetail>)>,
     lists: HashMap<(String, JobState), ListStart>,

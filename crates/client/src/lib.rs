@@ -43,6 +43,7 @@ pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
 pub use crate::identity::Identity;
 pub use crate::job_list::JobList;
 pub use crate::link::{Link, base_path};
+pub use crate::onceover::redis::RedisSummary;
 pub use crate::onceover::rules::RuleClient;
 pub use crate::page_size::SizedPage;
 pub use crate::pages::single_page;

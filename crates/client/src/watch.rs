@@ -10,21 +10,29 @@ const NEW_PER_PAGE: usize = 50;
 const KNOWN_PER_PAGE: usize = 10;
 /// Minimum time between two reads of a queue.
 const READ_INTERVAL: Duration = Duration::from_millis(900);
+/// The time between two checks for BullMQ queues.
+const REDIS_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Client {
     pub fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
-        Box::new(QueueWatcher { client: self.clone(), read_at: BTreeMap::new() })
+        Box::new(QueueWatcher { client: self.clone(), read_at: BTreeMap::new(), redis_read_at: None })
     }
 }
 
 struct QueueWatcher {
     client: Client,
     read_at: BTreeMap<QueueName, Instant>,
+    redis_read_at: Option<Instant>,
 }
 
 #[async_trait]
 impl Pages<QueueUpdate> for QueueWatcher {
     async fn next(&mut self) -> Result<Option<Page<QueueUpdate>>, Error> {
+        if self.redis_read_at.is_none_or(|at| at.elapsed() >= REDIS_INTERVAL) {
+            let redis = self.client.redis_summary(false).await?.unwrap_or_default();
+            self.client.cache().hidden_queues_note = redis.hidden_note(&Vec::from_iter(&redis.queues));
+            self.redis_read_at = Some(Instant::now());
+        }
         let names: BTreeSet<QueueName> = self.client.queue_names(None).await?.into_iter().collect();
         let new: Vec<&QueueName> = names.iter().filter(|name| !self.read_at.contains_key(*name)).collect();
         let mut known: Vec<_> =

@@ -7,10 +7,10 @@ use crate::probe::{self, Response, STEP_TIMEOUT};
 use crate::problem::{Field, Problem};
 use crate::{Protocol, ServerUrl};
 use onceover_backend::System;
+use onceover_backend::scripted::{PROBE, PROBE_REPLY};
 use onceover_tls::TlsOptions;
 use std::time::Duration;
 
-const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
 /// `{"cmd": "Hello"}` as a MessagePack frame.
 const HELLO: &[u8] = b"\0\0\0\x0b\x81\xa3cmd\xa5Hello";
 const REDIS_PORTS: [u16; 3] = [6379, 6380, 26379];
@@ -31,6 +31,8 @@ pub struct Detected {
 enum Signature {
     Redis,
     Broker(Option<System>),
+    /// An Onceover broker that also serves Redis clients on this port.
+    Shared,
     Http,
     /// The connection was closed without a response, or with a request to use TLS.
     Rejected,
@@ -71,23 +73,28 @@ pub async fn detect(mut url: ServerUrl, may_adapt: bool) -> Result<Detected, Box
     result.map_err(|problem| Box::new((url, problem)))
 }
 
+/// Returns whether a server that speaks Redis's protocol is an Onceover broker's own port.
+pub(crate) async fn is_shared_port(url: &ServerUrl) -> bool {
+    identify(url, true).await == Ok(Signature::Shared)
+}
+
 async fn identify(url: &ServerUrl, expects_redis: bool) -> Result<Signature, Problem> {
     let send = async |request| probe::send(url, request, is_complete).await.map(classify);
     if expects_redis {
-        return send(PING).await;
+        return send(PROBE).await;
     }
     let late_ping = async {
         tokio::time::sleep(PING_DELAY).await;
-        send(PING).await
+        send(PROBE).await
     };
     tokio::select! {
         signature = send(HELLO) => match signature {
             // Some Redis proxies close the connection on input that they cannot parse.
-            Ok(Signature::Rejected) => send(PING).await,
+            Ok(Signature::Rejected) => send(PROBE).await,
             signature => signature,
         },
         // A slow broker may still respond to `Hello`, which says more.
-        Ok(Signature::Redis) = late_ping => Ok(Signature::Redis),
+        Ok(signature @ (Signature::Redis | Signature::Shared)) = late_ping => Ok(signature),
     }
 }
 
@@ -96,6 +103,7 @@ fn is_complete(response: &[u8]) -> bool {
         Some((length @ [0, ..], body)) => body.len() >= u32::from_be_bytes(*length) as usize,
         // An HTTP server closes the connection after a malformed request.
         Some((b"HTTP", _)) => contains(response, "\r\n\r\n") && !contains(response, "text/html"),
+        Some((b"+PON", _)) => response.ends_with(b"\n"),
         Some(_) => true,
         None => false,
     }
@@ -109,6 +117,7 @@ fn classify(response: Response) -> Signature {
         Response::TimedOut => return Signature::Silent,
     };
     match bytes.as_slice() {
+        PROBE_REPLY => Signature::Shared,
         [b'+', b'P', b'O', b'N', b'G', ..] | [b'-', b'A'..=b'Z', b'A'..=b'Z', ..] => Signature::Redis,
         [0x15, 0x03, ..] => Signature::Rejected,
         // nginx explains in plain HTTP that the port is for HTTPS.
@@ -133,6 +142,14 @@ async fn conclude(mut url: ServerUrl, signature: Signature, may_adapt: bool) -> 
     let at = url.location();
     let unusable = |cause: &str| Err(Problem::new(Field::Url, format!("{at} {cause}")));
     let (protocol, system, description) = match signature {
+        Signature::Shared if url.protocol() == Protocol::Redis && !may_adapt => {
+            (Protocol::Redis, Some(System::BullMq), "")
+        }
+        Signature::Shared => (
+            Protocol::Broker,
+            Some(System::Onceover),
+            "the client port of an Onceover broker. Start the URL with bunqueue://.",
+        ),
         Signature::Redis => (Protocol::Redis, Some(System::BullMq), "a Redis server. Choose the type BullMQ."),
         Signature::Broker(system) => (
             Protocol::Broker,

@@ -11,6 +11,8 @@ pub struct Addresses {
     pub clients: Option<SocketAddr>,
     /// Whether clients must use TLS.
     pub has_tls: bool,
+    /// Whether Redis clients can use the same address.
+    pub serves_redis: bool,
     /// The URL for Redis clients.
     pub redis: Option<String>,
     /// The title of the server that the web UI opens on.
@@ -52,10 +54,14 @@ impl Addresses {
     }
 
     fn print_banner(&self) {
-        let tls = if self.has_tls { " (TLS)" } else { "" };
+        let remark = match (self.has_tls, self.serves_redis) {
+            (true, _) => " (TLS)",
+            (false, true) => " (BullMQ, Bull and bunqueue)",
+            (false, false) => "",
+        };
         let rows = [
             ("Connected to", &self.connection),
-            ("Broker", &self.clients.filter(|_| !self.is_temporary).map(|address| format!("{address}{tls}"))),
+            ("Broker", &self.clients.filter(|_| !self.is_temporary).map(|address| format!("{address}{remark}"))),
             ("Redis", &self.redis),
             ("Web UI", &self.web_ui),
             ("Remote link", &self.remote),

@@ -289,6 +289,7 @@ fn addresses(broker: &BrokerHandle, http: Option<&HttpServer>, remote_access: Re
     Addresses {
         clients: if let BrokerStatus::Listening { addr } = broker.status() { Some(addr) } else { None },
         has_tls: broker.uses_tls(),
+        serves_redis: broker.redis_address().is_some(),
         web_ui: http.and_then(HttpServer::web_ui_link),
         remote: http.and_then(|http| http.share_link(Access::ReadWrite)).filter(|_| remote_access == RemoteAccess::Tls),
         read_only: http.and_then(|http| http.share_link(Access::ReadOnly)),

@@ -33,7 +33,7 @@ pub async fn ask_broker(broker: &BrokerHandle, queue: String, text: String) -> R
         let facts = read(core, &queue, &text);
         check_queue(core, &facts).map(|()| Facts { recent: recent_adds(core, &queue, &text), ..facts })
     });
-    Ok(facts.await??.answer(arguments(broker).as_deref()).why)
+    Ok(facts.await??.answer(address(broker).map(|address| address.arguments()).as_deref()).why)
 }
 
 /// Answers for one queue, or for the queues in which the text is in use.
@@ -56,13 +56,13 @@ pub async fn search(broker: &BrokerHandle, queue: Option<String>, text: String) 
     .await
 }
 
-/// Returns the arguments with which a command on this machine reaches the broker, or `None` if it accepts no clients.
-fn arguments(broker: &BrokerHandle) -> Option<Vec<String>> {
+/// Returns the address at which a command on this machine reaches the broker, or `None` if it accepts no clients.
+pub(crate) fn address(broker: &BrokerHandle) -> Option<ServerUrl> {
     let BrokerStatus::Listening { mut addr } = broker.status() else { return None };
     if addr.ip().is_unspecified() {
         addr.set_ip(Ipv4Addr::LOCALHOST.into());
     }
-    Some(ServerUrl::broker(addr).arguments())
+    Some(ServerUrl::broker(addr))
 }
 
 fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {

@@ -5,6 +5,7 @@ use crate::listener::Listener;
 use crate::port::{OpenPort, bind};
 use crate::recorder::PageRequest;
 use crate::{CommitError, DataVersion, Entrance, Host, Limits, Server, StartError};
+use onceover_backend::scripted::{PROBE, PROBE_REPLY};
 use onceover_broker::common::client::Client;
 use onceover_broker::observe::scripted::ScriptEvent;
 use onceover_broker::{BrokerHandle, RedisConnection};
@@ -66,7 +67,10 @@ impl RedisService {
     }
 
     fn serve(&self, mut connection: RedisConnection) {
-        if let Err(error) = self.start() {
+        if connection.received == PROBE {
+            // The client may have left.
+            let _ = connection.socket.write_all(PROBE_REPLY);
+        } else if let Err(error) = self.start() {
             tracing::error!("{error}");
             // The client may have left.
             let _ = connection.socket.write_all(format!("-ERR {error}\r\n").as_bytes());
@@ -129,6 +133,7 @@ impl RedisService {
             tracing::info!("listening for Redis clients on {}", SocketAddr::new(ip, address.port()));
         }
         (inner.extra, inner.last_port) = (Some(open), Some(address.port()));
+        self.host.broker.announce_redis_port(inner.last_port);
         Ok(address)
     }
 
@@ -151,6 +156,7 @@ impl RedisService {
             inner.extra.take()
         };
         drop(port);
+        self.host.broker.announce_redis_port(None);
         self.call(|server| server.close_clients(|entrance| *entrance == Entrance::Extra)).await;
     }
 

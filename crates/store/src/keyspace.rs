@@ -35,6 +35,14 @@ pub(crate) fn read(conn: &Connection) -> Result<Vec<Change>> {
     statement.query_map([], change)?.collect()
 }
 
+pub(crate) fn read_queue_markers(conn: &Connection) -> Result<Vec<Change>> {
+    let mut statement = conn.prepare(
+        "SELECT id, NULL, substr(value, 1, 4096), db, name, type, expires_at_ms FROM redis_keys
+         WHERE type = 'stream' OR substr(name, -3) = CAST(':id' AS BLOB) OR substr(name, -5) = CAST(':meta' AS BLOB)",
+    )?;
+    statement.query_map([], change)?.collect()
+}
+
 pub(crate) fn has_keys(conn: &Connection) -> Result<bool> {
     conn.prepare("SELECT 1 FROM redis_keys")?.exists([])
 }

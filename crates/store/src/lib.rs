@@ -295,6 +295,14 @@ pub trait Storage: Send {
         Ok(Vec::new())
     }
 
+    /// Returns the Redis keys that can mark a BullMQ or Bull queue, with the start of their values. Scans all keys.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn queue_markers(&self) -> Result<Vec<KeyspaceChange>, StoreError> {
+        Ok(Vec::new())
+    }
+
     /// Returns whether any Redis key is stored.
     ///
     /// # Errors
@@ -425,6 +433,10 @@ impl Storage for Box<dyn Storage> {
 
     fn has_keyspace(&self) -> Result<bool, StoreError> {
         (**self).has_keyspace()
+    }
+
+    fn queue_markers(&self) -> Result<Vec<KeyspaceChange>, StoreError> {
+        (**self).queue_markers()
     }
 
     fn commit_keyspace(&mut self, changes: &[KeyspaceChange]) -> Result<(), StoreError> {

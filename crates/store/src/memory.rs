@@ -146,6 +146,10 @@ impl Storage for MemoryStore {
         keyspace::read(&self.conn).map_err(failed(READ))
     }
 
+    fn queue_markers(&self) -> Result<Vec<Change>, StoreError> {
+        keyspace::read_queue_markers(&self.conn).map_err(failed(READ))
+    }
+
     fn has_keyspace(&self) -> Result<bool, StoreError> {
         keyspace::has_keys(&self.conn).map_err(failed(READ))
     }

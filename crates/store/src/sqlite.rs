@@ -323,6 +323,10 @@ impl Storage for SqliteStore {
         keyspace::read(&self.conn).map_err(self.read_error())
     }
 
+    fn queue_markers(&self) -> Result<Vec<Change>, StoreError> {
+        keyspace::read_queue_markers(&self.conn).map_err(self.read_error())
+    }
+
     fn has_keyspace(&self) -> Result<bool, StoreError> {
         keyspace::has_keys(&self.conn).map_err(self.read_error())
     }

@@ -109,7 +109,36 @@ pub enum Monitor {
         limit: usize,
         /// Start with the oldest add in the range instead of the newest.
         ascending: bool,
+        system: Systems,
     },
+    /// `ListAdds` with `summary`, which describes the BullMQ and Bull queues instead. An older broker ignores that field, whereas it would
+    /// report a new command as a client's error.
+    RedisSummary {
+        with_job_ids: bool,
+    },
+}
+
+/// The queues that a list covers. BullMQ includes Bull.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Systems {
+    #[default]
+    Bunqueue,
+    BullMq,
+    All,
+}
+
+impl Systems {
+    pub const NAMES: &[&str] = &["all", "bullmq", "bunqueue"];
+
+    #[must_use]
+    pub fn parse(name: &str) -> Option<Systems> {
+        match name {
+            "all" => Some(Systems::All),
+            "bullmq" => Some(Systems::BullMq),
+            "bunqueue" => Some(Systems::Bunqueue),
+            _ => None,
+        }
+    }
 }
 
 /// A request frame, decoded as far as possible.

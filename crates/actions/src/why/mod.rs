@@ -16,6 +16,7 @@ use onceover_explain::text::diagnosis::{Context, add_doubts, collision, diagnose
 use onceover_explain::text::queue::Obstacle;
 use onceover_explain::text::rule::{self, DeduplicationRule};
 use onceover_explain::text::words::{code, count, plural};
+use serde_json::{Value, json};
 
 pub const EMPTY_TEXT: &str =
     "The key or job ID is empty. An add without either is never a duplicate, unless its queue has a rule.";
@@ -177,4 +178,15 @@ pub fn search_result(text: &str, found: Vec<Facts>, checked: usize, total: usize
 /// Returns whether a job ID is held in the queue itself. A search would otherwise list an ID that spans queues once for each queue.
 pub fn is_held_in(job_id: &Key, queue: &QueueName) -> bool {
     job_id.queue == *queue
+}
+
+/// Returns the JSON of the first answer. The answers for other queues with that name are in its `otherQueues`.
+pub fn to_json(answers: &[Why]) -> Value {
+    let mut rows =
+        answers.iter().map(|why| QueueName { prefix: why.prefix.clone(), name: why.queue.clone() }.in_json(json!(why)));
+    let mut first = rows.next().unwrap_or_default();
+    if answers.len() > 1 {
+        first["otherQueues"] = rows.collect();
+    }
+    first
 }

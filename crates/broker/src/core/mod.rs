@@ -26,6 +26,7 @@ mod testing;
 mod time;
 pub(crate) mod turn;
 mod undo;
+mod view;
 
 use self::busy::Busy;
 use crate::common::clock::ClockOffset;
@@ -44,10 +45,10 @@ use crate::core::turn::Turn;
 pub use crate::core::turn::TurnEnd;
 use crate::observe::add_log::{AddLog, AddSource, LoggedAdd};
 use crate::observe::connections::ConnTable;
-use crate::observe::core_view::CoreView;
 use crate::observe::health::HealthNotices;
 use crate::observe::history::History;
 use crate::observe::last_minute::LastMinute;
+use crate::observe::redis_queues::RedisQueues;
 use crate::observe::saved_add_log;
 use crate::outbox::{CloseReason, Outbox, Outgoing};
 use onceover_engine::api::effects::Output;
@@ -73,6 +74,7 @@ pub struct Core<S: Storage> {
     add_log: AddLog,
     last_minute: LastMinute,
     history: History,
+    redis_queues: RedisQueues,
     notices: HealthNotices,
     conns: ConnTable,
     subscribers: Subscribers,
@@ -102,6 +104,7 @@ impl<S: Storage> Core<S> {
             add_log: AddLog::default(),
             last_minute: LastMinute::default(),
             history: History::new(now),
+            redis_queues: RedisQueues::default(),
             notices: HealthNotices::default(),
             conns: ConnTable::default(),
             subscribers: Subscribers::default(),
@@ -465,24 +468,6 @@ impl<S: Storage> Core<S> {
 
     pub(crate) fn set_explainer(&mut self, explainer: Option<Explainer>) {
         self.add_log.explainer = explainer;
-    }
-
-    fn view(&self, now: Timestamp) -> CoreView<'_> {
-        CoreView {
-            now,
-            revision: self.revision,
-            engine: &self.engine,
-            add_log: &self.add_log,
-            last_minute: &self.last_minute,
-            write_error: self.notices.write_error().map(|write_error| write_error.error.as_str()),
-            notices: &self.notices,
-            connections: &self.conns,
-            metrics: &self.publisher.metrics,
-            streams: self.publisher.event_feed.streams(),
-            store_bytes: self.storage.file_bytes(),
-            history: &self.history,
-            storage: &self.storage,
-        }
     }
 }
 

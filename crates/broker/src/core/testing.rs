@@ -48,6 +48,7 @@ impl AnyCore {
         self.engine.reset(before, now, seed, &mut turn.effects);
         self.sync_rule_cache();
         self.add_log.reset();
+        self.redis_queues.forget();
         self.conns.reset(now);
         (self.last_minute, self.history) = (LastMinute::default(), History::new(now));
         self.notices = HealthNotices::default();

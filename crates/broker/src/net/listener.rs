@@ -147,6 +147,12 @@ fn free_port_near(addr: SocketAddr) -> Option<u16> {
 /// connections during the pause.
 pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: oneshot::Receiver<()>) {
     let (mut without_pause, serves_redis) = (0, socket.local_addr().is_ok_and(|addr| listener.serves_redis_at(addr)));
+    if listener.redis.get().is_some() {
+        // The core may have stopped.
+        let _ = listener
+            .inbox
+            .send(Message::View(Box::new(move |core| core.redis_queues.is_port_shared.set(serves_redis))));
+    }
     loop {
         if without_pause == ACCEPT_BATCH_MAX {
             without_pause = 0;

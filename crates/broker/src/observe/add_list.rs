@@ -3,27 +3,41 @@
 use crate::common::explainer::Explainer;
 use crate::observe::add_log::{AddEntry, LoggedAdd};
 use crate::observe::core_view::CoreView;
+use onceover_backend::QueueSystem;
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::key::DecisionCode;
+use onceover_wire::request::Systems;
 use serde_json::{Value, json};
 use std::ops::Range;
 
 /// Payload bytes per response, limited because building it blocks other clients. The first add is always included.
 const DATA_BYTES_MAX: usize = 1024 * 1024;
 
-/// Returns a page of the bunqueue adds whose numbers are in `range`. `newest` is the number of the newest add in any queue.
-pub fn page(core: &CoreView<'_>, queue: Option<&str>, range: Range<u64>, limit: usize, ascending: bool) -> Value {
+/// Returns a page of the adds whose numbers are in `range`. `newest` is the number of the newest add in any queue.
+pub fn page(
+    core: &CoreView<'_>,
+    system: Systems,
+    queue: Option<&str>,
+    range: Range<u64>,
+    limit: usize,
+    ascending: bool,
+) -> Value {
     let entries: Box<dyn Iterator<Item = &AddEntry>> = match ascending {
         true => Box::new(core.add_log.after(range.start - 1)),
         false => Box::new(core.add_log.before(range.end)),
     };
-    let in_range = entries.take_while(|entry| range.contains(&entry.seq)).filter(|entry| entry.scripted().is_none());
-    let mut matching = in_range.filter(|entry| queue.is_none_or(|queue| entry.queue() == Some(queue))).peekable();
+    let in_system =
+        |entry: &&AddEntry| system == Systems::All || entry.scripted().is_some() == (system == Systems::BullMq);
+    let in_queue =
+        |entry: &&AddEntry| queue.is_none_or(|queue| entry.queue().is_some_and(|id| QueueSystem::selects(queue, id)));
+    let mut matching =
+        entries.take_while(|entry| range.contains(&entry.seq)).filter(in_system).filter(in_queue).peekable();
+    let size = |entry: &AddEntry| entry.scripted().map_or(entry.data_bytes, |add| add.bytes());
     let (mut adds, mut bytes) = (Vec::new(), 0);
     while adds.len() < limit
-        && let Some(entry) = matching.next_if(|entry| adds.is_empty() || bytes + entry.data_bytes <= DATA_BYTES_MAX)
+        && let Some(entry) = matching.next_if(|entry| adds.is_empty() || bytes + size(entry) <= DATA_BYTES_MAX)
     {
-        bytes += entry.data_bytes;
+        bytes += size(entry);
         adds.push(row(entry, core.add_log.explainer));
     }
     json!({
@@ -47,7 +61,17 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "dataBytes": entry.data_bytes,
     });
     match &entry.add {
-        LoggedAdd::Scripted(_) => {}
+        LoggedAdd::Scripted(add) => {
+            row["client"] = entry.client_label().into();
+            row["decision"] = add.backend_decision().as_str().into();
+            row["jobId"] = json!(add.job);
+            row["replaced"] = json!(add.replaced_job);
+            // JSON stays text here, so that large numbers keep their digits.
+            row["script"] = json!({
+                "name": add.name, "data": add.data, "options": add.options_json(), "hasChildren": add.has_children,
+                "existingData": add.existing_data, "existingState": add.existing_state, "error": add.error,
+            });
+        }
         LoggedAdd::Invalid(rejected) => {
             row["decision"] = DecisionCode::RejectedInvalid.as_str().into();
             row["error"] = rejected.text.as_str().into();

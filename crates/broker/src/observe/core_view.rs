@@ -6,6 +6,7 @@ use crate::observe::health::HealthNotices;
 use crate::observe::history::History;
 use crate::observe::last_minute::LastMinute;
 use crate::observe::metrics::Metrics;
+use crate::observe::redis_queues::RedisQueues;
 use onceover_engine::Engine;
 use onceover_engine::api::reply::Totals;
 use onceover_engine::model::history::{Period, Series};
@@ -39,6 +40,7 @@ pub struct CoreView<'a> {
     /// The size of the database file.
     pub store_bytes: u64,
     pub(crate) history: &'a History,
+    pub(crate) redis_queues: &'a RedisQueues,
     /// Read access to the database.
     pub storage: &'a dyn Storage,
 }

@@ -18,6 +18,7 @@ pub mod monitor;
 mod per_minute;
 mod process;
 pub mod prometheus;
+pub(crate) mod redis_queues;
 pub(crate) mod saved_add_log;
 pub mod scripted;
 mod scripted_index;

@@ -9,7 +9,7 @@ use crate::observe::add_list;
 use crate::observe::core_view::CoreView;
 use crate::observe::metrics::Histogram;
 use crate::observe::process::{CPU_UNIT, ProcessMetrics};
-use crate::observe::prometheus;
+use crate::observe::{prometheus, redis_queues};
 use onceover_engine::api::reply::{JobCounts, WorkerRecord};
 use onceover_engine::api::view::{JobsQuery, QueueView, ScanAction};
 use onceover_engine::model::job::Job;
@@ -40,16 +40,19 @@ pub fn response(core: &CoreView<'_>, query: &Monitor) -> Value {
         Monitor::QueueMetrics { queue, failed, start, end } => {
             json!({ "data": queue_metrics(core, queue, *failed, *start, *end) })
         }
-        Monitor::Prometheus => json!({ "data": { "metrics": prometheus::text(core) } }),
+        Monitor::Prometheus => json!({ "data": { "metrics": prometheus::text(core, &[]) } }),
         Monitor::StorageStatus => json!({ "data": storage(core) }),
         Monitor::CompactMemory => json!({}),
         Monitor::Overview => json!({ "data": command_overview(core) }),
         Monitor::Queues => json!({ "data": { "queues": queue_list(core), "timestamp": core.now.0 } }),
         Monitor::Queue { queue, jobs } => json!({ "data": queue_page(core, queue, *jobs) }),
         Monitor::TrimEvents => json!({ "data": { "removed": 0 } }),
-        Monitor::Adds { queue, before, after, limit, ascending } => {
+        Monitor::RedisSummary { with_job_ids } => {
+            json!({ "data": { "redis": redis_queues::summary(core, *with_job_ids) } })
+        }
+        Monitor::Adds { queue, before, after, limit, ascending, system } => {
             let range = after.unwrap_or(0).saturating_add(1)..before.unwrap_or(u64::MAX);
-            json!({ "data": add_list::page(core, queue.as_deref(), range, *limit, *ascending) })
+            json!({ "data": add_list::page(core, *system, queue.as_deref(), range, *limit, *ascending) })
         }
     }
 }

@@ -5,9 +5,11 @@ use crate::observe::core_view::CoreView;
 use crate::observe::metrics::{BUCKET_BOUNDS_US, Histogram};
 use crate::observe::monitor::{active_workers, cpu_seconds};
 use crate::observe::process::ProcessMetrics;
+use onceover_backend::JobState;
 use onceover_engine::api::reply::{JobCounts, WorkerRecord};
 use onceover_engine::api::view::QueueView;
 use onceover_engine::model::key::Outcome;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 /// The maximum number of queues with their own series. Keeps the size of a scrape bounded.
@@ -15,14 +17,22 @@ const QUEUES_MAX: usize = 100;
 
 type Count = fn(&JobCounts) -> u64;
 
+/// The metrics of a BullMQ or Bull queue. What is unknown gets no series.
+pub struct RedisQueue {
+    pub local_id: String,
+    pub jobs: BTreeMap<JobState, u64>,
+    pub keys: Option<u64>,
+    pub stuck_keys: Option<u64>,
+}
+
 /// Returns the body of a scrape.
-pub fn text(core: &CoreView<'_>) -> String {
+pub fn text(core: &CoreView<'_>, redis: &[RedisQueue]) -> String {
     let mut page = Page(String::with_capacity(8_192));
     jobs(&mut page, core);
     workers(&mut page, core);
     process(&mut page, core);
-    queues(&mut page, core);
-    deduplication(&mut page, core);
+    queues(&mut page, core, redis);
+    deduplication(&mut page, core, redis);
     let metrics = core.metrics;
     page.histogram("push", "Time from receiving an add until it is committed.", &metrics.push);
     page.histogram("pull", "Time from receiving a PULL until it returns or starts waiting.", &metrics.pull);
@@ -114,32 +124,36 @@ fn process(page: &mut Page, core: &CoreView<'_>) {
     );
 }
 
-fn queues(page: &mut Page, core: &CoreView<'_>) {
+fn queues(page: &mut Page, core: &CoreView<'_>, redis: &[RedisQueue]) {
     let queues = core.engine.queues();
     let shown = &queues[..queues.len().min(QUEUES_MAX)];
-    page.gauge("bunqueue_queue_metrics_exported", "Number of queues with per-queue metrics.", shown.len() as f64);
+    let exported = shown.len() + redis.len().min(QUEUES_MAX);
+    page.gauge("bunqueue_queue_metrics_exported", "Number of queues with per-queue metrics.", exported as f64);
     page.gauge(
         "bunqueue_queue_metrics_omitted",
         "Number of queues omitted from per-queue metrics.",
-        (queues.len() - shown.len()) as f64,
+        (queues.len() + redis.len() - exported) as f64,
     );
-    let states: [(&str, Count); 5] = [
-        ("waiting", |counts| counts.waiting + counts.paused),
-        ("prioritized", |counts| counts.prioritized),
-        ("delayed", |counts| counts.delayed),
-        ("active", |counts| counts.active),
-        ("dlq", |counts| counts.failed),
+    let states: [(&str, JobState, Count); 5] = [
+        ("waiting", JobState::Waiting, |counts| counts.waiting + counts.paused),
+        ("prioritized", JobState::Prioritized, |counts| counts.prioritized),
+        ("delayed", JobState::Delayed, |counts| counts.delayed),
+        ("active", JobState::Active, |counts| counts.active),
+        ("dlq", JobState::Failed, |counts| counts.failed),
     ];
-    for (state, count) in states {
+    for (state, redis_state, count) in states {
         let name = format!("bunqueue_queue_jobs_{state}");
         page.header(&name, "gauge", "Number of jobs in this state, per queue.");
         for queue in shown {
-            page.line(&format!("{name}{{queue=\"{}\"}}", escaped(&queue.name)), count(&queue.counts) as f64);
+            page.queue_line(&name, &queue.name, Some(count(&queue.counts)));
+        }
+        for queue in redis.iter().take(QUEUES_MAX) {
+            page.queue_line(&name, &queue.local_id, queue.jobs.get(&redis_state).copied());
         }
     }
 }
 
-fn deduplication(page: &mut Page, core: &CoreView<'_>) {
+fn deduplication(page: &mut Page, core: &CoreView<'_>, redis: &[RedisQueue]) {
     page.header("onceover_adds_total", "counter", "Total adds since startup, by decision and its outcome.");
     for (code, count) in core.add_log.totals() {
         let outcome = match code.outcome() {
@@ -152,17 +166,24 @@ fn deduplication(page: &mut Page, core: &CoreView<'_>) {
             count as f64,
         );
     }
-    page.keys(core, "deduplication_keys", "Number of held deduplication keys", |queue| queue.keys as u64);
+    page.keys(
+        core,
+        "deduplication_keys",
+        "Number of held deduplication keys",
+        |queue| queue.keys as u64,
+        redis,
+        |queue| queue.keys,
+    );
 }
 
 /// Returns the metrics for stuck keys, which the broker leaves to its caller to count.
-pub fn stuck_keys(core: &CoreView<'_>, count: impl Fn(&QueueView) -> u64) -> String {
+pub fn stuck_keys(core: &CoreView<'_>, redis: &[RedisQueue], count: impl Fn(&QueueView) -> u64) -> String {
     let mut page = Page(String::new());
-    page.keys(core, "stuck_keys", "Number of stuck deduplication keys", count);
+    page.keys(core, "stuck_keys", "Number of stuck deduplication keys", count, redis, |queue| queue.stuck_keys);
     page.0
 }
 
-/// Escapes a label value. Queue names cannot contain these characters today, but that may change.
+/// Escapes a label value.
 fn escaped(label: &str) -> String {
     label.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
@@ -171,12 +192,33 @@ struct Page(String);
 
 impl Page {
     /// Writes `onceover_NAME` for the whole broker and `onceover_queue_NAME` for each exported queue.
-    fn keys(&mut self, core: &CoreView<'_>, name: &str, help: &str, count: impl Fn(&QueueView) -> u64) {
-        let queues = core.engine.queues();
-        self.gauge(&format!("onceover_{name}"), &format!("{help}."), queues.iter().map(&count).sum::<u64>() as f64);
-        self.header(&format!("onceover_queue_{name}"), "gauge", &format!("{help}, per queue."));
+    ///
+    /// While a queue's count is unknown, the total is a lower bound, or NaN instead of 0.
+    fn keys(
+        &mut self,
+        core: &CoreView<'_>,
+        name: &str,
+        help: &str,
+        count: impl Fn(&QueueView) -> u64,
+        redis: &[RedisQueue],
+        redis_count: fn(&RedisQueue) -> Option<u64>,
+    ) {
+        let (queues, per_queue) = (core.engine.queues(), format!("onceover_queue_{name}"));
+        let total: u64 = queues.iter().map(&count).chain(redis.iter().filter_map(redis_count)).sum();
+        let is_unknown = total == 0 && redis.iter().any(|queue| redis_count(queue).is_none());
+        self.gauge(&format!("onceover_{name}"), &format!("{help}."), if is_unknown { f64::NAN } else { total as f64 });
+        self.header(&per_queue, "gauge", &format!("{help}, per queue."));
         for queue in queues.iter().take(QUEUES_MAX) {
-            self.line(&format!("onceover_queue_{name}{{queue=\"{}\"}}", escaped(&queue.name)), count(queue) as f64);
+            self.queue_line(&per_queue, &queue.name, Some(count(queue)));
+        }
+        for queue in redis.iter().take(QUEUES_MAX) {
+            self.queue_line(&per_queue, &queue.local_id, redis_count(queue));
+        }
+    }
+
+    fn queue_line(&mut self, name: &str, queue: &str, value: Option<u64>) {
+        if let Some(value) = value {
+            self.line(&format!("{name}{{queue=\"{}\"}}", escaped(queue)), value as f64);
         }
     }
 

@@ -9,6 +9,7 @@ use onceover_actions::jobs::{self, CompletedJobs};
 use onceover_actions::keys::{self, DeferredAdd};
 use onceover_activity::{Change, Verb};
 use onceover_backend::{Content, Job, JobChange, Selection};
+use onceover_connect::{NamedQueue, ServerUrl};
 use onceover_explain::text::visible;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
@@ -57,26 +58,7 @@ impl McpServer {
         annotations(destructive_hint = true)
     )]
     async fn release_key(&self, Parameters(args): Parameters<ReleaseArgs>) -> Response {
-        let state = args.guard.state()?;
-        let mut key = keys::find(&*self.backend, &self.address, &args.queue, &args.key, Some(&args.owner))
-            .await
-            .and_then(|key| keys::require_state(key, state))
-            .map_err(error_message)?;
-        let (queue, owner) =
-            (key.queue.to_string(), key.owner.as_ref().map(|owner| (owner.id.clone(), owner.state, owner.added_at)));
-        let summary = format!(
-            "Key {} in {} would be released. {}",
-            visible(&key.key),
-            visible(&queue),
-            keys::preview(&key, DeferredAdd::Keep)
-        );
-        let target = (queue, &args.key, owner, key.has_deferred_add);
-        if let Some(response) = args.guard.intercept_release(&summary, &target, &mut key) {
-            return response;
-        }
-        let plan = keys::plan_release(&self.backend, &[key], DeferredAdd::Keep);
-        keys::release(&self.backend, plan).await.into_result("key").map_err(error_message)?;
-        Ok("Released.".to_owned())
+        self.in_queue(&args.queue, |named| release(&self.address, named, &args)).await
     }
 
     #[tool(
@@ -112,47 +94,77 @@ impl McpServer {
         annotations(destructive_hint = true)
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
-        let job = self.find(&args.queue, &args.id, &args.guard).await?;
-        let plan = adds::plan_replay(&self.backend, &job, args.data.as_deref()).await.map_err(error_message)?;
-        let data = args.data.as_deref().map(Content::from);
-        let summary = summary("replayed", &job, data.as_ref().unwrap_or(&job.data));
-        // The warning for a deferred add does not say which one it is.
-        let target = (version("replayed", &job), &args.data, format!("{:?}", plan.losses));
-        let warnings: Vec<String> = adds::loss_warnings(&plan.losses).collect();
-        if let Some(response) = args.guard.intercept(&summary, &target, &warnings) {
-            return response;
-        }
-        Ok(adds::replay(&self.backend, plan).await.map_err(error_message)?.message)
+        self.in_queue(&args.queue, |named| replay(named, &args)).await
     }
 }
 
 impl McpServer {
-    /// Reads a job, which must be in the state that the caller expects.
-    async fn find(&self, queue: &str, id: &str, guard: &Guard) -> Result<Job, String> {
-        let expected = guard.state()?;
-        let job = jobs::find(&*self.backend, queue, id).await.map_err(error_message)?.job;
-        match expected.filter(|state| *state != job.state) {
-            Some(state) => {
-                Err(format!("Nothing was changed. The state of job {} is {}, not {state}.", visible(id), job.state))
-            }
-            None => Ok(job),
-        }
-    }
-
     async fn change(&self, args: &ChangeArgs, change: JobChange, success: &str) -> Response {
-        let (job, verb) = (self.find(&args.queue, &args.id, &args.guard).await?, jobs::past_tense(change));
-        let (summary, target) = (summary(verb, &job, &job.data), version(verb, &job));
-        let completed = if args.guard.state()?.is_some() { CompletedJobs::Retry } else { CompletedJobs::Skip };
-        let plan =
-            jobs::plan(&self.backend, vec![job], change, Selection::Named, completed).await.map_err(error_message)?;
-        let warnings = jobs::notes(&plan);
-        // A plan without targets changes nothing, and reports why.
-        if let Some(response) = args.guard.intercept(&summary, &target, &warnings).filter(|_| !plan.targets.is_empty())
-        {
-            return response;
+        self.in_queue(&args.queue, |named| change_job(named, args, change, success)).await
+    }
+}
+
+async fn release(address: &ServerUrl, named: NamedQueue, args: &ReleaseArgs) -> Response {
+    let state = args.guard.state()?;
+    let mut key = keys::find(&named.backend, address, &named.queue, &args.key, Some(&args.owner))
+        .await
+        .and_then(|key| keys::require_state(key, state))
+        .map_err(error_message)?;
+    let (queue, owner) =
+        (key.queue.to_string(), key.owner.as_ref().map(|owner| (owner.id.clone(), owner.state, owner.added_at)));
+    let summary = format!(
+        "Key {} in {} would be released. {}",
+        visible(&key.key),
+        visible(&queue),
+        keys::preview(&key, DeferredAdd::Keep)
+    );
+    let target = (queue, &args.key, owner, key.has_deferred_add);
+    if let Some(response) = args.guard.intercept_release(&summary, &target, &mut key) {
+        return response;
+    }
+    let plan = keys::plan_release(&named.backend, &[key], DeferredAdd::Keep);
+    keys::release(&named.backend, plan).await.into_result("key").map_err(error_message)?;
+    Ok("Released.".to_owned())
+}
+
+async fn replay(named: NamedQueue, args: &ReplayArgs) -> Response {
+    let job = find(&named, &args.id, &args.guard).await?;
+    let plan = adds::plan_replay(&named.backend, &job, args.data.as_deref()).await.map_err(error_message)?;
+    let data = args.data.as_deref().map(Content::from);
+    let summary = summary("replayed", &job, data.as_ref().unwrap_or(&job.data));
+    // The warning for a deferred add does not say which one it is.
+    let target = (version("replayed", &job), &args.data, format!("{:?}", plan.losses));
+    let warnings: Vec<String> = adds::loss_warnings(&plan.losses).collect();
+    if let Some(response) = args.guard.intercept(&summary, &target, &warnings) {
+        return response;
+    }
+    Ok(adds::replay(&named.backend, plan).await.map_err(error_message)?.message)
+}
+
+async fn change_job(named: NamedQueue, args: &ChangeArgs, change: JobChange, success: &str) -> Response {
+    let (job, verb) = (find(&named, &args.id, &args.guard).await?, jobs::past_tense(change));
+    let (summary, target) = (summary(verb, &job, &job.data), version(verb, &job));
+    let completed = if args.guard.state()?.is_some() { CompletedJobs::Retry } else { CompletedJobs::Skip };
+    let plan =
+        jobs::plan(&named.backend, vec![job], change, Selection::Named, completed).await.map_err(error_message)?;
+    let warnings = jobs::notes(&plan);
+    // A plan without targets changes nothing, and reports why.
+    if let Some(response) = args.guard.intercept(&summary, &target, &warnings).filter(|_| !plan.targets.is_empty()) {
+        return response;
+    }
+    jobs::apply(&named.backend, plan, |_| true, |_, _| {}).await.into_result("job").map_err(error_message)?;
+    Ok(with_warnings(success, &warnings))
+}
+
+/// Reads a job, which must be in the state that the caller expects.
+async fn find(named: &NamedQueue, id: &str, guard: &Guard) -> Result<Job, String> {
+    let expected = guard.state()?;
+    let job = jobs::find(&named.backend, &named.queue, id).await.map_err(error_message)?.job;
+    match expected.filter(|state| *state != job.state) {
+        Some(state) => {
+            Err(format!("Nothing was changed. The state of job {} is {}, not {state}.", visible(id), job.state))
         }
-        jobs::apply(&self.backend, plan, |_| true, |_, _| {}).await.into_result("job").map_err(error_message)?;
-        Ok(with_warnings(success, &warnings))
+        None => Ok(job),
     }
 }
 

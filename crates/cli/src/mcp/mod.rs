@@ -12,10 +12,12 @@ mod response;
 mod size;
 mod suggest;
 
+use crate::mcp::guard::with_warnings;
+use crate::mcp::response::{Response, error_message};
 use crate::recorder::{Completion, Recorder};
 use onceover_activity::Source;
-use onceover_backend::{Backend, Error, ErrorKind, Guarded};
-use onceover_connect::ServerUrl;
+use onceover_backend::{Backend, Error, ErrorKind};
+use onceover_connect::{AllQueues, NamedQueue, ServerUrl};
 use onceover_terminal as terminal;
 use rmcp::handler::server::router::tool::ToolRouter;
 use rmcp::handler::server::tool::ToolCallContext;
@@ -41,9 +43,27 @@ results may not apply to it. Changes are refused until the MCP server is restart
 /// The tools of a connected server.
 #[derive(Clone)]
 struct McpServer {
-    backend: Arc<Guarded>,
+    backend: Arc<AllQueues>,
+    /// Set for a call that may make changes.
+    recorder: Option<Arc<Recorder>>,
     address: ServerUrl,
     allows_changes: bool,
+}
+
+impl McpServer {
+    /// Runs a change on the one queue that `typed` names, and adds a note about its namesakes to the result.
+    async fn in_queue<F: Future<Output = Response>>(
+        &self,
+        typed: &str,
+        change: impl FnOnce(NamedQueue) -> F,
+    ) -> Response {
+        let (mut named, namesakes) = self.backend.for_change(typed).await.map_err(error_message)?;
+        if let Some(recorder) = &self.recorder {
+            named.backend = recorder.writable(&named.backend);
+        }
+        let with_note = |text: String| with_warnings(&text, namesakes.as_slice());
+        change(named).await.map(with_note).map_err(with_note)
+    }
 }
 
 /// One client's session. It connects on first use, so the client can start before the server does.
@@ -61,6 +81,12 @@ impl Session {
     /// Returns the connection. Opens one if there is none yet, or if its server has changed.
     async fn connect(&self) -> Result<McpServer, Error> {
         let mut server = self.server.lock().await;
+        if let Some(server) = &mut *server {
+            match server.backend.refreshed().await {
+                Err(error) if error.kind == ErrorKind::ServerChanged => {}
+                refreshed => server.backend = Arc::new(refreshed?),
+            }
+        }
         if server.take_if(|server| server.backend.has_server_changed()).is_some() {
             self.has_server_changed.store(true, Ordering::Relaxed);
         }
@@ -71,6 +97,7 @@ impl Session {
         Ok(server
             .insert(McpServer {
                 backend: Arc::new(backend),
+                recorder: None,
                 address: self.address.clone(),
                 allows_changes: self.allows_changes,
             })
@@ -116,7 +143,8 @@ impl Session {
             recorder.refuse_as_read_only();
             return Ok(error_response(SERVER_CHANGED.to_owned()));
         }
-        let server = McpServer { backend: Arc::new(recorder.writable(&server.backend)), ..server };
+        let recorder = Arc::new(recorder);
+        let server = McpServer { recorder: Some(Arc::clone(&recorder)), ..server };
         let response = self.tools.call(ToolCallContext::new(&server, request, context)).await;
         recorder.finish(match &response {
             // A preview can follow the first line, and the log must not contain its payload.

@@ -1,12 +1,13 @@
 //! The read-only tools.
 
+use crate::jobs::queues_with_job;
 use crate::listing::Listing;
+use crate::mcp::guard::with_warnings;
 use crate::mcp::response::{self, Range, Response, error_message, list};
 use crate::mcp::{McpServer, suggest};
 use crate::search::{self, JobMatcher};
 use crate::why;
 use onceover_actions::jobs;
-use onceover_actions::why::ask;
 use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
 use onceover_backend::{Add, AddsMode, Backend, Job, JobState, JobsQuery, Key, Queue};
@@ -101,10 +102,13 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn explain_key(&self, Parameters(args): Parameters<KeyArgs>) -> Response {
-        let answer = ask(&*self.backend, &self.address, &args.queue, &args.key).await.map_err(error_message)?;
-        let lines = why::lines(&answer.why, answer.adds.iter().map(response::add).collect());
-        let calls = if self.allows_changes { suggest::for_fixes(&answer.why) } else { String::new() };
-        Ok(lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n") + &calls)
+        let mut texts = Vec::new();
+        for answer in why::ask_all(&self.backend, &self.address, &args.queue, &args.key).await.map_err(error_message)? {
+            let lines = why::lines(&answer.why, answer.adds.iter().map(response::add).collect());
+            let calls = if self.allows_changes { suggest::for_fixes(&answer.why) } else { String::new() };
+            texts.push(lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n") + &calls);
+        }
+        Ok(texts.join("\n\nAnother queue has the same name.\n"))
     }
 
     #[tool(
@@ -159,14 +163,25 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn show_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
-        let detail = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?;
+        let (mut texts, hidden) = (Vec::new(), self.backend.hidden_note(Some(&args.queue)));
+        let with_note = |text: String| with_warnings(&text, hidden.as_slice());
+        for named in queues_with_job(&self.backend, &args.queue, &args.id).await.map_err(error_message)? {
+            texts.push(self.describe_job(&named.backend, &named.queue, &args.id).await.map_err(with_note)?);
+        }
+        Ok(with_note(texts.join("\n\n")))
+    }
+}
+
+impl McpServer {
+    async fn describe_job(&self, backend: &dyn Backend, queue: &str, id: &str) -> Response {
+        let detail = jobs::find(backend, queue, id).await.map_err(error_message)?;
         let (mut queue, mut now) = (None, 0);
         if matches!(detail.job.state, JobState::Waiting | JobState::Prioritized) {
-            queue = Some(self.backend.queue(&detail.job.queue.to_string()).await.map_err(error_message)?);
+            queue = Some(backend.queue(&detail.job.queue.to_string()).await.map_err(error_message)?);
             now = self.backend.now().await.map_err(error_message)?;
         }
         let note = job_note(&detail.job, queue.as_ref(), now).map(|note| format!("\n{note}")).unwrap_or_default();
-        let changes = suggest::for_job(&*self.backend, &detail.job, self.allows_changes).await;
+        let changes = suggest::for_job(backend, &detail.job, self.allows_changes).await;
         let changes =
             changes.unwrap_or_else(|error| format!("\nCannot tell how a change would affect other work: {error}"));
         Ok(response::job_detail(detail)? + &note + &changes)

@@ -1,7 +1,9 @@
 //! Reads the add log with `ListAdds`.
 
 use crate::{Client, parse};
-use onceover_backend::{Add, AddsMode, Content, Decision, Error, ErrorKind, Omission, Page, Pages, async_trait};
+use onceover_backend::{
+    Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, Omission, Page, Pages, async_trait, scripted,
+};
 use serde_json::{Value, json};
 
 /// The broker also ends a page after 1 MiB of payloads.
@@ -12,21 +14,35 @@ pub struct AddPages {
     client: Client,
     queue: Option<String>,
     mode: AddsMode,
+    system: Option<&'static str>,
     /// The sequence number that the next page starts after.
     cursor: Option<u64>,
     /// Whether the broker has dropped new adds from its log before they were read.
     has_gap: bool,
 }
 
+impl Client {
+    /// Lists the adds of an Onceover broker, including those of BullMQ and Bull. Queues are named by their local IDs.
+    pub fn all_adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        Box::new(AddPages { system: Some("all"), ..AddPages::new(self, queue, mode) })
+    }
+}
+
 impl AddPages {
     pub fn new(client: &Client, queue: Option<&str>, mode: AddsMode) -> AddPages {
-        AddPages { client: client.clone(), queue: queue.map(str::to_owned), mode, cursor: None, has_gap: false }
+        AddPages {
+            client: client.clone(),
+            queue: queue.map(str::to_owned),
+            mode,
+            system: None,
+            cursor: None,
+            has_gap: false,
+        }
     }
 
     /// Returns the newest adds between two sequence numbers, and the newest sequence number in the log.
     async fn fetch(&self, before: Option<u64>, after: Option<u64>) -> Result<(Vec<Add>, Option<u64>), Error> {
-        let request =
-            json!({ "cmd": "ListAdds", "queue": self.queue, "before": before, "after": after, "limit": PAGE_ADDS_MAX });
+        let request = json!({ "cmd": "ListAdds", "queue": self.queue, "system": self.system, "before": before, "after": after, "limit": PAGE_ADDS_MAX });
         let response = self.client.connection().query(request).await?;
         Ok((parse::rows(&response["data"]["adds"], parse_add)?, response["data"]["newest"].as_u64()))
     }
@@ -46,7 +62,7 @@ impl AddPages {
             adds.append(&mut older);
         }
         if newest.is_some_and(|newest| newest > after + PAGE_ADDS_MAX) {
-            let next = json!({ "cmd": "ListAdds", "after": after, "before": after + 2, "limit": 1 });
+            let next = json!({ "cmd": "ListAdds", "system": "all", "after": after, "before": after + 2, "limit": 1 });
             self.has_gap |= self.client.connection().query(next).await?["data"]["adds"][0].is_null();
         }
         adds.reverse();
@@ -82,7 +98,7 @@ fn sequence(add: &Add) -> Option<u64> {
 
 fn parse_add(row: &Value) -> Option<Add> {
     let (queue, at) = (parse::queue(row["queue"].as_str().unwrap_or_default()), parse::timestamp(&row["at"])?);
-    Some(Add {
+    let add = Add {
         job: parse::string(&row["jobId"]),
         key: parse::string(&row["deduplicationId"]),
         requested_id: parse::string(&row["customId"]),
@@ -97,5 +113,15 @@ fn parse_add(row: &Value) -> Option<Add> {
         rounded_field: parse::string(&row["roundedField"]),
         is_payload_discarded: row["payloadDiscarded"] == true,
         ..Add::new(queue, at, row["seq"].to_string(), Decision::parse(row["decision"].as_str()?))
-    })
+    };
+    let Some(script) = row.get("script") else { return Some(add) };
+    let content = |name: &str| serde_json::from_value::<Content>(script[name].clone()).ok();
+    let add = Add {
+        data: content("data"),
+        options: content("options"),
+        existing_data: content("existingData"),
+        existing_state: script["existingState"].as_str().map(|state| JobState::parse(state).unwrap_or(JobState::Gone)),
+        ..add
+    };
+    Some(scripted::complete(add, content("name"), script["hasChildren"] == true, script["error"].as_str()))
 }

@@ -3,6 +3,7 @@
 
 pub mod adds;
 pub mod keys;
+pub mod redis;
 pub mod rules;
 
 use crate::{Client, Push};

@@ -44,7 +44,7 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
         Omission::MissedAdds { queue, adds, cause } => {
             format!("Missed {} in {}. {cause}", plural(*adds, "add"), visible(&queue.to_string()))
         }
-        Omission::Unrecorded(text) => text.clone(),
+        Omission::Unrecorded(text) | Omission::HiddenQueues(text) => text.clone(),
         Omission::UncheckedJobIds { queues, error } => {
             format!("Skipped the job IDs of {}: {error}", plural(*queues, "queue"))
         }

@@ -3,20 +3,27 @@
 use crate::rest::body::read;
 use crate::rest::call::{Call, JsonResponse, run_command};
 use crate::rest::routes::{query, typed_query};
-use crate::rest::{Rest, command_failed, param, respond};
+use crate::rest::{Rest, command_failed, param, respond, systems};
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
+use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerDown, CoreView};
 use onceover_engine::api::command::{Command, KeyCommand};
 use onceover_explain::api::view::RefusalCode;
+use onceover_inspect::rest::{Keys, bunqueue_name, explain_adds};
 use onceover_inspect::{add_for_replay, are_stuck};
+use onceover_wire::decode;
+use onceover_wire::request::{Request as Decoded, Systems};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-pub const KEYS_QUERY: &[&str] = &["queue", "after", "offset", "limit"];
-pub const ADDS_QUERY: &[&str] = &["queue", "after", "before", "limit"];
+pub const KEYS_QUERY: &[&str] = &["queue", "after", "offset", "limit", "system"];
+pub const ADDS_QUERY: &[&str] = &["queue", "after", "before", "limit", "system"];
 pub const RELEASE_QUERY: &[&str] = &["owner"];
+/// The page size of a key list that includes BullMQ queues.
+const KEYS_DEFAULT: usize = 100;
+const KEYS_MAX: usize = 1_000;
 
 /// A request that ends with an error response.
 pub struct Rejection(pub Box<Response>);
@@ -69,8 +76,49 @@ async fn read_keys(rest: &Rest, call: &Call) -> Result<Value, Rejection> {
 
 pub async fn list_keys(State(rest): State<Arc<Rest>>, params: RawPathParams, uri: Uri) -> Result<Response, Rejection> {
     check_query(&uri, KEYS_QUERY)?;
-    let call = typed_query("ListDeduplicationKeys", &uri, KEYS_QUERY);
-    success(read_keys(&rest, &params.iter().fold(call, |call, (name, value)| call.text(name, value))).await?)
+    let queue = params.iter().next().map(|(_, queue)| queue.to_owned()).or_else(|| systems::value(&uri, "queue"));
+    let systems = systems::read(&uri, queue.as_deref())?;
+    if systems != Systems::Bunqueue {
+        return success(all_keys(&rest, &uri, systems, queue.as_deref().filter(|queue| !queue.is_empty())).await?);
+    }
+    let call = typed_query("ListDeduplicationKeys", &uri, &["after", "offset", "limit"]);
+    success(read_keys(&rest, &call.json("queue", &queue.into())).await?)
+}
+
+/// Returns a page of a list that has bunqueue's keys, followed by those of BullMQ and Bull.
+async fn all_keys(rest: &Rest, uri: &Uri, systems: Systems, queue: Option<&str>) -> Result<Value, Rejection> {
+    let invalid = |text: &str| reject(StatusCode::BAD_REQUEST, text);
+    let count = |name: &str, default: usize| {
+        systems::value(uri, name).map_or(Ok(default), |text| {
+            text.parse().map_err(|_| invalid(&format!("{name} must be a whole number, 0 or more")))
+        })
+    };
+    let (offset, limit, after) =
+        (count("offset", 0)?, count("limit", KEYS_DEFAULT)?.min(KEYS_MAX), systems::value(uri, "after"));
+    let cursor = after.as_deref().filter(|after| after.starts_with(Keys::START));
+    if after.as_ref().is_some_and(|after| offset > 0 || (cursor.is_none() && after.parse::<u64>().is_err())) {
+        return Err(invalid("after must be the `next` of an earlier page, without offset"));
+    }
+    let call = typed_query("ListDeduplicationKeys", uri, if cursor.is_some() { &[] } else { &["after", "offset"] });
+    let call = call.json("limit", &limit.into()).json("queue", &queue.and_then(bunqueue_name).or(queue).into());
+    // bunqueue rejects many names that BullMQ allows.
+    let has_bunqueue = systems == Systems::All && decode(&call.frame()).result.is_ok();
+    let mut page = if has_bunqueue { read_keys(rest, &call).await? } else { json!({ "now": rest.broker.now() }) };
+    let (keys, total) = (Keys::read(&rest.server, queue).await?, page["total"].as_u64().unwrap_or(0) as usize);
+    if cursor.is_some() || page["next"].is_null() {
+        let own = page["keys"].as_array().filter(|_| cursor.is_none()).cloned().unwrap_or_default();
+        let (rows, next) =
+            keys.page(cursor.unwrap_or(Keys::START), offset.saturating_sub(total), limit.saturating_sub(own.len()));
+        (page["keys"], page["next"]) = ([own, rows].concat().into(), next.into());
+    }
+    (page["total"], page["note"]) = ((total + keys.total()).into(), keys.note.into());
+    Ok(page)
+}
+
+/// Rejects the ID of a BullMQ queue, whose key would otherwise be reported as free.
+fn require_bunqueue(params: &RawPathParams) -> Result<(), Rejection> {
+    let text = "This route is only for bunqueue queues. Use GET /queues/:queue/why/:key or `onceoverd release`";
+    bunqueue_name(param(params, "queue")).map(drop).ok_or_else(|| reject(StatusCode::BAD_REQUEST, text))
 }
 
 fn not_held(queue: &str, key: &str) -> Rejection {
@@ -78,6 +126,7 @@ fn not_held(queue: &str, key: &str) -> Rejection {
 }
 
 pub async fn get_key(State(rest): State<Arc<Rest>>, params: RawPathParams) -> Result<Response, Rejection> {
+    require_bunqueue(&params)?;
     let (queue, key) = (param(&params, "queue"), param(&params, "key"));
     let call = Call::new("ListDeduplicationKeys").text("queue", queue).text("key", key);
     match read_keys(&rest, &call).await?["keys"].get_mut(0) {
@@ -94,6 +143,7 @@ pub async fn release_key(
 ) -> Result<Response, Rejection> {
     let (uri, body, _permit) = read(&rest, request).await.map_err(Rejection)?;
     check_query(&uri, RELEASE_QUERY)?;
+    require_bunqueue(&params)?;
     if body.has_fields() {
         return Err(reject(StatusCode::BAD_REQUEST, "This route takes no body. Pass the expected owner as ?owner=ID"));
     }
@@ -119,7 +169,17 @@ pub async fn release_key(
 pub async fn list_adds(State(rest): State<Arc<Rest>>, uri: Uri) -> Result<Response, Rejection> {
     check_query(&uri, ADDS_QUERY)?;
     let ascending = query(&uri).any(|(name, _)| name == "after");
-    success(data(&rest, &typed_query("ListAdds", &uri, ADDS_QUERY).json("asc", &ascending.into())).await?)
+    let mut call = typed_query("ListAdds", &uri, ADDS_QUERY).json("asc", &ascending.into());
+    if systems::read(&uri, systems::value(&uri, "queue").as_deref())? == Systems::All {
+        call = call.text("system", "all");
+    }
+    let Ok(Decoded::Monitor(query)) = decode(&call.frame()).result else { return success(data(&rest, &call).await?) };
+    let page = move |core: &CoreView<'_>| {
+        let mut page = monitor::response(core, &query)["data"].take();
+        explain_adds(core, &mut page);
+        page
+    };
+    success(rest.broker.view(page).await?)
 }
 
 /// Sends a logged add again, and responds as for any add.

@@ -22,6 +22,7 @@ mod remarks;
 pub mod routes;
 mod search;
 mod secrets;
+mod systems;
 mod testing;
 mod views;
 mod websocket;
@@ -51,7 +52,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
 use onceover_broker::{BrokerDown, BrokerHandle};
-use onceover_inspect::LocalServer;
+use onceover_inspect::{Inspector, LocalServer};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
@@ -63,6 +64,7 @@ pub struct Rest {
     pub broker: BrokerHandle,
     pub rules: HttpConfig,
     pub server: LocalServer,
+    inspector: Inspector,
     hub: Arc<Hub>,
     /// One permit per byte of the large bodies that are being read or executed.
     bodies: Semaphore,
@@ -76,7 +78,7 @@ impl Rest {
         let broker = server.broker().clone();
         let hub = Arc::new(Hub::new(broker.clone()));
         let (bodies, sockets) = (Semaphore::new(body::ALL_BYTES_MAX), Arc::new(Semaphore::new(websocket::SOCKETS_MAX)));
-        Rest { guard, broker, rules, server, hub, bodies, sockets }
+        Rest { guard, broker, rules, inspector: Inspector::new(server.clone()), server, hub, bodies, sockets }
     }
 
     /// Returns the request's token. `Bearer ` is optional, as in bunqueue.
@@ -208,6 +210,10 @@ async fn run(
     params: RawPathParams,
     request: Request,
 ) -> Response {
+    if systems::applies_to(route.cmd) && systems::value(request.uri(), systems::PARAMETER).is_some() {
+        let uri = request.uri().clone();
+        return systems::list(&rest, route.cmd, &uri).await.into_response();
+    }
     let access = request.extensions().get().copied().unwrap_or(Access::ReadOnly);
     let attempt = Attempt { broker: &rest.broker, access, cmd: route.cmd, queue: Some(param(&params, "queue")) };
     let key = IdempotencyKey::read(route.cmd, request.headers());

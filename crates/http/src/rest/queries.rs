@@ -34,7 +34,8 @@ fn is_monitor_query(monitor: &Monitor) -> bool {
         | Monitor::Overview
         | Monitor::Queues
         | Monitor::Queue { .. }
-        | Monitor::Adds { .. } => true,
+        | Monitor::Adds { .. }
+        | Monitor::RedisSummary { .. } => true,
         Monitor::CompactMemory | Monitor::TrimEvents => false,
     }
 }

@@ -1,22 +1,22 @@
 //! `GET /jobs`: searches the broker's jobs with the filter language of the UI.
 
-use crate::rest::Rest;
 use crate::rest::deduplication::{Rejection, check_query, reject, success};
 use crate::rest::routes::query;
+use crate::rest::{Rest, systems};
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use axum::response::Response;
 use onceover_explain::api::request::JobsQuery;
-use onceover_explain::api::view::{ApiErrorCode, JobRow, JobsPage};
+use onceover_explain::api::view::ApiErrorCode;
 use onceover_explain::query::filter::exact_key_filter;
 use onceover_explain::query::filter_times::{TimeZone, with_utc_offsets};
-use onceover_inspect::search_jobs;
+use onceover_inspect::rest::jobs as search_jobs;
 use serde_json::{Value, json};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
 pub const PATH: &str = "/jobs";
-pub const QUERY: &[&str] = &["filter", "queue", "limit", "cursor"];
+pub const QUERY: &[&str] = &["filter", "queue", "limit", "cursor", "system"];
 const LIMIT_DEFAULT: u32 = 100;
 
 pub async fn jobs(State(rest): State<Arc<Rest>>, uri: Uri) -> Result<Response, Rejection> {
@@ -33,32 +33,28 @@ pub async fn jobs(State(rest): State<Arc<Rest>>, uri: Uri) -> Result<Response, R
         limit: limit.map_err(|_| reject(StatusCode::BAD_REQUEST, "limit must be a number above 0"))?,
         ..JobsQuery::default()
     };
-    let mut page = search_jobs(&rest.broker, &request).await;
+    let systems = systems::read(&uri, request.queue.as_deref())?;
+    let mut page = search_jobs(&rest.inspector, systems, &request).await;
     if page.as_ref().is_err_and(|error| error.code == ApiErrorCode::BadFilter) {
         request.filter = exact_key_filter(&text);
-        let is_found = |page: &JobsPage| !page.rows.is_empty() || request.after.is_some();
-        page = search_jobs(&rest.broker, &request).await.ok().filter(is_found).map_or(page, Ok);
+        let is_found = |page: &Value| !page["jobs"][0].is_null() || request.after.is_some();
+        page = search_jobs(&rest.inspector, systems, &request).await.ok().filter(is_found).map_or(page, Ok);
     }
     let page = page.map_err(|error| match error.code {
         ApiErrorCode::BadFilter => reject(StatusCode::BAD_REQUEST, &format!("Invalid filter: {}", error.message)),
         ApiErrorCode::BadRequest => reject(StatusCode::BAD_REQUEST, "cursor must be the `next` of an earlier page"),
         _ => reject(StatusCode::SERVICE_UNAVAILABLE, &error.message),
     })?;
-    success(json!({ "jobs": page.rows.iter().map(row).collect::<Vec<_>>(), "next": page.next }))
-}
-
-fn row(job: &JobRow) -> Value {
-    let key = job.key.as_ref().map(|key| &key.key);
-    json!({ "id": job.id, "queue": job.queue, "name": job.name, "state": job.state, "key": key })
+    success(page)
 }
 
 /// Returns the OpenAPI schema of a page.
 pub fn schema() -> Value {
     let (text, optional) = (json!({ "type": "string" }), json!({ "type": ["string", "null"] }));
-    let job = json!({ "type": "object", "properties": { "id": text, "queue": text, "name": text, "state": text, "key": optional } });
+    let job = json!({ "type": "object", "properties": { "id": text, "queue": text, "queueId": text, "name": text, "state": text, "key": optional } });
     json!({
         "type": "object",
-        "properties": { "ok": { "const": true }, "jobs": { "type": "array", "items": job }, "next": optional },
+        "properties": { "ok": { "const": true }, "jobs": { "type": "array", "items": job }, "next": optional, "note": optional },
         "required": ["ok", "jobs", "next"],
     })
 }

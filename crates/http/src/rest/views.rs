@@ -5,7 +5,7 @@ use crate::listener::Connection;
 use crate::rest::call::{Call, JsonResponse};
 use crate::rest::routes::{number, query};
 use crate::rest::{
-    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, search, testing,
+    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, search, systems, testing,
     unavailable, websocket, why,
 };
 use axum::Extension;
@@ -67,7 +67,7 @@ pub const VIEWS: &[View] = &[
     get_view("/dashboard", &[], "Broker overview: counts, rates, workers and schedules", || get(dashboard)),
     get_view("/dashboard/queues", PAGE, "A page of queues with their job counts", || get(dashboard_queues)),
     get_view("/dashboard/queues/{queue}", &["includeJobs"], "One queue, including its first jobs if `includeJobs=true`", || get(dashboard_queue)),
-    get_view("/queues/summary", &[], "All queues with their job counts, as a JSON array", || get(summary)),
+    get_view("/queues/summary", &[systems::PARAMETER], "All queues with their job counts, as a JSON array", || get(systems::summary)),
     get_view("/queues/{queue}/workers", &[], "A queue's workers", || get(queue_workers)),
     get_view("/queues/{queue}/dlq", PAGE, "A page of dead letters and the total count", || get(dead_letters)),
     get_view("/queues/{queue}/dlq/stats", &[], "Dead letter counts by failure reason", || get(dead_letter_stats)),
@@ -76,7 +76,7 @@ pub const VIEWS: &[View] = &[
     View { query: ingest::QUERY, ..post_view(ingest::PATH, "Adds a job with the request body as its payload, for incoming webhooks", || post(ingest::add)) },
     get_view("/queues/{queue}/jobs", pull::QUERY, "Pulls a job, for bunqueue's HTTP workers. Requires write permission", || get(pull::with_get)),
     get_view("/deduplication-keys", dedup::KEYS_QUERY, "A page of the held keys, in the order they were acquired", || get(dedup::list_keys)),
-    get_view("/queues/{queue}/deduplication-keys", &["after", "offset", "limit"], "A page of one queue's keys", || get(dedup::list_keys)),
+    get_view("/queues/{queue}/deduplication-keys", &["after", "offset", "limit", "system"], "A page of one queue's keys", || get(dedup::list_keys)),
     get_view(KEY_PATH, &[], "One key and its owner, or 404 if the key is free", || get(dedup::get_key)),
     View { method: "DELETE", ..get_view(KEY_PATH, dedup::RELEASE_QUERY, "Releases a key. If you pass `owner`, returns 409 when a different job holds the key", || delete(dedup::release_key)) },
     get_view("/adds", dedup::ADDS_QUERY, "A page of the add log, with each decision and its explanation", || get(dedup::list_adds)),
@@ -141,9 +141,14 @@ async fn ready(State(rest): Shared, connection: Option<Extension<Connection>>, h
 }
 
 async fn prometheus(State(rest): Shared) -> Response {
-    let text = |core: &CoreView<'_>| {
+    let redis = match onceover_inspect::rest::metrics(&rest.server).await {
+        Ok(redis) => redis,
+        Err(error) => return unavailable(&error.message),
+    };
+    let text = move |core: &CoreView<'_>| {
         let stuck = onceover_inspect::stuck_keys(core);
-        prometheus::text(core) + &prometheus::stuck_keys(core, |queue| stuck.get(&queue.id).copied().unwrap_or(0))
+        prometheus::text(core, &redis)
+            + &prometheus::stuck_keys(core, &redis, |queue| stuck.get(&queue.id).copied().unwrap_or(0))
     };
     match rest.broker.view(text).await {
         Ok(text) => ([(CONTENT_TYPE, PROMETHEUS_MEDIA_TYPE)], text).into_response(),
@@ -212,14 +217,6 @@ async fn dashboard_queue(State(rest): Shared, params: RawPathParams, uri: Uri) -
     let call =
         Call::new("DashboardQueue").text("queue", param(&params, "queue")).json("includeJobs", &json!(with_jobs));
     unwrapped(&rest, &call, StatusCode::BAD_REQUEST, |mut json| json["data"].take()).await
-}
-
-/// Responds with a JSON array, without `ok`.
-async fn summary(State(rest): Shared) -> Response {
-    match rest.broker.view(monitor::summary).await {
-        Ok(list) => respond(StatusCode::OK, &JsonResponse { ok: true, json: list.to_string() }),
-        Err(error) => unavailable(&error.to_string()),
-    }
 }
 
 async fn queue_workers(State(rest): Shared, params: RawPathParams) -> Response {

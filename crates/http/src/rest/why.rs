@@ -6,15 +6,15 @@ use axum::extract::{RawPathParams, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use onceover_explain::api::view::ApiErrorCode;
-use onceover_inspect::ask_broker;
+use onceover_inspect::rest::why;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
 pub const PATH: &str = "/queues/{queue}/why/{key}";
 
 pub async fn explain(State(rest): State<Arc<Rest>>, params: RawPathParams) -> Response {
-    match ask_broker(&rest.broker, param(&params, "queue").to_owned(), param(&params, "key").to_owned()).await {
-        Ok(why) => respond(StatusCode::OK, &JsonResponse::ok(json!(why))),
+    match why(&rest.server, param(&params, "queue"), param(&params, "key")).await {
+        Ok(why) => respond(StatusCode::OK, &JsonResponse::ok(why)),
         Err(error) if error.code == ApiErrorCode::NotFound => {
             respond(StatusCode::NOT_FOUND, &JsonResponse::error(&error.message))
         }
@@ -40,6 +40,7 @@ pub fn schema() -> Value {
             "fixes": { "type": "array", "items": { "type": "object" } },
             "prevention": { "type": "array", "items": { "type": "object" } },
             "also": optional("object"),
+            "otherQueues": { "type": "array", "description": "The answers for other queues with this name" },
             "recentAdds": optional("array"),
         },
         "required": ["ok", "blocked", "stuck", "kind", "owner", "ownerState", "ttlMs", "explanation"],

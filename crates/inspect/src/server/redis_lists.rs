@@ -135,7 +135,7 @@ fn parse(content: Option<&Content>) -> Option<Value> {
     content?.text().map(|text| text.parse().unwrap_or_else(|_| text.into()))
 }
 
-fn add_row(add: &Add, is_repeat: bool) -> Value {
+pub(crate) fn add_row(add: &Add, is_repeat: bool) -> Value {
     let options = parse(add.options.as_ref()).unwrap_or_default();
     let mut row = json!({
         "seq": add.id.parse::<u64>().ok(),
@@ -160,7 +160,7 @@ fn add_row(add: &Add, is_repeat: bool) -> Value {
     row
 }
 
-fn key_row(key: &Key) -> Option<Value> {
+pub(crate) fn key_row(key: &Key) -> Option<Value> {
     let owner = key.owner.as_ref()?;
     Some(json!({
         "queue": key.queue.short(),

@@ -81,7 +81,10 @@ async fn plan(broker: BrokerHandle, request: Move, progress: Progress) -> Result
     let inventory = Inventory::read(&mut server, queues.iter().map(|queue| queue.jobs).sum(), &progress).await?;
     let (report, targets) = Default::default();
     let mut mover = Mover { broker: broker.clone(), server, inventory, progress, report, targets };
-    let preview = mover.preview(&queues, journal).await?;
+    let (mut preview, requested) = (mover.preview(&queues, journal).await?, request.queue.clone());
+    if let Some(note) = broker.view(move |core| survey::redis_note(core, requested.as_deref())).await? {
+        preview += &format!("\n{note}");
+    }
     let (targets, report) = (mover.targets, mover.report.without_counts());
     Ok(MovePlan { request, data_id: broker.data_id(), server_identity, queues, interrupted, targets, report, preview })
 }

@@ -4,6 +4,7 @@ use super::LocalQueue;
 use super::report::{Problem, Report};
 use crate::Error;
 use crate::plural::counted;
+use onceover_backend::QueueSystem;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::ids::{EntryId, Generation};
@@ -30,6 +31,13 @@ pub(super) fn queues(
     let mut names = match requested {
         None => all,
         Some(queue) if all.contains(&*queue) => BTreeSet::from([queue.into()]),
+        Some(queue)
+            if core.redis_queue_ids().is_ok_and(|ids| ids.iter().any(|id| QueueSystem::selects(&queue, id))) =>
+        {
+            return Err(Error::Move(format!(
+                "{queue:?} is a BullMQ or Bull queue. Only bunqueue queues can move to bunqueue."
+            )));
+        }
         Some(queue) => return Err(Error::Move(format!("The local broker has no queue {queue:?}."))),
     };
     names.extend(interrupted);
@@ -38,6 +46,17 @@ pub(super) fn queues(
         LocalQueue { jobs: counts.waiting + counts.prioritized + counts.delayed, name }
     };
     Ok(names.into_iter().map(with_jobs).collect())
+}
+
+/// Names the BullMQ and Bull queues that a move of the requested queue, or of all queues, leaves behind.
+pub(super) fn redis_note(core: &CoreView<'_>, requested: Option<&str>) -> Option<String> {
+    const NAMED_MAX: usize = 10;
+    const STAY: &str = "BullMQ and Bull queues stay local, because bunqueue cannot run them";
+    let Ok(mut ids) = core.redis_queue_ids() else { return Some(format!("{STAY}.")) };
+    ids.retain(|id| requested.is_none_or(|queue| QueueSystem::selects(queue, id)));
+    let names = ids.iter().take(NAMED_MAX).copied().collect::<Vec<_>>().join(", ");
+    let more = if ids.len() > NAMED_MAX { format!(" and {} more", ids.len() - NAMED_MAX) } else { String::new() };
+    (!ids.is_empty()).then(|| format!("{STAY}: {names}{more}."))
 }
 
 pub(super) fn all_queues(core: &CoreView<'_>) -> BTreeSet<Arc<str>> {

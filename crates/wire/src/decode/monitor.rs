@@ -3,7 +3,7 @@
 use super::fields::Fields;
 use super::{DecodeContext, Result, names};
 use crate::msgpack::{Raw, Value};
-use crate::request::{DecodeError, Monitor, Request};
+use crate::request::{DecodeError, Monitor, Request, Systems};
 
 /// The default and maximum number of jobs per state that `DashboardQueue` returns.
 const JOBS_DEFAULT: usize = 10;
@@ -44,7 +44,17 @@ pub fn queue(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
 }
 
 pub fn adds(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
+    match fields.text("summary")? {
+        Some(name @ ("queues" | "jobIds")) => {
+            return Ok(Request::Monitor(Monitor::RedisSummary { with_job_ids: name == "jobIds" }));
+        }
+        Some(_) => return Err(fields.must_be("summary", "queues or jobIds")),
+        None => {}
+    }
+    let system = fields.text("system")?.map_or(Some(Systems::Bunqueue), Systems::parse);
+    let system = system.ok_or_else(|| fields.must_be("system", "all, bullmq or bunqueue"))?;
     let queue = match fields.non_empty_text("queue")? {
+        Some(name) if system != Systems::Bunqueue => Some(name.into()),
         Some(_) => Some(names::queue(fields)?),
         None => None,
     };
@@ -55,6 +65,7 @@ pub fn adds(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
         after: number("after")?,
         limit: fields.count("limit")?.unwrap_or(ADDS_DEFAULT).min(ADDS_MAX),
         ascending: fields.is_set("asc")?,
+        system,
     }))
 }
 

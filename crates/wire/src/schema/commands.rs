@@ -2,6 +2,7 @@
 
 use super::numbers::{self as n, Number};
 use super::{Field, Kind, count, field, flag, id, job_options, number, queue, text};
+use crate::request::Systems;
 use rustc_hash::FxHashMap;
 use std::sync::LazyLock;
 
@@ -143,7 +144,18 @@ fn deduplication() -> Rows {
         ("GetDeduplicationJobId RemoveDeduplicationKey", vec![queue(), id("deduplicationId").required()]),
         ("RemoveJobDeduplicationKey", vec![job_id()]),
         ("ListDeduplicationKeys", vec![optional_queue(), id("key"), count("after"), count("offset"), count("limit")]),
-        ("ListAdds", vec![optional_queue(), count("after"), count("before"), count("limit"), flag("asc")]),
+        (
+            "ListAdds",
+            vec![
+                optional_queue(),
+                count("after"),
+                count("before"),
+                count("limit"),
+                flag("asc"),
+                field("system", Kind::Choice(Systems::NAMES)),
+                field("summary", Kind::Choice(&["queues", "jobIds"])),
+            ],
+        ),
         ("SetDeduplicationRule", [&[queue()][..], &rule].concat()),
         ("GetDeduplicationRule RemoveDeduplicationRule", vec![queue()]),
     ]

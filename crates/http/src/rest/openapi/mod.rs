@@ -6,10 +6,11 @@ mod testing;
 
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::{KEY_PATH, VIEWS, View};
-use crate::rest::{idempotency, ingest, search, why};
+use crate::rest::{idempotency, ingest, search, systems, why};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use onceover_wire::decode::command_names;
+use onceover_wire::request::Systems;
 use onceover_wire::schema::{Field, fields_of};
 use responses::{as_json, error, schema, success, success_or_error};
 use serde_json::{Map, Value, json};
@@ -50,6 +51,7 @@ fn command_operation(route: &Route) -> Value {
     let query: &[&str] = match route.with {
         With::ListQuery => &["state", "limit", "offset"],
         With::NumbersQuery => &["start", "end"],
+        _ if systems::applies_to(route.cmd) => &[systems::PARAMETER],
         _ => &[],
     };
     let mut operation = json!({
@@ -64,6 +66,9 @@ fn command_operation(route: &Route) -> Value {
         With::Batch => success(&schema("AddedBatch")),
         _ => success(&schema("Done")),
     };
+    if systems::applies_to(route.cmd) {
+        operation["responses"]["400"] = error("A parameter is invalid");
+    }
     if route.error_status != 200 {
         operation["responses"][route.error_status.to_string()] = error("The command was rejected");
     }
@@ -116,7 +121,8 @@ fn view_responses(view: &View) -> Vec<(u16, Value)> {
         (_, "/health" | "/ready") => {
             vec![ok("Done"), (503, json!({ "description": "Not healthy", "content": as_json(&json!({})) }))]
         }
-        (_, "/queues/summary" | "/openapi.json") => vec![content(&["application/json"])],
+        (_, "/queues/summary") => vec![content(&["application/json"]), invalid],
+        (_, "/openapi.json") => vec![content(&["application/json"])],
         (_, path) if path.starts_with("/events") => vec![content(&["text/event-stream"])],
         (_, path) if path.starts_with("/ws") => {
             vec![
@@ -169,6 +175,11 @@ fn in_path(path: &str) -> impl Iterator<Item = &str> {
 fn parameters(path: &str, query: &[&str], adds_jobs: bool) -> Vec<Value> {
     let parameter = |name: &str, location: &str| {
         let schema = match name {
+            "queue" if query.contains(&systems::PARAMETER) || path == why::PATH => {
+                json!({ "type": "string", "description": "A name, or an ID such as mail@bullmq" })
+            }
+            systems::PARAMETER => json!({ "type": "string", "enum": Systems::NAMES, "default": "bunqueue" }),
+            "after" if path.ends_with("/deduplication-keys") => json!({ "type": ["integer", "string"] }),
             "queue" => fields::kind(&onceover_wire::schema::Kind::Queue),
             "cmd" => json!({ "type": "string", "enum": command_names().collect::<Vec<_>>() }),
             "seq" | "limit" | "offset" | "after" | "before" | "start" | "end" | "timeout" | "lockTtl" => {

@@ -70,16 +70,20 @@ pub fn schemas() -> Value {
         "required": ["code", "why"],
     });
     let key = json!({
-        "queue": string, "key": string, "jobId": string, "state": string, "stuck": boolean, "hits": integer,
-        "ttl": nullable("integer"), "remainingMs": nullable("integer"), "expiresAt": nullable("integer"), "registeredAt": integer,
+        "queue": string, "key": string, "jobId": string, "state": string, "stuck": boolean, "hits": nullable("integer"),
+        "queueId": string, "kind": { "enum": ["key", "job-id"] },
+        "ttl": nullable("integer"), "remainingMs": nullable("integer"), "expiresAt": nullable("integer"), "registeredAt": nullable("integer"),
     });
     let logged_add = json!({
         "seq": integer, "at": integer, "client": string, "queue": nullable("string"), "name": nullable("string"),
         "deduplicationId": nullable("string"), "customId": nullable("string"), "jobId": nullable("string"),
         "decision": string, "why": string, "data": {}, "ignored": list(&string), "payloadDiscarded": boolean,
-        "fault": { "enum": Fault::ALL },
+        "fault": { "enum": Fault::ALL }, "queueId": string,
     });
-    let keys = json!({ "keys": list(&schema("Key")), "total": integer, "next": nullable("integer"), "now": integer });
+    let keys = json!({
+        "keys": list(&schema("Key")), "total": integer, "next": { "type": ["integer", "string", "null"] }, "now": integer,
+        "note": nullable("string"),
+    });
     let adds = json!({
         "adds": list(&schema("LoggedAdd")), "hasMore": boolean, "oldest": nullable("integer"), "newest": integer, "now": integer,
     });

@@ -1,0 +1,179 @@
+//! All queues at one address, for commands and MCP. On an Onceover broker, they include the BullMQ and Bull queues of every database.
+//!
+//! Those are read only through the host and port that the user gave, so a token never goes anywhere else.
+
+mod lists;
+
+use crate::detect::is_shared_port;
+use crate::{Protocol, ServerUrl, broker_address};
+use onceover_backend::{
+    Backend, Capability, Error, ErrorKind, Guarded, Omission, QueueIdentity, QueueSystem, Result, resolve_queue,
+};
+use onceover_client::{BrokerBackend, Client, RedisSummary};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::Mutex;
+
+/// As a [`Backend`], this only lists. Anything else needs a [`NamedQueue`]. Clones share the connections.
+#[derive(Clone)]
+pub struct AllQueues {
+    url: ServerUrl,
+    main: Arc<Guarded>,
+    client: Option<Client>,
+    /// `None` unless the server is a broker that reports its BullMQ queues.
+    redis: Option<Arc<RedisSummary>>,
+    /// Each is opened on first use.
+    databases: Arc<Mutex<BTreeMap<u8, Guarded>>>,
+}
+
+/// A queue, which need not exist, and the backend that has it.
+pub struct NamedQueue {
+    pub backend: Guarded,
+    pub queue: String,
+}
+
+impl AllQueues {
+    /// Connects read-only. `HOST:PORT` means Redis, unless that is a broker's own port.
+    pub async fn open(url: &ServerUrl) -> Result<AllQueues> {
+        let (main, client) = match broker_address(url)? {
+            Some(address) => {
+                let client = Client::connect(address).await?;
+                (Guarded::new(Arc::new(BrokerBackend::new(client.clone()))), Some(client))
+            }
+            None => (crate::open(url).await?, None),
+        };
+        if url.is_bare() && main.capabilities().supports(Capability::AddClient) && is_shared_port(url).await {
+            return Box::pin(AllQueues::open(&at_same_port(url, Protocol::Broker)?)).await;
+        }
+        AllQueues { url: url.clone(), main: Arc::new(main), client, redis: None, databases: Arc::default() }
+            .refreshed()
+            .await
+    }
+
+    /// Reads the names of the BullMQ queues again. Their databases are opened again too, because a reset ends those connections.
+    pub async fn refreshed(&self) -> Result<AllQueues> {
+        let Some(client) = &self.client else { return Ok(self.clone()) };
+        Ok(AllQueues {
+            redis: client.redis_summary(false).await?.map(Arc::new),
+            databases: Arc::default(),
+            ..self.clone()
+        })
+    }
+
+    pub fn has_server_changed(&self) -> bool {
+        self.main.has_server_changed()
+    }
+
+    /// Returns the queues that a read of `typed` covers, starting with bunqueue's. There is at least one.
+    pub async fn for_read(&self, typed: &str) -> Result<Vec<NamedQueue>> {
+        let mut queues = Vec::new();
+        for queue in self.ids(typed).await? {
+            queues.push(self.named(queue).await?);
+        }
+        Ok(queues)
+    }
+
+    /// Returns the one queue that a change of `typed` applies to, and a note about its namesakes. A bunqueue queue keeps its name.
+    pub async fn for_change(&self, typed: &str) -> Result<(NamedQueue, Option<String>)> {
+        let mut ids = self.ids(typed).await?;
+        let quoted = |ids: &[String]| ids.iter().map(|id| format!("`{id}`")).collect::<Vec<_>>().join(" or ");
+        let closest = resolve_queue(typed, ids.iter().map(|id| QueueIdentity::parse(id)));
+        let queue = match (&ids[..], &closest[..]) {
+            ([first, others @ ..], _) if others.is_empty() || first == typed => first.clone(),
+            (_, [queue]) => queue.local_id().into_owned(),
+            _ => {
+                return Err(Error::new(
+                    ErrorKind::InvalidInput,
+                    format!("More than one queue is named `{typed}`. Use {}.", quoted(&ids)),
+                ));
+            }
+        };
+        ids.retain(|id| *id != queue);
+        let library = if queue == typed { "bunqueue " } else { "" };
+        let note = (!ids.is_empty()).then(|| {
+            format!(
+                "This applies only to the {library}queue `{queue}`. For a BullMQ or Bull queue with that name, use {}.",
+                quoted(&ids)
+            )
+        });
+        Ok((self.named(queue).await?, note.or_else(|| self.hidden_note(Some(typed)))))
+    }
+
+    /// Says which queues with this name, or with any name, this connection cannot read.
+    pub fn hidden_note(&self, typed: Option<&str>) -> Option<String> {
+        let redis = self.redis.as_ref()?;
+        let unknown = redis
+            .error
+            .as_ref()
+            .map(|error| format!("The broker cannot list all its BullMQ and Bull queues: {error}."));
+        unknown.or_else(|| redis.hidden_note(&self.redis_queues(typed)).filter(|_| !self.reaches_redis()))
+    }
+
+    /// Returns the local IDs of the BullMQ and Bull queues with this name, or with any name.
+    pub fn redis_queues(&self, typed: Option<&str>) -> Vec<&String> {
+        let ids = self.redis.iter().flat_map(|redis| &redis.queues);
+        ids.filter(|id| typed.is_none_or(|typed| QueueSystem::selects(typed, id))).collect()
+    }
+
+    fn hidden(&self, typed: Option<&str>) -> Vec<Omission> {
+        self.hidden_note(typed).map(Omission::HiddenQueues).into_iter().collect()
+    }
+
+    fn reaches_redis(&self) -> bool {
+        self.url.protocol() == Protocol::Broker && self.redis.as_ref().is_some_and(|redis| redis.is_port_shared)
+    }
+
+    async fn ids(&self, typed: &str) -> Result<Vec<String>> {
+        match QueueSystem::split_typed(typed) {
+            (Some(QueueSystem::Bunqueue), name) if self.client.is_some() => return Ok(vec![name.to_owned()]),
+            (None, _) if self.reaches_redis() => {}
+            _ => return Ok(vec![typed.to_owned()]),
+        }
+        let mut ids = Vec::new();
+        for id in self.redis_queues(Some(typed)) {
+            match self.named(id.clone()).await?.backend.has_queue(id).await {
+                // The broker goes by the names of Redis keys, which other data can have too.
+                Err(error) if error.kind == ErrorKind::InvalidInput => {}
+                found => ids.extend(found?.then(|| id.clone())),
+            }
+        }
+        if ids.is_empty() || self.main.has_queue(typed).await? {
+            ids.insert(0, typed.to_owned());
+        }
+        Ok(ids)
+    }
+
+    async fn named(&self, queue: String) -> Result<NamedQueue> {
+        Ok(NamedQueue { backend: self.backend(QueueSystem::split_local_id(&queue).0).await?, queue })
+    }
+
+    async fn backend(&self, system: QueueSystem) -> Result<Guarded> {
+        let (QueueSystem::BullMq { database }, Some(_)) = (system, &self.redis) else { return Ok(self.main.share()) };
+        if !self.reaches_redis() {
+            let message = self.hidden_note(None).unwrap_or_else(|| {
+                "This connection cannot reach BullMQ or Bull queues, and the broker has none.".to_owned()
+            });
+            return Err(Error::new(ErrorKind::Forbidden, message));
+        }
+        let mut databases = self.databases.lock().await;
+        if let Some(open) = databases.get(&database).filter(|open| !open.has_server_changed()) {
+            return Ok(open.share());
+        }
+        let mut url = at_same_port(&self.url, Protocol::Redis)?;
+        url.database = Some(database.into());
+        let open = crate::open(&url).await?.labeled(system, self.main.title());
+        // This fails if the address has begun to lead to another broker.
+        self.main.now().await?;
+        databases.insert(database, open.share());
+        Ok(open)
+    }
+}
+
+/// Changes the protocol without switching to its default port.
+fn at_same_port(url: &ServerUrl, protocol: Protocol) -> Result<ServerUrl> {
+    let mut url = url.clone();
+    if let Some(port) = url.host_port().and_then(|at| at.port) {
+        url.default_port(port);
+    }
+    Ok(url.with_protocol(protocol)?)
+}

@@ -1,0 +1,247 @@
+//! Reads the local server's BullMQ and Bull queues for the HTTP API and the metrics, from the same cache as the UI.
+//!
+//! A `queue` argument is what the caller typed; see [`QueueSystem::selects`]. Each function fails if the queues cannot be read.
+
+use crate::local_queries::{system_of, unexpected_reply};
+use crate::query::core_access::read_core;
+use crate::query::local_key;
+use crate::server::combine::join_notes;
+use crate::server::redis_lists::{add_row, key_row};
+use crate::why::{address, ask_broker};
+use crate::{Inspector, LocalServer};
+use onceover_actions::why::{self, server::predict};
+use onceover_backend::{Backend, JobState, Key, KeyKind, Queue, QueueName, QueueSystem};
+use onceover_broker::CoreView;
+use onceover_broker::observe::prometheus::RedisQueue;
+use onceover_explain::api::request::{JobsQuery, QueueQuery};
+use onceover_explain::api::result::bad_request;
+use onceover_explain::api::view::{ApiError, ApiErrorCode, JobRow, Reply};
+use onceover_explain::query::limits::PAGE_ROWS_MAX;
+use onceover_explain::rows::values::split_qualified_id;
+use onceover_explain::text::decision::remote_sentence;
+use onceover_wire::request::Systems;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+type Result<T> = std::result::Result<T, ApiError>;
+
+const TITLE: &str = "this broker";
+
+/// Returns the name to pass to a bunqueue command, or `None` if `queue` is the ID of a BullMQ queue.
+#[must_use]
+pub fn bunqueue_name(queue: &str) -> Option<&str> {
+    let (system, name) = QueueSystem::split_typed(queue);
+    (system.unwrap_or_default() == QueueSystem::Bunqueue).then_some(name)
+}
+
+fn labeled(system: QueueSystem, queue: &QueueName) -> QueueName {
+    local_key::queue(&system.local_id(queue.id()))
+}
+
+/// Returns the queues by their local IDs.
+async fn read_queues(server: &LocalServer, queue: Option<&str>) -> Result<BTreeMap<String, Queue>> {
+    let mut queues = BTreeMap::new();
+    for (system, connection) in server.databases().await? {
+        queues
+            .extend(connection.cache().queues.values().map(|queue| (labeled(system, &queue.name).name, queue.clone())));
+    }
+    queues.retain(|id, _| queue.is_none_or(|queue| QueueSystem::selects(queue, id)));
+    Ok(queues)
+}
+
+/// Returns the rows of `/queues/summary`.
+pub async fn queues(server: &LocalServer) -> Result<Vec<Value>> {
+    let row = |(id, queue): (String, Queue)| {
+        let counts = BTreeMap::from(JobState::LISTED.map(|state| (state.as_str(), queue.counts.get(&state))));
+        local_key::queue(&id).in_json(json!({ "name": id, "paused": queue.is_paused, "counts": counts }))
+    };
+    Ok(read_queues(server, None).await?.into_iter().map(row).collect())
+}
+
+pub async fn schedules(server: &LocalServer) -> Result<Vec<Value>> {
+    let mut rows = Vec::new();
+    for (system, connection) in server.databases().await? {
+        let mut pages = connection.backend.labeled(system, TITLE).schedules(None);
+        while let Some(page) = pages.next().await? {
+            rows.extend(page.rows.iter().map(|schedule| {
+                schedule.queue.in_json(json!({
+                    "name": schedule.id, "jobName": schedule.name, "schedule": schedule.pattern,
+                    "timezone": schedule.time_zone, "repeatEvery": schedule.every_ms, "nextRun": schedule.next_at,
+                }))
+            }));
+        }
+    }
+    Ok(rows)
+}
+
+/// Gives the BullMQ rows in a page of `ListAdds` the payload and explanation that the others have.
+pub fn explain_adds(core: &CoreView<'_>, page: &mut Value) {
+    for row in page["adds"].as_array_mut().into_iter().flatten() {
+        if let Some(entry) = row["seq"].as_u64().and_then(|seq| core.add_log.get(seq))
+            && let Some(scripted) = entry.scripted()
+        {
+            let add = scripted.to_add(entry);
+            *row = local_key::queue(&scripted.queue).in_json(add_row(&add, false));
+            row["why"] = remote_sentence(&add).into();
+            row["dataBytes"] = entry.data_bytes.into();
+        }
+    }
+}
+
+/// The keys and blocking job IDs, each under the cursor that continues after it.
+pub struct Keys {
+    rows: BTreeMap<String, Key>,
+    /// Why the list may be incomplete.
+    pub note: Option<String>,
+}
+
+impl Keys {
+    /// The cursor of the first page, with which all others start.
+    pub const START: &str = "bullmq:";
+
+    pub async fn read(server: &LocalServer, queue: Option<&str>) -> Result<Keys> {
+        let mut keys = Keys { rows: BTreeMap::new(), note: None };
+        for (system, connection) in server.databases().await? {
+            keys.note = keys.note.or(connection.incomplete_keys_note());
+            for key in connection.cached_keys() {
+                let key = Key { queue: labeled(system, &key.queue), ..key };
+                if key.owner.is_some() && queue.is_none_or(|queue| QueueSystem::selects(queue, &key.queue.name)) {
+                    // A key can be too long for a URL, so the cursor is its hash.
+                    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one((&key.queue, key.kind, &key.key));
+                    keys.rows.insert(format!("{}{hash:016x}", Keys::START), key);
+                }
+            }
+        }
+        Ok(keys)
+    }
+
+    #[must_use]
+    pub fn total(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// Returns a page, and the cursor of the next one.
+    #[must_use]
+    pub fn page(&self, after: &str, offset: usize, limit: usize) -> (Vec<Value>, Option<String>) {
+        let mut rest = self.rows.iter().filter(|(cursor, _)| cursor.as_str() > after).skip(offset);
+        let page: Vec<_> = rest.by_ref().take(limit).collect();
+        let next = rest.next().map(|_| page.last().map_or(after, |(cursor, _)| cursor).to_owned());
+        let rows = page.into_iter().filter_map(|(_, key)| {
+            let mut row = key.queue.in_json(key_row(key)?);
+            row["kind"] = key.kind.as_str().into();
+            Some(row)
+        });
+        (rows.collect(), next)
+    }
+}
+
+/// Returns a page of `GET /jobs`, which lists one system or queue after another.
+pub async fn jobs(inspector: &Inspector, systems: Systems, query: &JobsQuery) -> Result<Value> {
+    let (server, queue) = (inspector.local_server()?, query.queue.as_deref());
+    if systems == Systems::Bunqueue {
+        let page = crate::jobs::row::page(server.broker(), query).await?;
+        return Ok(json!({ "jobs": page.rows.iter().map(job_row).collect::<Vec<_>>(), "next": page.next }));
+    }
+    // Without a queue, a source is the local ID of an empty name.
+    let mut sources =
+        Vec::from_iter(bunqueue_name(queue.unwrap_or_default()).filter(|_| systems == Systems::All).map(str::to_owned));
+    match queue {
+        Some(_) => sources.extend(read_queues(server, queue).await?.into_keys()),
+        None => sources.extend(server.databases().await?.keys().map(|system| system.local_id("".into()).into_owned())),
+    }
+    let position = |source: &String| (system_of(source), source.clone());
+    sources.sort_by_key(position);
+    let cursor = query.after.as_deref().map(serde_json::from_str::<(String, Option<String>)>).transpose();
+    let (start, after) =
+        cursor.map_err(|_| bad_request("after: must be a value that a response returned"))?.unwrap_or_default();
+    sources.retain(|source| position(source) >= position(&start));
+    let (mut rows, mut notes, mut next) = (Vec::new(), Vec::new(), None);
+    for source in sources {
+        let limit = query.limit.min(PAGE_ROWS_MAX as u32).saturating_sub(rows.len() as u32);
+        if limit == 0 {
+            next = Some(json!([source, null]));
+            break;
+        }
+        let part = JobsQuery {
+            queue: queue.map(|_| source.clone()),
+            after: after.clone().filter(|_| source == start),
+            limit,
+            ..query.clone()
+        };
+        let Reply::Jobs(page) = inspector.query_part(system_of(&source), QueueQuery::Jobs(part)).await? else {
+            return Err(unexpected_reply());
+        };
+        rows.extend(page.rows.iter().map(job_row));
+        notes.push(page.note);
+        if page.next.is_some() {
+            next = Some(json!([source, page.next]));
+            break;
+        }
+    }
+    Ok(json!({ "jobs": rows, "next": next.map(|next| next.to_string()), "note": join_notes(notes) }))
+}
+
+fn job_row(job: &JobRow) -> Value {
+    let key = job.key.as_ref().map(|key| &key.key);
+    let row = |id: &str| json!({ "id": id, "queue": job.queue, "name": job.name, "state": job.state, "key": key });
+    match split_qualified_id(&job.id).filter(|_| system_of(&job.queue) != QueueSystem::Bunqueue) {
+        Some((_, id)) => local_key::queue(&job.queue).in_json(row(id)),
+        None => row(&job.id),
+    }
+}
+
+/// Returns the answer of `onceoverd why --json`.
+pub async fn why(server: &LocalServer, queue: &str, text: &str) -> Result<Value> {
+    let (broker, ids, mut answers) = (server.broker(), read_queues(server, Some(queue)).await?, Vec::new());
+    let name = bunqueue_name(queue).unwrap_or(queue).to_owned();
+    let listed = name.clone();
+    if ids.is_empty() || read_core(broker, move |core| core.engine.lists_queue(&listed)).await? {
+        answers.push(ask_broker(broker, name, text.to_owned()).await?);
+    }
+    let databases = server.databases().await?;
+    for id in ids.keys() {
+        let connection = databases
+            .get(&system_of(id))
+            .ok_or_else(|| ApiError::new(ApiErrorCode::NotFound, "The queue no longer exists."))?;
+        let backend = connection.backend.labeled(system_of(id), TITLE);
+        // A command could not reach the queue unless the broker's port serves it.
+        answers.push(match broker.redis_address().and(address(broker)) {
+            Some(address) => why::ask(&backend, &address, id, text).await?.why,
+            None => predict(&backend, id, text).await?,
+        });
+    }
+    Ok(why::to_json(&answers))
+}
+
+/// Returns the metrics of each queue. They are all unknown if the queues cannot be read.
+pub async fn metrics(server: &LocalServer) -> Result<Vec<RedisQueue>> {
+    let Ok(databases) = server.databases().await else {
+        let unknown =
+            |id: &str| RedisQueue { local_id: id.to_owned(), jobs: BTreeMap::new(), keys: None, stuck_keys: None };
+        let ids = read_core(server.broker(), move |core| {
+            core.redis_queue_ids().map(|ids| ids.into_iter().map(unknown).collect())
+        });
+        return ids.await?.map_err(|error| ApiError::new(ApiErrorCode::Internal, error.to_string()));
+    };
+    let mut rows = Vec::new();
+    for (system, connection) in databases {
+        let (is_complete, mut counts) =
+            (connection.incomplete_keys_note().is_none(), BTreeMap::<QueueName, (u64, u64)>::new());
+        for key in connection.cached_keys() {
+            let (held, stuck) = counts.entry(key.queue.clone()).or_default();
+            *held += u64::from(key.kind == KeyKind::Key && key.owner.is_some());
+            *stuck += u64::from(key.is_stuck());
+        }
+        rows.extend(connection.cache().queues.values().map(|queue| {
+            let (held, stuck) = counts.remove(&queue.name).unwrap_or_default();
+            RedisQueue {
+                local_id: labeled(system, &queue.name).name,
+                jobs: queue.counts.clone(),
+                keys: is_complete.then_some(held),
+                stuck_keys: (is_complete || stuck > 0).then_some(stuck),
+            }
+        }));
+    }
+    Ok(rows)
+}
