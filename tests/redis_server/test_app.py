@@ -30,16 +30,16 @@ def open_link(page, address, route):
     page.page.goto(f"{page.broker.url}/#/at/{quote(address, safe='')}/{route}")
 
 
-def test_the_samples_duplicate_is_one_click_away_and_the_app_reopens_there(page):
-    expect(page.at("start.snippet")).to_contain_text("from 'bullmq'")
-    source = page.at("start.snippet").inner_text().replace("'bullmq'", "'bullmq6'")
+def test_the_samples_duplicate_is_one_click_away_and_the_app_reopens_there(stage):
+    expect(stage.at("start.snippet")).to_contain_text("from 'bullmq'")
+    source = stage.at("start.snippet").inner_text().replace("'bullmq'", "'bullmq6'")
     subprocess.run(["node", "--input-type=module", "--eval", source], cwd=Path(__file__).parents[1] / "attach" / "npm", check=True, timeout=120)
-    page.at("start.duplicate").click()
-    expect_parts(page.at("adds.why"), "Deduplicated", "user-42")
-    page.at("adds.why").get_by_role("link", name="user-42").click()
-    expect(page.at("keys.drawer")).to_be_visible()
-    page.page.goto(page.broker.url)
-    expect(page.at("keys.row", key="user-42")).to_be_visible()
+    stage.at("start.duplicate").click()
+    expect_parts(stage.at("adds.why"), "Deduplicated", "user-42")
+    stage.at("adds.why").get_by_role("link", name="user-42").click()
+    expect(stage.at("keys.drawer")).to_be_visible()
+    stage.page.goto(stage.broker.url)
+    expect(stage.at("keys.row", key="user-42")).to_be_visible()
 
 
 def test_queues_with_one_name_are_told_apart(page, mixed):

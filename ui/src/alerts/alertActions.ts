@@ -7,8 +7,9 @@ import { periodSince } from '../history/periods';
 import { askAboutOpenKey, bulk } from '../keys/keyActions.svelte';
 import { rowId } from '../keys/why';
 import { brokerNow } from '../lib/clock.svelte';
+import { queueTerm } from '../lib/libraries.svelte';
 import { act, live } from '../lib/live.svelte';
-import { queueLabel } from '../lib/queueId';
+import { isBullMq, queueLabel } from '../lib/queueId';
 import { currentTarget, go, type Target } from '../lib/route.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { closeAlerts } from './panel.svelte';
@@ -33,7 +34,8 @@ export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> 
   if (fix.action === 'viewWaitingJobs') return go('jobs', { queue, state: 'waiting' });
   const isJobId = fix.action === 'viewJobIds' || kind === 'stuck_job_ids';
   const open = fix.key === null ? '' : rowId(queue, fix.key, isJobId);
-  go('keys', { q: fix.filter ?? '', chip: isJobId ? 'jobIds' : '', open });
+  const q = fix.filter?.replace(`queue:="${queue}"`, (exact) => (isBullMq(queue) ? queueTerm(queue) : exact)) ?? '';
+  go('keys', { q, chip: isJobId ? 'jobIds' : '', open });
   if (fix.action !== 'releaseKeys' || !canRelease()) return;
   // The release dialog loads its preview when the selection changes, so it must be mounted first.
   await tick();

@@ -8,12 +8,12 @@
   import { hasScreen, supports } from '../lib/capabilities';
   import { paletteCommands, type PaletteCommand } from '../lib/commands';
   import { count, visible } from '../lib/format';
-  import { queueBadge, queueText, quotedQueue } from '../lib/libraries.svelte';
+  import { localQueues, queueBadge, queueText, quotedQueue } from '../lib/libraries.svelte';
   import { focusList } from '../lib/listFocus';
   import { ask, live } from '../lib/live.svelte';
   import { places } from '../lib/places.svelte';
-  import { queueLabel } from '../lib/queueId';
-  import { go, quoted, route, term } from '../lib/route.svelte';
+  import { isBullMq, queueLabel } from '../lib/queueId';
+  import { go, quoted, route } from '../lib/route.svelte';
   import { STATES } from '../lib/words';
   import Icon from './Icon.svelte';
   import Sentence from './Sentence.svelte';
@@ -23,6 +23,8 @@
   let text = $state('');
   const LOOK_AFTER_MS = 120;
   const FOUND_MAX = 5;
+  /** In further BullMQ queues, only "Search jobs" finds a job ID. */
+  const JOB_LOOKUPS_MAX = 20;
 
   const isAddress = $derived(places.allowed && /\b(https?|rediss?|bunqueues?|unix):\/\//i.test(text));
   /** An address with credentials is neither repeated in the list nor sent to the current server as a search. */
@@ -112,19 +114,12 @@
 
   /** Finds jobs by their ID. Each BullMQ queue numbers its own, so there can be several. */
   async function findJobs(id: string): Promise<JobRow[]> {
-    const query = {
-      queue: null,
-      state: null,
-      filter: term('id', id, '='),
-      exactly: null,
-      after: null,
-      limit: FOUND_MAX,
-    };
-    const [job, page] = await Promise.all([
-      ask({ type: 'job', id }).catch(() => null),
-      live.overview?.redis.jobs ? ask({ type: 'jobs', ...query }).catch(() => null) : null,
-    ]);
-    return [...(job ? [job.row] : []), ...(page?.rows ?? []).filter((row) => row.id !== job?.row.id)];
+    const inQueues = localQueues.rows
+      .filter(({ name }) => isBullMq(name))
+      .slice(0, JOB_LOOKUPS_MAX)
+      .map(({ name }) => `${name.replace(/[%/]/g, encodeURIComponent)}/${id}`);
+    const jobs = await Promise.all([id, ...inQueues].map((one) => ask({ type: 'job', id: one }).catch(() => null)));
+    return jobs.flatMap((job) => job?.row ?? []);
   }
 
   async function look(wanted: string, mine: number) {

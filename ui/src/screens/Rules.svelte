@@ -10,7 +10,8 @@
   import EmptyState from '../controls/EmptyState.svelte';
   import Select from '../controls/Select.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { clock, visible } from '../lib/format';
+  import { clock } from '../lib/format';
+  import { queueText } from '../lib/libraries.svelte';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { go, route, setParams } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
@@ -39,7 +40,7 @@
   const queueOptions = $derived(
     [...new Set([...(view?.queues ?? []).map(({ name }) => name), ...ruled.map(({ name }) => name), view?.queue ?? ''])]
       .filter((name) => name !== '')
-      .map((name) => ({ value: name, label: `Queue: ${visible(name)}` })),
+      .map((name) => ({ value: name, label: `Queue: ${queueText(name)}` })),
   );
   const question = $derived(JSON.stringify([params.queue, params.rule]));
   /** The rule that is being simulated. A further edit must build on it, and not on the displayed result. */

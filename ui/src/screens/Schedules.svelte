@@ -21,7 +21,7 @@
   import { timeUntil } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import { count, momentTitle, timeLeft, visible } from '../lib/format';
-  import { queueWidth } from '../lib/libraries.svelte';
+  import { queueWidth, quotedQueue } from '../lib/libraries.svelte';
   import { ask, followPulse, live, renewalPause } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
   import { isBullMq } from '../lib/queueId';
@@ -103,9 +103,11 @@
   /** The question that is asked, and about which schedule. */
   let asking = $state<'run' | 'delete' | null>(null);
   let named = $state('');
+  let queue = $state('');
 
   function ask1(what: 'run' | 'delete', row: ScheduleRow) {
     named = row.name;
+    queue = row.queue;
     asking = what;
   }
 
@@ -261,7 +263,7 @@
   danger={false}
   ready
   testid="schedules.run.dialog"
-  run={(send) => send({ type: 'actOnSchedule', name: named, act: 'run' })}
+  run={(send) => send({ type: 'actOnSchedule', name: named, queue, act: 'run' })}
 >
   <p>The schedule adds a job now. Its next scheduled run is not affected.</p>
 </ConfirmDialog>
@@ -270,7 +272,7 @@
   title={`Delete schedule "${visible(named)}"`}
   verb="Delete schedule"
   testid="schedules.delete.dialog"
-  run={(send) => send({ type: 'actOnSchedule', name: named, act: 'delete' })}
+  run={(send) => send({ type: 'actOnSchedule', name: named, queue, act: 'delete' })}
 >
-  <p>This schedule will no longer add jobs. Existing jobs are kept. This cannot be undone.</p>
+  <p>This schedule will no longer add jobs to {quotedQueue(queue)}. Existing jobs are kept. This cannot be undone.</p>
 </ConfirmDialog>

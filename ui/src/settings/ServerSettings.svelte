@@ -76,7 +76,7 @@
   <SettingRow
     label="Extra Redis port"
     description={overview.redis.shared
-      ? 'BullMQ and Bull can also use the address above.'
+      ? 'Optional. BullMQ and Bull can use the address above.'
       : 'BullMQ and Bull cannot use the address above.'}
   >
     {#if overview.redis.port !== null}<code class="t2" data-testid="settings.redis.port">{overview.redis.port}</code
