@@ -176,7 +176,8 @@ def test_without_mouse(page):
     for testid in ("replay.release", "keys.release.confirm"):
         expect(page.at(testid)).to_be_focused()
         page.page.keyboard.press("Enter")
-    expect(page.at("adds.row", key="k", decision="created")).to_have_count(2)
+    expect(page.at("adds.row", key="k")).to_have_count(2)
+    same(page.wire.call("Count", queue="keyboard")["count"], 2)
 
 
 def started_again(page):

@@ -37,6 +37,10 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
     changes: true,
     can: 'replay',
     needs: 'replay',
+    blocked: ({ chip, dataPreview }) =>
+      supports('duplicatePayloads') || dataPreview || chip === 'created' || chip === 'replaced'
+        ? null
+        : 'The payload of this add is not available.',
     run: replayAdd,
   },
   {
