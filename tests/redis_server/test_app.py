@@ -25,6 +25,10 @@ def mixed(page):
         yield first
 
 
+def run_program(source):
+    subprocess.run(["node", "--input-type=module", "--eval", source], cwd=Path(__file__).parents[1] / "attach" / "npm", check=True, timeout=120)
+
+
 def open_link(page, address, route):
     page.page.goto("about:blank")
     page.page.goto(f"{page.broker.url}/#/at/{quote(address, safe='')}/{route}")
@@ -32,8 +36,7 @@ def open_link(page, address, route):
 
 def test_the_samples_duplicate_is_one_click_away_and_the_app_reopens_there(stage):
     expect(stage.at("start.snippet")).to_contain_text("from 'bullmq'")
-    source = stage.at("start.snippet").inner_text().replace("'bullmq'", "'bullmq6'")
-    subprocess.run(["node", "--input-type=module", "--eval", source], cwd=Path(__file__).parents[1] / "attach" / "npm", check=True, timeout=120)
+    run_program(stage.at("start.snippet").inner_text().replace("'bullmq'", "'bullmq6'"))
     stage.at("start.duplicate").click()
     expect_parts(stage.at("adds.why"), "Deduplicated", "user-42")
     stage.at("adds.why").get_by_role("link", name="user-42").click()
@@ -150,3 +153,14 @@ def test_a_new_token_disconnects_redis_clients(server):
         contains(error_text(client("GET", "session")), "NOAUTH")
         client("AUTH", "s3cret")
         same(client("GET", "session"), b"ada")
+
+
+def test_a_bull_add_is_copied_as_a_bull_program(page):
+    with BullMq(page.broker, 3) as program:
+        program.ask("send", "bull4", "shop", "mail", options={"debounce": {"id": "user:42"}})
+    page.show("adds")
+    for testid in ("adds.row", "adds.actions", "adds.bullmqCode"):
+        page.at(testid).click()
+    run_program(page.at("code.text").inner_text().replace("from 'bull'", "from 'bull4'"))
+    page.page.keyboard.press("Escape")
+    expect(page.at("adds.row", queue="shop:mail@bullmq-3", decision="existing.key")).to_be_visible()
