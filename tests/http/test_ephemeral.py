@@ -149,7 +149,7 @@ def test_invalid_input(broker):
         ("idle", {"timeout": 1}, "timeoutMs"),
         ("idle", {"timeoutMs": 600_001}, "600000"),
         ("faults", {"queue": "q", "fault": "slow"}, "duplicate-add, drop-response, redeliver"),
-        ("faults", {"queue": "a b", "fault": "redeliver"}, "Queue name"),
+        ("faults", {"queue": "a" * 1025, "fault": "redeliver"}, "Queue name"),
         ("faults", {"fault": "redeliver"}, "queue is required"),
         ("faults", {"queue": "q", "fault": "redeliver", "count": 10_001}, "count"),
     ]

@@ -105,7 +105,8 @@ def check_metrics(broker):
 def check_mcp_and_verdicts(broker):
     with Mcp("mcp", "--port", str(broker.port)) as mcp:
         adds, keys, jobs, queues = (mcp.call(f"list_{name}")[1] for name in ("adds", "keys", "jobs", "queues"))
-        same(re.findall(r"^\S+ \S+ (\S+): (\w+)", adds, re.M)[::-1], [(queue, "Created" if code == "created" else "Deduplicated") for queue, code in ADDS])
+        worded = [(queue, "Created" if code == "created" else "Deduplicated") for queue, code in ADDS]
+        same(re.findall(r"^\S+ \S+ (\S+): (\w+)", adds, re.M)[::-1], worded)
         same(sorted((queue, key, stuck == "true") for key, queue, stuck in re.findall(r"^(\S+) in (\S+) .*stuck: (\w+)", keys, re.M)), KEYS)
         same(sorted((queue, state) for state, queue in re.findall(r"\((\w+)\) in (\S+),", jobs)), JOBS)
         same(sorted(re.findall(r"^(\S+): ", queues, re.M)), QUEUES)
@@ -143,7 +144,8 @@ def test_one_workload_before_and_after_a_restart(mixed):
 def test_rest_lists_keep_their_default(mixed):
     cases = {
         "": ["mail"], "system=bunqueue": ["mail"], "queue=orders": [], "system=bullmq": set(QUEUES) - {"mail"}, "system=all&queue=mail": MAIL,
-        "system=all&queue=orders": [ORDERS], "queue=mail@bullmq-3": ["mail@bullmq-3"], "queue=mail@bunqueue": ["mail"], "system=all&queue=%7Bx%7D": [],
+        "system=all&queue=orders": [ORDERS], "queue=mail@bullmq-3": ["mail@bullmq-3"], "queue=mail@bunqueue": ["mail"],
+        "system=all&queue=%7Bx%7D": [],
     }
     for path, field in (("/adds", "adds"), ("/deduplication-keys", "keys"), ("/jobs", "jobs")):
         for query, wanted in cases.items():
@@ -169,6 +171,9 @@ def test_a_shared_name_reads_all_queues_and_changes_one(mixed):
     cli(mixed, "remove --queue orders@bullmq-3 order-42 --yes", 1)
     for code in (0, 3):
         contains(cli(mixed, "remove --queue mail --state waiting --all --yes", code).stderr, "only to the bunqueue queue", "`mail@bullmq`")
+        mixed.stop()
+        mixed.start()
+        until("the empty queue is unlisted", lambda: "mail" not in api(mixed).good("GET", "/queues")["queues"])
     with Mcp("mcp", "--port", str(mixed.port), "--allow-changes") as mcp:
         contains(mcp.call("remove_job", queue="mail", id="1")[1], "only to the bunqueue queue")
         same(mcp.call("remove_job", queue="mail@bullmq-3", id="1"), (True, "Removed."))
@@ -190,7 +195,8 @@ def test_changes_and_printed_fixes_reach_a_bullmq_queue(mixed):
 
 def test_following_and_mcp_find_new_databases(broker):
     polling = threading.Event()
-    with Proxy(broker.port, lambda chunk: re.search(rb"after[^\xc0]", chunk) and polling.set()) as proxy, Mcp("mcp", "--port", str(broker.port)) as mcp:
+    proxy = Proxy(broker.port, lambda chunk: re.search(rb"after[^\xc0]", chunk) and polling.set())
+    with proxy, Mcp("mcp", "--port", str(broker.port)) as mcp:
         same(mcp.call("list_queues"), (True, "None found."))
         with subprocess.Popen([program(), "adds", "--port", str(proxy.port), "--follow", "--json"], stdout=subprocess.PIPE) as follower:
             try:
@@ -275,3 +281,12 @@ def test_reset_and_restore_apply_to_all_queues(mixed, tmp_path):
     for line, jobs in (("reset", []), (f"restore {tmp_path}/copy.db", JOBS)):
         cli(mixed, f"{line} --data {mixed.data}")
         same(sorted(pick(rows(mixed, "jobs"), "state")), jobs)
+
+
+def test_a_bunqueue_queue_with_only_a_key_keeps_its_name(mixed):
+    job = api(mixed).good("POST", "/queues/orders/jobs", {"data": {}, "deduplication": {"id": "stray", "ttl": 3_600_000}, "removeOnComplete": True})
+    pulled = api(mixed).good("POST", "/queues/orders/jobs/pull", {})
+    api(mixed).good("POST", f"/jobs/{job['id']}/ack", {"token": pulled.get("token")})
+    mixed.stop()
+    same(pick([api(mixed.start()).good("GET", "/queues/orders/why/stray")], "owner"), [("orders", job["id"])])
+    same(pick(rows(mixed, "release --queue orders stray --yes")), [("orders",)])

@@ -7,7 +7,8 @@ mod lists;
 use crate::detect::is_shared_port;
 use crate::{Protocol, ServerUrl, broker_address};
 use onceover_backend::{
-    Backend, Capability, Error, ErrorKind, Guarded, Omission, QueueIdentity, QueueSystem, Result, resolve_queue,
+    AddsMode, Backend, Capability, Error, ErrorKind, Guarded, Omission, QueueIdentity, QueueSystem, Result,
+    resolve_queue,
 };
 use onceover_client::{BrokerBackend, Client, RedisSummary};
 use std::collections::BTreeMap;
@@ -76,6 +77,12 @@ impl AllQueues {
     /// Returns the one queue that a change of `typed` applies to, and a note about its namesakes. A bunqueue queue keeps its name.
     pub async fn for_change(&self, typed: &str) -> Result<(NamedQueue, Option<String>)> {
         let mut ids = self.ids(typed).await?;
+        if QueueSystem::split_typed(typed).0.is_none()
+            && !ids.iter().any(|id| id == typed)
+            && self.had_bunqueue_jobs(typed).await?
+        {
+            ids.insert(0, typed.to_owned());
+        }
         let quoted = |ids: &[String]| ids.iter().map(|id| format!("`{id}`")).collect::<Vec<_>>().join(" or ");
         let closest = resolve_queue(typed, ids.iter().map(|id| QueueIdentity::parse(id)));
         let queue = match (&ids[..], &closest[..]) {
@@ -141,6 +148,18 @@ impl AllQueues {
             ids.insert(0, typed.to_owned());
         }
         Ok(ids)
+    }
+
+    /// Searches the add log. A broker soon stops listing an empty queue, and a repeated `remove --all` must not move on to a namesake.
+    async fn had_bunqueue_jobs(&self, name: &str) -> Result<bool> {
+        let Some(client) = &self.client else { return Ok(false) };
+        let mut adds = client.all_adds(Some(&format!("{name}@bunqueue")), AddsMode::Past);
+        while let Some(page) = adds.next().await? {
+            if page.rows.iter().any(|add| add.job.is_some()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     async fn named(&self, queue: String) -> Result<NamedQueue> {
