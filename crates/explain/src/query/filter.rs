@@ -345,6 +345,14 @@ fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<T
         return Err(bad_term(&name, "to search by payload field, write it as in JSON, for example \"user\": 42."));
     }
     let Some((typed_name, kind, field)) = fields.iter().find(|(field_name, _, _)| *field_name == name) else {
+        // As text, a misspelled exclusion would exclude nothing, and a bulk change would take every row.
+        if let Some((meant, ..)) = fields.iter().find(|(field, ..)| negated && strsim::osa_distance(field, &name) == 1)
+        {
+            return Err(bad_term(
+                &name,
+                &format!("unknown field. Did you mean -{meant}:? To exclude the text, put it in quotes."),
+            ));
+        }
         return word();
     };
     let values = values.split(|character| *character == (',', false));

@@ -229,3 +229,9 @@ fn decisions_match_their_names_and_aliases() {
     assert!(!matches("-decision:deduplicated,transferred", DecisionCode::ExistingKey));
     assert!(!matches("decision:deduplicated", DecisionCode::Created));
 }
+
+#[test]
+fn a_misspelled_exclusion_is_refused() {
+    assert!(error("-lfet:1s").contains("Did you mean -left:?"));
+    assert!(accepts("-\"lfet:1s\" -customer:7") && !accepts("lfet:1s"));
+}
