@@ -94,6 +94,7 @@ def test_pages_have_each_row_once_and_in_order(local):
         times = [row["createdAt"] for row in local.pages("jobs", limit, sort="created")]
         same((len(times), times), (22, sorted(times, reverse=True)))
     counts = local.ask("overview")["counts"]
+    same([local.ask("overview")["workers"], sum(queue["workers"] for queue in local.ask("queues")["rows"])], [3, 3])
     same([counts[name] for name in ("logged", "keys", "jobs", "queues")], [22, 22, 22, 4])
     for kind in ("adds", "keys", "jobs"):
         for queue, wanted in (("mail", "mail"), ("mail@bullmq", "mail@bullmq"), ("shop:mail", "shop:mail@bullmq")):

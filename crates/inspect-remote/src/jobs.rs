@@ -81,7 +81,9 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
         }
         drop(cache);
         let awaits_rows = filter.is_empty() && search.rows.len() < search.previous_rows.max(from + 1);
-        if started.elapsed() >= if awaits_rows || sorts { LIST_TIME_MAX } else { SEARCH_TIME_MAX } {
+        // A short local list is always read to its end, however busy the machine is.
+        let may_stop = connection.broker.is_none() || search.scanned > REMOTE_SORTED_JOBS_MAX as u64;
+        if may_stop && started.elapsed() >= if awaits_rows || sorts { LIST_TIME_MAX } else { SEARCH_TIME_MAX } {
             search.interrupted_at = (search.rows.len() <= wanted).then(Instant::now);
             break;
         }

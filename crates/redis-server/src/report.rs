@@ -3,6 +3,8 @@
 use crate::Server;
 use crate::client::Client;
 use crate::recorder::local_id;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use onceover_broker::common::client::Client as Identity;
 use onceover_engine::time::Timestamp;
 use onceover_keyspace::Bytes;
@@ -76,7 +78,6 @@ impl Server {
 }
 
 fn describe(client: &Client, now: Timestamp) -> Option<ClientReport> {
-    let base = client.last_wait.as_deref().and_then(|key| key.strip_suffix(b":marker").or(key.strip_suffix(b":wait")));
     Some(ClientReport {
         identity: client.identity.clone()?,
         commands: client.commands,
@@ -86,6 +87,17 @@ fn describe(client: &Client, now: Timestamp) -> Option<ClientReport> {
         active_at: client.active_at,
         has_added: client.has_added,
         has_worked: client.is_worker,
-        waits_for: base.map(|base| local_id(client.db, base)),
+        waits_for: worker_queue(client).map(|base| local_id(client.db, &base)),
     })
+}
+
+/// Returns the queue that a worker names in its connection, such as `bull:mail`. Node.js encodes the queue's name in Base64. Python does
+/// not, and names two connections, of which only one waits.
+fn worker_queue(client: &Client) -> Option<Vec<u8>> {
+    let name = client.name.split(":w:").next()?;
+    if client.library_name.starts_with("redis-py") {
+        return client.last_wait.as_deref()?.strip_suffix(b":marker").map(<[u8]>::to_vec);
+    }
+    let (prefix, encoded) = name.rsplit_once(':')?;
+    Some(format!("{prefix}:{}", String::from_utf8(STANDARD.decode(encoded).ok()?).ok()?).into_bytes())
 }

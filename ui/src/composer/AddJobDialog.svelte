@@ -1,6 +1,6 @@
 <!-- @component Writes an add, predicts its decision and sends it. The draft is kept when the dialog closes. -->
 <script lang="ts">
-  import { untrack } from 'svelte';
+  import { tick, untrack } from 'svelte';
   import type { NewAdd } from '../bindings/NewAdd';
   import ActionButton from '../components/ActionButton.svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
@@ -9,7 +9,7 @@
   import type { Choice } from '../controls/choice';
   import Modal from '../controls/Modal.svelte';
   import Segmented from '../controls/Segmented.svelte';
-  import { previewJobChange } from '../jobs/jobChanges';
+  import { jobChange, previewJobChange } from '../jobs/jobChanges';
   import { unblocking } from '../keys/unblock.svelte';
   import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
@@ -145,9 +145,16 @@
     const isExpected = !!stored && !!result?.jobId && (anyway || composer.dry?.chip === 'held');
     if (stored && result?.code === 'notPossible') toasts[isExpected ? 'done' : 'error'](result.message);
     if (edition !== composer.edition) return;
-    if (result?.ok || isExpected) composer.open = false;
+    if (result?.ok || isExpected) await close();
     // The refusal is the error to show. If this preview fails too, the next attempt reports why.
     else if (stored) await prediction?.refresh(add, true).catch(() => null);
+  }
+
+  /** Closes any confirmation first, so that the focus returns through this dialog to where it came from. */
+  async function close(): Promise<void> {
+    unblocking.what = jobChange.pending = null;
+    await tick();
+    composer.open = false;
   }
 
   function submitByKey(event: KeyboardEvent): void {
