@@ -317,7 +317,7 @@ fn overview_reports_when_it_goes_stale() {
     let overview = bench.call(json!({ "type": "overview" }));
     let remaining = overview["staleAt"].as_i64().unwrap() - overview["now"].as_i64().unwrap();
     assert!((1..=1_000).contains(&remaining), "rates should go stale within 1s, not in {remaining}ms");
-    let Source::Broker(broker) = &bench.inspector.source else { panic!("expected a local broker") };
+    let broker = bench.inspector.broker().unwrap();
     let health = bench.block_on(bench.inspector.health.get(broker)).unwrap();
     let ready_at = bench.call(json!({ "type": "jobs", "limit": 1 }))["rows"][0]["createdAt"].as_i64().unwrap();
     assert_eq!(health.stale_at().map(|at| at.0), Some(ready_at + 30_000), "the job will have waited too long by then");

@@ -1,6 +1,7 @@
 //! Tests that run turns directly on the simulated store, without threads, sockets or a clock.
 
 use super::*;
+use crate::CoreView;
 use crate::common::client::Client;
 use crate::common::limits::{TURN_JOBS_MAX, TURN_RESPONSE_BYTES_MAX};
 use crate::core::message::{CoreRequest, Frame, Frames, RejectedFrame};

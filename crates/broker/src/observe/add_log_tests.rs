@@ -1,9 +1,12 @@
 //! Tests of the add log's numbering, limits and payload truncation.
 
 use super::*;
+use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::effects::{AddFacts, Decision};
+use onceover_engine::model::ids::Origin;
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::model::key::DecisionCode;
+use onceover_wire::request::RejectedAdd;
 
 fn decided(queue: &str, key: Option<&str>, data_bytes: usize) -> LoggedAdd {
     let dedup_key = key.map(Into::into);
