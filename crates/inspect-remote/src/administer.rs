@@ -1,6 +1,6 @@
 //! Handles the requests that only local BullMQ and Bull queues support: drain, obliterate, Set TTL and deleting a schedule.
 
-use crate::cache::generation;
+use crate::cache::{generation, key_name};
 use crate::compose::if_queue_exists;
 use crate::connection::Connection;
 use crate::control::{find, queue_gone};
@@ -138,9 +138,13 @@ impl Connection {
         let previous = KeyTtl { ttl_ms: None, expires_at: key.expires_at(), ..request.clone() };
         let undo = (key.verdict() != Verdict::Stray)
             .then(|| Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(previous))));
-        let plan = self.backend.plan(SetKeyTtl { key, ttl_ms: until.map(|until| until.0.abs_diff(now.0)) });
+        let plan =
+            self.backend.plan(SetKeyTtl { key: key.clone(), ttl_ms: until.map(|until| until.0.abs_diff(now.0)) });
         Ok(match self.backend.set_key_ttl(plan).await? {
             backend::Outcome::Applied => {
+                // Compared with the cached key, a longer TTL would look like a renewal by duplicates.
+                self.cache().take_key(&key_name(&key));
+                self.refresh_keys(vec![key]).await?;
                 ActionResult { undo, ..done(ttl_message(&request.key, request.ttl_ms.map(Millis), until, now)) }
             }
             backend::Outcome::Refused(reason) => refused(RefusalCode::NotPossible, reason),
