@@ -10,7 +10,7 @@ export type ClientProcess = {
 /**
  * The process name, or its address and port if the name is unknown.
  */
-label: string, usesRedis?: boolean, pid: number | null, connections: Array<number>, 
+label: string, pid: number | null, connections: Array<number>, 
 /**
  * Inferred from the commands that it sends.
  */
@@ -31,6 +31,10 @@ lastCommand: string, lastCommandAt: number | null,
  * The number of active jobs that it holds.
  */
 leases: number, 
+/**
+ * Whether the process is a Redis client, whose active jobs are unknown.
+ */
+usesRedis?: boolean, 
 /**
  * The first few of those jobs.
  */

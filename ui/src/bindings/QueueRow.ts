@@ -5,7 +5,11 @@ import type { QueueConfig } from "./QueueConfig";
 import type { QueueLimits } from "./QueueLimits";
 import type { QueueNoteKind } from "./QueueNoteKind";
 
-export type QueueRow = { name: string, library?: string, 
+export type QueueRow = { name: string, 
+/**
+ * `BullMQ` or `Bull`, for such a queue on the local broker.
+ */
+library?: string, 
 /**
  * Includes prioritized jobs.
  */

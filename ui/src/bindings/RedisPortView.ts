@@ -3,4 +3,24 @@
 /**
  * How the local broker serves Redis clients.
  */
-export type RedisPortView = { shared: boolean, port: number | null, queues: number, jobs: number, addOptions: Array<string>, warning: string | null, };
+export type RedisPortView = { 
+/**
+ * Whether they can use the broker's own address.
+ */
+shared: boolean, 
+/**
+ * The extra port, while it is open.
+ */
+port: number | null, 
+/**
+ * The number of BullMQ and Bull queues, and of their jobs. The overview's `counts` include them.
+ */
+queues: number, jobs: number, 
+/**
+ * The fields of a `NewAdd` that those queues accept as options.
+ */
+addOptions: Array<string>, 
+/**
+ * Why those queues cannot be read or the port could not be opened, and which unsupported commands clients have sent.
+ */
+warning: string | null, };
