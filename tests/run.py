@@ -6,12 +6,15 @@ import subprocess
 import sys
 import threading
 import time
+from collections import defaultdict, deque
 from pathlib import Path
 
 from stages import BUILD, EXTENDED, GROUPS, LINT, MAIN, STAGES, Stage, select
 
 ROOT = Path(__file__).resolve().parents[1]
 PROGRESS_INTERVAL_S = 30
+# The report repeats the end of a failed step's output, which later steps may have pushed off the screen.
+REPEATED_LINES = 15
 # The default on macOS is 256, which is too few for tests that run in parallel.
 MIN_OPEN_FILES = 4096
 
@@ -21,6 +24,7 @@ class Runner:
 
     def __init__(self):
         self.results, self.lock = [], threading.Lock()
+        self.last_lines = defaultdict(lambda: deque(maxlen=REPEATED_LINES))
 
     def log(self, step, text):
         with self.lock:
@@ -60,12 +64,15 @@ class Runner:
         for line in output:
             if line.strip():
                 self.log(step, line.rstrip())
+                self.last_lines[step.name].append(line.rstrip())
 
     def count_failures(self):
         return sum(not passed for _, passed, _ in self.results)
 
     def report(self):
         """Prints the results, and returns the exit code."""
+        for name in [name for name, passed, _ in self.results if not passed]:
+            print("\n".join(f"[{name}] {line}" for line in self.last_lines[name]))
         for name, passed, seconds in self.results:
             print(f"{'ok  ' if passed else 'FAIL'} {name:<12}{seconds:6.0f}s")
         failed = self.count_failures()
