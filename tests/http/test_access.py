@@ -17,7 +17,8 @@ TOKEN, ORIGIN = "worker-token", "https://dashboard.example"
 
 @pytest.fixture
 def broker_options():
-    return {"env": {"AUTH_TOKENS": TOKEN, "CORS_ALLOW_ORIGIN": ORIGIN, "WEBHOOK_MAX_RETRIES": "1"}}
+    # With --no-redis, a Redis login is reported as a protocol error.
+    return {"args": ["--no-redis"], "env": {"AUTH_TOKENS": TOKEN, "CORS_ALLOW_ORIGIN": ORIGIN, "WEBHOOK_MAX_RETRIES": "1"}}
 
 
 def clients(broker):

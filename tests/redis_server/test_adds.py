@@ -133,8 +133,8 @@ def test_why_lists_an_add_whose_job_id_was_not_used(server):
     same([add["decision"] for add in answer["recentAdds"]], ["existing.key"])
 
 
-def test_a_command_without_an_address_points_to_the_redis_port(server):
-    hint, local = "pass their address, such as redis://", ["--port", str(server.port)]
+def test_a_command_without_an_address_says_how_to_reach_redis(server):
+    hint, local = "pass its address, such as redis://", ["--port", str(server.port)]
     contains(onceoverd("adds", *local)[2], hint)
     assert hint not in onceoverd("adds", server.redis_url)[2]
     assert hint not in onceoverd("add", "mail", "--data", "1", "--yes", *local)[2]
