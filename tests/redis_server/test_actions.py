@@ -200,7 +200,7 @@ def test_replay_after_a_restart_without_the_queue(local, server):
         same(len({row["library"] for row in again.rows("queues")}), 1)
         same(again.do("take"), "1")
         same([entry["summary"] for entry in again.ask("activity")["rows"][:2]],
-             ["Replayed add #2, which created job `1`", "Obliterated queue `mail`"])
+             ["Replayed add #2, which created job `1`", "Obliterated queue `mail@bullmq`"])
 
 
 @ALL

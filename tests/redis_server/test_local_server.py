@@ -8,6 +8,7 @@ import pytest
 
 from attach.servers import Program, rows
 from kit.assertions import contains, same, until
+from kit.rest import Client as Rest
 from redis_server.client import Client
 
 HOUR = 3_600_000
@@ -157,6 +158,23 @@ def test_a_stuck_job_id_raises_an_alert_without_a_window(local, broker):
     same([(alert["kind"], alert["queue"]) for alert in local.ask("alerts")["active"]], [("stuck_job_ids", "mail@bullmq")])
     assert local.ask("why", queue="mail", key="order-42")["answers"][0]["stuck"]
     same(local.ask("history", queue="mail", period="hour")["total"]["failed"], 1)
+
+
+def test_a_namesake_hides_no_stuck_job_id(local, broker):
+    local.push()
+    local.bullmq("send", options={"jobId": "order-42"})
+    local.bullmq("fail", id=local.bullmq("take"))
+    api = Rest(broker)
+    for answer in (*rows("why", "--port", str(broker.port), "--queue", "mail", "order-42"), api.good("GET", "/queues/mail/why/order-42")):
+        same((answer["queueId"], answer["stuck"]), ("mail@bullmq", True))
+    for path in ("/queues/mail/counts?system=bullmq", "/queues/mail@bullmq/counts"):
+        contains(api.ask("GET", path)[1]["error"], "only bunqueue queues")
+
+
+def test_an_add_does_not_describe_a_later_job_with_its_id(local):
+    local.bullmq("remove", id=local.bullmq("send", options={"jobId": "order-42"}))
+    local.bullmq("send", options={"jobId": "order-42"})
+    same([local.ask("add", seq=seq)["since"] for seq in (1, 2)], ["The job no longer exists. A later add reused its ID.", "The job is now waiting."])
 
 
 def test_the_queues_are_listed_and_writable_after_a_reset(local):

@@ -133,6 +133,20 @@ impl Connection {
         add.ok_or_else(|| add_not_found(seq))
     }
 
+    /// Returns whether the broker has logged a later add that created a job with the same ID as this add's job.
+    async fn is_job_id_reused(&self, seq: u64) -> Result<bool, ApiError> {
+        let Some(broker) = &self.broker else { return Ok(false) };
+        let search = broker.view(move |core| {
+            let Some(add) = core.add_log.get(seq).and_then(AddEntry::scripted) else { return false };
+            core.add_log.after(seq).filter_map(AddEntry::scripted).any(|later| {
+                matches!(later.decision, Some(DecisionCode::Created | DecisionCode::Replaced))
+                    && later.job == add.job
+                    && later.queue == add.queue
+            })
+        });
+        search.await.map_err(broker_down)
+    }
+
     /// Returns an entry of the broker's log if it belongs to this connection's database.
     fn convert(&self, entry: &AddEntry) -> Option<Add> {
         let scripted =
@@ -145,7 +159,8 @@ impl Connection {
 /// Returns an add's details. If the server has no record of its payloads, they come from its job.
 pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
     let add = &connection.logged_add(seq).await?;
-    let job = match &add.job {
+    let is_id_reused = connection.is_job_id_reused(seq).await?;
+    let job = match add.job.as_ref().filter(|_| !is_id_reused) {
         Some(id) => if_queue_exists(connection.backend.job(&add.queue.to_string(), id).await)?
             .flatten()
             .map(|detail| detail.job),
@@ -153,7 +168,10 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     };
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
     let is_job_gone = add.job.is_some() && state == JobState::Gone;
-    let since = current_state(connection, add, state).await?;
+    let since = match is_id_reused {
+        true => Some("The job no longer exists. A later add reused its ID.".to_owned()),
+        false => current_state(connection, add, state).await?,
+    };
     let recorded = connection.backend.load_add(add).await?;
     let refusal = replay::refusal(connection, recorded.as_ref().unwrap_or(add), job.as_ref()).await;
     let (data, owner_data, asked) = match recorded {

@@ -26,7 +26,6 @@ use onceover_explain::api::request::{
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use onceover_explain::query::filter::exact_key_filter;
-use onceover_explain::text::words::queue_name;
 use onceover_inspect_remote::{Connections, Editor, build_address, parse_address};
 use onceover_playground as playground;
 use onceover_playground::Playgrounds;
@@ -201,8 +200,6 @@ impl Inspector {
         let recording = self.activity.record(server, change);
         if let Some(connection) = at.and_then(|address| self.connections.get(address).ok()) {
             recording.resolve_queue(|name| connection.cache().names.find(name).map(QueueName::short));
-        } else if at.is_none() {
-            recording.resolve_queue(|id| Some(queue_name(id).to_owned()).filter(|name| name != id));
         }
         recording.start();
         Some(recording)

@@ -6,6 +6,8 @@
   import Modal from '../controls/Modal.svelte';
   import { runConfirmed } from '../lib/actions';
   import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
+  import { visible } from '../lib/format';
+  import { quotedQueue } from '../lib/libraries.svelte';
   import { currentTarget } from '../lib/route.svelte';
   import { refOf } from './keyActions.svelte';
 
@@ -59,6 +61,7 @@
       if (wanted !== null && !wrong) void set(wanted);
     }}
   >
+    <p style:overflow-wrap="anywhere"><code>{visible(row.key)}</code> in {quotedQueue(row.queue)}</p>
     <label class="medium" for="{form}-ttl">Expire the key in</label>
     <div class="hstack">
       <input

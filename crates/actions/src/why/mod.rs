@@ -156,7 +156,7 @@ impl Facts {
 pub fn search_result(text: &str, found: Vec<Facts>, checked: usize, total: usize) -> WhySearch {
     let mut answers: Vec<Why> = found.into_iter().map(|facts| facts.answer(None).why).collect();
     answers.retain(|why| why.diagnosis.kind.is_some());
-    answers.sort_by_key(|why| (!why.diagnosis.stuck, !why.diagnosis.blocked));
+    answers.sort_by_key(Why::urgency);
     let hidden = answers.len().saturating_sub(SEARCH_ANSWERS_MAX);
     answers.truncate(SEARCH_ANSWERS_MAX);
     let advice = "To check one queue, add `queue:NAME` to the filter.";

@@ -214,6 +214,9 @@ async fn run(
         let uri = request.uri().clone();
         return systems::list(&rest, route.cmd, &uri).await.into_response();
     }
+    if let Err(rejection) = systems::require_bunqueue(request.uri(), param(&params, "queue")) {
+        return rejection.into_response();
+    }
     let access = request.extensions().get().copied().unwrap_or(Access::ReadOnly);
     let attempt = Attempt { broker: &rest.broker, access, cmd: route.cmd, queue: Some(param(&params, "queue")) };
     let key = IdempotencyKey::read(route.cmd, request.headers());

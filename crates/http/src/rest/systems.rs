@@ -43,6 +43,15 @@ pub fn applies_to(cmd: &str) -> bool {
     matches!(cmd, "ListQueues" | "CronList")
 }
 
+/// Refuses a request for BullMQ queues on a route that would otherwise answer for a bunqueue queue.
+pub fn require_bunqueue(uri: &Uri, queue: &str) -> Result<(), Rejection> {
+    if redis::bunqueue_name(queue).is_none() || value(uri, PARAMETER).is_some_and(|system| system == "bullmq") {
+        let message = "This route supports only bunqueue queues. For BullMQ and Bull, use /queues/summary?system=bullmq or /jobs?system=bullmq";
+        return Err(reject(StatusCode::BAD_REQUEST, message));
+    }
+    Ok(())
+}
+
 fn extend(list: &mut Value, systems: Systems, rows: Vec<Value>) {
     if let Some(list) = list.as_array_mut() {
         if systems == Systems::BullMq {

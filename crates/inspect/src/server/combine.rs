@@ -3,7 +3,7 @@
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::QueueSystem;
 use onceover_explain::api::request::{QueueAction, Request};
-use onceover_explain::api::view::{ActionResult, JobCounts, JobsPreview, KeysPreview, WhySearch};
+use onceover_explain::api::view::{ActionResult, JobCounts, JobsPreview, KeysPreview, Why, WhySearch};
 use onceover_explain::query::limits::{SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use onceover_explain::text::plan::joined;
 
@@ -71,7 +71,7 @@ pub fn keys_previews(first: KeysPreview, second: KeysPreview) -> KeysPreview {
 pub fn why_searches(searches: Vec<WhySearch>, nothing: Option<String>) -> WhySearch {
     let (answers, notes): (Vec<_>, Vec<_>) = searches.into_iter().map(|search| (search.answers, search.note)).unzip();
     let mut answers = answers.concat();
-    answers.sort_by_key(|why| (!why.diagnosis.stuck, !why.diagnosis.blocked));
+    answers.sort_by_key(Why::urgency);
     let note = join_notes(notes.into_iter().filter(|note| *note != nothing));
     WhySearch { note: note.or(nothing.filter(|_| answers.is_empty())), answers }
 }

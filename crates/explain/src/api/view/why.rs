@@ -24,6 +24,13 @@ pub struct Why {
     pub recent_adds_note: Option<String>,
 }
 
+impl Why {
+    /// Orders the answers for several queues: stuck first, then blocked.
+    pub fn urgency(&self) -> (bool, bool) {
+        (!self.diagnosis.stuck, !self.diagnosis.blocked)
+    }
+}
+
 /// Whether one key or job ID blocks adds, why, and what to do about it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
