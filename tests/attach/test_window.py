@@ -102,10 +102,10 @@ def test_watches_closely(window, redis, bullmq):
     bullmq.ask("send", "bullmq6", "bull", "at-waiting", name="late", data={"order": 4711}, options={"deduplication": {"id": "order-42"}})
     # The newest add is at the top.
     newest = window.at("adds.row").first
-    for part in ('{"order": 4711}', "Deduplicated", "127.0.0.1:"):
+    for part in ('{"order": 4711}', "Deduplicated", "late"):
         expect(newest).to_contain_text(part, use_inner_text=True)
     newest.click()
-    window.shows("adds.drawer", "late")
+    window.shows("adds.drawer", "127.0.0.1:")
     window.click("adds.closely.stop")
     until("it has ended", lambda: "cmd=monitor" not in redis("CLIENT", "LIST"))
 

@@ -156,7 +156,7 @@ class RandomUser:
     """Takes random steps on one screen, and tracks which row should be current."""
 
     # The attribute that names a row, and the menu item and shortcut of an action that opens a dialog.
-    SCREENS = {"adds": ("key", "edit", "e"), "keys": ("key", "release", "x"), "jobs": ("id", "remove", "Delete")}
+    SCREENS = {"adds": ("key", "replay", "r"), "keys": ("key", "release", "x"), "jobs": ("id", "remove", "Delete")}
 
     def __init__(self, page, screen, seed):
         self.page, self.screen, self.random = page, screen, random.Random(seed)
