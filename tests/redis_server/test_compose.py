@@ -81,7 +81,7 @@ def test_the_application_and_the_web_ui_need_their_tokens(hosts, tmp_path):
         source = (EXAMPLE / "app.cjs").read_text().replace("'bullmq'", "'bullmq6'")
         output = app.run("node", "-e", source, NODE_PATH=NODE_OPTIONS["env"]["NODE_PATH"], **environment("app"))
         same(output, "Add 1 returned job 1\nAdd 2 returned job 1\n")
-        contains(rpc(app, BROKER, token, {"type": "overview"}), "200 OK", '"addsAt":"redis://127.0.0.1')
+        contains(rpc(app, BROKER, token, {"type": "overview"}), "200 OK", '"logged":2')
         contains(rpc(app, BROKER, "wrong", {"type": "overview"}), "401 Unauthorized")
         contains(rpc(app, BROKER, token, {"type": "overview"}, "-HOrigin: http://other.example"), "403 Forbidden")
 
