@@ -10,7 +10,7 @@ use onceover_explain::api::view::{Diagnosis, Fix, FixAction, Why};
 use onceover_explain::text::diagnosis::add_doubts;
 use onceover_terminal::{self as terminal, Style, Text};
 
-/// Answers for each queue with this name, the most urgent first.
+/// Answers for each queue with this name, starting with those that are blocked.
 pub async fn ask_all(server: &AllQueues, address: &ServerUrl, queue: &str, text: &str) -> Result<Vec<Answer>, Error> {
     let (mut answers, hidden) = (Vec::new(), server.hidden_note(Some(queue)));
     if !server.redis_queues(None).is_empty() {
@@ -26,7 +26,7 @@ pub async fn ask_all(server: &AllQueues, address: &ServerUrl, queue: &str, text:
         add_doubts(&mut answer.why.diagnosis, hidden.as_slice());
         answers.push(answer);
     }
-    answers.sort_by_key(|answer| answer.why.urgency());
+    answers.sort_by_key(|answer| !answer.why.diagnosis.blocked);
     Ok(answers)
 }
 

@@ -15,7 +15,7 @@ use onceover_broker::CoreView;
 use onceover_broker::observe::prometheus::RedisQueue;
 use onceover_explain::api::request::{JobsQuery, QueueQuery};
 use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{ApiError, ApiErrorCode, JobRow, Reply, Why};
+use onceover_explain::api::view::{ApiError, ApiErrorCode, JobRow, Reply};
 use onceover_explain::query::limits::PAGE_ROWS_MAX;
 use onceover_explain::rows::values::split_qualified_id;
 use onceover_explain::text::decision::remote_sentence;
@@ -211,7 +211,7 @@ pub async fn why(server: &LocalServer, queue: &str, text: &str) -> Result<Value>
             None => predict(&backend, id, text).await?,
         });
     }
-    answers.sort_by_key(Why::urgency);
+    answers.sort_by_key(|why| !why.diagnosis.blocked);
     Ok(why::to_json(&answers))
 }
 
