@@ -132,9 +132,10 @@ impl Context<'_> {
 
     /// Returns a pseudorandom index below `len`, which must not be zero.
     pub(crate) fn random_index(&mut self, len: usize) -> usize {
-        let state = &mut self.keyspace.random;
-        *state = state.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
-        (*state >> 32) as usize % len
+        let mut rng = fastrand::Rng::with_seed(self.keyspace.seed);
+        let index = rng.usize(..len);
+        self.keyspace.seed = rng.get_seed();
+        index
     }
 }
 

@@ -68,7 +68,8 @@ pub struct Keyspace {
     pub(crate) reported_micros: i64,
     pub(crate) next_key: KeyId,
     pub(crate) memory: usize,
-    pub(crate) random: u64,
+    /// The state of the random generator. It starts at 0, so the same commands give the same result.
+    pub(crate) seed: u64,
     pub(crate) has_writes: bool,
     /// The highest stream ID that the clock has given, and its value when the keyspace was last cleared.
     pub(crate) newest_stream_id: StreamId,

@@ -1,6 +1,7 @@
 //! Changes, expirations and scans. `tests/redis_server` compares the replies of all commands with those of Redis.
 
 use crate::{Bytes, Change, Command, KeyId, KeyRow, Keyspace, Reply, glob_matches};
+use fastrand::Rng;
 use std::collections::{BTreeMap, BTreeSet};
 
 fn run(keyspace: &mut Keyspace, line: &str) -> Reply {
@@ -43,11 +44,6 @@ impl Rows {
     }
 }
 
-fn random(state: &mut u64, below: usize) -> usize {
-    *state = state.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
-    (*state >> 33) as usize % below
-}
-
 fn dump(keyspace: &mut Keyspace) -> BTreeMap<String, Vec<String>> {
     let names = texts(&run(keyspace, "keys *"));
     let contents = |name: String| {
@@ -62,7 +58,7 @@ fn dump(keyspace: &mut Keyspace) -> BTreeMap<String, Vec<String>> {
     names.into_iter().map(contents).collect()
 }
 
-fn random_write(state: &mut u64) -> String {
+fn random_write(rng: &mut Rng) -> String {
     let lines = "set K N|set K N px N|incr K|del K|rename K K|pexpire K N|persist K|hset K N N N N|hdel K N|sadd K N N|\
                  spop K|srem K N|lpush K N N|rpush K N|linsert K before N N|lrem K 0 N|lrem K -1 N|lset K 1 N|ltrim K 1 N|\
                  rpoplpush K K|zadd K N N N N|zpopmin K|zrem K N|xadd K maxlen N * a N|xtrim K maxlen 0|\
@@ -70,14 +66,12 @@ fn random_write(state: &mut u64) -> String {
                  hset K N LARGE|hset K MANY|sadd K MANY|rpush K MANY|zadd K MANY|copy K K replace|\
                  sunionstore K K K|zunionstore K 2 K K";
     let lines: Vec<&str> = lines.split('|').collect();
-    let template = lines[random(state, lines.len())];
+    let template = lines[rng.usize(..lines.len())];
     let fill = |word| match word {
-        "K" => format!("k{}", random(state, 12)),
-        "N" => random(state, 9).to_string(),
-        "LARGE" => "x".repeat(random(state, 4_000)),
-        "MANY" => {
-            (0..[2, 2, 2, 4, 130, 260][random(state, 6)]).map(|n: u32| n.to_string()).collect::<Vec<_>>().join(" ")
-        }
+        "K" => format!("k{}", rng.usize(..12)),
+        "N" => rng.usize(..9).to_string(),
+        "LARGE" => "x".repeat(rng.usize(..4_000)),
+        "MANY" => (0..[2, 2, 2, 4, 130, 260][rng.usize(..6)]).map(|n: u32| n.to_string()).collect::<Vec<_>>().join(" "),
         word => str::to_owned(word),
     };
     template.split(' ').map(fill).collect::<Vec<_>>().join(" ")
@@ -93,9 +87,9 @@ fn exact_state(keyspace: &mut Keyspace) -> impl PartialEq + std::fmt::Debug + us
 
 #[test]
 fn rolling_back_restores_the_data_its_order_and_its_pending_rows() {
-    let (mut keyspace, mut rows, mut state) = (Keyspace::default(), Rows::default(), 4);
+    let (mut keyspace, mut rows, mut rng) = (Keyspace::default(), Rows::default(), Rng::with_seed(4));
     let mut write = |keyspace: &mut Keyspace| {
-        (0..random(&mut state, 25)).for_each(|_| drop(run(keyspace, &random_write(&mut state))));
+        (0..rng.usize(..25)).for_each(|_| drop(run(keyspace, &random_write(&mut rng))));
     };
     for round in 0..600 {
         let stored = exact_state(&mut keyspace);
@@ -122,11 +116,11 @@ fn rolling_back_restores_the_data_its_order_and_its_pending_rows() {
 
 #[test]
 fn stored_changes_reproduce_the_data_and_its_size() {
-    let (mut keyspace, mut rows, mut state) = (Keyspace::default(), Rows::default(), 1);
+    let (mut keyspace, mut rows, mut rng) = (Keyspace::default(), Rows::default(), Rng::with_seed(1));
     for step in 0..20_000 {
         keyspace.set_time(step / 10);
-        run(&mut keyspace, &random_write(&mut state));
-        if random(&mut state, 30) == 0 {
+        run(&mut keyspace, &random_write(&mut rng));
+        if rng.usize(..30) == 0 {
             rows.commit(&mut keyspace);
             let mut loaded = rows.load();
             assert_eq!((dump(&mut loaded), loaded.memory()), (dump(&mut keyspace), keyspace.memory()), "step {step}");
@@ -216,10 +210,10 @@ fn repeated_insertions_at_one_place_rewrite_few_rows() {
 
 #[test]
 fn a_sorted_set_keeps_its_order_and_ranks() {
-    let (mut keyspace, mut scores, mut state) = (Keyspace::default(), BTreeMap::new(), 2);
+    let (mut keyspace, mut scores, mut rng) = (Keyspace::default(), BTreeMap::new(), Rng::with_seed(2));
     for step in 0..4_000 {
-        let (member, score) = (random(&mut state, 300).to_string(), random(&mut state, 50));
-        if random(&mut state, 4_000) < step {
+        let (member, score) = (rng.usize(..300).to_string(), rng.usize(..50));
+        if rng.usize(..4_000) < step {
             run(&mut keyspace, &format!("zrem set {member}"));
             scores.remove(&member);
         } else {
@@ -258,14 +252,14 @@ fn a_stream_remembers_its_last_id_after_that_entry_is_deleted() {
 
 #[test]
 fn a_scan_returns_every_key_that_exists_throughout() {
-    let (mut keyspace, mut state) = (Keyspace::default(), 3);
+    let (mut keyspace, mut rng) = (Keyspace::default(), Rng::with_seed(3));
     (0..1_000).for_each(|number| drop(run(&mut keyspace, &format!("set {number} x"))));
     let (mut missing, mut cursor): (BTreeSet<String>, _) =
         ((0..1_000).map(|n| n.to_string()).collect(), "0".to_owned());
     loop {
         let mut page = texts(&run(&mut keyspace, &format!("scan {cursor} count 7")));
         cursor = page.remove(0);
-        let deleted = random(&mut state, 1_000).to_string();
+        let deleted = rng.usize(..1_000).to_string();
         run(&mut keyspace, &format!("del {deleted}"));
         run(&mut keyspace, &format!("set new{cursor} x"));
         missing.retain(|name| !page.contains(name) && *name != deleted);
@@ -347,7 +341,7 @@ fn the_events_of_a_busy_stream_share_rows() {
 
 #[test]
 fn a_stream_from_format_18_can_be_changed_across_restarts() {
-    let (mut keyspace, mut rows, mut state) = (Keyspace::default(), Rows::default(), 5);
+    let (mut keyspace, mut rows, mut rng) = (Keyspace::default(), Rows::default(), Rng::with_seed(5));
     run(&mut keyspace, "xadd events 0-1 a b");
     rows.commit(&mut keyspace);
     rows.0.retain(|(_, name), _| name.is_none());
@@ -358,8 +352,8 @@ fn a_stream_from_format_18_can_be_changed_across_restarts() {
     keyspace = rows.load();
     assert_eq!(run(&mut keyspace, "xlen events"), Reply::Integer(20));
     for step in 0..100 {
-        run(&mut keyspace, &format!("xadd events maxlen 25 * a {}", "x".repeat(random(&mut state, 300))));
-        run(&mut keyspace, &format!("xdel events 0-{}", random(&mut state, 22 + step)));
+        run(&mut keyspace, &format!("xadd events maxlen 25 * a {}", "x".repeat(rng.usize(..300))));
+        run(&mut keyspace, &format!("xdel events 0-{}", rng.usize(..22 + step)));
         rows.commit(&mut keyspace);
         let expected = (dump(&mut keyspace), keyspace.memory());
         keyspace = rows.load();

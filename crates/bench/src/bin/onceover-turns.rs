@@ -5,6 +5,7 @@
 
 use anyhow::{Context, Result, ensure};
 use bytes::BytesMut;
+use clap::Parser;
 use onceover_bench::frame::request;
 use onceover_bench::server::DataFolder;
 use onceover_bench::turns::{Turns, drive};
@@ -14,13 +15,17 @@ use onceover_bench::workload::{Setup, WORKLOADS};
 /// Requests in flight: four connections with 32 each.
 const SLOTS: usize = 128;
 
+#[derive(Parser)]
+struct Args {
+    /// Pairs of a workload and a number of operations
+    #[arg(required = true)]
+    pairs: Vec<String>,
+}
+
 fn main() -> Result<()> {
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    ensure!(
-        !args.is_empty() && args.len().is_multiple_of(2),
-        "expected pairs of a workload and a number of operations"
-    );
-    args.chunks(2).try_for_each(|pair| run_workload(&pair[0], pair[1].parse()?))
+    let Args { pairs } = Args::parse();
+    ensure!(pairs.len().is_multiple_of(2), "expected pairs of a workload and a number of operations");
+    pairs.chunks(2).try_for_each(|pair| run_workload(&pair[0], pair[1].parse()?))
 }
 
 /// Runs one workload on a new database. `--dump-after=onceover_turns::run_workload` makes callgrind report each one separately.

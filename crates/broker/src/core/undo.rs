@@ -42,7 +42,8 @@ impl<S: Storage> Core<S> {
         turn.responses = self.calls.keys().map(failed).collect();
         self.respond_to_calls(turn);
         turn.end.undone = true;
-        // Use a new seed, so that IDs and tokens that were already sent are not generated again.
+        // Use a new seed, so that IDs and tokens that were already sent are not generated again. This step has a full period, so no seed
+        // ever repeats, which a random seed would not guarantee.
         self.seed = self.seed.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
         let config = self.engine.config().clone();
         // The next turn commits the restored engine's changes, so that a full disk does not stop the broker here.
