@@ -178,6 +178,18 @@ def test_an_add_does_not_describe_a_later_job_with_its_id(local):
     same([local.ask("add", seq=seq)["since"] for seq in (1, 2)], ["The job no longer exists. A later add reused its ID.", "The job is now waiting."])
 
 
+def test_an_add_is_not_stuck_because_of_a_later_job_with_its_id(local):
+    def send():
+        return local.bullmq("send", options={"jobId": "order-42"})
+
+    send()
+    local.bullmq("remove", id=send())
+    send()
+    local.bullmq("fail", id=local.bullmq("take"))
+    send()
+    same([row["seq"] for row in local.pages("adds") if any(fact["label"] == "stuck job ID" for fact in row["facts"])], [4])
+
+
 def test_the_queues_are_listed_and_writable_after_a_reset(local):
     local.fill(4)
     same(len(local.pages("keys")), 4)

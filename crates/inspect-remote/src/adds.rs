@@ -4,6 +4,7 @@ use crate::cache::{Cache, KeyName, with_current_ttl};
 use crate::compose::if_queue_exists;
 use crate::connection::Connection;
 use crate::local::broker_down;
+use crate::log::superseded;
 use crate::replay;
 use onceover_backend::job_options::long_name;
 use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem, StuckReason};
@@ -17,13 +18,14 @@ use onceover_explain::api::view::{
 use onceover_explain::payload;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
 use onceover_explain::rows::add::{AddFacts, build_filter};
-use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row, decision_code};
+use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row};
 use onceover_explain::rows::values::payload_text;
 use onceover_explain::text::content::{text_or_size, undecided_note};
 use onceover_explain::text::decision::{advice, script_response, traced_steps};
 use onceover_explain::text::key::stuck_cause;
-use onceover_explain::text::words::{self, chip, is_deduplicated};
+use onceover_explain::text::words::{self, chip, decision_code, is_deduplicated};
 use serde_json::Value;
+use std::collections::BTreeSet;
 
 /// A job whose timestamp is later than an add by more than this is another job. Producers set it from their own clocks.
 const CLOCK_SKEW_MAX_MS: i64 = 60_000;
@@ -61,10 +63,12 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
             continue;
         }
         match rows.len() < limit {
-            true => rows.push(cache.add_row(seq, add)),
+            true => rows.push(cache.logged_row(seq, add)),
             false => next = next.or_else(|| rows.last().map(|row: &AddRow| row.seq.to_string())),
         }
     }
+    let reused = cache.log.with_reused_job_id(&cache.stuck_adds(&rows));
+    rows.iter_mut().for_each(|row| _ = cache.warn_if_stuck(row, &reused));
     Ok(AddsPage {
         revision: cache.revision,
         now: cache.now(),
@@ -130,18 +134,32 @@ impl Connection {
         add.ok_or_else(|| add_not_found(seq))
     }
 
-    /// Returns whether the log has a later add that created a job with the same ID as this add's job.
-    async fn is_job_id_reused(&self, seq: u64) -> Result<bool, ApiError> {
-        let Some(broker) = &self.broker else { return Ok(self.cache().log.is_job_id_reused(seq)) };
+    /// Adds a warning to each row whose job still holds a stuck key or job ID on this connection.
+    pub async fn warn_if_stuck(&self, mut rows: Vec<&mut AddRow>) -> Result<(), ApiError> {
+        let stuck = self.cache().stuck_adds(rows.iter().map(|row| &**row));
+        let reused = self.with_reused_job_id(stuck).await?;
+        let cache = self.cache();
+        rows.iter_mut().for_each(|row| _ = cache.warn_if_stuck(row, &reused));
+        Ok(())
+    }
+
+    /// Returns those of the adds whose job ID a later add has given to a new job.
+    pub(crate) async fn with_reused_job_id(&self, seqs: Vec<u64>) -> Result<BTreeSet<u64>, ApiError> {
+        let Some(&oldest) = seqs.iter().min() else { return Ok(BTreeSet::new()) };
+        let Some(broker) = &self.broker else { return Ok(self.cache().log.with_reused_job_id(&seqs)) };
         let search = broker.view(move |core| {
-            let Some(add) = core.add_log.get(seq).and_then(AddEntry::scripted) else { return false };
-            core.add_log.after(seq).filter(|later| later.queue() == Some(&add.queue)).any(|later| {
+            let adds = seqs.iter().filter_map(|seq| {
+                let entry = core.add_log.get(*seq)?;
+                Some((*seq, (entry.queue()?, entry.scripted()?.job.as_deref()?)))
+            });
+            let created = core.add_log.after(oldest).filter_map(|later| {
                 let created = later
                     .scripted()
                     .filter(|later| matches!(later.decision, Some(DecisionCode::Created | DecisionCode::Replaced)));
-                add.job.is_some()
-                    && created.map_or(later.deferred_job(), |created| created.job.as_deref()) == add.job.as_deref()
-            })
+                let job = created.map_or(later.deferred_job(), |created| created.job.as_deref())?;
+                Some((later.seq, (later.queue()?, job)))
+            });
+            superseded(adds.collect(), created)
         });
         search.await.map_err(broker_down)
     }
@@ -159,7 +177,8 @@ impl Connection {
 pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
     connection.recheck_late(Some(seq)).await;
     let add = &connection.logged_add(seq).await?;
-    let is_id_reused = connection.is_job_id_reused(seq).await?;
+    let reused = connection.with_reused_job_id(vec![seq]).await?;
+    let is_id_reused = reused.contains(&seq);
     let job = match add.job.as_ref().filter(|_| !is_id_reused) {
         Some(id) => if_queue_exists(connection.backend.job(&add.queue.to_string(), id).await)?
             .flatten()
@@ -196,7 +215,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     };
     let replay = ActionStatus { action: Action::Replay, allowed: reason.is_none(), reason };
     let mut row = cache.logged_row(seq, add);
-    let is_stuck = !is_id_reused && cache.warn_if_stuck(&mut row);
+    let is_stuck = !is_id_reused && cache.warn_if_stuck(&mut row, &reused);
     Ok(AddDetail {
         revision: cache.revision,
         now: cache.now(),
@@ -293,25 +312,36 @@ impl Cache {
         add_row(&self.add_facts(seq, add, &self.names.ids.queue(&add.queue), self.now()), add)
     }
 
-    pub fn add_row(&self, seq: u64, add: &Add) -> AddRow {
+    /// `reused` is the result of [`Connection::with_reused_job_id`].
+    pub fn add_row(&self, seq: u64, add: &Add, reused: &BTreeSet<u64>) -> AddRow {
         let mut row = self.logged_row(seq, add);
-        self.warn_if_stuck(&mut row);
+        self.warn_if_stuck(&mut row, reused);
         row
     }
 
     /// Adds a warning to the row of an add whose job still holds a stuck key or job ID. Returns whether it did.
-    pub fn warn_if_stuck(&self, row: &mut AddRow) -> bool {
+    fn warn_if_stuck(&self, row: &mut AddRow, reused: &BTreeSet<u64>) -> bool {
+        let Some(key) = self.stuck_key(row).filter(|_| !reused.contains(&row.seq)) else { return false };
+        row.warn = true;
+        row.facts.insert(0, stuck_fact(&key));
+        true
+    }
+
+    fn stuck_adds<'a>(&self, rows: impl IntoIterator<Item = &'a AddRow>) -> Vec<u64> {
+        rows.into_iter().filter(|row| self.stuck_key(row).is_some()).map(|row| row.seq).collect()
+    }
+
+    /// Returns the stuck key or job ID of an add, if its owner has the ID of the add's job.
+    fn stuck_key(&self, row: &AddRow) -> Option<Key> {
         let kind = if row.decision == Some(DecisionCode::ExistingJobId) { KeyKind::JobId } else { KeyKind::Key };
         let owner_id = |key: &Key| key.owner.as_ref().map(|owner| self.names.ids.job(&key.queue, &owner.id));
         let held = self
             .named(&row.queue, &row.id_text)
             .map(|held| &held.key)
-            .find(|key| key.kind == kind && owner_id(key) == row.job_id);
-        if let Some(key) = held.map(|key| with_current_ttl(key, self.now())).filter(Key::is_stuck) {
-            row.warn = true;
-            row.facts.insert(0, stuck_fact(&key));
-            return true;
-        }
-        false
+            .find(|key| key.kind == kind && owner_id(key) == row.job_id)?;
+        // The log of a remote server can lack the add that reused the ID.
+        let added_at = held.owner.as_ref().and_then(|owner| owner.added_at).filter(|_| self.names.ids.0.is_none());
+        let is_newer_job = added_at > Some(row.at.saturating_add(CLOCK_SKEW_MAX_MS));
+        Some(with_current_ttl(held, self.now())).filter(|key| key.is_stuck() && !is_newer_job)
     }
 }

@@ -102,9 +102,10 @@ async fn assemble(
         }
         None => cached_adds(connection, query, owner.map(|owner| &*owner.id)),
     };
+    let reused = connection.with_reused_job_id(Vec::from_iter(adds.iter().map(|(seq, _)| *seq))).await?;
     let cache = connection.cache();
     let recorded = adds.into_iter().map(|(seq, add): (u64, Add)| RecordedAdd {
-        row: cache.add_row(seq, &add),
+        row: cache.add_row(seq, &add, &reused),
         payload: add.data.as_ref().and_then(RecordedPayload::json),
         follows: add.client.as_deref() == Some("broker")
             && add.trace.options.as_ref().is_some_and(|options| options.dedup.keep_last),

@@ -109,6 +109,7 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
     before.iter().for_each(|before| now.inherit(before));
     let (name, diagnosis) = (key_name(&now), why::diagnosis(connection, &now).await?);
     let last_adds = connection.adds_of(&name, KEY_ADDS_MAX).await?;
+    let reused = connection.with_reused_job_id(last_adds.iter().map(|(seq, _)| *seq).collect()).await?;
     let mut cache = connection.cache();
     cache.insert_key(now.clone());
     let mut row = cache.row(&name).ok_or_else(|| key_not_found(key))?;
@@ -127,7 +128,7 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
         window_note: row.holder.clone(),
         hashed_text: None,
         release: preview(connection, &now, &row),
-        last_adds: last_adds.iter().map(|(seq, add)| cache.add_row(*seq, add)).collect(),
+        last_adds: last_adds.iter().map(|(seq, add)| cache.add_row(*seq, add, &reused)).collect(),
         can: action_statuses(connection, &now, !last_adds.is_empty()),
         row,
     })

@@ -85,12 +85,14 @@ impl Log {
         self.late.extend(late_entry(seq, add));
     }
 
-    /// Returns whether a later add created a job with the same ID as this add's job.
-    pub fn is_job_id_reused(&self, seq: u64) -> bool {
-        let mut later = self.adds.range(seq..).skip(1).map(|(_, later)| later);
-        self.get(seq).is_some_and(|add| {
-            later.any(|later| later.job == add.job && later.is_created() && later.queue == add.queue)
-        })
+    /// Returns those of the adds whose job ID a later add has given to a new job.
+    pub fn with_reused_job_id(&self, seqs: &[u64]) -> BTreeSet<u64> {
+        fn job(seq: u64, add: &Add) -> Option<(u64, (&QueueName, &str))> {
+            Some((seq, (&add.queue, add.job.as_deref()?)))
+        }
+        let later = self.adds.range(seqs.iter().copied().min().unwrap_or(u64::MAX)..);
+        let created = later.filter(|(_, add)| add.is_created()).filter_map(|(seq, add)| job(*seq, add));
+        superseded(seqs.iter().filter_map(|seq| job(*seq, self.get(*seq)?)).collect(), created)
     }
 
     pub fn get(&self, seq: u64) -> Option<&Add> {
@@ -124,6 +126,15 @@ impl Log {
     pub fn is_full(&self) -> bool {
         self.adds.len() >= REMOTE_ADDS_MAX
     }
+}
+
+/// Returns the sequence numbers of the `adds` whose job occurs in `created` with a higher number.
+pub fn superseded<J: Copy + Eq + Hash>(adds: Vec<(u64, J)>, created: impl Iterator<Item = (u64, J)>) -> BTreeSet<u64> {
+    let mut newest: HashMap<J, u64> = adds.iter().map(|(_, job)| (*job, 0)).collect();
+    for (seq, job) in created {
+        newest.entry(job).and_modify(|newest| *newest = seq.max(*newest));
+    }
+    adds.into_iter().filter(|(seq, job)| newest[job] > *seq).map(|(seq, _)| seq).collect()
 }
 
 /// Drops what only the drawer shows, which reads the add again.

@@ -44,3 +44,15 @@ fn the_log_keeps_the_newest_adds_and_truncates_payloads() {
     assert_eq!((log.len(), log.oldest().map(|add| add.at)), (REMOTE_ADDS_MAX, Some(1)));
     assert!(!log.insert(Add { id: "old".to_owned(), ..add(0, "1") }, true));
 }
+
+#[test]
+fn a_job_id_is_reused_only_for_the_adds_before_its_newest_job() {
+    let mut log = Log::default();
+    let (created, duplicate) = (&Decision::Created, &Decision::ExistingJobId);
+    for (at, (job, decision)) in (1..).zip([("b", created), ("a", duplicate), ("a", created), ("a", duplicate)]) {
+        let (id, job, decision) = (format!("{at}"), Some(job.to_owned()), decision.clone());
+        log.insert(Add { id, job, decision, ..add(at, "1") }, false);
+    }
+    let newest_first: Vec<u64> = log.before(u64::MAX).map(|(seq, _)| seq).collect();
+    assert_eq!(log.with_reused_job_id(&newest_first), BTreeSet::from([newest_first[2]]));
+}

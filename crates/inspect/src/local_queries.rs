@@ -178,10 +178,9 @@ impl Inspector {
     async fn all_adds(&self, query: QueueQuery) -> Result<Reply, ApiError> {
         let Reply::Adds(mut page) = self.query_part(Bunqueue, query).await? else { return Err(unexpected_reply()) };
         let (databases, _) = self.readable_databases().await?;
-        for row in &mut page.rows {
-            if let Some(connection) = databases.get(&system_of(&row.queue)) {
-                connection.cache().warn_if_stuck(row);
-            }
+        for (system, connection) in databases {
+            let rows = page.rows.iter_mut().filter(|row| system_of(&row.queue) == system).collect();
+            connection.warn_if_stuck(rows).await?;
         }
         Ok(Reply::Adds(page))
     }

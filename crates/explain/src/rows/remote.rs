@@ -7,6 +7,7 @@ use crate::rows::job::JobFacts;
 use crate::rows::key::KeyFacts;
 use crate::rows::values::{Data, Id, Queue};
 use crate::text::decision::{logged_remote_sentence, short_remote_sentence, traced_facts};
+use crate::text::words::decision_code;
 use onceover_backend::{Add, Content, Decision, Job, JobState, Key, KeyKind as BackendKind, Owner};
 use onceover_engine::model::key::DecisionCode;
 
@@ -103,11 +104,6 @@ pub fn strategy(owner: &Owner) -> Option<Strategy> {
 
 pub fn ttl_ms(owner: &Owner) -> Option<i64> {
     i64::try_from(owner.dedup?.ttl_ms?).ok()
-}
-
-/// Converts a backend's decision, for labels and filters. Returns `None` if it is unknown.
-pub fn decision_code(decision: &Decision) -> Option<DecisionCode> {
-    DecisionCode::ALL.into_iter().find(|code| code.as_str() == decision.as_str())
 }
 
 /// Builds the row of an add that a backend or the Redis server has reported. It says nothing about the key's current state.

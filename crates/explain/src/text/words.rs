@@ -3,7 +3,7 @@
 pub use onceover_backend::join_list;
 
 use crate::api::view::{Chip, JobState, Strategy};
-use onceover_backend::JobState as BackendState;
+use onceover_backend::{Decision, JobState as BackendState};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::DedupRequest;
 use onceover_engine::model::job_state::JobState as EngineJobState;
@@ -327,6 +327,11 @@ pub fn chip_label(chip: Chip) -> &'static str {
         Chip::Held => "deferred",
         Chip::Created | Chip::Extended | Chip::Replaced | Chip::Rejected | Chip::Unknown => chip.into(),
     }
+}
+
+/// Converts a backend's decision, for labels and filters. Returns `None` if it is unknown.
+pub fn decision_code(decision: &Decision) -> Option<DecisionCode> {
+    DecisionCode::ALL.into_iter().find(|code| code.as_str() == decision.as_str())
 }
 
 /// Returns whether the add was a duplicate and created no job.
