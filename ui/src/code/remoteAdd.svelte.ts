@@ -1,6 +1,7 @@
 // Reconstructs the add of a BullMQ job as a program, from the job's stored name, options and payload.
 import type { AddRow } from '../bindings/AddRow';
 import type { JobRow } from '../bindings/JobRow';
+import { refreshLibrary } from '../lib/libraries.svelte';
 import { ask } from '../lib/live.svelte';
 import { isBullMq, queueLabel } from '../lib/queueId';
 import { connectionState, currentTarget } from '../lib/route.svelte';
@@ -36,10 +37,9 @@ export function showAddAsCode(row: AddRow): Promise<void> {
 async function show(queue: string, read: () => Promise<BullmqAdd>): Promise<void> {
   const target = currentTarget();
   try {
-    const [add, queues] = await Promise.all([read(), isBullMq(queue) ? ask({ type: 'queues' }) : null]);
-    // The navigation's list of queues may not have this queue yet.
-    const isBull = queues?.rows.find(({ name }) => name === queue)?.library === 'Bull';
-    const text = bullmqProgram(add, codeTarget('bullmq', queue).address ?? '', isBull);
+    const [add] = await Promise.all([read(), refreshLibrary(queue)]);
+    const { address = '', isBull } = codeTarget('bullmq', queue);
+    const text = bullmqProgram(add, address, isBull);
     if (target === currentTarget()) remoteCode.text = text;
   } catch (reason) {
     toasts.error(`Cannot generate code. ${reason instanceof Error ? reason.message : String(reason)}`);

@@ -1,11 +1,14 @@
 <!-- @component The add as a program of each client. The last language is remembered. -->
 <script lang="ts">
   import { Tabs } from 'bits-ui';
+  import { untrack } from 'svelte';
   import type { Language } from '../code/code';
   import CodeBlock from '../code/CodeBlock.svelte';
   import { languagesOf, programFor } from '../code/program';
+  import { said } from '../lib/actions';
   import { composer } from '../lib/composer.svelte';
   import { bytes } from '../lib/format';
+  import { refreshLibrary } from '../lib/libraries.svelte';
   import { queueLabel } from '../lib/queueId';
   import { setSetting, settings } from '../lib/settings.svelte';
   import { codeTarget, connectedSystem } from '../lib/system';
@@ -25,6 +28,11 @@
       const cause = reason instanceof SyntaxError ? 'the payload is not valid JSON.' : (reason as Error).message;
       return { text: '', error: `Cannot generate code: ${cause}` };
     }
+  });
+
+  $effect(() => {
+    const { queue } = composer.draft;
+    untrack(() => void said(refreshLibrary(queue)));
   });
 </script>
 

@@ -53,11 +53,13 @@
   });
   followPulse(REFRESH_MS, () => void load());
 
-  // The explanation of a held key counts down. A remote server is not searched that often.
-  const ticks = $derived(!route.place.at && !live.paused && rows.some(({ diagnosis }) => diagnosis.kind !== null));
+  // The explanation of a held key counts down. Each update searches the server, so a remote one gets fewer, and only for a TTL.
+  const ticks = $derived(
+    !live.paused && rows.some(({ diagnosis }) => (route.place.at ? diagnosis.ttlMs : diagnosis.kind) !== null),
+  );
   $effect(() => {
     if (!ticks) return;
-    const timer = setInterval(() => void load(), 1_000);
+    const timer = setInterval(() => void load(), route.place.at ? REFRESH_MS : 1_000);
     return () => clearInterval(timer);
   });
 

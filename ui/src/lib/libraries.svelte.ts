@@ -1,7 +1,7 @@
 // Which libraries the local broker's queues use, and how the UI tells their queues apart.
 import type { QueueRow } from '../bindings/QueueRow';
 import { visible } from './format';
-import { live } from './live.svelte';
+import { ask, live } from './live.svelte';
 import { databaseOf, isBullMq, queueLabel } from './queueId';
 import { route, term } from './route.svelte';
 import { textWidth } from './textWidth';
@@ -17,6 +17,11 @@ class LocalQueues {
 }
 
 export const localQueues = new LocalQueues();
+
+/** Reloads the queues so that `libraryOf` is right for a Redis queue that is new, or was recreated by the other library. */
+export async function refreshLibrary(id: string): Promise<void> {
+  if (isBullMq(id)) localQueues.rows = (await ask({ type: 'queues' })).rows;
+}
 
 export function libraryOf(id: string): string {
   return isBullMq(id) ? (localQueues.libraries.get(id) ?? 'BullMQ') : 'bunqueue';
