@@ -45,7 +45,7 @@ def test_a_retry(page, local):
     local.call("send", "docs", data={}, options={**OPTIONS, "attempts": 2})
     local.fail_next("docs")
     page.show("adds", open=1)
-    expect(page.at("timeline.result")).to_contain_text("Ran once.")
+    expect(page.at("timeline.result")).to_contain_text("Ran once. The job is waiting to run again.")
     local.call("complete", "docs", id=local.call("take", "docs"))
     expect(page.at("timeline.result")).to_have_text("Ran twice. 1 run was a retry of a failed or interrupted attempt.")
     expect(page.at("playground.legend")).to_contain_text("waiting to retry")
@@ -61,6 +61,15 @@ def test_countdowns_tick(page, local):
         for _ in range(3):
             expect(page.at(testid)).to_contain_text(re.compile(r"5\dm"))
             expect(page.at(testid)).not_to_have_text(page.at(testid).text_content())
+
+
+def test_the_countdown_ticks_on_a_connection(redis, bullmq, stage):
+    bullmq.ask("send", "bullmq6", "bull", "docs", options={"deduplication": {"id": "doc-7", "ttl": 3_000_000}})
+    connect(stage, redis.url)
+    stage.click("nav.keys")
+    stage.at("keys.filter").fill("doc-7")
+    for _ in range(3):
+        expect(stage.at("keys.why")).not_to_have_text(stage.at("keys.why").text_content())
 
 
 def test_a_thousand_adds(page):

@@ -150,6 +150,7 @@ def test_says_when_it_cannot_reproduce(broker):
 def test_payload_labels(broker):
     cases = [
         ([{"n": 1, "to": "ada"}, {"n": 2, "to": "bob"}], ["ada", "bob"]),
+        ([{"todo": "add milk"}, {"todo": "add eggs"}], ["add milk", "add eggs"]),
         ([{"cart": {"items": [1]}}, {"cart": {"items": [2]}}], ["items=1", "items=2"]),
         ([{"a": 1, "b": 2}, {"b": 2, "a": 1}], ["v1"]),
         ([{"a": 1}, {"a": 1, "b": 2}, {"a": 1}], ["v1", "v2"]),

@@ -21,6 +21,8 @@ pub struct Identity {
     pub mode: Mode,
     /// The product, and its version if that is known.
     pub product: String,
+    /// `None` if the version is unknown or the server is another product.
+    pub redis_version: Option<String>,
     /// Whether the server is the Redis port of an Onceover broker.
     pub is_onceover: bool,
     pub has_queue_index: bool,
@@ -79,12 +81,11 @@ pub async fn identify(conn: &Connection) -> Result<Identity, Error> {
         None => Mode::Single,
     };
     let onceover = field("onceover_version");
-    let product = match (field("valkey_version"), field("redis_version").or(field("version"))) {
-        _ if let Some(version) = onceover => format!("Onceover {version}"),
-        (Some(version), _) => format!("Valkey {version}"),
-        (None, Some(version)) if field("server") == Some("valkey") => format!("Valkey {version}"),
-        (None, Some(version)) => format!("Redis {version}"),
-        (None, None) => "Redis".to_owned(),
+    let (name, version, is_redis) = match (field("valkey_version"), field("redis_version").or(field("version"))) {
+        _ if onceover.is_some() => ("Onceover", onceover, false),
+        (Some(version), _) => ("Valkey", Some(version), false),
+        (None, Some(version)) if field("server") == Some("valkey") => ("Valkey", Some(version), false),
+        (None, version) => ("Redis", version, true),
     };
     let policy = field("maxmemory_policy").filter(|policy| *policy != "noeviction" && field("maxmemory") != Some("0"));
     let is_replica = field("role").map(|role| matches!(role, "slave" | "replica"));
@@ -93,7 +94,8 @@ pub async fn identify(conn: &Connection) -> Result<Identity, Error> {
     }
     Ok(Identity {
         mode,
-        product,
+        product: version.map_or_else(|| name.to_owned(), |version| format!("{name} {version}")),
+        redis_version: version.filter(|_| is_redis).map(str::to_owned),
         is_onceover: onceover.is_some(),
         has_queue_index: field("queue_index").is_some(),
         is_replica,

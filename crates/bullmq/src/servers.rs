@@ -178,10 +178,9 @@ impl Servers {
 
 impl ServerInfo {
     fn new(identity: Identity, location: &str) -> ServerInfo {
-        let Identity { product, is_onceover, has_queue_index, eviction_policy, .. } = identity;
+        let Identity { product, redis_version, is_onceover, has_queue_index, eviction_policy, .. } = identity;
         let numbers = |version: &str| version.split('.').map(str::parse).collect::<Result<Vec<u32>, _>>().ok();
-        let is_old =
-            product.strip_prefix("Redis ").and_then(numbers).is_some_and(|found| Some(found) < numbers(REDIS_MIN));
+        let is_old = redis_version.as_deref().and_then(numbers).is_some_and(|found| Some(found) < numbers(REDIS_MIN));
         let version_warning = is_old.then(|| {
             format!(
                 "{product} is not supported. Keys, adds, job details and most changes need Redis {REDIS_MIN} or later."

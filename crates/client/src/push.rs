@@ -10,6 +10,10 @@ use onceover_wire::msgpack::{Raw, Value as Packed};
 use onceover_wire::request::Request;
 use serde_json::{Value, json};
 
+/// The fields of a [`NewJob`] that the decoder can reject.
+const CHECKED_FIELDS: [&str; 10] =
+    ["queue", "name", "data", "jobId", "delay", "dedup.ttl", "priority", "maxAttempts", "backoff", "backoff.delay"];
+
 /// A `PUSH` command.
 pub struct Push {
     /// All fields except `cmd` and `data`. Null fields are not sent, because bunqueue would take null as a value.
@@ -22,7 +26,10 @@ impl Push {
     /// Decodes the command as an Onceover broker does, and fails with the same error if it is invalid.
     pub fn decode(&self) -> Result<Request, Error> {
         let decoded = onceover_wire::decode(&self.encode()).result;
-        decoded.map_err(|error| Error::new(ErrorKind::InvalidInput, explain_rejection(&error.text)))
+        decoded.map_err(|error| Error {
+            field: CHECKED_FIELDS.into_iter().find(|field| error.field.as_deref() == Some(field)),
+            ..Error::new(ErrorKind::InvalidInput, explain_rejection(&error.text))
+        })
     }
 
     fn encode(&self) -> BytesMut {

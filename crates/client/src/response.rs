@@ -1,8 +1,7 @@
-//! Classifies error responses. The protocol has no error codes, so this is the only module that matches their text.
+//! Classifies error responses. bunqueue's protocol has no error codes and fixes the wording, so this module matches the text.
 
 use crate::rate_limit;
 use onceover_backend::{Error, ErrorKind, explain_rejection};
-use onceover_wire::error_text;
 use serde_json::Value;
 
 /// A successful response, or the server's rejection of that one command.
@@ -37,6 +36,12 @@ pub fn is_rate_limited(response: &Value) -> bool {
     response["error"] == "Rate limit exceeded"
 }
 
+fn is_read_only(response: &Value) -> bool {
+    // Onceover 0.3.0 and earlier send no code, so only their text identifies the error.
+    const RELEASED: [&str; 2] = ["This broker's HTTP API is read-only", "This broker's HTTP interface is read-only"];
+    response["code"] == "readOnly" || RELEASED.iter().any(|text| response["error"] == *text)
+}
+
 /// Separates the errors that concern the connection (token, permissions, rate limit) from the rejection of one command.
 pub fn classify(response: Value) -> Result<Response, Error> {
     let (kind, message) = match response["error"].as_str() {
@@ -52,7 +57,7 @@ pub fn classify(response: Value) -> Result<Response, Error> {
             ErrorKind::Unauthenticated,
             "The token in this link is no longer valid. Copy the link from onceoverd again.",
         ),
-        Some(reason) if error_text::is_read_only(reason) => (
+        _ if is_read_only(&response) => (
             ErrorKind::ReadOnly,
             "This link is read-only. To make changes, use the read-write link printed at startup.",
         ),
@@ -70,7 +75,9 @@ mod tests {
     fn separates_connection_errors_from_rejections() {
         let error = |reason: &str| classify(json!({ "ok": false, "error": reason }));
         assert_eq!(error("Not authenticated").unwrap_err().kind, ErrorKind::Unauthenticated);
-        assert_eq!(error(error_text::READ_ONLY).unwrap_err().kind, ErrorKind::ReadOnly);
+        let coded = classify(json!({ "ok": false, "error": "Any text", "code": "readOnly" }));
+        assert_eq!(coded.unwrap_err().kind, ErrorKind::ReadOnly);
+        assert_eq!(error("This broker's HTTP API is read-only").unwrap_err().kind, ErrorKind::ReadOnly);
         assert_eq!(error("Rate limit exceeded").unwrap_err(), rate_limit::error());
         assert!(error("The database is read-only").unwrap().is_err());
         assert!(error("Job not found").unwrap().unwrap_err().is_not_found());

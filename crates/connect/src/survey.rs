@@ -31,7 +31,7 @@ pub async fn survey(backend: &dyn Backend, time_limit: Duration) -> Result<Surve
         while let Some(page) = pages.next().await? {
             queues += page.rows.len() as u64;
             let libraries = page.rows.iter().filter_map(|queue| queue.written_by.as_deref());
-            bull_queues += libraries.filter(|name| name.split(' ').next() == Some(System::Bull.name())).count() as u64;
+            bull_queues += libraries.filter(|name| *name == System::Bull.name()).count() as u64;
         }
         Result::<()>::Ok(())
     };

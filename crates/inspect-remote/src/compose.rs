@@ -51,8 +51,9 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
         Err(invalid) => return Ok(base(invalid)),
     };
     let key = connection.backend.add_key(&target.queue, &job).await?;
-    let Prediction { decision, why, held } =
-        predict(&connection.backend, &target.queue.to_string(), job.id.as_deref(), &key).await?;
+    let prediction = predict(&connection.backend, &target.queue.to_string(), job.id.as_deref(), &key).await?;
+    let why = prediction.why();
+    let Prediction { decision, headline, reason, held } = prediction;
     let replaced = held.and_then(|(key, _)| key.owner).filter(|_| decision == Some(DecisionCode::Replaced));
     let name = if connection.broker.is_some() { target.queue.short() } else { target.queue.to_string() };
     let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&name));
@@ -61,6 +62,8 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
         decision: code,
         chip: chip(code),
         warn: false,
+        headline: Some(headline.to_owned()),
+        reason,
         data_bytes: Some(job.data.len() as u64),
         notes: (!target.exists).then_some(new_queue).into_iter().collect(),
         replaces: replaced.map(|owner| owner.id),
@@ -82,10 +85,9 @@ async fn prepare(connection: &Connection, add: &NewAdd) -> Result<Result<(AddTar
     };
     match checked.await {
         Ok(target) => Ok(Ok((target, job))),
-        Err(Error { field: Some(field), message, kind: ErrorKind::InvalidInput }) => {
-            Ok(Err(Invalid::new(field, message)))
+        Err(Error { field, message, kind: ErrorKind::InvalidInput }) => {
+            Ok(Err(Invalid { field: field.map(str::to_owned), message }))
         }
-        Err(Error { field: None, message, kind: ErrorKind::InvalidInput }) => Ok(Err(Invalid::rejected(message))),
         Err(error) => Err(error.into()),
     }
 }
@@ -93,25 +95,33 @@ async fn prepare(connection: &Connection, add: &NewAdd) -> Result<Result<(AddTar
 pub struct Prediction {
     /// `None` if the server's facts leave the decision open.
     pub decision: Option<DecisionCode>,
-    pub why: String,
+    pub headline: &'static str,
+    pub reason: String,
     /// The held key on which the decision rests, and the system whose rules apply to it.
     pub held: Option<(Key, System)>,
 }
 
+impl Prediction {
+    pub fn why(&self) -> String {
+        format!("{} {}", self.headline, self.reason)
+    }
+}
+
 pub async fn predict(backend: &dyn Backend, queue: &str, id: Option<&str>, key: &AddKey) -> Result<Prediction, Error> {
-    let without_key = |decision, why| Ok(Prediction { decision, why, held: None });
+    let without_key = |decision, headline, reason| Ok(Prediction { decision, headline, reason, held: None });
     if let Some(id) = id
         && let Some(held) = if_queue_exists(backend.job_id(queue, id).await)?.flatten().filter(Key::blocks_adds)
     {
-        let why = format!("This add will be deduplicated. {}", holder(&held));
-        return without_key(Some(DecisionCode::ExistingJobId), why);
+        return without_key(Some(DecisionCode::ExistingJobId), "This add will be deduplicated.", holder(&held));
     }
     if let Some(name) = &key.key
         && let Some(held) = if_queue_exists(backend.key(queue, name).await)?.flatten().filter(Key::blocks_adds)
     {
         let system = if_queue_exists(backend.policy(queue).await)?.map_or(backend.system(), |policy| policy.system);
-        let (decision, why) = predict_duplicate(key, &held, system);
-        return Ok(Prediction { decision, why, held: Some((held, system)) });
+        let (decision, headline) = predict_duplicate(key, &held, system);
+        let origin = if key.is_from_rule { "The key comes from the queue's rule. " } else { "" };
+        let reason = format!("{origin}{}", holder(&held));
+        return Ok(Prediction { decision, headline, reason, held: Some((held, system)) });
     }
     let reason = match (&key.key, id, key.is_from_rule) {
         (Some(_), _, true) => "The add is not a duplicate under the queue's rule.",
@@ -120,7 +130,7 @@ pub async fn predict(backend: &dyn Backend, queue: &str, id: Option<&str>, key: 
         (None, None, true) => "The queue's rule cannot be applied to this payload.",
         (None, None, false) => "The add has no key or job ID, so deduplication does not apply.",
     };
-    without_key(Some(DecisionCode::Created), format!("This add will create a job. {reason}"))
+    without_key(Some(DecisionCode::Created), "This add will create a job.", reason.to_owned())
 }
 
 /// Returns the key if it would deduplicate the add.
@@ -136,11 +146,11 @@ pub fn blocking_key(ids: Ids, key: &AddKey, held: &Key, system: System) -> Optio
     })
 }
 
-fn predict_duplicate(key: &AddKey, held: &Key, system: System) -> (Option<DecisionCode>, String) {
+fn predict_duplicate(key: &AddKey, held: &Key, system: System) -> (Option<DecisionCode>, &'static str) {
     let state = held.owner.as_ref().map(|owner| owner.state);
     let is_queued = matches!(state, Some(JobState::Waiting | JobState::Prioritized | JobState::Delayed));
     let is_bullmq = system == System::BullMq;
-    let (decision, outcome) = match (key.dedup.replace, key.dedup.extend) {
+    match (key.dedup.replace, key.dedup.extend) {
         (true, _) if state == Some(JobState::Delayed) || (is_queued && !is_bullmq) => {
             (Some(DecisionCode::Replaced), "This add will replace the job that holds the key.")
         }
@@ -153,9 +163,7 @@ fn predict_duplicate(key: &AddKey, held: &Key, system: System) -> (Option<Decisi
         }
         (false, false) => (Some(DecisionCode::ExistingKey), "This add will be deduplicated."),
         _ => (None, "The decision cannot be predicted, because the job that holds the key is no longer waiting."),
-    };
-    let origin = if key.is_from_rule { " The key comes from the queue's rule." } else { "" };
-    (decision, format!("{outcome}{origin} {}", holder(held)))
+    }
 }
 
 pub fn if_queue_exists<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {

@@ -301,7 +301,7 @@ fn add_entry((seq, add): &(u64, Add)) -> TimelineEntry {
     TimelineEntry {
         at: add.at,
         label: chip_label(chip_of(add)).to_owned(),
-        text: logged_remote_sentence(add),
+        text: logged_remote_sentence(add).reason(),
         add_seq: Some(*seq),
     }
 }

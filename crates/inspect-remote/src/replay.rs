@@ -136,11 +136,13 @@ async fn predict_replay(
 ) -> Result<(ReplayPrediction, Option<JobCopy>), ApiError> {
     let (backend, queue) = (&connection.backend, plan.source.queue().to_string());
     let (id, add) = backend.replay_options(&plan.source, plan.data.as_deref(), plan.replace).await?;
-    let Prediction { decision, why, held } = predict(backend, &queue, id, &add).await?;
+    let prediction = predict(backend, &queue, id, &add).await?;
+    let why = prediction.why();
+    let Prediction { decision, headline, reason, held } = prediction;
     if add.dedup.keep_last && held.iter().flat_map(|(key, _)| &key.owner).any(|owner| owner.state == JobState::Active) {
         let why = "This add will be deferred until the job that holds the key finishes.".to_owned();
-        let chip = Some(Chip::Held);
-        return Ok((ReplayPrediction { why, is_duplicate: false, chip, blocking_key: None, blocking_job: None }, None));
+        let deferred = ReplayPrediction { headline: why.clone(), why, chip: Some(Chip::Held), ..Default::default() };
+        return Ok((deferred, None));
     }
     let blocking_key = held.and_then(|(key, system)| blocking_key(connection.ids, &add, &key, system));
     let mut holder = match id.filter(|_| decision == Some(DecisionCode::ExistingJobId)) {
@@ -155,7 +157,8 @@ async fn predict_replay(
     }
     let blocking_job = holder.and_then(|held| Some(connection.ids.job(&held.queue, &held.owner?.id)));
     let is_duplicate = decision.is_some_and(is_deduplicated);
-    Ok((ReplayPrediction { why, is_duplicate, chip: decision.map(chip), blocking_key, blocking_job }, copy))
+    let (headline, chip) = (headline.to_owned(), decision.map(chip));
+    Ok((ReplayPrediction { why, headline, reason, is_duplicate, chip, blocking_key, blocking_job }, copy))
 }
 
 /// Applies the plan of a preview, or without one plans first. The request can have another payload.

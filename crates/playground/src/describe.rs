@@ -53,12 +53,19 @@ pub fn duration(ms: u32) -> String {
 
 /// Says how often a job ran and, if the adds differ, with which payloads. `added` and `runs` are payload versions, oldest first.
 pub fn headline(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
+    match runs {
+        [] if added.is_empty() => "No adds yet".to_owned(),
+        [] => "No job has run".to_owned(),
+        _ => format!("Ran {}", run_list(added, runs, payloads)),
+    }
+}
+
+/// Formats one or more runs as `twice` or, if the adds differ, `twice: v1, v4`.
+pub fn run_list(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
     let ran = match runs.len() {
-        0 if added.is_empty() => return "No adds yet".to_owned(),
-        0 => return "No job has run".to_owned(),
-        1 => "Ran once".to_owned(),
-        2 => "Ran twice".to_owned(),
-        times => format!("Ran {times} times"),
+        1 => "once".to_owned(),
+        2 => "twice".to_owned(),
+        times => format!("{times} times"),
     };
     if added.iter().all(|v| *v == runs[0]) {
         return ran;

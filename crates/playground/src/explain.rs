@@ -6,49 +6,53 @@ use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, DedupWindow, FreedBy};
 use onceover_explain::api::scenario::RuleSet;
-use onceover_explain::text::decision;
+use onceover_explain::text::decision::{self, Explanation};
 use onceover_explain::text::words::{code, job_in_state, short_id};
 
 /// Explains an add for the lane's log.
-pub fn sentence(rules: RuleSet, record: &AddRecord) -> String {
+pub fn sentence(rules: RuleSet, record: &AddRecord) -> Explanation {
     let (table, system) = (rules.table(), rules.name());
-    let text = decision::sentence(record);
+    let text = decision::explanation(record);
     if let Some(text) = job_id_sentence(rules, record) {
         return text;
     }
     match record.decision.code {
         DecisionCode::RejectedInvalid if rules != RuleSet::Onceover => {
-            format!("Rejected by {system}: {}.", record.decision.rejection.as_deref().unwrap_or("the add is invalid"))
+            Explanation::new("Rejected")
+                + format!(" by {system}: {}.", record.decision.rejection.as_deref().unwrap_or("the add is invalid"))
         }
         DecisionCode::ExistingKey if record.add.spec.dedup.replace => {
-            format!("{text} In {system}, `replace` applies only to delayed jobs.")
+            text + format!(" In {system}, `replace` applies only to delayed jobs.")
         }
         DecisionCode::ExistingKey | DecisionCode::Extended if !table.keeps_key_on_retry => {
-            format!("{text} {system} releases the key as soon as an attempt completes or fails.")
+            text + format!(" {system} releases the key as soon as an attempt completes or fails.")
         }
         DecisionCode::ExistingKey if table.window == DedupWindow::UntilDone && record.add.spec.dedup.ttl.is_some() => {
-            format!("{text} {system} releases the key earlier if the job finishes.")
+            text + format!(" {system} releases the key earlier if the job finishes.")
         }
         DecisionCode::Replaced if inherits_ttl(rules, record) => {
-            format!("{text} Without `extend`, {system} does not reset the TTL.")
+            text + format!(" Without `extend`, {system} does not reset the TTL.")
         }
         _ => text,
     }
 }
 
 /// Explains an add with a job ID, if the system keeps the IDs of finished jobs in use.
-fn job_id_sentence(rules: RuleSet, record: &AddRecord) -> Option<String> {
+fn job_id_sentence(rules: RuleSet, record: &AddRecord) -> Option<Explanation> {
     let id = short_id(record.add.custom_id.as_ref().filter(|_| rules.table().retains_job_ids)?);
     match record.decision.code {
-        DecisionCode::Created => Some(format!("Created: no job in {} had the ID {id}.", code(&record.add.spec.queue))),
-        DecisionCode::CreatedAgain => {
-            Some(format!("Created again: the previous job with the ID {id} was removed when it completed."))
-        }
-        DecisionCode::ExistingJobId => Some(format!(
-            "Deduplicated: {} already has the ID {id}. {} keeps an ID in use until its job is removed.",
+        DecisionCode::Created => Some(
+            Explanation::new("Created").because(format!("no job in {} had the ID {id}.", code(&record.add.spec.queue))),
+        ),
+        DecisionCode::CreatedAgain => Some(
+            Explanation::new("Created")
+                + format!(" again: the previous job with the ID {id} was removed when it completed."),
+        ),
+        DecisionCode::ExistingJobId => Some(Explanation::new("Deduplicated").because(format!(
+            "{} already has the ID {id}. {} keeps an ID in use until its job is removed.",
             job_in_state(owner_state(record)),
             rules.name()
-        )),
+        ))),
         _ => None,
     }
 }

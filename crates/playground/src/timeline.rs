@@ -19,7 +19,8 @@ use onceover_explain::api::scenario::RuleSet;
 use onceover_explain::api::view::{
     Chip, JobState, LaneAdd, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals, PlayLine,
 };
-use onceover_explain::text::{decision, words};
+use onceover_explain::text::decision::{self, Explanation};
+use onceover_explain::text::words;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -196,8 +197,10 @@ impl Timeline {
         let result = if decision.outcome() == Outcome::Created { "became a job" } else { "did not become a job" };
         let why = match decision {
             _ if !follows => sentence,
-            DecisionCode::Created | DecisionCode::CreatedFreed => format!("The deferred add {result}."),
-            _ => format!("The deferred add {result}. {sentence}"),
+            DecisionCode::Created | DecisionCode::CreatedFreed => {
+                Explanation::plain(format!("The deferred add {result}."))
+            }
+            _ => Explanation::plain(format!("The deferred add {result}. {}", sentence.text)),
         };
         self.deduplicated += u32::from(words::is_deduplicated(record.decision.code));
         self.rejected += u32::from(record.decision.code.outcome() == Outcome::Rejected);
@@ -219,14 +222,15 @@ impl Timeline {
             };
             self.jobs.push(TrackedJob { key, id: id.clone(), finished: None, delivery: None, view });
         }
-        self.push_line(record.at, Some(words::chip(decision)), why.clone());
+        self.push_line(record.at, Some(words::chip(decision)), why.text.clone());
         self.adds.push(LaneAdd {
             t: record.at.0,
             v,
             decision: Some(decision),
             chip: words::chip(decision),
             warn: decision::warns(record),
-            why,
+            reason: why.reason(),
+            why: why.text,
             job: displayed_id,
             follows,
         });

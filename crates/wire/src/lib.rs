@@ -11,7 +11,6 @@ pub mod canonical;
 pub mod decode;
 pub mod encode;
 mod envelope;
-pub mod error_text;
 mod field_path;
 mod fingerprint;
 pub mod frame;

@@ -162,6 +162,8 @@ pub struct Decoded {
 pub struct DecodeError {
     pub text: String,
     pub kind: DecodeErrorKind,
+    /// The path of the invalid field, such as `dedup.ttl`, if it is known.
+    pub field: Option<Box<str>>,
     /// The readable fields of a rejected add, for display.
     pub add: Option<Box<RejectedAdd>>,
 }
@@ -206,7 +208,11 @@ impl DecodeError {
         DecodeError::new(DecodeErrorKind::Invalid, text.into())
     }
 
+    pub(crate) fn in_field(field: &str, text: impl Into<String>) -> DecodeError {
+        DecodeError { field: Some(field.into()), ..DecodeError::invalid(text) }
+    }
+
     fn new(kind: DecodeErrorKind, text: String) -> DecodeError {
-        DecodeError { text, kind, add: None }
+        DecodeError { text, kind, field: None, add: None }
     }
 }

@@ -3,12 +3,12 @@
   import type { AddRow } from '../bindings/AddRow';
   import Sentence from '../components/Sentence.svelte';
   import { plainText } from '../lib/textWidth';
-  import { isOrdinary, leadingWord, sentenceLines, toneOf, warningLines, warningOf } from './decision';
+  import { isOrdinary, sentenceLines, toneOf, warningLines, warningOf } from './decision';
 
   let { row, width, compact }: { row: AddRow; width: number; compact: boolean } = $props();
 
   const sentence = $derived(row.short);
-  const word = $derived(isOrdinary(row) ? '' : leadingWord(sentence));
+  const word = $derived(isOrdinary(row) ? '' : row.lead);
   const warning = $derived(warningOf(row));
   const lines = $derived(compact ? 1 : sentenceLines(row, width));
 </script>

@@ -1,7 +1,6 @@
 // How the decision for an add is presented in its row and its drawer.
 import type { AddRow } from '../bindings/AddRow';
 import type { Tone } from '../lib/table';
-import { decisionReason } from '../lib/decisionReason';
 import { capitalized } from '../lib/format';
 import { lineCount } from '../lib/textWidth';
 import { CHIPS } from '../lib/words';
@@ -24,15 +23,9 @@ export function toneOf(row: AddRow): Tone {
   return row.chip === 'created' && row.warn ? 'warn' : (CHIPS[row.chip].color as Tone);
 }
 
-/** Returns the one or two words before a sentence's colon, or else its first word. They name the decision. */
-export function leadingWord(sentence: string): string {
-  return /^\w+(( \w+)?:)?/.exec(sentence)?.[0] ?? '';
-}
-
 /** Returns the explanation of a decision without the decision's name, which the drawer's headline already shows. */
-export function explanation(row: AddRow): string {
-  const reason = decisionReason(row.why, CHIPS[row.chip].text);
-  return row.chip === 'returned' || row.chip === 'extended' ? `No job was created. ${reason}` : reason;
+export function explanation({ chip, reason }: AddRow): string {
+  return chip === 'returned' || chip === 'extended' ? `No job was created. ${reason}` : reason;
 }
 
 /** Returns what an add lost or risks, or an empty string. */

@@ -46,7 +46,7 @@
   }
 
   function mutedText(queue: string, until: number | null, now: number): string {
-    const end = until === null ? 'you unmute it' : dayAndTime(until, now, utc).replace(/^To/, 'to');
+    const end = until === null ? 'you unmute it' : dayAndTime(until, now, utc, true);
     const hidden = view?.active.filter((alert) => alert.queue === queue).length ?? 0;
     return `Muted until ${end}${hidden > 0 ? ` · ${plural(hidden, 'active alert')} hidden` : ''}`;
   }

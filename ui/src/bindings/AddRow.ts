@@ -36,9 +36,17 @@ jobId: string | null,
  */
 why: string, 
 /**
+ * The explanation to show below a heading that names the decision.
+ */
+reason: string, 
+/**
  * A version of `why` that fits on two lines of a list. It starts with the decision's name.
  */
 short: string, 
+/**
+ * The start of `short` that names the decision.
+ */
+lead: string, 
 /**
  * Summarizes what was discarded. Set only in an `AddsPage`.
  */

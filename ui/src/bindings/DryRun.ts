@@ -11,7 +11,15 @@ export type DryRun = { revision: number, now: number, decision: Decision, chip: 
 /**
  * The explanation or, for an invalid add, the error that a client would receive.
  */
-why: string, facts: Array<Fact>, 
+why: string, 
+/**
+ * Replaces the usual heading for `chip`.
+ */
+headline: string | null, 
+/**
+ * The explanation to show below a heading that names the decision.
+ */
+reason: string, facts: Array<Fact>, 
 /**
  * The protocol name of the invalid option.
  */

@@ -24,6 +24,10 @@ decision: Decision | null, chip: Chip, warn: boolean,
  */
 why: string, 
 /**
+ * The explanation to show below a heading that names the decision.
+ */
+reason: string, 
+/**
  * The job that was created or returned.
  */
 job: string | null, 

@@ -5,7 +5,7 @@ import type { Chip } from "./Chip";
 /**
  * What a replay would do now.
  */
-export type ReplayPrediction = { why: string, 
+export type ReplayPrediction = { why: string, headline: string, reason: string, 
 /**
  * Whether the replay would certainly create no job.
  */

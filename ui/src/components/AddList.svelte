@@ -1,7 +1,7 @@
 <!-- @component Adds as a short list: decision, time, sentence. Each opens in the log. -->
 <script lang="ts">
   import type { AddRow } from '../bindings/AddRow';
-  import { isOrdinary, leadingWord, toneOf } from '../adds/decision';
+  import { isOrdinary, toneOf } from '../adds/decision';
   import { visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
   import { CHIPS } from '../lib/words';
@@ -14,7 +14,7 @@
 
 <ul class="card">
   {#each rows as add (add.seq)}
-    {@const word = leadingWord(add.short)}
+    {@const word = add.lead}
     <li
       class="tone-{isOrdinary(add) ? 'gray' : toneOf(add)}"
       data-testid="adds.short"

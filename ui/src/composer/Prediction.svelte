@@ -5,10 +5,8 @@
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { composer, type Predicted } from '../lib/composer.svelte';
-  import { decisionReason } from '../lib/decisionReason';
   import { capitalized } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
-  import { isBullMq } from '../lib/queueId';
   import { route } from '../lib/route.svelte';
   import { CHIPS } from '../lib/words';
   import { editedPayload, predictionOf, previewReplay } from './replay';
@@ -43,14 +41,6 @@
   const dry = $derived(composer.draft.queue === '' ? null : composer.dry);
 
   const isDuplicate = ({ chip, uncertain }: Predicted) => !uncertain && (chip === 'returned' || chip === 'extended');
-
-  /** A remote prediction starts with its own headline. A local one is worded like an entry in the add log. */
-  function explain({ why, chip }: Predicted): { headline: string; reason: string } {
-    if (!(route.place.at || isBullMq(composer.draft.queue)) || chip === 'rejected')
-      return { headline: HEADLINES[chip], reason: decisionReason(why, CHIPS[chip].text) };
-    const end = why.indexOf('. ') + 1 || why.length;
-    return { headline: why.slice(0, end), reason: why.slice(end + 1) };
-  }
 
   function schedule(delayMs: number): void {
     clearTimeout(timer);
@@ -146,10 +136,9 @@
       <p><b>Cannot predict the decision.</b></p>
       <p class="t2" role="alert"><Sentence text={live.connected ? error : 'The server is not connected.'} /></p>
     {:else if dry}
-      {@const { headline, reason } = explain(dry)}
       <div data-testid="composer.why">
-        <p><b><Sentence text={headline} /></b></p>
-        <p class="t2"><Sentence text={reason} /></p>
+        <p><b><Sentence text={dry.headline ?? HEADLINES[dry.chip]} /></b></p>
+        <p class="t2"><Sentence text={dry.reason} /></p>
       </div>
       {#each dry.facts ?? [] as fact (fact.label)}
         <p class="detail {fact.warn ? 'warn' : 't2'}">

@@ -12,7 +12,6 @@
   import Moment from '../components/Moment.svelte';
   import Payload from '../components/Payload.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { decisionReason } from '../lib/decisionReason';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { capitalized, visible } from '../lib/format';
@@ -114,7 +113,7 @@
             >{/if}
           <span class="sub push"><Moment at={entry.at} log /></span>
         </div>
-        {#if entry.text}<p class="t2"><Sentence text={decisionReason(entry.text, entry.label)} /></p>{/if}
+        {#if entry.text}<p class="t2"><Sentence text={entry.text} /></p>{/if}
       </li>
     {/each}
   </ol>

@@ -7,12 +7,12 @@
 
   let { holder }: { holder: JobHolder } = $props();
 
+  const left = $derived(holder.leaseEndsAt !== null && live.connected ? holder.leaseEndsAt - second() : null);
   const text = $derived.by(() => {
     if (holder.leaseEndsAt === null) return 'no lock';
-    if (!live.connected) return '?';
-    const left = holder.leaseEndsAt - second();
+    if (left === null) return '?';
     return left > 0 ? timeLeft(left) : 'expired';
   });
 </script>
 
-<span class="num" class:t3={holder.leaseEndsAt === null} class:warn={text === 'expired'}>{text}</span>
+<span class="num" class:t3={holder.leaseEndsAt === null} class:warn={left !== null && left <= 0}>{text}</span>

@@ -1,7 +1,7 @@
 // The headline and first sentence of a job's drawer.
 import type { JobRow } from '../bindings/JobRow';
 import { timeSince, timeUntil } from '../lib/clock.svelte';
-import { age, overdue, plural, timeLeft, took, visible } from '../lib/format';
+import { age, isJustNow, overdue, plural, timeLeft, took, visible } from '../lib/format';
 import { live } from '../lib/live.svelte';
 import type { Tone } from '../lib/table';
 import { REASONS, STATES } from '../lib/words';
@@ -14,8 +14,8 @@ export function toneOfJob(row: JobRow): Tone {
 /** Returns " 3m ago", or an empty string if the time is unknown. */
 function ago(at: number | null): string {
   if (at === null) return '';
-  const text = age(timeSince(at) - at);
-  return text === 'now' ? ' just now' : ` ${text} ago`;
+  const elapsed = timeSince(at) - at;
+  return isJustNow(elapsed) ? ' just now' : ` ${age(elapsed)} ago`;
 }
 
 /** Describes a job's state. Times in the text tick when it is used in a component. */

@@ -18,16 +18,16 @@ export function shortDate(at: number, utc: boolean): string {
 }
 
 /** Formats a date as `Today`, `Yesterday`, `Tomorrow` or `Dec 22`, with the year if it is not the current one. */
-export function dayName(at: number, now: number, utc: boolean): string {
+export function dayName(at: number, now: number, utc: boolean, inSentence = false): string {
   const nearby = ['Yesterday', 'Today', 'Tomorrow'][dayNumber(at, utc) - dayNumber(now, utc) + 1];
-  if (nearby) return nearby;
+  if (nearby) return inSentence ? nearby.toLowerCase() : nearby;
   const year = wallClock(at, utc).getUTCFullYear();
   return year === wallClock(now, utc).getUTCFullYear() ? shortDate(at, utc) : `${shortDate(at, utc)}, ${year}`;
 }
 
 /** Formats a timestamp as `Yesterday at 22:04`. */
-export const dayAndTime = (at: number, now: number, utc: boolean): string =>
-  `${dayName(at, now, utc)} at ${timeOfDay(at, utc)}${utc ? ' UTC' : ''}`;
+export const dayAndTime = (at: number, now: number, utc: boolean, inSentence = false): string =>
+  `${dayName(at, now, utc, inSentence)} at ${timeOfDay(at, utc)}${utc ? ' UTC' : ''}`;
 
 /** Formats a range as `14:02–14:20` for today, and with dates otherwise. */
 export function timeRange(from: number, to: number, now: number, utc: boolean): string {

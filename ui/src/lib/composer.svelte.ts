@@ -14,7 +14,7 @@ import { currentTarget, goAt, LOCAL, onSwitch } from './route.svelte';
 export { blankAdd };
 
 export type ComposerTab = 'form' | 'json' | 'code';
-export type Predicted = Pick<DryRun, 'chip' | 'why'> & Partial<DryRun>;
+export type Predicted = Pick<DryRun, 'chip' | 'why' | 'reason'> & Partial<DryRun>;
 
 /** A replay whose name and options the server keeps. */
 export interface StoredReplay {

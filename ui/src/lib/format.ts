@@ -35,9 +35,12 @@ export function timeLeft(ms: number): string {
   return duration(Math.max(1, Math.ceil(ms / SECOND)) * SECOND);
 }
 
+/** Returns whether `age` shows no duration. */
+export const isJustNow = (ms: number): boolean => ms < SECOND;
+
 /** How long ago: `now` below a second, seconds in the first minute, then minutes and coarser. */
 export function age(ms: number): string {
-  if (ms < SECOND) return 'now';
+  if (isJustNow(ms)) return 'now';
   return duration(ms - (ms % (ms < MINUTE ? SECOND : MINUTE)));
 }
 

@@ -3,7 +3,6 @@
   import type { LaneView } from '../bindings/LaneView';
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import { decisionReason } from '../lib/decisionReason';
   import { visible } from '../lib/format';
   import { CHIPS } from '../lib/words';
   import { payloadLabel } from './labels';
@@ -33,7 +32,7 @@
           <td class="num">{seconds(add.t)}</td>
           <td>{visible(payloadLabel(payloads, add.v))}</td>
           <td><WordMark word={CHIPS[add.chip]} warn={add.warn} /></td>
-          <td><Sentence text={decisionReason(add.why, CHIPS[add.chip].text)} /></td>
+          <td><Sentence text={add.reason} /></td>
         </tr>
       {:else}
         <tr><td colspan="4" class="t3">No adds yet.</td></tr>

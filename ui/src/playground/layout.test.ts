@@ -36,6 +36,7 @@ const add = (t: number, more: Partial<LaneAdd> = {}): LaneAdd => ({
   chip: 'created',
   warn: false,
   why: 'Created.',
+  reason: '',
   job: null,
   follows: false,
   ...more,

@@ -25,6 +25,7 @@ const created = {
   chip: 'created' as const,
   warn: false,
   why: 'Created. No live job held `my-key`.',
+  reason: 'No live job held `my-key`.',
   job: 'a',
   follows: false,
 };
@@ -35,6 +36,7 @@ const returned = {
   decision: 'existing.key' as const,
   chip: 'returned' as const,
   why: 'Returned the owner.',
+  reason: 'Returned the owner.',
 };
 let view: PlaygroundView;
 let host: FakeHost;

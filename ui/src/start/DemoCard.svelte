@@ -2,7 +2,6 @@
 <script lang="ts">
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { decisionReason } from '../lib/decisionReason';
   import { capitalized, span, took } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { go } from '../lib/route.svelte';
@@ -80,7 +79,7 @@
                   <b class="toned grow">{capitalized(word.text)}</b>
                   <span class="sub">{index === 0 ? 'First add' : `Second add, ${took(add.at - firstAt)} later`}</span>
                 </div>
-                <p class="t2"><Sentence text={decisionReason(add.why, word.text)} /></p>
+                <p class="t2"><Sentence text={add.reason} /></p>
               </div>
             </li>
           {/each}

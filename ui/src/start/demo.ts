@@ -21,7 +21,7 @@ const TAG = 'onceover-demo';
 export interface DemoAdd {
   at: number;
   chip: Chip;
-  why: string;
+  reason: string;
 }
 
 export interface DemoResult {
@@ -56,7 +56,7 @@ export async function simulateDemo(): Promise<DemoResult> {
   return {
     isSimulated: true,
     key: FIRST_KEY,
-    adds: adds.map(({ t, chip, why }) => ({ at: t, chip, why })),
+    adds: adds.map(({ t, chip, reason }) => ({ at: t, chip, reason })),
     jobId: jobs[0]?.id ?? null,
     state: jobs[0]?.spans.at(-1)?.state ?? null,
   };

@@ -9,7 +9,7 @@ import '../composer/AddJobDialog.svelte';
 import { blankAdd, composer, openComposer, openLogged } from '../lib/composer.svelte';
 import { live } from '../lib/live.svelte';
 import { FakeHost } from './fakeHost';
-import { addsPage, done, NOW } from './fixtures';
+import { addsPage, done, NOW, queueRow } from './fixtures';
 import { setupUser } from './user';
 
 const dry: DryRun = {
@@ -19,6 +19,8 @@ const dry: DryRun = {
   chip: 'created',
   warn: false,
   why: 'Created. No live job held `k` in `q`.',
+  headline: null,
+  reason: 'No live job held `k` in `q`.',
   facts: [],
   field: null,
   dataBytes: 7,
@@ -176,4 +178,13 @@ it('shows the add as a program, without options that are the default', async () 
   expect(code()).toContain('await queue.add("default", undefined);');
   await user.click(screen.getByTestId('composer.code.python'));
   await waitFor(() => expect(code()).toContain('from bunqueue import Queue'));
+});
+
+it('writes Bull code for a Bull queue that the navigation has not loaded', async () => {
+  const user = await opened();
+  composer.draft.queue = 'mail@bullmq';
+  await screen.findByTestId('composer.why');
+  host.handlers.queues = () => ({ revision: 2, now: NOW, rows: [queueRow({ name: 'mail@bullmq', library: 'Bull' })] });
+  await user.click(screen.getByTestId('composer.tab.code'));
+  await waitFor(() => expect(screen.getByTestId('composer.code').textContent).toMatch(/["']bull["']/));
 });

@@ -5,7 +5,7 @@ use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
 use crate::value::number;
-use onceover_backend::{Error, Queue};
+use onceover_backend::{Error, Queue, System};
 use redis::Pipeline;
 
 /// Corrects the Bull queues among queues that were read as BullMQ's.
@@ -25,7 +25,7 @@ pub async fn complete_queues(conn: &Connection, queues: &mut [Queue]) -> Result<
         for (queue, exists) in batch.iter_mut().zip(conn.query(&commands).await?) {
             queue.is_paused = Some(number(&exists) == Some(1));
             queue.stranded *= u64::from(queue.is_paused == Some(false));
-            queue.written_by = Some("Bull".to_owned());
+            queue.written_by = Some(System::Bull.name().to_owned());
         }
     }
     Ok(())

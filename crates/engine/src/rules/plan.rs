@@ -76,6 +76,17 @@ impl Engine {
         AddRecord { at, origin, add, bulk: None, replay_of: None, decision, key_before, key_after: None }
     }
 
+    /// Returns the protocol's name for the option that would get an add rejected now.
+    pub fn invalid_option(&self, now: Timestamp, add: &Add) -> Option<&'static str> {
+        match self.check_add(now, add, None).err()? {
+            Rejection::DependencyNotFound(_) | Rejection::DependsOnItself(_) => Some("dependsOn"),
+            Rejection::RepeatPattern(_) => Some("repeat"),
+            Rejection::RepeatEnded => Some("repeat.endDate"),
+            Rejection::Flow(_) => Some("parentId"),
+            _ => None,
+        }
+    }
+
     /// Checks that the add's dependencies, parent and time zone exist.
     pub(crate) fn check_add(
         &self,

@@ -7,7 +7,6 @@ use crate::payload;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::key::DecisionCode;
 use onceover_wire::decode;
-use onceover_wire::error_text::rejected_field;
 use onceover_wire::long_integer::exact_payload;
 use onceover_wire::msgpack::{Raw, Value};
 use onceover_wire::request::{DecodeErrorKind, Request};
@@ -51,11 +50,6 @@ impl Invalid {
     pub fn new(field: &str, message: String) -> Invalid {
         Invalid { field: Some(field.to_owned()), message }
     }
-
-    /// Wraps an error message of the protocol.
-    pub fn rejected(message: String) -> Invalid {
-        Invalid { field: rejected_field(&message), message }
-    }
 }
 
 /// Builds the result for an add that fails validation before it reaches the engine.
@@ -67,6 +61,7 @@ pub fn invalid(revision: u64, now: i64, Invalid { field, message: why }: Invalid
         chip: Chip::Rejected,
         warn: true,
         field,
+        reason: why.clone(),
         why,
         ..DryRun::default()
     }

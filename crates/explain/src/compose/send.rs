@@ -1,6 +1,7 @@
 //! Encodes a composed add as a PUSH frame and decodes it with the decoder used for clients. As a result, the UI can
 //! create only jobs that a client could create, and reports the same errors.
 
+use super::check::Invalid;
 use crate::api::new_add::{BackoffKind, BackoffOptions, NewAdd, RepeatOptions};
 use bytes::BytesMut;
 use onceover_engine::api::command::Command;
@@ -9,18 +10,18 @@ use onceover_wire::decode;
 use onceover_wire::msgpack::write::MapWriter;
 use onceover_wire::request::Request;
 
-/// Converts a draft and its MessagePack payload to an engine add. The error is the message that a client would receive.
-pub fn add(new: &NewAdd, data: Option<&[u8]>) -> Result<Add, String> {
+/// Converts a draft and its MessagePack payload to an engine add. The error has the message that a client would receive.
+pub fn add(new: &NewAdd, data: Option<&[u8]>) -> Result<Add, Invalid> {
     match decode(&frame(new, data)).result {
         Ok(Request::Engine(Command::Push { add, .. })) => Ok(add),
         Ok(_) => unreachable!("the frame is a PUSH command"),
-        Err(error) => Err(error.text),
+        Err(error) => Err(Invalid { field: error.field.map(String::from), message: error.text }),
     }
 }
 
 /// Validates a queue name with the rules that apply to clients.
 pub fn check_queue(queue: &str) -> Result<(), String> {
-    add(&NewAdd { queue: queue.to_owned(), ..NewAdd::default() }, None).map(|_| ())
+    add(&NewAdd { queue: queue.to_owned(), ..NewAdd::default() }, None).map(drop).map_err(|invalid| invalid.message)
 }
 
 /// Encodes the PUSH command as MessagePack, without the length prefix or `reqId`.

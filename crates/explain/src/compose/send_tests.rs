@@ -59,6 +59,6 @@ fn invalid_adds_are_rejected() {
         (NewAdd { extend: true, ..minimal_add() }, "Deduplication requires either hash: true or a custom key"),
     ];
     for (draft, text) in table {
-        assert_eq!(add(&draft, None).unwrap_err(), text);
+        assert_eq!(add(&draft, None).unwrap_err().message, text);
     }
 }

@@ -6,6 +6,7 @@ use crate::payload::Needle;
 use crate::query::filter::{Fields, Filter, Kind, Row};
 use crate::query::filter_choices;
 use crate::rows::values::{Data, Id, Predicate, Queue, any_has_word};
+use crate::text::decision::Explanation;
 use crate::text::words;
 use onceover_backend::explain_rejection;
 use onceover_engine::model::key::DecisionCode;
@@ -101,7 +102,7 @@ pub struct AddFacts<'a, C> {
 
 impl<C: Fn() -> Option<String>> AddFacts<'_, C> {
     /// Builds a row without facts or warnings. `unnamed` is the kind of an add that has neither a key nor a custom job ID.
-    pub fn row(&self, why: String, short: String, unnamed: IdKind) -> AddRow {
+    pub fn row(&self, why: Explanation, short: Explanation, unnamed: IdKind) -> AddRow {
         let is_by_id = matches!(self.decision, Some(DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere));
         let (id_kind, id_text) = match (self.key, self.requested_id) {
             (key, Some(id)) if is_by_id || key.is_none() => (IdKind::JobId, id.to_string()),
@@ -119,8 +120,10 @@ impl<C: Fn() -> Option<String>> AddFacts<'_, C> {
             decision: self.decision,
             chip: self.decision.map_or(Chip::Unknown, words::chip),
             job_id: self.job.map(|id| id.to_string()),
-            why,
-            short,
+            reason: why.reason(),
+            why: why.text,
+            lead: short.lead().to_owned(),
+            short: short.text,
             data_preview: self.data.map_or_else(String::new, Data::preview),
             size_bytes: self.data_bytes.unwrap_or(0),
             took_us: self.latency_us.unwrap_or(0),

@@ -101,7 +101,8 @@ fn time_fields(cron: &FieldValues) -> String {
         (cron.minutes.len() < 60 || cron.hours.len() < 24).then(|| field(&cron.hours, "hour", 24)),
     ];
     let text = parts.into_iter().flatten().collect::<Vec<_>>().join(" of ");
-    if text.starts_with("every") { text } else { format!("at {text}") }
+    let smallest_unit = if cron.seconds == [0] { &cron.minutes } else { &cron.seconds };
+    if smallest_unit.len() == 60 { text } else { format!("at {text}") }
 }
 
 /// Returns the distance between the values if they start at 0 and divide `cycle` evenly. `*/7` minutes do not.

@@ -6,7 +6,7 @@ use crate::rest::call::{Body, Call, JsonResponse};
 use crate::rest::idempotency::IdempotencyKey;
 use crate::rest::invalid_add::Attempt;
 use crate::rest::queries::is_query;
-use crate::rest::{READ_ONLY, Rest, command_failed, param, respond, secrets};
+use crate::rest::{Rest, command_failed, param, read_only, respond, secrets};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::StatusCode;
@@ -40,7 +40,7 @@ pub async fn run(
         Err(text) => return Attempt { queue: call.get_text("queue"), ..attempt }.reject(&text).await,
     };
     if access == Access::ReadOnly && !is_query(&cmd, &call) {
-        return respond(StatusCode::FORBIDDEN, &JsonResponse::error(READ_ONLY));
+        return read_only();
     }
     if matches!(&*cmd, "PULL" | "PULLB") {
         let text = "To pull jobs, use POST /queues/:queue/jobs/pull or /pull-batch";

@@ -52,9 +52,10 @@ use axum::routing::{MethodFilter, on};
 use onceover_broker::http_config::RemoteAccess;
 use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_inspect::{Inspector, LocalServer};
-use onceover_wire::error_text::READ_ONLY;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
+
+const READ_ONLY: &str = "This broker's HTTP API is read-only";
 
 /// The state shared by the HTTP API's routes.
 pub struct Rest {
@@ -167,7 +168,7 @@ async fn guarded(State(rest): State<Arc<Rest>>, mut request: Request, next: Next
                 request.extensions_mut().insert(access);
                 next.run(request).await
             } else {
-                respond(StatusCode::FORBIDDEN, &JsonResponse::error(READ_ONLY))
+                read_only()
             }
         } else {
             rest.broker.event_feed().auth_failed_over_http();
@@ -239,6 +240,11 @@ async fn run(
 
 pub fn respond(status: StatusCode, body: &JsonResponse) -> Response {
     (status, [(CONTENT_TYPE, "application/json")], HttpBody::from(body.json.clone())).into_response()
+}
+
+/// Builds the response to a change without write access. Its code distinguishes it from other 403 responses.
+fn read_only() -> Response {
+    respond(StatusCode::FORBIDDEN, &JsonResponse::error(READ_ONLY).with("code", &"readOnly".into()))
 }
 
 fn param<'a>(params: &'a RawPathParams, name: &str) -> &'a str {

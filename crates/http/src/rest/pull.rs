@@ -4,7 +4,7 @@ use crate::guard::Access;
 use crate::rest::body::read;
 use crate::rest::call::{Call, JsonResponse};
 use crate::rest::routes::typed_query;
-use crate::rest::{READ_ONLY, Rest, param, respond, unavailable};
+use crate::rest::{Rest, param, read_only, respond, unavailable};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::header::{ALLOW, AUTHORIZATION, ORIGIN, REFERER, USER_AGENT};
@@ -46,7 +46,7 @@ pub async fn with_get(
         let error = JsonResponse::error("Method not allowed");
         ([(ALLOW, "GET, POST")], respond(StatusCode::METHOD_NOT_ALLOWED, &error)).into_response()
     } else if access == Access::ReadOnly {
-        forbid(READ_ONLY)
+        read_only()
     } else if may_be_unintended(&rest, &headers) {
         forbid(
             "This request would pull a job, so a browser may not send it. To pull, use POST /queues/:queue/jobs/pull. \

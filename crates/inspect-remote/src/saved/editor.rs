@@ -101,6 +101,7 @@ impl<'a> Editor<'a> {
         self.connections.store().update(|records| {
             for entry in recent {
                 let Ok(url) = ServerUrl::parse(&entry.address) else { continue };
+                // Earlier releases stored only this title, so its wording can no longer change.
                 let mut record = Record::new(&url, entry.title.starts_with("Onceover").then_some(System::Onceover));
                 if records.iter().any(|other| other.address() == record.address()) {
                     continue;

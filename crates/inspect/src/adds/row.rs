@@ -83,11 +83,12 @@ pub fn row(entry: &AddEntry) -> AddRow {
         LoggedAdd::Decided(record) => record,
         LoggedAdd::Invalid(refused) => {
             // The add may have had a key that the decoder could not read.
-            let (why, short) = (explain_invalid_add(&refused.text), decision::short_rejection(&refused.text));
+            let why = decision::Explanation::plain(explain_invalid_add(&refused.text));
+            let short = decision::short_rejection(&refused.text);
             return AddRow { warn: true, ..facts.row(why, short, IdKind::Unknown) };
         }
     };
-    let row = facts.row(decision::logged_sentence(record), decision::short_sentence(record), IdKind::None);
+    let row = facts.row(decision::logged_explanation(record), decision::short_sentence(record), IdKind::None);
     AddRow {
         id_kind: if row.id_kind == IdKind::Key && record.add.spec.dedup.from_hash { IdKind::Hash } else { row.id_kind },
         warn: decision::warns(record),

@@ -11,13 +11,13 @@ use onceover_explain::api::request::NewAdd;
 use onceover_explain::api::view::{BlockingKey, DryRun, Fact};
 use onceover_explain::text::decision;
 use onceover_explain::text::words::{self, plural, short_id};
-use onceover_wire::error_text::rejected_field;
 use std::sync::Arc;
 
 /// The result of a dry run, copied from the core thread.
 pub struct Simulation {
     revision: u64,
     record: AddRecord,
+    invalid_option: Option<&'static str>,
     /// A warning about the finished job that the new job would replace.
     replaces: Option<String>,
     blocking_key: Option<BlockingKey>,
@@ -29,7 +29,14 @@ pub fn simulate(core: &CoreView<'_>, add: &Add) -> Simulation {
     let creates_job = record.decision.code.outcome() == Outcome::Created;
     let finished = add.custom_id.as_ref().filter(|_| creates_job).and_then(|id| core.engine.job_by_id(id));
     let blocking_key = blocking_key(core, add, &record);
-    Simulation { revision: core.revision, record, replaces: finished.map(replacement_note), blocking_key }
+    let invalid_option = core.engine.invalid_option(core.now, add);
+    Simulation {
+        revision: core.revision,
+        record,
+        invalid_option,
+        replaces: finished.map(replacement_note),
+        blocking_key,
+    }
 }
 
 fn blocking_key(core: &CoreView<'_>, add: &Add, record: &AddRecord) -> Option<BlockingKey> {
@@ -71,8 +78,9 @@ fn replacement_note(job: &Job) -> String {
 
 /// Formats the result. Runs off the core thread.
 pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
-    let Simulation { revision, record, replaces, blocking_key } = simulation;
+    let Simulation { revision, record, invalid_option, replaces, blocking_key } = simulation;
     let decision = record.decision.code;
+    let prediction = decision::prediction(record);
     let facts: Vec<Fact> = decision::predicted_facts(record);
     DryRun {
         revision: *revision,
@@ -80,9 +88,11 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
         decision,
         chip: words::chip(decision),
         warn: decision::warns(record),
-        why: decision::prediction(record),
+        headline: None,
+        reason: prediction.reason(),
+        why: prediction.text,
         facts,
-        field: record.decision.rejection.as_deref().and_then(rejected_field),
+        field: invalid_option.map(str::to_owned),
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),
         notes: replaces.iter().cloned().chain(notes(new)).collect(),
         uncertain: None,

@@ -106,7 +106,7 @@ pub async fn dry_run(broker: &BrokerHandle, new_add: &NewAdd) -> Result<DryRun, 
 /// that the broker could not be queried for the original payload.
 pub async fn build_add(broker: &BrokerHandle, new_add: &NewAdd) -> Result<Result<Add, Invalid>, ApiError> {
     let data = resolve_payload(broker, new_add).await?.map_err(|message| Invalid::new("data", message));
-    Ok(data.and_then(|data| send::add(new_add, data.as_deref()).map_err(Invalid::rejected)))
+    Ok(data.and_then(|data| send::add(new_add, data.as_deref())))
 }
 
 /// Returns the payload of a draft: its `data_text` if set, otherwise the payload of the original add. Errors are nested

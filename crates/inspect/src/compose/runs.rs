@@ -39,7 +39,9 @@ async fn encode_command(broker: &BrokerHandle, add: &NewAdd) -> Result<Result<Ve
         Ok(data) => data,
         Err(text) => return Ok(Err(text)),
     };
-    Ok(send::add(add, data.as_deref()).map(|_| send::frame(add, data.as_deref()).to_vec()))
+    Ok(send::add(add, data.as_deref())
+        .map(|_| send::frame(add, data.as_deref()).to_vec())
+        .map_err(|invalid| invalid.message))
 }
 
 fn check_range<T: PartialOrd + std::fmt::Display>(field: &str, value: T, min: T, max: T) -> Result<(), ApiError> {

@@ -1,6 +1,6 @@
 //! Builds the scenario that repeats a history with its own options and with two alternatives.
 
-use super::labels::is_generated;
+use super::labels::Versions;
 use super::record::KeyRecord;
 use super::script::{self, millis};
 use super::{completed_at, conclusions, lacks_runs, result, runs, view};
@@ -153,9 +153,10 @@ fn alternatives(record: &KeyRecord, own: &LaneSpec) -> Vec<LaneSpec> {
 
 /// Returns a lane whose TTL covers the newest repeat of a completed job. An unknown payload may be a repeat.
 fn throttle_lane(record: &KeyRecord, history: &KeyHistory, own: &LaneSpec) -> Option<LaneSpec> {
+    let labels = Versions::new(record).labels;
     let gap = history.jobs.windows(2).rev().find_map(|pair| {
         let (first, second) = (pair[0].spans.first()?.from, pair[1].spans.first()?.from);
-        let is_same = pair[0].v == pair[1].v || is_generated(&history.payloads[pair[1].v as usize - 1]);
+        let is_same = pair[0].v == pair[1].v || labels[pair[1].v as usize - 1].is_position();
         (is_same && completed_at(&pair[0])? <= second).then(|| millis(second - first))
     })?;
     let ttl_ms = THROTTLE_MS.into_iter().find(|ttl| *ttl > gap)?;
@@ -174,7 +175,8 @@ fn reproduces(lane: &LaneView, history: &KeyHistory) -> bool {
 
 /// Says whether the first lane shows what really happened.
 fn verdict(record: &KeyRecord, history: &KeyHistory, own: &LaneView) -> String {
-    let (real, lacks_options) = (result(record, history), record.options.is_none() && !record.query.job_id);
+    let real = result(record, history, &Versions::new(record).labels);
+    let lacks_options = record.options.is_none() && !record.query.job_id;
     if !lacks_runs(record, history) && reproduces(own, history) {
         let options = if lacks_options { "inferred options, because yours are unknown" } else { "your options" };
         let forecast = if history.jobs.iter().any(|job| job.end.is_none()) {

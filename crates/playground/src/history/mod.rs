@@ -13,7 +13,7 @@ pub use record::{KeyRecord, RecordedAdd, RecordedJob, RecordedPayload, select};
 use crate::describe;
 use crate::payloads::Payloads;
 use crate::timeline::{event_times, retries};
-use labels::{Versions, is_generated};
+use labels::{Label, Versions};
 use onceover_backend::join_list;
 use onceover_explain::api::view::{Chip, HistoryAdd, JobState, KeyHistory, LaneAdd, LaneEnding, LaneJob};
 use onceover_explain::text::words::{count, plural};
@@ -47,6 +47,7 @@ pub fn view(record: &KeyRecord) -> KeyHistory {
                 chip: row.chip,
                 warn: row.warn,
                 why: row.why.clone(),
+                reason: row.reason.clone(),
                 job: add.job.clone(),
                 follows: false,
             },
@@ -57,7 +58,7 @@ pub fn view(record: &KeyRecord) -> KeyHistory {
         now: record.now,
         started_at: start,
         times: times.into_iter().collect(),
-        payloads: versions.labels,
+        payloads: versions.labels.iter().map(Label::text).collect(),
         counts: format!("{}, {}", plural(adds.len() as u64, "add"), plural(jobs.len() as u64, "job")),
         result: String::new(),
         notes: Vec::new(),
@@ -65,7 +66,7 @@ pub fn view(record: &KeyRecord) -> KeyHistory {
         jobs,
         keys,
     };
-    history.result = result(record, &history) + &explain_runs(&history);
+    history.result = result(record, &history, &versions.labels) + &explain_runs(&history);
     history.notes = notes(record, &history);
     history
 }
@@ -111,14 +112,14 @@ fn lacks_runs(record: &KeyRecord, history: &KeyHistory) -> bool {
     unknown_jobs(history) > 0 || record.jobs.iter().any(|job| !job.is_traced)
 }
 
-fn result(record: &KeyRecord, history: &KeyHistory) -> String {
+fn result(record: &KeyRecord, history: &KeyHistory, labels: &[Label]) -> String {
     let payloads = Payloads::new(&history.payloads);
     let runs: Vec<u32> = runs(&history.jobs).into_iter().map(|(_, v)| v).collect();
     let all: Vec<u32> = (1..=history.payloads.len() as u32).collect();
-    let ran = match describe::headline(&all, &runs, &payloads) {
-        ran if !record.is_partial && !lacks_runs(record, history) => ran,
-        _ if runs.is_empty() => "No run was recorded".to_owned(),
-        ran => ran.replacen("Ran", "Ran at least", 1),
+    let ran = match record.is_partial || lacks_runs(record, history) {
+        false => describe::headline(&all, &runs, &payloads),
+        true if runs.is_empty() => "No run was recorded".to_owned(),
+        true => format!("Ran at least {}", describe::run_list(&all, &runs, &payloads)),
     };
     let newest_job = history.jobs.last().and_then(|job| {
         let state = match (job.end.as_ref().map(|end| end.how), job.spans.last()?.state) {
@@ -126,24 +127,19 @@ fn result(record: &KeyRecord, history: &KeyHistory) -> String {
             (Some(LaneEnding::Failed), _) => "failed",
             (Some(LaneEnding::Removed), _) => "was removed",
             (None, JobState::Active) => "is running",
+            (None, _) if job.spans.iter().any(|span| span.state == JobState::Active) => "is waiting to run again",
             (None, JobState::Delayed) => "is delayed",
             (None, _) => "is waiting",
         };
-        Some(format!("{} {state}", if all.len() == 1 { "The job".to_owned() } else { subject(history, job.v) }))
+        let subject = if all.len() == 1 { "The job".to_owned() } else { labels[job.v as usize - 1].in_sentence(true) };
+        Some(format!("{subject} {state}"))
     });
-    let sentences: Vec<String> = [Some(ran), newest_job, later_adds(history)].into_iter().flatten().collect();
-    format!("{}.", sentences.join(". ")).replace(". add ", ". Add ").replace(". older job", ". The older job")
-}
-
-/// Names a payload at the start of a sentence, where the user's own words need quotation marks.
-fn subject(history: &KeyHistory, v: u32) -> String {
-    let label = &history.payloads[v as usize - 1];
-    let is_version = label.strip_prefix('v').is_some_and(|number| number.parse::<u64>().is_ok());
-    if is_version || is_generated(label) { label.clone() } else { format!("“{label}”") }
+    let sentences: Vec<String> = [Some(ran), newest_job, later_adds(history, labels)].into_iter().flatten().collect();
+    format!("{}.", sentences.join(". "))
 }
 
 /// Says what became of the payloads that were sent after the newest job's.
-fn later_adds(history: &KeyHistory) -> Option<String> {
+fn later_adds(history: &KeyHistory, labels: &[Label]) -> Option<String> {
     let kept = history.jobs.last().map(|job| job.v);
     let mut later = history.adds.iter().rev().map(|add| &add.add).take_while(|add| Some(add.v) != kept).peekable();
     let newest = *later.peek()?;
@@ -157,11 +153,12 @@ fn later_adds(history: &KeyHistory) -> Option<String> {
     let earlier =
         later.filter(|add| add.v != newest.v && add.chip != Chip::Held && verb(add.chip) == verb(newest.chip));
     let earlier: BTreeSet<u32> = earlier.map(|add| add.v).collect();
-    let (name, verb) = (subject(history, newest.v), verb(newest.chip)?);
+    let verb = verb(newest.chip)?;
+    let name = |v: u32, position: usize| labels[v as usize - 1].in_sentence(position == 0);
     Some(match earlier.len() {
-        0 => format!("{name} was {verb}"),
+        0 => format!("{} was {verb}", name(newest.v, 0)),
         1..NAMED_MAX => {
-            let names = earlier.into_iter().map(|v| subject(history, v)).chain([name]);
+            let names = earlier.into_iter().chain([newest.v]).enumerate().map(|(position, v)| name(v, position));
             format!("{} were {verb}", join_list(names, "and"))
         }
         others => format!("The last {} payloads were {verb}", count(others as u64 + 1)),

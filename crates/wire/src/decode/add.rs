@@ -265,7 +265,12 @@ pub fn dedup(
         None if hash => (payload_hash(data.unwrap_or(NIL), long)?, true),
         None => match fallback {
             Some(key) => (Arc::from(key), false),
-            None => return Err(DecodeError::invalid("Deduplication requires either hash: true or a custom key")),
+            None => {
+                return Err(DecodeError::in_field(
+                    "dedup.key",
+                    "Deduplication requires either hash: true or a custom key",
+                ));
+            }
         },
     };
     Ok((Some(key), DedupRequest { from_hash, ttl, extend, replace, keep_last }))
@@ -282,11 +287,14 @@ fn dedup_options<'a>(fields: &Fields<'a>) -> Result<Option<Fields<'a>>> {
 /// Hashes a stored payload, using the original digits of its long integers.
 fn payload_hash(data: &[u8], long: &[LongInteger]) -> Result<Arc<str>> {
     let canonical = Canonical::of(&long_integer::restore(data, long), usize::MAX)
-        .map_err(|_| DecodeError::invalid("Job data must be JSON serializable"))?;
+        .map_err(|_| DecodeError::in_field("data", "Job data must be JSON serializable"))?;
     match canonical.smallest_imprecise {
-        Some(number) if number <= ROUNDED_ID_MAX => Err(DecodeError::invalid(format!(
-            "Job data cannot be hashed: the floating-point number {number:.0} may have lost digits; send it as a string"
-        ))),
+        Some(number) if number <= ROUNDED_ID_MAX => Err(DecodeError::in_field(
+            "data",
+            format!(
+                "Job data cannot be hashed: the floating-point number {number:.0} may have lost digits; send it as a string"
+            ),
+        )),
         Some(_) | None => Ok(Arc::from(sha256(&canonical.json))),
     }
 }
@@ -299,14 +307,14 @@ fn group(fields: &Fields<'_>) -> Result<Option<Group>> {
 #[inline]
 fn group_max_size(fields: &Fields<'_>) -> Result<Option<u64>> {
     let size = fields.integer(&n::GROUP_MAX_SIZE).map(|size| size.map(i64::unsigned_abs));
-    size.map_err(|_| DecodeError::invalid("group.maxSize must be a positive safe integer"))
+    size.map_err(|_| DecodeError::in_field("groupMaxSize", "group.maxSize must be a positive safe integer"))
 }
 
 /// Reads the priority. In a group, the range is different and lower numbers run first.
 fn priority(fields: &Fields<'_>, grouped: bool) -> Result<i32> {
     let value = match fields.integer(if grouped { &n::GROUP_PRIORITY } else { &n::PRIORITY }) {
         Err(_) if grouped => {
-            return Err(DecodeError::invalid("group.priority must be an integer between 0 and 2097151"));
+            return Err(DecodeError::in_field("priority", "group.priority must be an integer between 0 and 2097151"));
         }
         value => value?,
     };

@@ -258,7 +258,7 @@ impl<'a> Fields<'a> {
     #[cold]
     fn imprecise(&self, name: &str) -> DecodeError {
         let cause = "has a floating-point number of 2^53 or more, which may have lost digits; send it as a string";
-        DecodeError::invalid(format!("{}{name} {cause}", self.path))
+        self.error(name, cause)
     }
 
     /// Returns the names of all fields, in the order in which they were sent.
@@ -335,9 +335,7 @@ impl<'a> Fields<'a> {
         match self.non_nil(name) {
             None => Ok(None),
             Some(Value::Array(array)) if array.len() <= LIST_ENTRIES_MAX => Ok(Some(array)),
-            Some(Value::Array(_)) => {
-                Err(DecodeError::invalid(format!("{}{name} must have at most {LIST_ENTRIES_MAX} entries", self.path)))
-            }
+            Some(Value::Array(_)) => Err(self.error(name, &format!("must have at most {LIST_ENTRIES_MAX} entries"))),
             Some(_) => Err(self.must_be(name, "an array")),
         }
     }
@@ -389,11 +387,17 @@ impl<'a> Fields<'a> {
     }
 
     pub fn must_be(&self, name: &str, what: &str) -> DecodeError {
-        DecodeError::invalid(format!("{}{name} must be {what}", self.path))
+        self.error(name, &format!("must be {what}"))
     }
 
     pub fn required(&self, name: &str) -> DecodeError {
-        DecodeError::invalid(format!("{}{name} is required", self.path))
+        self.error(name, "is required")
+    }
+
+    #[cold]
+    fn error(&self, name: &str, cause: &str) -> DecodeError {
+        let field = format!("{}{name}", self.path);
+        DecodeError::in_field(&field, format!("{field} {cause}"))
     }
 }
 

@@ -86,7 +86,7 @@ pub fn group_id(fields: &Fields<'_>, value: Value<'_>) -> Result<Arc<str>> {
     } else if names::longer_than(text, NAME_CHARS_MAX) {
         return Err(fields.must_be("groupId", "at most 256 characters"));
     } else if text.contains('\0') {
-        return Err(DecodeError::invalid("groupId must not contain NUL characters"));
+        return Err(DecodeError::in_field("groupId", "groupId must not contain NUL characters"));
     }
     Ok(Arc::from(text))
 }

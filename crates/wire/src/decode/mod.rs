@@ -284,6 +284,8 @@ fn engine(command: Command) -> Result<Request> {
 }
 
 #[cfg(test)]
+mod field_tests;
+#[cfg(test)]
 mod schema_tests;
 
 #[cfg(test)]

@@ -28,11 +28,11 @@ pub fn queue_text<'a>(fields: &Fields<'a>) -> Result<&'a str> {
 pub fn check_queue(name: &str) -> Result<()> {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-' | b'.' | b':');
     if name.is_empty() {
-        Err(DecodeError::invalid("Queue name is required"))
+        Err(DecodeError::in_field("queue", "Queue name is required"))
     } else if longer_than(name, NAME_CHARS_MAX) {
-        Err(DecodeError::invalid(format!("Queue name too long (max {NAME_CHARS_MAX} characters)")))
+        Err(DecodeError::in_field("queue", format!("Queue name too long (max {NAME_CHARS_MAX} characters)")))
     } else if !name.bytes().all(allowed) {
-        Err(DecodeError::invalid("Queue name contains invalid characters"))
+        Err(DecodeError::in_field("queue", "Queue name contains invalid characters"))
     } else {
         Ok(())
     }
@@ -46,7 +46,7 @@ pub fn job_name(value: Value<'_>) -> Result<&str> {
     };
     if text.is_empty() || longer_than(text, NAME_CHARS_MAX) {
         let error = format!("Job name must be a non-empty string of at most {NAME_CHARS_MAX} characters");
-        return Err(DecodeError::invalid(error));
+        return Err(DecodeError::in_field("name", error));
     }
     Ok(text)
 }
@@ -71,7 +71,7 @@ pub fn check_payload(raw: Raw<'_>) -> Result<()> {
         Err(CanonicalError::NotText | CanonicalError::Malformed) => raw.bytes().len(),
     };
     if units > PAYLOAD_JSON_UNITS_MAX {
-        return Err(DecodeError::invalid("Job data too large (max 10MB)"));
+        return Err(DecodeError::in_field("data", "Job data too large (max 10MB)"));
     }
     Ok(())
 }

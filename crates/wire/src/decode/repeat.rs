@@ -14,7 +14,7 @@ use std::sync::Arc;
 pub fn repeat(fields: &Fields<'_>) -> Result<Option<Repeat>> {
     let Some(options) = fields.map("repeat", "repeat.")? else { return Ok(None) };
     if options.non_nil("every").is_some() == options.non_nil("pattern").is_some() {
-        return Err(DecodeError::invalid("repeat requires exactly one of every or pattern"));
+        return Err(DecodeError::in_field("repeat", "repeat requires exactly one of every or pattern"));
     }
     let timing = timing(&options)?;
     Ok(Some(Repeat {
@@ -30,7 +30,7 @@ pub fn repeat(fields: &Fields<'_>) -> Result<Option<Repeat>> {
 }
 
 fn timing(options: &Fields<'_>) -> Result<Timing> {
-    let bad = |reason| DecodeError::invalid(format!("Invalid repeat pattern: {reason}"));
+    let bad = |reason| DecodeError::in_field("repeat.pattern", format!("Invalid repeat pattern: {reason}"));
     let zone = options.non_empty_text("tz")?;
     if options.non_nil("pattern").is_some() {
         let text = options.text("pattern")?.unwrap_or_default();
@@ -58,11 +58,11 @@ fn timestamp(options: &Fields<'_>, field: &Number) -> Result<Option<Timestamp>> 
 pub fn check_no_id_or_links(rare: &RareOptions, has_custom_id: bool) -> Result<()> {
     if has_custom_id {
         let text = "repeat jobs cannot use JobOptions.jobId; use repeat.jobId instead";
-        return Err(DecodeError::invalid(text));
+        return Err(DecodeError::in_field("repeat", text));
     }
     if rare.parent_id.is_some() || !rare.depends_on.is_empty() || !rare.children_ids.is_empty() {
         let text = "repeat jobs cannot participate in parent or dependency relationships";
-        return Err(DecodeError::invalid(text));
+        return Err(DecodeError::in_field("repeat", text));
     }
     Ok(())
 }

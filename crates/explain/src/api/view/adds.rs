@@ -72,8 +72,12 @@ pub struct AddRow {
     pub job_id: Option<String>,
     /// The explanation of the decision.
     pub why: String,
+    /// The explanation to show below a heading that names the decision.
+    pub reason: String,
     /// A version of `why` that fits on two lines of a list. It starts with the decision's name.
     pub short: String,
+    /// The start of `short` that names the decision.
+    pub lead: String,
     /// Summarizes what was discarded. Set only in an `AddsPage`.
     pub lost: Option<String>,
     pub facts: Vec<Fact>,

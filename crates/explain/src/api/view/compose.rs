@@ -45,6 +45,10 @@ pub struct DryRun {
     pub warn: bool,
     /// The explanation or, for an invalid add, the error that a client would receive.
     pub why: String,
+    /// Replaces the usual heading for `chip`.
+    pub headline: Option<String>,
+    /// The explanation to show below a heading that names the decision.
+    pub reason: String,
     pub facts: Vec<Fact>,
     /// The protocol name of the invalid option.
     pub field: Option<String>,

@@ -294,11 +294,13 @@ pub struct JobsPreview {
 }
 
 /// What a replay would do now.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ReplayPrediction {
     pub why: String,
+    pub headline: String,
+    pub reason: String,
     /// Whether the replay would certainly create no job.
     pub is_duplicate: bool,
     /// Absent if the decision is uncertain.

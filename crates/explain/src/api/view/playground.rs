@@ -218,6 +218,8 @@ pub struct LaneAdd {
     pub warn: bool,
     /// The explanation, as in the add log.
     pub why: String,
+    /// The explanation to show below a heading that names the decision.
+    pub reason: String,
     /// The job that was created or returned.
     pub job: Option<String>,
     /// Whether this is a deferred add that the broker turned into a job.

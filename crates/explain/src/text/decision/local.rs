@@ -2,7 +2,7 @@
 //!
 //! Every fact comes from the `AddRecord` that the engine wrote when it decided, so a description never changes afterward.
 
-use crate::text::decision::phrases;
+use crate::text::decision::{Explanation, phrases};
 use crate::text::notes::{rule_skipped, skip_cause};
 use crate::text::words::{
     self, Tense, ago, code, exact_duration, job_in_state, plural, precise_ago, remaining_time, short_id, state_word,
@@ -25,28 +25,38 @@ const ID_CHARS: usize = 10;
 const WHOLE_ID_CHARS: usize = 20;
 
 /// Describes a decision that has just been made, and its cause, in one or two sentences.
-pub fn sentence(record: &AddRecord) -> String {
+pub fn explanation(record: &AddRecord) -> Explanation {
     Describer::long(record).sentence()
 }
 
 /// Describes a decision in the past tense, because its job and key may have changed since.
-pub fn logged_sentence(record: &AddRecord) -> String {
+pub fn logged_explanation(record: &AddRecord) -> Explanation {
     Describer { is_logged: true, ..Describer::long(record) }.sentence()
 }
 
+/// Returns the text of [`explanation`].
+pub fn sentence(record: &AddRecord) -> String {
+    explanation(record).text
+}
+
+/// Returns the text of [`logged_explanation`].
+pub fn logged_sentence(record: &AddRecord) -> String {
+    logged_explanation(record).text
+}
+
 /// Describes the decision for an add that has not been sent.
-pub fn prediction(record: &AddRecord) -> String {
+pub fn prediction(record: &AddRecord) -> Explanation {
     Describer { tense: Tense::Future, ..Describer::long(record) }.sentence()
 }
 
 /// Describes a decision for a row. The first word names the decision. The row shows the key or ID, so the text does not.
-pub fn short_sentence(record: &AddRecord) -> String {
+pub fn short_sentence(record: &AddRecord) -> Explanation {
     Describer { is_short: true, is_logged: true, ..Describer::long(record) }.sentence()
 }
 
 /// Describes for a row an add that was rejected with this error message.
-pub fn short_rejection(message: &str) -> String {
-    format!("Rejected: {}", visible(&words::elide_middle(message).unwrap_or_else(|| message.to_owned())))
+pub fn short_rejection(message: &str) -> Explanation {
+    Explanation::new("Rejected").because(visible(&words::elide_middle(message).unwrap_or_else(|| message.to_owned())))
 }
 
 /// Formats the facts of one decision at one length.
@@ -67,7 +77,7 @@ impl<'a> Describer<'a> {
         if self.is_logged { past } else { present }
     }
 
-    fn sentence(&self) -> String {
+    fn sentence(&self) -> Explanation {
         let (id, owner) = (self.owner_id(), self.owner());
         let (has, is) = (self.then("had", "has"), self.then("was", "is"));
         match (self.record.decision.code, self.is_short) {
@@ -83,39 +93,26 @@ impl<'a> Describer<'a> {
                 self.deduplicated(Some(&self.rule()), key)
             }
             (DecisionCode::ExistingKey, _) => self.deduplicated(None, &self.key()),
-            (DecisionCode::ExistingJobId, _) => {
-                format!("Deduplicated: {} already {has} {}.", job_in_state(self.state()), self.custom_id())
-            }
+            (DecisionCode::ExistingJobId, _) => Explanation::new("Deduplicated").because(format!(
+                "{} already {has} {}.",
+                job_in_state(self.state()),
+                self.custom_id()
+            )),
             (DecisionCode::ExistingElsewhere, _) => self.in_other_queue(),
-            (DecisionCode::ExistingHash, false) => {
-                format!("Deduplicated: job {id} {has} the same payload hash, {}.", self.key_text())
+            (DecisionCode::ExistingHash, false) => Explanation::new("Deduplicated")
+                .because(format!("job {id} {has} the same payload hash, {}.", self.key_text())),
+            (DecisionCode::ExistingHash, true) => {
+                Explanation::new("Deduplicated").because(format!("{owner} {has} the same payload hash."))
             }
-            (DecisionCode::ExistingHash, true) => format!("Deduplicated: {owner} {has} the same payload hash."),
             (DecisionCode::Extended, _) => self.extended(),
-            (DecisionCode::ExtendedNoTtl, _) if self.record.add.spec.dedup.keep_last => {
-                format!(
-                    "Deduplicated: {owner} {} the key. `extend` {has} no effect with `keepLastIfActive`.",
-                    self.then("held", "holds")
-                )
-            }
-            (DecisionCode::ExtendedNoTtl, false) => {
-                let (holds, has) = (self.then("held", "holds"), self.tense.pick("had", "has"));
-                format!(
-                    "Deduplicated: job {id} {holds} the key. `extend` {has} no effect because the add {has} no `ttl`."
-                )
-            }
-            (DecisionCode::ExtendedNoTtl, true) => {
-                format!("Deduplicated: {owner} held this key. `extend` had no effect without a `ttl`.")
-            }
+            (DecisionCode::ExtendedNoTtl, _) => self.not_extended(),
             (DecisionCode::Replaced, _) => self.replaced(),
             (DecisionCode::Moved, _) => self.transferred(),
             (DecisionCode::NextHeld, _) if self.is_logged => phrases::was_deferred(&format!("job {id}")),
-            (DecisionCode::NextHeld, _) => {
-                format!("Deferred: job {id} is active. This add becomes a job when the active job finishes.")
-            }
-            (DecisionCode::NextUpdated, _) if self.tense == Tense::Future => {
-                format!("Deferred: job {id} is active. This add will replace an earlier deferred add and its payload.")
-            }
+            (DecisionCode::NextHeld, _) => Explanation::new("Deferred")
+                .because(format!("job {id} is active. This add becomes a job when the active job finishes.")),
+            (DecisionCode::NextUpdated, _) if self.tense == Tense::Future => Explanation::new("Deferred")
+                .because(format!("job {id} is active. This add will replace an earlier deferred add and its payload.")),
             (DecisionCode::NextUpdated, is_short) => {
                 let end = if is_short { "." } else { ", whose payload was discarded." };
                 phrases::deferred_again(&format!("job {id}"), is) + end
@@ -124,78 +121,93 @@ impl<'a> Describer<'a> {
             (DecisionCode::RejectedDependents, is_short) => {
                 let end = if is_short { "" } else { self.tense.pick(" Nothing was changed.", "") };
                 let (cannot, depend) = (self.then("could not", "cannot"), self.then("depended", "depend"));
-                format!("Rejected: job {id} {cannot} be replaced because unfinished jobs {depend} on it.{end}")
+                Explanation::new("Rejected")
+                    .because(format!("job {id} {cannot} be replaced because unfinished jobs {depend} on it.{end}"))
             }
             (DecisionCode::RejectedInvalid | DecisionCode::RejectedLimit | DecisionCode::RejectedStorage, is_short) => {
                 match self.record.decision.rejection.as_deref() {
                     message if is_short => short_rejection(message.unwrap_or("the client received an error.")),
-                    message => message.map_or_else(|| "Rejected.".to_owned(), visible),
+                    message => Explanation::plain(message.map_or_else(|| "Rejected.".to_owned(), visible)),
                 }
             }
         }
     }
 
     /// Describes a new job that has no key, a free key, or a key taken from a finished owner.
-    fn created(&self) -> String {
+    fn created(&self) -> Explanation {
         let (add, created, key) = (&self.record.add, self.created_job(), self.key());
         if let Some(before) = &self.record.key_before {
             let previous = self.id(&before.owner_id);
             let take = self.tense.pick("took", "will take");
-            let taken = format!("{created}: `replace` {take} {key} from job {previous} ({})", self.owner_state());
+            let taken =
+                created.clone().because(format!("`replace` {take} {key} from job {previous} ({})", self.owner_state()));
             return match (&self.record.decision.owner, self.is_short) {
                 (Some(_), false) => {
-                    format!("{taken}, which still {} it {}.", self.tense.pick("held", "holds"), self.ttl_status(before))
+                    taken
+                        + format!(", which still {} it {}.", self.tense.pick("held", "holds"), self.ttl_status(before))
                 }
-                (Some(_), true) => format!("{taken}."),
-                (None, false) => format!("{created}: this job is the next run of job {previous} and took over {key}."),
-                (None, true) => format!("{created}: this is the next run of job {previous}, and it took over the key."),
+                (Some(_), true) => taken + ".",
+                (None, false) => {
+                    created.because(format!("this job is the next run of job {previous} and took over {key}."))
+                }
+                (None, true) => {
+                    created.because(format!("this is the next run of job {previous}, and it took over the key."))
+                }
             };
         }
         if add.dedup_key.is_some() {
-            let was_free = format!("{created}: {key} {} not in use.", self.tense.pick("was", "is"));
+            let was_free = created.clone().because(format!("{key} {} not in use.", self.tense.pick("was", "is")));
             return match (add.spec.dedup.ttl, self.is_short) {
                 (Some(Millis(0)), false) => {
-                    format!("{was_free} With a `ttl` of 0, the key is not held, so the next add also creates a job.")
+                    was_free + " With a `ttl` of 0, the key is not held, so the next add also creates a job."
                 }
-                (Some(Millis(0)), true) => format!("{created}. With a `ttl` of 0, the key stays free."),
+                (Some(Millis(0)), true) => created.then("With a `ttl` of 0, the key stays free."),
                 (_, false) => was_free,
                 (_, true) => created,
             };
         }
         let (has, does) = (self.tense.pick("had", "has"), self.tense.pick("did", "does"));
         match (&add.custom_id, add.rule_skipped(), self.is_short) {
-            (Some(_), _, false) => format!("Created: no unfinished job {has} {}.", self.custom_id()),
+            (Some(_), _, false) => {
+                Explanation::new("Created").because(format!("no unfinished job {has} {}.", self.custom_id()))
+            }
             (Some(_), _, true) | (None, None, true) => created,
-            (None, Some(_), false) => format!("Created. {}", rule_skipped(add, self.tense).unwrap_or_default()),
+            (None, Some(_), false) => {
+                Explanation::new("Created").then(rule_skipped(add, self.tense).unwrap_or_default())
+            }
             (None, Some(skipped), true) => self.fit(
-                format!("{created} without the rule: {}.", skip_cause(&skipped.cause)),
-                format!("{created}: the rule could not be applied to the payload."),
+                created.clone() + format!(" without the rule: {}.", skip_cause(&skipped.cause)),
+                created.because("the rule could not be applied to the payload."),
             ),
             (None, None, false) => {
-                format!("{created}. The add {has} no key or job ID, so deduplication {does} not apply.")
+                created.then(format!("The add {has} no key or job ID, so deduplication {does} not apply."))
             }
         }
     }
 
-    fn created_freed(&self, freed: &ObservedRelease) -> String {
+    fn created_freed(&self, freed: &ObservedRelease) -> Explanation {
         if self.is_short && matches!(freed.by, FreedBy::TtlExpired | FreedBy::Completed) {
             return self.created_job();
         }
         let previous = self.previous_owner(freed);
         let text = match self.is_short && phrases::key_loss(freed.by).is_some() {
-            true => format!("{}. {previous}", self.created_job()),
-            false => format!("Created: {} {} not in use. {previous}", self.key(), self.tense.pick("was", "is")),
+            true => self.created_job().then(previous),
+            false => Explanation::new("Created").because(format!(
+                "{} {} not in use. {previous}",
+                self.key(),
+                self.tense.pick("was", "is")
+            )),
         };
         match freed.would_expire_at.filter(|end| *end > freed.at && freed.by != FreedBy::TtlExpired) {
             Some(end) => self.fit(
-                format!("{text}, {} before the TTL would have expired.", remaining_time(end.since(freed.at))),
-                format!("{text}."),
+                text.clone() + format!(", {} before the TTL would have expired.", remaining_time(end.since(freed.at))),
+                text + ".",
             ),
-            None => format!("{text}."),
+            None => text + ".",
         }
     }
 
-    fn created_twin(&self) -> String {
+    fn created_twin(&self) -> Explanation {
         let id = self.owner_id();
         let loss = match self.record.decision.freed.as_ref().map(|freed| freed.by) {
             Some(by) => phrases::key_loss(by)
@@ -204,33 +216,34 @@ impl<'a> Describer<'a> {
         };
         if !self.is_short {
             let (has, can) = (self.then("had", "has"), self.then("could", "can"));
-            return format!(
-                "Created: the key {} {loss}, but job {id} {has} not finished. Both jobs {can} run.",
+            return Explanation::new("Created").because(format!(
+                "the key {} {loss}, but job {id} {has} not finished. Both jobs {can} run.",
                 self.key_text()
-            );
+            ));
         }
         let status = if self.state() == Some(JobState::Active) { "running" } else { "waiting" };
         self.fit(
-            format!("Created a second job because the key {loss}. Job {id} was still {status}."),
-            format!("Created a second job while job {id} was still {status}. Both jobs could run."),
+            Explanation::new("Created") + format!(" a second job because the key {loss}. Job {id} was still {status}."),
+            Explanation::new("Created")
+                + format!(" a second job while job {id} was still {status}. Both jobs could run."),
         )
     }
 
-    fn created_under_dry_run(&self) -> String {
+    fn created_under_dry_run(&self) -> Explanation {
         let (created, rule, owner) = (self.created_job(), self.rule(), self.owner());
         match (self.is_short, self.tense) {
-            (true, _) => format!("{created} (dry run): {rule} would treat this as a duplicate of {owner}."),
+            (true, _) => created + format!(" (dry run): {rule} would treat this as a duplicate of {owner}."),
             (false, Tense::Past) => {
-                format!("{created} (dry run): {rule} would treat this add as a duplicate of {owner}.")
+                created + format!(" (dry run): {rule} would treat this add as a duplicate of {owner}.")
             }
             (false, Tense::Future) => {
-                format!("{created}: this add is a duplicate of {owner}, but {rule} is in dry-run mode.")
+                created.because(format!("this add is a duplicate of {owner}, but {rule} is in dry-run mode."))
             }
         }
     }
 
     /// Describes the reuse of a finished job's ID, which surprises users who treat the ID as a deduplication key.
-    fn created_again(&self) -> String {
+    fn created_again(&self) -> Explanation {
         let finished_at = self.record.decision.owner.as_ref().and_then(|owner| owner.finished_at);
         let when = finished_at.map_or_else(|| "earlier".to_owned(), |at| precise_ago(self.record.at.since(at)));
         let rule = match self.is_short {
@@ -238,25 +251,30 @@ impl<'a> Describer<'a> {
             false => "A job ID deduplicates only until its job finishes.",
         };
         let verb = self.state().map_or("finished", JobState::as_str);
-        let created = self.tense.pick("Created again", "Created");
-        format!("{created}: the job with {} {verb} {when}. {rule}", self.custom_id())
+        let clause = format!("the job with {} {verb} {when}. {rule}", self.custom_id());
+        match self.tense {
+            Tense::Past => Explanation::new("Created again:") + " " + clause,
+            Tense::Future => Explanation::new("Created").because(clause),
+        }
     }
 
-    fn in_other_queue(&self) -> String {
+    fn in_other_queue(&self) -> Explanation {
         let (other, queue) = (self.record.decision.other_queue.as_deref(), self.queue(&self.record.add.spec.queue));
         let text = if self.is_short {
             let other = self.queue(other.unwrap_or("another queue"));
-            format!("Deduplicated: this job ID was in use in {other}. IDs are shared by all queues")
+            Explanation::new("Deduplicated")
+                .because(format!("this job ID was in use in {other}. IDs are shared by all queues"))
         } else {
             let (id, other) = (self.owner_id(), code(other.unwrap_or("another")));
             let exists = self.then("existed", "exists");
-            format!("Deduplicated: job {id} already {exists} in queue {other}. Job IDs are shared by all queues")
+            Explanation::new("Deduplicated")
+                .because(format!("job {id} already {exists} in queue {other}. Job IDs are shared by all queues"))
         };
         let was = self.tense.pick("was", "will be");
-        self.fit(format!("{text}, so nothing {was} added to {queue}."), format!("{text}."))
+        self.fit(text.clone() + format!(", so nothing {was} added to {queue}."), text + ".")
     }
 
-    fn extended(&self) -> String {
+    fn extended(&self) -> Explanation {
         let (owner, rule, ttl) = (self.owner(), self.rule(), self.ttl());
         let was = self.tense.pick("was", "will be");
         let reset = match self.remaining().map(remaining_time) {
@@ -266,16 +284,30 @@ impl<'a> Describer<'a> {
         };
         let (is, keeps) = (self.then("was", "is"), self.then("kept", "keeps"));
         match (self.has_rule_key(), self.is_short) {
-            (true, false) => format!("Extended: this add {is} a duplicate of {owner} under {rule}. {reset}"),
+            (true, false) => Explanation::new("Extended")
+                .because(format!("this add {is} a duplicate of {owner} under {rule}. {reset}")),
             (true, true) => {
-                format!("{} The TTL {was} reset to {ttl}.", phrases::extended(Some(&rule), &owner, keeps, "this key"))
+                phrases::extended(Some(&rule), &owner, keeps, "this key") + format!(" The TTL {was} reset to {ttl}.")
             }
-            (false, false) => format!("{} {reset}", phrases::extended(None, &owner, keeps, "the key")),
-            (false, true) => format!("{} {reset}", phrases::extended(None, &owner, keeps, "this key")),
+            (false, false) => phrases::extended(None, &owner, keeps, "the key") + " " + reset,
+            (false, true) => phrases::extended(None, &owner, keeps, "this key") + " " + reset,
         }
     }
 
-    fn replaced(&self) -> String {
+    fn not_extended(&self) -> Explanation {
+        let (id, owner, holds) = (self.owner_id(), self.owner(), self.then("held", "holds"));
+        let clause = if self.record.add.spec.dedup.keep_last {
+            format!("{owner} {holds} the key. `extend` {} no effect with `keepLastIfActive`.", self.then("had", "has"))
+        } else if self.is_short {
+            format!("{owner} held this key. `extend` had no effect without a `ttl`.")
+        } else {
+            let has = self.tense.pick("had", "has");
+            format!("job {id} {holds} the key. `extend` {has} no effect because the add {has} no `ttl`.")
+        };
+        Explanation::new("Deduplicated").because(clause)
+    }
+
+    fn replaced(&self) -> Explanation {
         let (id, state, job) = (self.owner_id(), self.owner_state(), self.new_job());
         let count = self.record.decision.owner.as_ref().map_or(0, |owner| owner.attempts);
         let attempts = if count == 0 { "never started".to_owned() } else { plural(u64::from(count), "attempt") };
@@ -285,27 +317,26 @@ impl<'a> Describer<'a> {
         }
         let new_id = self.new_id().map_or_else(String::new, |id| format!(", {id},"));
         let (was, has) = (self.tense.pick("was", "will be"), self.tense.pick("has", "will have"));
-        format!("Replaced: {removed} {was} removed. The new job{new_id} {has} the new payload.")
+        Explanation::new("Replaced")
+            .because(format!("{removed} {was} removed. The new job{new_id} {has} the new payload."))
     }
 
-    fn transferred(&self) -> String {
+    fn transferred(&self) -> Explanation {
         let (key, owner) = (self.key(), self.owner_id());
         if self.tense == Tense::Future {
-            return format!(
-                "Key transferred: {key} will belong to the new job. Job {owner} is active and will keep running."
-            );
+            return Explanation::new("Key transferred")
+                .because(format!("{key} will belong to the new job. Job {owner} is active and will keep running."));
         }
         let job = format!("{} ({})", self.new_job(), self.record.add.spec.initial_state().as_str());
         if self.is_logged {
-            return format!(
-                "Key transferred{} to {job}. Job {owner} was active and kept running.",
-                if self.is_short { String::new() } else { format!(": {key} passed") }
-            );
+            let name = Explanation::new("Key transferred");
+            let start = if self.is_short { name } else { name.because(format!("{key} passed")) };
+            return start + format!(" to {job}. Job {owner} was active and kept running.");
         }
-        format!("{}. Job {owner} is active and keeps running.", phrases::transferred(&key, &job))
+        phrases::transferred(&key, &job).then(format!("Job {owner} is active and keeps running."))
     }
 
-    fn rejected_extend(&self) -> String {
+    fn rejected_extend(&self) -> Explanation {
         let (has, is) = (self.tense.pick("had", "has"), self.tense.pick("was", "is"));
         let status = match self.state() {
             None => words::MISSING.to_owned(),
@@ -315,28 +346,27 @@ impl<'a> Describer<'a> {
         };
         let (owner, ttl) = (self.owner_id(), self.ttl());
         if self.is_short {
-            return format!(
-                "Rejected: the key's owner, job {owner}, {status}. `extend` reset the TTL to {ttl} anyway."
-            );
+            return Explanation::new("Rejected")
+                .because(format!("the key's owner, job {owner}, {status}. `extend` reset the TTL to {ttl} anyway."));
         }
         let (was, reset) = (self.tense.pick("was", "will be"), self.tense.pick("reset", "will reset"));
-        format!(
-            "Rejected: the key {is} held by job {owner}, which {status}. Although the add {was} rejected, `extend` {reset} the key's TTL to {ttl}."
-        )
+        Explanation::new("Rejected")
+            .because(format!("the key {is} held by job {owner}, which {status}"))
+            .then(format!("Although the add {was} rejected, `extend` {reset} the key's TTL to {ttl}."))
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.
-    fn fit(&self, full: String, fallback: String) -> String {
+    fn fit(&self, full: Explanation, fallback: Explanation) -> Explanation {
         // East Asian characters and emoji are twice as wide as others, and backticks are not displayed.
         let width = |character| if character == '`' { 0 } else { 1 + usize::from(character >= '\u{2e80}') };
-        if self.is_short && full.chars().map(width).sum::<usize>() > ROW_CHARS { fallback } else { full }
+        if self.is_short && full.text.chars().map(width).sum::<usize>() > ROW_CHARS { fallback } else { full }
     }
 
     /// Returns "Created". A row also gets the job's ID if it was generated, because no cell shows that.
-    fn created_job(&self) -> String {
+    fn created_job(&self) -> Explanation {
         match &self.record.decision.job {
-            Some(id) if self.is_short => format!("Created job {}", self.id(id)),
-            _ => "Created".to_owned(),
+            Some(id) if self.is_short => Explanation::new("Created") + format!(" job {}", self.id(id)),
+            _ => Explanation::new("Created"),
         }
     }
 
@@ -388,7 +418,7 @@ impl<'a> Describer<'a> {
         self.record.decision.owner.as_ref()?.state
     }
 
-    fn deduplicated(&self, rule: Option<&str>, key: &str) -> String {
+    fn deduplicated(&self, rule: Option<&str>, key: &str) -> Explanation {
         let (job, state) = (format!("job {}", self.owner_id()), self.state().map(JobState::as_str));
         match self.is_logged {
             true => phrases::was_deduplicated(rule, &job, state, key, self.remaining()),

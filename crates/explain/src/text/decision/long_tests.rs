@@ -261,7 +261,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
     ];
     for (mut record, text) in table {
         record.decision.job = None;
-        assert_eq!(prediction(&record), text);
+        assert_eq!(prediction(&record).text, text);
     }
 }
 

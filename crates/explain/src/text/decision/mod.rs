@@ -5,6 +5,7 @@
 
 mod advice;
 mod details;
+mod explanation;
 mod local;
 mod phrases;
 mod reasons;
@@ -14,7 +15,8 @@ mod warnings;
 
 pub use advice::advice;
 pub use details::{facts, key_states, predicted_facts, steps, warns};
-pub use local::{logged_sentence, sentence};
+pub use explanation::Explanation;
+pub use local::{explanation, logged_explanation, logged_sentence, sentence};
 pub use local::{prediction, short_rejection, short_sentence};
 pub use reasons::{late_note, late_summary};
 pub use remote::logged_remote_sentence;

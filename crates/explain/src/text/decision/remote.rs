@@ -1,11 +1,12 @@
 //! Describes a decision that a backend reported.
 
-use crate::text::decision::phrases;
+use crate::api::view::Chip;
 use crate::text::decision::reasons::{identity, late_note, reasons, ttl_left};
 use crate::text::decision::warnings::unknown_options;
-use crate::text::key::{holder, millis};
+use crate::text::decision::{Explanation, phrases};
+use crate::text::key::{blocking_holder, millis};
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
-use crate::text::words::{Tense, code, duration, plural, visible, visible_sentence};
+use crate::text::words::{Tense, chip, code, decision_code, duration, plural, visible, visible_sentence};
 use onceover_backend::trace::has_started;
 use onceover_backend::{Add, AddResult, Decision, JobState, Key, System, explain_rejection};
 use onceover_engine::model::add_notes::SkipCause;
@@ -14,11 +15,22 @@ use onceover_engine::time::Millis;
 
 /// Describes the decision for an add, followed by any warnings. The first word names the decision.
 pub fn remote_sentence(add: &Add) -> String {
-    let mut text = add.explanation.as_deref().map_or_else(|| decision(add), visible_sentence);
-    // For an invalid add, the broker's explanation is only the error that the client received.
-    if add.decision.as_str() == DecisionCode::RejectedInvalid.as_str() && add.explanation.is_some() {
-        text = format!("Rejected: {}", explain_rejection(&text));
-    }
+    (received(add).unwrap_or_else(|| decision(add)) + notes(add)).text
+}
+
+/// Returns the server's own explanation, if it sent one.
+fn received(add: &Add) -> Option<Explanation> {
+    let text = visible_sentence(add.explanation.as_deref()?);
+    Some(match decision_code(&add.decision) {
+        // For an invalid add, the broker's explanation is only the error that the client received.
+        Some(DecisionCode::RejectedInvalid) => Explanation::new("Rejected").because(explain_rejection(&text)),
+        code => Explanation::received(&text, code.map_or(Chip::Unknown, chip)),
+    })
+}
+
+/// Returns the sentences that follow the decision. Each starts with a space.
+fn notes(add: &Add) -> String {
+    let mut text = String::new();
     if add.is_payload_discarded {
         text += " This add had a different payload, which was discarded.";
     }
@@ -57,24 +69,27 @@ pub fn recent_sentence(add: &Add, is_newest: bool) -> String {
 }
 
 /// Describes a decision in the past tense. The caller reports the key's current state and a discarded payload separately.
-pub fn logged_remote_sentence(add: &Add) -> String {
+pub fn logged_remote_sentence(add: &Add) -> Explanation {
     let job = add.job.as_deref().map_or_else(|| "a job".to_owned(), job_phrase);
     let key = add.key.as_deref().map_or_else(|| "this key".to_owned(), code);
     let past = match (&add.decision, add.postponed_until) {
-        (Decision::ExistingKey, Some(until)) => {
-            Some(format!("Deduplicated: {job} held {key}, and was postponed by {}.", duration(Millis(until - add.at))))
+        (Decision::ExistingKey, Some(until)) => Some(
+            Explanation::new("Deduplicated")
+                .because(format!("{job} held {key}, and was postponed by {}.", duration(Millis(until - add.at)))),
+        ),
+        (Decision::ExistingJobId, _) => {
+            Some(Explanation::new("Deduplicated").because(format!("{job} already existed.")))
         }
-        (Decision::ExistingJobId, _) => Some(format!("Deduplicated: {job} already existed.")),
         (Decision::Extended, _) => Some(phrases::extended(None, &job, "kept", &key) + " The TTL was reset."),
         (Decision::Deferred, _) => Some(phrases::was_deferred(&job)),
         _ => None,
     };
-    let explanation = add.explanation.clone().or(past);
-    remote_sentence(&Add { explanation, held_key: None, is_payload_discarded: false, ..add.clone() })
+    let add = &Add { held_key: None, is_payload_discarded: false, ..add.clone() };
+    received(add).or(past).unwrap_or_else(|| decision(add)) + notes(add)
 }
 
 /// Like [`logged_remote_sentence`], for a row. It leaves out the key, and the ordinary reason for a new job.
-pub fn short_remote_sentence(add: &Add) -> String {
+pub fn short_remote_sentence(add: &Add) -> Explanation {
     let mut add = Add { key: None, ..add.clone() };
     add.trace.previous.take_if(|previous| !previous.may_run_twice());
 
@@ -87,25 +102,23 @@ pub fn add_result_sentence(result: &AddResult) -> String {
     match &result.decision {
         Decision::Created => format!("Created {job}."),
         Decision::Replaced => format!("Created {job}, which replaced the job that held this key."),
-        Decision::Deferred | Decision::DeferredUpdated => phrases::deferred(&job),
-        Decision::ExistingJobId => phrases::duplicate_id(&job),
+        Decision::Deferred | Decision::DeferredUpdated => phrases::deferred(&job).text,
+        Decision::ExistingJobId => phrases::duplicate_id(&job).text,
         Decision::Extended => format!("Deduplicated: {job} holds this key. The TTL was reset."),
         _ => format!("Deduplicated: {job} holds this key."),
     }
 }
 
-fn decision(add: &Add) -> String {
+fn decision(add: &Add) -> Explanation {
     let job = add.job.as_deref().map_or_else(|| "a job".to_owned(), job_phrase);
     let key = add.key.as_deref().map_or_else(|| "this key".to_owned(), code);
     match &add.decision {
         Decision::Created => match &add.schedule {
-            Some(schedule) => format!("Created {job} from schedule {}.", code(schedule)),
-            None => format!("Created {job}."),
+            Some(schedule) => Explanation::new("Created") + format!(" {job} from schedule {}.", code(schedule)),
+            None => Explanation::new("Created") + format!(" {job}."),
         },
         Decision::ExistingJobId => match &add.held_key {
-            Some(held) => {
-                format!("{} {}", phrases::duplicate_id(&job), holder(&Key { duplicates: None, ..held.clone() }))
-            }
+            Some(held) => phrases::duplicate_id(&job) + " " + blocking_holder(held, add.at),
             None => phrases::duplicate_id(&job),
         },
         Decision::ExistingKey => deduplicated(add, &job, &key),
@@ -115,34 +128,32 @@ fn decision(add: &Add) -> String {
             &job,
         ),
         Decision::Deferred => match add.trace.job.as_ref().and_then(|job| job.deferred_job.as_deref()) {
-            Some(created) => format!("{} It became {}.", phrases::was_deferred(&job), job_phrase(created)),
+            Some(created) => phrases::was_deferred(&job) + format!(" It became {}.", job_phrase(created)),
             None => phrases::was_deferred(&job),
         },
         Decision::DeferredUpdated => phrases::deferred_again(&job, "was") + ".",
-        Decision::Unknown => {
-            format!(
-                "Unknown: {} created no job and left no event. BullMQ does this if `replace` finds a job that is not delayed.",
-                plural(add.count, "add")
-            )
-        }
+        Decision::Unknown => Explanation::new("Unknown").because(format!(
+            "{} created no job and left no event. BullMQ does this if `replace` finds a job that is not delayed.",
+            plural(add.count, "add")
+        )),
         // Codes such as `created.freed`, from an Onceover broker that is too old to explain them.
         Decision::Other(name) => match name.split_once('.').map_or(name.as_str(), |(kind, _)| kind) {
-            "created" => format!("Created {job}."),
-            "existing" => format!("Deduplicated: returned {job}."),
-            "extended" => format!("Deduplicated: {job} holds this key. `extend` had no effect."),
+            "created" => Explanation::new("Created") + format!(" {job}."),
+            "existing" => Explanation::new("Deduplicated").because(format!("returned {job}.")),
+            "extended" => {
+                Explanation::new("Deduplicated").because(format!("{job} holds this key. `extend` had no effect."))
+            }
             "moved" => phrases::transferred(&key, &job) + ".",
-            "rejected" => format!("Rejected ({}).", visible(name)),
-            _ => format!("Unknown: the server reported the decision {}.", code(name)),
+            "rejected" => Explanation::new("Rejected") + format!(" ({}).", visible(name)),
+            _ => Explanation::new("Unknown").because(format!("the server reported the decision {}.", code(name))),
         },
     }
 }
 
-fn deduplicated(add: &Add, job: &str, key: &str) -> String {
+fn deduplicated(add: &Add, job: &str, key: &str) -> Explanation {
     if let Some(until) = add.postponed_until {
-        return format!(
-            "Deduplicated: {job} holds {key}. The job was postponed by {}.",
-            duration(Millis(until - add.at))
-        );
+        return Explanation::new("Deduplicated")
+            .because(format!("{job} holds {key}. The job was postponed by {}.", duration(Millis(until - add.at))));
     }
     let is_unchanged = |held: &&Key| {
         add.existing_state.is_none_or(|state| held.owner.as_ref().is_some_and(|owner| owner.state == state))
@@ -152,14 +163,18 @@ fn deduplicated(add: &Add, job: &str, key: &str) -> String {
         let state =
             add.existing_state.filter(|state| has_started(*state) == Some(false)).map(|state| format!(" ({state})"));
         let ttl = ttl_left(add, add.trace.key_before).map(|left| format!(", with {left} left"));
-        return format!("Deduplicated: {job}{} held {key}{}.", state.unwrap_or_default(), ttl.unwrap_or_default());
+        return Explanation::new("Deduplicated").because(format!(
+            "{job}{} held {key}{}.",
+            state.unwrap_or_default(),
+            ttl.unwrap_or_default()
+        ));
     };
     let holds = match held.owner.as_ref().map(|owner| owner.state) {
         Some(JobState::OtherJob | JobState::InNoList) => format!("{job} still holds {key}"),
         state => phrases::holds(job, state.filter(|state| *state != JobState::Gone).map(JobState::as_str), key),
     };
     match held.stuck() {
-        Some(_) => format!("Deduplicated: {holds}. The key is stuck."),
+        Some(_) => Explanation::new("Deduplicated").because(format!("{holds}. The key is stuck.")),
         None => phrases::deduplicated(None, &holds, held.ttl_ms.map(millis)),
     }
 }

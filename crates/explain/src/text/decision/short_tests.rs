@@ -14,9 +14,9 @@ use std::sync::Arc;
 /// Checks each sentence, and that it begins with the decision's name, which the row highlights.
 fn check(table: impl IntoIterator<Item = (AddRecord, &'static str)>) {
     for (record, text) in table {
-        assert_eq!(short_sentence(&record), text);
+        assert_eq!(short_sentence(&record).text, text);
         let word = chip_label(words::chip(record.decision.code));
-        assert!(text.to_lowercase().starts_with(word), "{text} begins with {word}");
+        assert!(short_sentence(&record).lead().to_lowercase().starts_with(word), "{text} begins with {word}");
     }
 }
 
@@ -164,13 +164,16 @@ fn long_ids_and_names_leave_room_for_the_sentence() {
     use DecisionCode as Code;
     let mut returned = held_key_record(Code::ExistingKey, Some(JobState::Active), Some(600_000));
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-2026-12-00010559");
-    assert_eq!(short_sentence(&returned), "Deduplicated: job `…2-00010559` (active) held this key, with 10m left.");
+    assert_eq!(
+        short_sentence(&returned).text,
+        "Deduplicated: job `…2-00010559` (active) held this key, with 10m left."
+    );
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("charge-ord_8884");
-    assert!(short_sentence(&returned).starts_with("Deduplicated: job `charge-ord_8884` (active)"));
+    assert!(short_sentence(&returned).text.starts_with("Deduplicated: job `charge-ord_8884` (active)"));
 
     let mut elsewhere =
         record(Decision { other_queue: Some("注文".repeat(40).into()), ..decision(Code::ExistingElsewhere) });
     elsewhere.add.spec = Arc::new(JobSpec::new("通知", "job"));
-    assert!(short_sentence(&elsewhere).ends_with("…`. IDs are shared by all queues."));
-    assert!(sentence(&elsewhere).chars().count() > short_sentence(&elsewhere).chars().count());
+    assert!(short_sentence(&elsewhere).text.ends_with("…`. IDs are shared by all queues."));
+    assert!(sentence(&elsewhere).chars().count() > short_sentence(&elsewhere).text.chars().count());
 }

@@ -1,9 +1,9 @@
 //! Words what an add with a key or job ID would do now, and why.
 
-use crate::text::diagnosis::Context;
+use crate::text::diagnosis::{Context, job};
 use crate::text::key::{assumption, doubt, expiry, is_unused_id, millis, unused_id_note};
 use crate::text::queue_health::{self, owner_age, owner_obstacle};
-use crate::text::words::{ago, code, duration, plural};
+use crate::text::words::{ago, capitalize, code, duration, plural};
 use onceover_backend::{
     Blocker, Doubt, JobState, Key, KeyKind, MAX_WAIT_MS, Owner, Queue, Retention, StuckReason, System,
 };
@@ -117,7 +117,7 @@ fn caveat(key: &Key, system: System) -> Option<&'static str> {
 
 /// Returns a clause such as "Job `7` failed 3h ago".
 fn status(key: &Key, owner: &Owner) -> String {
-    format!("Job {} {}", code(&owner.id), predicate(key, owner))
+    format!("{} {}", capitalize(&job(&owner.id)), predicate(key, owner))
 }
 
 /// Returns the part of a status that follows the job's ID, such as "failed 3h ago".
@@ -146,7 +146,7 @@ fn condition(state: JobState) -> String {
 
 fn key_cause(key: &Key, owner: &Owner) -> String {
     let status = status(key, owner);
-    let owner_status = format!("The key's owner, job {}, {}", code(&owner.id), predicate(key, owner));
+    let owner_status = format!("The key's owner, {}, {}", job(&owner.id), predicate(key, owner));
     match (key.stuck(), expiry(key)) {
         (Some(StuckReason::Renewed { for_ms }), _) => format!(
             "{owner_status}, but adds with `extend` have kept resetting the key's TTL for {}. The key will not expire while they continue.",
@@ -217,7 +217,7 @@ fn blocked(key: &Key, blocker: &Blocker) -> String {
         true => String::new(),
         false => format!(" in {}", code(&blocker.queue.short())),
     };
-    format!("It cannot run, because {relation}, job {}{queue}, {}.", code(&blocker.id), condition(blocker.state))
+    format!("It cannot run, because {relation}, {}{queue}, {}.", job(&blocker.id), condition(blocker.state))
 }
 
 pub fn duplicates(key: &Key) -> Option<String> {

@@ -1,9 +1,9 @@
 //! Lists the changes on the server that resolve a blocked key or job ID.
 
 use crate::api::view::{Fix, FixAction};
-use crate::text::diagnosis::Context;
+use crate::text::diagnosis::{Context, job};
 use crate::text::queue_health::owner_obstacle;
-use crate::text::words::code;
+use crate::text::words::capitalize;
 use crate::text::{key as key_text, shell};
 use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, QueueName, QueueStatus, System};
 
@@ -87,9 +87,9 @@ pub fn removal_effect(owner: &Owner, noun: &str) -> String {
 
 fn retry_child(owner: &Owner, child: &Blocker, context: Context<'_>) -> Fix {
     let effect = format!(
-        "Job {} runs again. If it completes, job {} no longer waits for it. Adds stay blocked meanwhile.",
-        code(&child.id),
-        code(&owner.id)
+        "{} runs again. If it completes, {} no longer waits for it. Adds stay blocked meanwhile.",
+        capitalize(&job(&child.id)),
+        job(&owner.id)
     );
     job_fix(FixAction::RetryChild, &child.queue, (&child.id, child.state), effect, context)
 }

@@ -8,7 +8,7 @@ mod prevention;
 
 use crate::api::view::{BlockKind, Diagnosis, Prevention};
 use crate::text::key::listed_doubt;
-use crate::text::words::code;
+use crate::text::words::{capitalize, code};
 use onceover_backend::{Key, KeyKind, Queue, QueueName, System, Verdict};
 
 /// The facts about a question that the key itself does not have.
@@ -58,11 +58,15 @@ pub fn shorten(diagnosis: &mut Diagnosis, key: &Key, names: Option<[&str; 2]>) {
     let Some((ids, names)) = ids.filter(|[owner, child]| owner != child).zip(names) else { return };
     for text in diagnosis.fixes.iter_mut().map(|fix| &mut fix.effect).chain([&mut diagnosis.explanation]) {
         for (id, name) in ids.iter().zip(names) {
-            for noun in ["Job", "job"] {
-                *text = text.replace(&format!("{noun} {}", code(id)), &format!("{noun} {}", code(name)));
-            }
+            let (id, name) = (job(id), job(name));
+            *text = text.replace(&id, &name).replace(&capitalize(&id), &capitalize(&name));
         }
     }
+}
+
+/// Refers to a job in the form that [`shorten`] replaces.
+fn job(id: &str) -> String {
+    format!("job {}", code(id))
 }
 
 /// Describes a text that is in use neither as a key nor as a job ID.
