@@ -37,7 +37,7 @@ def test_every_decision_of_bullmq(server, library):
     same(adds[9]["options"]["delay"], 3_600_000)
     contains(adds[0]["client"], "127.0.0.1:")
     contains(adds[6]["why"], "job `6` (waiting) holds", "different payload")
-    contains(adds[-1]["why"], "the parent job does not exist")
+    same(adds[-1]["why"], "Rejected: the parent job does not exist.")
     same(rows("adds", f"{server.redis_url}/1"), [])
     with server.client() as client:
         same(client.info("unsupported_commands"), "")

@@ -115,8 +115,8 @@ pub fn complete(add: Add, name: Option<Content>, has_children: bool, error: Opti
 
 fn rejection(error: &str) -> String {
     match error {
-        "-5" => "Rejected: the parent job does not exist.".to_owned(),
-        "-7" => "Rejected: a job with this ID already has another parent.".to_owned(),
-        _ => format!("Rejected: the script returned the error `{error}`."),
+        "-5" => "the parent job does not exist.".to_owned(),
+        "-7" => "a job with this ID already has another parent.".to_owned(),
+        _ => format!("the script returned the error `{error}`."),
     }
 }

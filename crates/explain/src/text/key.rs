@@ -124,6 +124,15 @@ pub fn assumption(key: &Key) -> Option<String> {
     ))
 }
 
+/// Like [`holder`], for an add that a job ID blocked at this time. It leaves out the number of blocked adds.
+pub fn blocking_holder(id: &Key, at: i64) -> String {
+    let uncounted = Key { duplicates: None, is_generated_id: false, ..id.clone() };
+    match id.clone().with_blocked_add(at).is_stuck() {
+        true => describe_holder(&uncounted, |cause| format!("Stuck: {cause}")),
+        false => stuck_cause(&uncounted),
+    }
+}
+
 fn job_id_holder(key: &Key, owner: &Owner, stuck: fn(String) -> String) -> String {
     let id = visible(&owner.id);
     let status = match owner.state {

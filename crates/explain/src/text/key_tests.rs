@@ -79,3 +79,10 @@ fn stuck_keys_are_counted() {
     assert!(summary(&[stuck.clone(), held.clone()]).starts_with("2 keys. 1 stuck key never expires"));
     assert!(summary(&[stuck.clone(), stuck, held]).starts_with("3 keys. 2 stuck keys"));
 }
+
+#[test]
+fn a_blocked_add_shows_that_a_failed_job_id_is_stuck() {
+    let id = Key { kind: KeyKind::JobId, ..key(JobState::Failed, None) };
+    assert!(holder(&id).starts_with("May be stuck: "));
+    assert_eq!(blocking_holder(&id, 0), "Stuck: job 7 has failed. Its ID stays in use until the job is removed.");
+}

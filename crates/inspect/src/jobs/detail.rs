@@ -148,7 +148,7 @@ fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
     });
     let adds = related.take(JOB_ADDS_MAX).map(|(seq, record)| {
         let label = words::chip_label(words::chip(record.decision.code));
-        let sentence = onceover_explain::text::decision::logged_sentence(record);
+        let sentence = onceover_explain::text::decision::logged_explanation(record).reason();
         let (label, text) = match record.add.fault() {
             Some(fault) => {
                 (format!("{label} ({})", notes::INJECTED_FAULT), format!("{sentence} {}", notes::fault(fault)))
