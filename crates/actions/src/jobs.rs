@@ -118,9 +118,15 @@ pub async fn apply(
 
 /// Summarizes a report, for example "Retried 3 jobs. 1 was skipped."
 pub fn summary(report: &Report<Job>, change: JobChange) -> String {
+    summary_with_missing(report, change, 0)
+}
+
+/// Works like [`summary`], and counts this many selected jobs that do not exist as skipped.
+pub(crate) fn summary_with_missing(report: &Report<Job>, change: JobChange, missing: usize) -> String {
+    let skipped = report.skipped.len() + missing;
     let mut text = change_message(change, report.applied.len() as u64);
-    if !report.skipped.is_empty() {
-        text += &format!(" {} skipped.", count_with_verb(report.skipped.len() as u64));
+    if skipped > 0 {
+        text += &format!(" {} skipped.", count_with_verb(skipped as u64));
     }
     text += &report.unknown_note("job");
     if let Some(error) = &report.error {

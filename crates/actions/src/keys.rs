@@ -1,12 +1,12 @@
 //! Releases and restores deduplication keys.
 
-use crate::{ActionError, Report, SkipReason, queue_name, redis_name};
+use crate::{ActionError, Report, queue_name, redis_name};
 use onceover_backend::{
     Backend, Capabilities, Capability, Error, Guarded, JobAction, JobChange, JobState, Key, KeyKind, Plan, ReleaseKeys,
     RestoreKeys, Verdict,
 };
 use onceover_connect::ServerUrl;
-use onceover_explain::text::words::{code, visible};
+use onceover_explain::text::words::visible;
 use onceover_explain::text::{key, shell};
 
 /// What a release does with an add that is deferred until the key's owner finishes.
@@ -141,27 +141,4 @@ pub async fn restore(backend: &Guarded, keys: &[Key]) -> Report<Key> {
         report.record(keys, backend.restore(backend.plan(RestoreKeys(keys.to_vec()))).await);
     }
     report
-}
-
-/// Explains why a stale key was not released. `current` is the key as it is now.
-pub fn stale_release_message(name: &str, current: Option<&Key>) -> String {
-    match current.map(|key| key.owner.as_ref()) {
-        None => format!("Key {} is already free. Nothing was changed.", code(name)),
-        Some(None) => format!("Key {} is no longer held. Nothing was changed.", code(name)),
-        Some(Some(owner)) => format!(
-            "The key changed after it was loaded and now belongs to job {} ({}). It was not released.",
-            code(&owner.id),
-            owner.state.as_str()
-        ),
-    }
-}
-
-/// Explains why a key was not restored.
-pub fn restore_skip_message(key: &Key, reason: &SkipReason) -> String {
-    match reason {
-        SkipReason::Stale => {
-            format!("Cannot restore key {}: the key or its owner has changed since the release.", code(&key.key))
-        }
-        SkipReason::Refused(reason) => reason.clone(),
-    }
 }

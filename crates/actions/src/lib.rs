@@ -10,6 +10,7 @@ pub mod queue_name;
 pub mod queues;
 mod redis_name;
 mod report;
+pub mod ui;
 pub mod why;
 
 pub use report::{ActionError, Report, SkipReason};

@@ -1,6 +1,6 @@
-//! The changes that need [`Capability::Administer`]. Only the local server's BullMQ and Bull queues have it.
+//! The changes that need [`Capability::Administer`]. Only the local server's queues have it.
 
-use crate::{Backend, Capability, Cleaned, Guarded, JobState, Key, Outcome, Plan, QueueName, Result};
+use crate::{Backend, Capability, Cleaned, Cleanup, Guarded, JobState, Key, Outcome, Plan, QueueName, Result};
 
 /// Why a connection lacks [`Capability::Administer`].
 pub const LOCAL_ONLY: &str = "This action is available only on the local broker.";
@@ -9,7 +9,10 @@ pub const LOCAL_ONLY: &str = "This action is available only on the local broker.
 #[derive(Debug)]
 pub struct SetKeyTtl {
     pub key: Key,
+    /// The remaining time, counted from [`Key::read_at`].
     pub ttl_ms: Option<u64>,
+    /// The whole TTL, for a server that displays it. An undo restores both.
+    pub full_ttl_ms: Option<i64>,
 }
 
 #[derive(Debug)]
@@ -22,6 +25,8 @@ pub struct DeleteSchedule {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum Purge {
+    /// Removes the old jobs that no other work needs, however many there are. Only the local broker lists them this way.
+    Clean(Cleanup),
     /// Removes the waiting and delayed jobs, except those that a flow, a schedule or a deferred add needs.
     Drain,
     /// Removes the jobs that no other queue needs and the schedules, and then the queue if it is empty.
@@ -39,6 +44,8 @@ pub struct ListedJob {
     pub version: String,
     pub holds_key: bool,
     pub has_deferred_add: bool,
+    /// Whether the job adds its next run itself, without a schedule.
+    pub repeats: bool,
     /// Whether the purge has to keep the job for other work.
     pub is_needed: bool,
 }
@@ -64,8 +71,8 @@ pub struct Purged {
 
 impl Guarded {
     pub async fn set_key_ttl(&self, plan: Plan<SetKeyTtl>) -> Result<Outcome> {
-        let SetKeyTtl { key, ttl_ms } = self.open(plan, Capability::Administer).await?;
-        self.write_one(Capability::Administer, self.backend.set_key_ttl(&key, ttl_ms)).await
+        let change = self.open(plan, Capability::Administer).await?;
+        self.write_one(Capability::Administer, self.backend.set_key_ttl(&change)).await
     }
 
     /// Returns [`Outcome::Stale`] if the schedule does not exist.
@@ -87,7 +94,7 @@ impl Guarded {
         let PurgeQueue { queue, purge, jobs, schedules, kept } = self.open(plan, capability).await?;
         let outcomes = self.write(capability, &jobs, |batch| backend.purge_jobs(&queue, purge, batch)).await?;
         let (mut jobs, mut deleted) = (Cleaned { kept, ..Cleaned::of_outcomes(&outcomes) }, 0);
-        if purge == Purge::Drain || jobs.error.is_some() {
+        if matches!(purge, Purge::Clean(_) | Purge::Drain) || jobs.error.is_some() {
             return Ok(Purged { jobs, schedules: 0, is_queue_deleted: false });
         }
         let rest = async {

@@ -9,7 +9,6 @@ use crate::{
     ReplaySource, RestoreKeys, Result, SetPaused, Target,
 };
 use std::time::Duration;
-use tokio::time::timeout;
 
 /// Job changes start with a small batch, which doubles while a batch takes less than [`QUICK_BATCH`]. An interrupt takes effect
 /// between batches, so it is prompt on a slow connection too.
@@ -89,11 +88,12 @@ impl Guarded {
             while !level.is_empty() {
                 let (started, batch) = (Instant::now(), &level[..size.min(level.len())]);
                 level = &level[batch.len()..];
-                let jobs = self.unchanged(action, &twins, batch, &mut on_outcome).await?;
-                let outcomes =
-                    self.write(Capability::ChangeJobs, &jobs, |batch| self.backend.change_jobs(batch, change)).await?;
+                let targets = self.unchanged(action, &twins, batch, &mut on_outcome).await?;
+                let outcomes = self
+                    .write(Capability::ChangeJobs, &targets, |batch| self.backend.change_targets(batch, change))
+                    .await?;
                 let has_failed = outcomes.iter().any(|outcome| outcome.error().is_some());
-                jobs.into_iter().zip(outcomes).for_each(|(job, outcome)| on_outcome(job, outcome));
+                targets.into_iter().zip(outcomes).for_each(|(target, outcome)| on_outcome(target.job, outcome));
                 if has_failed {
                     return Ok(());
                 }
@@ -111,9 +111,10 @@ impl Guarded {
         let result = async {
             let CleanJobs { queue, cleanup, targets, .. } = self.open(plan, capability).await?;
             for (index, targets_of_batch) in targets.chunks(BATCH_SIZE).enumerate() {
-                let jobs = self
+                let unchanged = self
                     .unchanged(JobAction::Clean, &Twins::default(), targets_of_batch, |_, _| total.skipped += 1)
                     .await?;
+                let jobs: Vec<Job> = unchanged.into_iter().map(|target| target.job).collect();
                 let is_last = (index + 1) * BATCH_SIZE >= targets.len();
                 let batch = CleanBatch {
                     queue: &queue,
@@ -155,7 +156,7 @@ impl Guarded {
         twins: &Twins,
         targets: &[Target<Job>],
         mut on_skipped: impl FnMut(Job, Outcome),
-    ) -> Result<Vec<Job>> {
+    ) -> Result<Vec<Target<Job>>> {
         let jobs: Vec<Job> = targets.iter().map(|target| target.job.clone()).collect();
         let (links, capabilities) =
             (self.counted_error(self.links_with(twins, action, &jobs).await)?, self.capabilities());
@@ -172,7 +173,7 @@ impl Guarded {
                     self.counter.iter().for_each(|counter| counter.record(&outcome));
                     on_skipped(job, outcome);
                 }
-                None => unchanged.push(job),
+                None => unchanged.push(Target { job, consequences: target.consequences.clone(), level: target.level }),
             }
         }
         Ok(unchanged)
@@ -192,8 +193,8 @@ impl Guarded {
         change: impl Future<Output = Result<T>>,
     ) -> Result<T> {
         self.check_write(capability)?;
-        let timed_out = |_| Err(Error::new(ErrorKind::Unconfirmed, self.timed_out().message));
-        let change = async { timeout(self.time_limit, change).await.unwrap_or_else(timed_out) };
+        let timed_out = || Err(Error::new(ErrorKind::Unconfirmed, self.timed_out().message));
+        let change = async { self.in_time(change).await.unwrap_or_else(timed_out) };
         match &self.counter {
             Some(counter) => counter.count(change).await,
             None => change.await,

@@ -31,7 +31,7 @@ pub enum WriteAccess {
 /// - It is read-only until [`Guarded::set_write_access`] is called, and every change needs a [`Plan`](crate::Plan).
 /// - It belongs to one server. Once its address leads to another one, every call fails with [`ErrorKind::ServerChanged`].
 /// - A call that needs a missing [`Capability`] fails without reaching the backend.
-/// - Every call ends within [`CALL_TIMEOUT`]. A change that times out is reported as [`Outcome::Unknown`](crate::Outcome::Unknown).
+/// - Every remote call ends within [`CALL_TIMEOUT`]. A change that times out is reported as [`Outcome::Unknown`](crate::Outcome::Unknown).
 /// - Changes reach the backend in batches of at most [`BATCH_SIZE`](crate::budget::BATCH_SIZE), each with its own timeout.
 /// - List rows hold no oversized values. [`Backend::load_job`] fetches those of a job.
 pub struct Guarded {
@@ -41,6 +41,7 @@ pub struct Guarded {
     identity: Arc<IdentityCheck>,
     access: Mutex<WriteAccess>,
     pub(crate) time_limit: Duration,
+    is_in_process: bool,
     pub(crate) counter: Option<Arc<ChangeCounter>>,
 }
 
@@ -54,14 +55,25 @@ impl Guarded {
             backend,
             access: Mutex::new(WriteAccess::Denied),
             time_limit: CALL_TIMEOUT,
+            is_in_process: false,
             counter: None,
         }
+    }
+
+    /// Wraps a backend in this process, with write access. It cannot lose a response, so its calls have no timeout.
+    pub fn in_process(backend: Arc<dyn Writer>) -> Guarded {
+        Guarded { access: Mutex::new(WriteAccess::Always), is_in_process: true, ..Guarded::new(backend) }
     }
 
     /// Returns another handle to the same backend, which is read-only until it gets write access of its own.
     #[must_use]
     pub fn share(&self) -> Guarded {
-        Guarded { number: self.number, identity: Arc::clone(&self.identity), ..Guarded::new(Arc::clone(&self.backend)) }
+        Guarded {
+            number: self.number,
+            identity: Arc::clone(&self.identity),
+            is_in_process: self.is_in_process,
+            ..Guarded::new(Arc::clone(&self.backend))
+        }
     }
 
     /// Returns whether the address now leads to another server. To use that one, open a new backend.
@@ -108,8 +120,13 @@ impl Guarded {
         Error::new(ErrorKind::Unreachable, message)
     }
 
+    /// Returns `None` if the call times out.
+    pub(crate) async fn in_time<T>(&self, call: impl Future<Output = T>) -> Option<T> {
+        if self.is_in_process { Some(call.await) } else { timeout(self.time_limit, call).await.ok() }
+    }
+
     pub(crate) async fn read<T>(&self, request: impl Future<Output = Result<T>>) -> Result<T> {
-        let response = timeout(self.time_limit, request).await.unwrap_or_else(|_| Err(self.timed_out()));
+        let response = self.in_time(request).await.unwrap_or_else(|| Err(self.timed_out()));
         self.identity.require_same().and(response)
     }
 

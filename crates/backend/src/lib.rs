@@ -74,7 +74,7 @@ pub use key::{
 pub use key_health::{Doubt, KeyHealth, StuckReason};
 pub use list_cursor::ListCursor;
 pub use loss::{AddKey, AddSource, Loss};
-pub use pages::{Omission, Page, Pages};
+pub use pages::{Failing, Omission, Page, Pages};
 pub use plan::{
     AddJob, Change, ChangeJobs, CleanJobs, EditJob, JobCopy, Plan, ReleaseKeys, ReplayJob, ReplaySource, RestoreKeys,
     SetPaused,
@@ -93,8 +93,6 @@ pub use tokio::time::Instant;
 pub use tokio::time::sleep;
 pub use twins::TwinSearch;
 pub use writer::Writer;
-
-use crate::pages::Failing;
 
 /// A connection to a queue server, for reading. [`Writer`] has the changes.
 ///

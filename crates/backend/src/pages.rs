@@ -73,7 +73,7 @@ pub enum Omission {
 }
 
 /// A list that cannot be read at all.
-pub(crate) struct Failing(pub Error);
+pub struct Failing(pub Error);
 
 #[async_trait]
 impl<T> Pages<T> for Failing {

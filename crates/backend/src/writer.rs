@@ -2,7 +2,7 @@
 
 use crate::{
     Add, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, JobCopy, Key, ListedJob,
-    NewJob, Outcome, Purge, QueueName, Result, async_trait,
+    NewJob, Outcome, Purge, QueueName, Result, SetKeyTtl, Target, async_trait,
 };
 use std::sync::Arc;
 
@@ -29,6 +29,12 @@ pub trait Writer: Backend {
     /// Applies the same change to each job. The caller has checked [`JobAction::refusal`](crate::JobAction::refusal).
     async fn change_jobs(&self, _jobs: &[Job], _change: JobChange) -> Result<Vec<Outcome>> {
         Err(self.capabilities().unsupported(Capability::ChangeJobs))
+    }
+
+    /// Works like [`Writer::change_jobs`]. A backend overrides it if it can check a target's consequences while it changes the job.
+    async fn change_targets(&self, targets: &[Target<Job>], change: JobChange) -> Result<Vec<Outcome>> {
+        let jobs: Vec<Job> = targets.iter().map(|target| target.job.clone()).collect();
+        self.change_jobs(&jobs, change).await
     }
 
     /// Sends a job's add again, optionally with other JSON data or with `replace` set. The add is deduplicated like any other. The
@@ -69,7 +75,7 @@ pub trait Writer: Backend {
     }
 
     /// Sets the remaining time of a key, or removes its TTL.
-    async fn set_key_ttl(&self, _key: &Key, _ttl_ms: Option<u64>) -> Result<Outcome> {
+    async fn set_key_ttl(&self, _change: &SetKeyTtl) -> Result<Outcome> {
         Err(self.capabilities().unsupported(Capability::Administer))
     }
 

@@ -358,8 +358,8 @@ impl Writer for BullMq {
         control::set_paused(&self.servers, queue, is_paused).await
     }
 
-    async fn set_key_ttl(&self, key: &Key, ttl_ms: Option<u64>) -> Result<Outcome, Error> {
-        release::set_ttl(&self.servers, key, ttl_ms).await
+    async fn set_key_ttl(&self, change: &onceover_backend::SetKeyTtl) -> Result<Outcome, Error> {
+        release::set_ttl(&self.servers, &change.key, change.ttl_ms).await
     }
 
     async fn delete_schedule(&self, queue: &QueueName, id: &str) -> Result<Outcome, Error> {

@@ -9,7 +9,7 @@ use crate::schedule_state::hashed_names;
 use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
-use onceover_backend::{Error, JobState, ListedJob, Outcome, Purge, QueueName};
+use onceover_backend::{Error, ErrorKind, JobState, ListedJob, Outcome, Purge, QueueName};
 use redis::{Value, cmd};
 use std::collections::HashSet;
 
@@ -34,6 +34,9 @@ pub async fn targets(
     queue: &QueueName,
     purge: Purge,
 ) -> Result<(Vec<ListedJob>, Vec<String>), Error> {
+    if let Purge::Clean(_) = purge {
+        return Err(Error::new(ErrorKind::Forbidden, "BullMQ and Bull queues are cleaned by their oldest jobs."));
+    }
     let (mut jobs, mut seen) = (Vec::new(), HashSet::new());
     for (name, state) in DRAINED.into_iter().chain(NOT_DRAINED.into_iter().filter(|_| purge != Purge::Drain)) {
         for first in (0..).step_by(PAGE_JOBS) {
@@ -60,7 +63,15 @@ pub async fn targets(
 fn parse(row: &Value, state: JobState) -> Option<ListedJob> {
     let [id, version, key, deferred, needed] = list(row) else { return None };
     let [holds_key, has_deferred_add, is_needed] = [key, deferred, needed].map(|flag| number(flag) == Some(1));
-    Some(ListedJob { id: text(id)?, state, version: text(version)?, holds_key, has_deferred_add, is_needed })
+    Some(ListedJob {
+        id: text(id)?,
+        state,
+        version: text(version)?,
+        holds_key,
+        has_deferred_add,
+        repeats: false,
+        is_needed,
+    })
 }
 
 pub async fn remove_jobs(

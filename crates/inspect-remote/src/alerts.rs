@@ -237,7 +237,7 @@ fn limitation(cache: &Cache, cause: AlertCause) -> Option<&'static str> {
         {
             Some("Not detected for queues whose workers this server does not report.")
         }
-        AlertCause::PostponedJobs => Some("Detected only on the local broker."),
+        AlertCause::PostponedJobs => Some("Detected only in the local broker's bunqueue queues."),
         AlertCause::StuckKeys | AlertCause::NoWorker | AlertCause::LongWait => None,
     }
 }
@@ -263,7 +263,7 @@ fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
         cache.missing_queues_note().map(|note| entry("Unlisted queues", note)),
         Some(entry(
             "Disconnected workers, repeated stalls and shared keys",
-            "Detected only on the local broker.".to_owned(),
+            "Detected only in the local broker's bunqueue queues.".to_owned(),
         )),
     ];
     causes.chain(others).flatten().collect()

@@ -1,10 +1,10 @@
 //! Sends the composer's add to a remote server, and predicts its decision from the key and the job ID as they are now.
 
-use crate::changes::failed_change;
 use crate::connection::Connection;
-use crate::control::refresh;
 use crate::new_job::convert;
+use crate::row_source::refresh_queue;
 use onceover_actions::adds;
+use onceover_actions::ui::failed_change;
 use onceover_activity::Ending;
 use onceover_backend::{
     AddKey, AddTarget, Backend, Capability, Dedup, Error, ErrorKind, JobState, Key, Loss, NewJob, System,
@@ -35,7 +35,7 @@ pub async fn send(connection: &Connection, add: &NewAdd, replaces: Option<&str>)
         Err(error) => return failed_change(error),
     };
     connection.cache().names.register(&target.queue);
-    refresh(connection, &target.queue).await;
+    refresh_queue(connection, &target.queue).await;
     let job_id = Some(connection.ids.job(&target.queue, &report.result.job));
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
     Ok(ActionResult { job_id, ending, ..done(report.message) })

@@ -6,11 +6,10 @@ use crate::jobs::{self, Search};
 use crate::key_summary::{scan_status, stuck};
 use crate::new_job::ADD_OPTIONS;
 use crate::poller::{Poller, is_disconnected};
-use crate::{adds, changes, compose, control, flow, history, job, keys, queues, release, replay, why};
+use crate::{adds, compose, flow, history, job, keys, queues, replay, why};
+use onceover_actions::ui;
 use onceover_activity::{Ending, Outcome};
-use onceover_backend::{
-    Backend, Capability, CleanJobs, ErrorKind, Guarded, Instant, Key, KeyKind, Plan, PurgeQueue, Verdict, WriteAccess,
-};
+use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Instant, Key, KeyKind, Verdict, WriteAccess};
 use onceover_broker::BrokerHandle;
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::{ConnectionRequest, QueueAction, QueueQuery, Request};
@@ -21,7 +20,6 @@ use onceover_explain::api::view::{
 };
 use onceover_explain::compose::check::parse_command;
 use onceover_explain::query::limits::REMOTE_BATCH_SIZE;
-use onceover_explain::query::plan_store::PlanStore;
 use onceover_explain::rows::names::Ids;
 use onceover_explain::text::words::duration;
 use parking_lot::{Mutex, MutexGuard};
@@ -48,10 +46,8 @@ pub struct Connection {
     pub epoch: u32,
     /// When this connection replaced one whose server had changed.
     replaced_at: Option<Instant>,
-    pub job_plans: PlanStore<changes::JobsPlan>,
+    pub plans: ui::Plans,
     pub replays: replay::Replays,
-    pub purge_plans: PlanStore<Plan<PurgeQueue>>,
-    pub clean_plans: PlanStore<Plan<CleanJobs>>,
     /// When the live capture that this window started ends.
     own_capture: Mutex<Option<Instant>>,
     pub loaded_payloads: Mutex<LoadedPayloads>,
@@ -74,10 +70,8 @@ impl Connection {
             broker: None,
             epoch: 0,
             replaced_at: None,
-            job_plans: PlanStore::default(),
+            plans: ui::Plans::default(),
             replays: replay::Replays::default(),
-            purge_plans: PlanStore::default(),
-            clean_plans: PlanStore::default(),
             own_capture: Mutex::default(),
             loaded_payloads: Mutex::default(),
             cache: Arc::default(),
@@ -175,7 +169,7 @@ impl Connection {
             QueueQuery::ReleasePreview { queue, key } => {
                 Reply::ReleasePreview(keys::open(self, &queue, &key, false).await?.release)
             }
-            QueueQuery::KeysPreview { keys } => Reply::KeysPreview(release::preview(self, keys).await?),
+            QueueQuery::KeysPreview { keys } => Reply::KeysPreview(ui::key_preview::preview(self, keys).await?),
             QueueQuery::Adds(query) => {
                 self.recheck_late_for(&query).await;
                 Reply::Adds(adds::page(self, &query)?)
@@ -188,17 +182,17 @@ impl Connection {
                 Reply::JobsPreview(replay::preview(self, jobs, add, data_text).await?)
             }
             QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
-                Reply::JobsPreview(self.preview_purge(action, jobs).await?)
+                Reply::JobsPreview(ui::purge::preview(self, action, jobs).await?)
             }
             QueueQuery::JobsPreview { action, jobs, .. } => {
-                Reply::JobsPreview(changes::preview(self, action, jobs).await?)
+                Reply::JobsPreview(ui::jobs::preview(self, action, jobs).await?)
             }
             QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
             QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),
             QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
             QueueQuery::ReadAdd { text, origin } => Reply::AddRead(parse_command(&text, origin).into()),
             QueueQuery::DryRun(add) => Reply::DryRun(Box::new(compose::dry_run(self, &add).await?)),
-            QueueQuery::CleanPreview(request) => Reply::CleanPreview(control::clean_preview(self, request).await?),
+            QueueQuery::CleanPreview(request) => Reply::CleanPreview(ui::queues::clean_preview(self, request).await?),
             QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts())),
             QueueQuery::Queues => Reply::Queues(queues::view(self)),
             QueueQuery::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
@@ -207,22 +201,22 @@ impl Connection {
 
     async fn change_queues(&self, action: QueueAction, plan: Option<&str>) -> Result<ActionResult, ApiError> {
         Ok(match action {
-            QueueAction::ReleaseKey(key) => release::release_one(self, key).await?,
+            QueueAction::ReleaseKey(key) => ui::keys::release_one(self, key).await?,
             QueueAction::ReleaseKeys { keys, leave_out_active } => {
-                release::release_many(self, keys, leave_out_active).await?
+                ui::keys::release_many(self, keys, leave_out_active).await?
             }
-            QueueAction::RestoreKeys { keys } => release::restore(self, keys).await?,
-            QueueAction::RetryJob { id } => changes::apply_one(self, plan, Action::Retry, id).await?,
-            QueueAction::PromoteJob { id } => changes::apply_one(self, plan, Action::Promote, id).await?,
-            QueueAction::RemoveJob { id } => changes::apply_one(self, plan, Action::Remove, id).await?,
+            QueueAction::RestoreKeys { keys } => ui::keys::restore(self, keys).await?,
+            QueueAction::RetryJob { id } => ui::jobs::apply_one(self, plan, Action::Retry, id).await?,
+            QueueAction::PromoteJob { id } => ui::jobs::apply_one(self, plan, Action::Promote, id).await?,
+            QueueAction::RemoveJob { id } => ui::jobs::apply_one(self, plan, Action::Remove, id).await?,
             QueueAction::SendAdd(add) => compose::send(self, &add, plan).await?,
             QueueAction::EditJobData { id, data_mark, data_text, generation: _ } => {
                 edit::edit_data(self, id, &data_mark, &data_text).await?
             }
-            QueueAction::PauseQueue { queue } => control::set_paused(self, &queue, true).await?,
-            QueueAction::ResumeQueue { queue } => control::set_paused(self, &queue, false).await?,
-            QueueAction::CleanQueue(request) => control::clean(self, plan, request).await?,
-            QueueAction::BulkJobs { action, jobs } => changes::apply(self, plan, action, jobs).await?,
+            QueueAction::PauseQueue { queue } => ui::queues::set_paused(self, &queue, true).await?,
+            QueueAction::ResumeQueue { queue } => ui::queues::set_paused(self, &queue, false).await?,
+            QueueAction::CleanQueue(request) => ui::queues::clean(self, plan, request).await?,
+            QueueAction::BulkJobs { action, jobs } => ui::jobs::apply(self, plan, action, jobs).await?,
             QueueAction::MuteAlert { cause, muted } => self.mute_cause(cause, muted),
             QueueAction::MuteQueue { queue, muted, for_ms } => self.mute_queue(queue, muted, for_ms)?,
         })

@@ -123,7 +123,7 @@ async fn a_bulk_release_of_stuck_keys_skips_changed_ones_and_has_no_undo() {
     .await;
     assert_eq!(result.message, "Released 2 keys. 1 had changed and was skipped.");
     assert_eq!((result.undo, result.left_alone.len()), (None, 1));
-    assert!(result.left_alone[0].reason.contains("now belongs to job `9`"), "{}", result.left_alone[0].reason);
+    assert!(result.left_alone[0].reason.contains("now held by job `9`"), "{}", result.left_alone[0].reason);
     assert_eq!((keys(&connection, KeysChip::All).await.total, view(&connection).stuck), (1, None));
 }
 

@@ -1,10 +1,10 @@
 //! Handles the UI's request to edit a remote job's payload.
 
-use crate::changes::failed_change;
 use crate::connection::Connection;
 use crate::job::load;
 use onceover_actions::adds::compact_payload;
 use onceover_actions::jobs::refusals;
+use onceover_actions::ui::failed_change;
 use onceover_backend::{self as backend, Capability, EditJob, Job, JobAction, JobField};
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{ActionResult, ApiErrorCode, RefusalCode};

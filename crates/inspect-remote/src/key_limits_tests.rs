@@ -1,8 +1,8 @@
 //! The cache with lowered limits.
 
 use super::*;
+use crate::keys;
 use crate::testing::{Fake, NOW, add, key};
-use crate::{keys, release};
 use onceover_backend::{Add, JobState};
 use onceover_explain::api::request::{ConnectionRequest, KeySelection, KeysChip, KeysQuery, QueueQuery, Request};
 use onceover_explain::api::view::{ConnectionList, ConnectionView, Reply};
@@ -37,7 +37,8 @@ async fn keys_beyond_the_limit_are_counted_and_reported() {
     assert_eq!((view.incomplete[0].list, &view.incomplete[0].text), (ConnectionList::Keys, &view.pass.text));
     assert!(view.pass.text.contains("6 more stuck keys") && view.pass.text.contains("4 more held keys"));
     let all = KeySelection::Matching { filter: String::new(), chip: KeysChip::Attention };
-    let preview = release::preview(&connection, all).await.expect("the preview needs no request");
+    let preview =
+        onceover_actions::ui::key_preview::preview(&connection, all).await.expect("the preview needs no request");
     assert!(preview.note.is_some_and(|note| note.contains("6 more stuck keys")));
 }
 

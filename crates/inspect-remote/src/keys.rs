@@ -180,7 +180,7 @@ fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
         key: row.key.clone(),
         owner_id: row.owner_id.clone(),
         owner_state: row.owner_state,
-        seen_ttl: crate::release::seen_ttl(key),
+        seen_ttl: onceover_actions::ui::key_preview::seen_ttl(key),
         generation: row.generation,
         text,
         risky: row.owner_state == JobState::Active,

@@ -1,9 +1,9 @@
 //! Previews and replays an add on a connection.
 
-use crate::changes::failed_change;
 use crate::compose::{Prediction, blocking_key, predict};
 use crate::connection::Connection;
 use crate::job::read;
+use onceover_actions::ui::failed_change;
 use onceover_actions::{adds, jobs};
 use onceover_activity::Ending;
 use onceover_backend::{

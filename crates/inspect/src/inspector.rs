@@ -5,16 +5,17 @@
 use crate::activity::{self, Viewer};
 use crate::admin::overview::{self, StartupFailure};
 use crate::admin::settings::{self, Settings};
-use crate::admin::{self, clean, clients, queue_actions, queue_limits, queue_plan, queues, rules, schedules, webhooks};
+use crate::admin::{self, clients, queue_actions, queue_limits, queues, rules, schedules, webhooks};
 use crate::alerts::local::{Alerts, Notifier};
 use crate::compose::{self, runs};
+use crate::core_backend::{CoreRows, single_job};
 use crate::history::hotspots;
-use crate::jobs::plan::LocalPlans;
 use crate::keys::health::HealthCache;
-use crate::keys::{self, alert_groups, bulk, release};
+use crate::keys::{self, alert_groups, release};
 use crate::query::core_access::read_core;
 use crate::server::LocalServer;
 use crate::{adds, jobs, whatif};
+use onceover_actions::ui;
 use onceover_activity::{ActivityLog, Recording, Server};
 use onceover_backend::{Error, Instant, QueueName};
 use onceover_broker::{BrokerHandle, DataLocation};
@@ -31,6 +32,7 @@ use onceover_playground as playground;
 use onceover_playground::Playgrounds;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 
 /// Handles the UI's requests. Cheap to clone.
 #[derive(Clone)]
@@ -39,7 +41,7 @@ pub struct Inspector {
     health: HealthCache,
     alerts: Alerts,
     playgrounds: Playgrounds,
-    plans: LocalPlans,
+    rows: Arc<OnceLock<CoreRows>>,
     settings: Settings,
     connections: Connections,
     activity: ActivityLog,
@@ -78,7 +80,7 @@ impl Inspector {
             health: HealthCache::default(),
             alerts,
             playgrounds: Playgrounds::default(),
-            plans: LocalPlans::default(),
+            rows: Arc::default(),
             settings: Settings::default(),
             connections: Connections::default(),
             activity: ActivityLog::default(),
@@ -313,24 +315,27 @@ impl Inspector {
             QueueQuery::ReleasePreview { queue, key } => {
                 Reply::ReleasePreview(release::view(broker?, queue, key).await?)
             }
-            QueueQuery::KeysPreview { keys } => Reply::KeysPreview(bulk::preview(broker?, keys, &self.health).await?),
+            QueueQuery::KeysPreview { keys } => Reply::KeysPreview(ui::key_preview::preview(self.rows()?, keys).await?),
             QueueQuery::Jobs(query) => Reply::Jobs(jobs::row::page(broker?, &query).await?),
             QueueQuery::Job { id } => Reply::Job(Box::new(jobs::detail::get(broker?, id).await?)),
             QueueQuery::JobData { id, part, plain } => Reply::Text(jobs::detail::text(broker?, id, part, plain).await?),
-            QueueQuery::JobsPreview {
-                action: action @ (Action::Drain | Action::Obliterate),
-                jobs: JobSelection::Matching { queue: Some(queue), .. },
-                ..
-            } => Reply::JobsPreview(queue_plan::preview(broker?, &self.plans, action, queue).await?),
+            QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
+                Reply::JobsPreview(ui::purge::preview(self.rows()?, action, jobs).await?)
+            }
+            QueueQuery::JobsPreview { action: Action::Fail, jobs: JobSelection::Ids { mut ids }, .. }
+                if ids.len() == 1 =>
+            {
+                Reply::JobsPreview(single_job::preview_failure(self.rows()?, ids.remove(0)).await?)
+            }
             QueueQuery::JobsPreview { action, jobs, .. } => {
-                Reply::JobsPreview(jobs::bulk::preview(broker?, &self.plans, action, jobs).await?)
+                Reply::JobsPreview(ui::jobs::preview(self.rows()?, action, jobs).await?)
             }
             QueueQuery::ReadAdd { text, origin } => {
                 Reply::AddRead(onceover_explain::compose::check::parse_command(&text, origin).into())
             }
             QueueQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker?, &new).await?)),
             QueueQuery::CleanPreview(request) => {
-                Reply::CleanPreview(clean::preview(broker?, &self.plans, request).await?)
+                Reply::CleanPreview(ui::queues::clean_preview(self.rows()?, request).await?)
             }
             QueueQuery::Queues => Reply::Queues(read_core(broker?, queues::view).await?),
             QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
@@ -366,22 +371,24 @@ impl Inspector {
     }
 
     pub(crate) async fn change_core(&self, action: QueueAction, plan: Option<&str>) -> Outcome {
-        let (broker, plans) = (self.writable_broker()?, &self.plans);
+        let (broker, rows) = (self.writable_broker()?, self.rows()?);
         match action {
-            QueueAction::ReleaseKey(key) => keys::actions::release(broker, key).await,
-            QueueAction::ReleaseKeys { keys, leave_out_active } => bulk::release(broker, keys, leave_out_active).await,
-            QueueAction::RestoreKeys { keys } => bulk::restore(broker, keys).await,
-            QueueAction::RetryJob { id } => jobs::actions::change(broker, plans, plan, Action::Retry, id).await,
-            QueueAction::RemoveJob { id } => jobs::actions::change(broker, plans, plan, Action::Remove, id).await,
-            QueueAction::PromoteJob { id } => jobs::actions::change(broker, plans, plan, Action::Promote, id).await,
+            QueueAction::ReleaseKey(key) => ui::keys::release_one(rows, key).await,
+            QueueAction::ReleaseKeys { keys, leave_out_active } => {
+                ui::keys::release_many(rows, keys, leave_out_active).await
+            }
+            QueueAction::RestoreKeys { keys } => ui::keys::restore(rows, keys).await,
+            QueueAction::RetryJob { id } => ui::jobs::apply_one(rows, plan, Action::Retry, id).await,
+            QueueAction::RemoveJob { id } => ui::jobs::apply_one(rows, plan, Action::Remove, id).await,
+            QueueAction::PromoteJob { id } => ui::jobs::apply_one(rows, plan, Action::Promote, id).await,
             QueueAction::EditJobData { id, generation, data_mark, data_text } => {
                 jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
             }
-            QueueAction::PauseQueue { queue } => queue_actions::set_paused(broker, queue, true).await,
-            QueueAction::ResumeQueue { queue } => queue_actions::set_paused(broker, queue, false).await,
+            QueueAction::PauseQueue { queue } => ui::queues::set_paused(rows, &queue, true).await,
+            QueueAction::ResumeQueue { queue } => ui::queues::set_paused(rows, &queue, false).await,
             QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new, plan).await,
-            QueueAction::CleanQueue(request) => clean::clean(broker, plans, plan, request).await,
-            QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, plans, plan, action, jobs).await,
+            QueueAction::CleanQueue(request) => ui::queues::clean(rows, plan, request).await,
+            QueueAction::BulkJobs { action, jobs } => ui::jobs::apply(rows, plan, action, jobs).await,
             QueueAction::MuteAlert { cause, muted } => {
                 self.alerts.mute_cause(self.local_server()?, &self.health, cause, muted).await
             }
@@ -405,15 +412,15 @@ impl Inspector {
             BrokerAction::ChangeSetting { change } => {
                 settings::change(self.local_server()?, &self.settings, change).await
             }
-            BrokerAction::SetKeyWindow(window) => keys::actions::set_ttl(broker, window).await,
+            BrokerAction::SetKeyWindow(window) => ui::keys::set_ttl(self.rows()?, window).await,
             BrokerAction::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
-            BrokerAction::FailJob { id } => jobs::actions::change(broker, &self.plans, plan, Action::Fail, id).await,
+            BrokerAction::FailJob { id } => single_job::fail(broker, plan, id).await,
             BrokerAction::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
             BrokerAction::DrainQueue(QueueRef { queue }) => {
-                queue_plan::apply(broker, &self.plans, plan, Action::Drain, queue).await
+                ui::purge::apply(self.rows()?, Action::Drain, &queue, plan).await
             }
             BrokerAction::ObliterateQueue(QueueRef { queue }) => {
-                queue_plan::apply(broker, &self.plans, plan, Action::Obliterate, queue).await
+                ui::purge::apply(self.rows()?, Action::Obliterate, &queue, plan).await
             }
             BrokerAction::ConfigureQueue(request) => queue_actions::configure(broker, request).await,
             BrokerAction::ActOnSchedule(request) => schedules::act(broker, request).await,
@@ -431,6 +438,11 @@ impl Inspector {
                 admin::ephemeral::skip_ahead(broker, self.local_server()?.redis(), ms).await
             }
         }
+    }
+
+    fn rows(&self) -> Result<&CoreRows, ApiError> {
+        let broker = self.broker()?;
+        Ok(self.rows.get_or_init(|| CoreRows::new(broker, &self.health)))
     }
 
     fn broker(&self) -> Result<&BrokerHandle, ApiError> {

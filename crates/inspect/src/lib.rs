@@ -8,6 +8,7 @@ mod adds;
 mod admin;
 mod alerts;
 pub mod compose;
+mod core_backend;
 mod history;
 mod inspector;
 mod jobs;

@@ -3,6 +3,7 @@
 use crate::Inspector;
 use crate::local_queries::{system_of, unexpected_reply};
 use crate::query::core_access::read_core;
+use onceover_actions::ui;
 use onceover_backend::QueueSystem::{self, BullMq, Bunqueue};
 use onceover_explain::api::request::{
     BrokerAction, BrokerQuery, JobSelection, QueueQuery, ReplayJob, ScheduleAct, ScheduleVerb,
@@ -29,9 +30,11 @@ impl Inspector {
         let connection = || server.database(database);
         let result = match action {
             BrokerAction::ReplayAdd { seq } => self.replay_logged(system, *seq).await,
-            BrokerAction::SetKeyWindow(request) => connection().await?.set_key_ttl(request.clone()).await,
-            BrokerAction::DrainQueue(_) => connection().await?.purge(Action::Drain, &queue, plan).await,
-            BrokerAction::ObliterateQueue(_) => connection().await?.purge(Action::Obliterate, &queue, plan).await,
+            BrokerAction::SetKeyWindow(request) => ui::keys::set_ttl(&*connection().await?, request.clone()).await,
+            BrokerAction::DrainQueue(_) => ui::purge::apply(&*connection().await?, Action::Drain, &queue, plan).await,
+            BrokerAction::ObliterateQueue(_) => {
+                ui::purge::apply(&*connection().await?, Action::Obliterate, &queue, plan).await
+            }
             BrokerAction::ActOnSchedule(ScheduleAct { name, act: ScheduleVerb::Delete, .. }) => {
                 connection().await?.delete_schedule(&queue, name).await
             }

@@ -67,7 +67,7 @@ impl Engine {
                 ChunkedCommand::Clean { queue: Arc::clone(queue), state: *state, grace: Millis(0), limit: jobs.len() }
             }
             PlannedChange::Drain { queue } => ChunkedCommand::Drain { queue: Arc::clone(queue) },
-            PlannedChange::Obliterate { queue } if self.listed_len(Some(queue), None) == 0 => {
+            PlannedChange::Obliterate { queue } if jobs.is_empty() && self.listed_len(Some(queue), None) == 0 => {
                 self.obliterate_now(now, queue, effects);
                 ChunkedCommand::Obliterate { queue: Arc::clone(queue) }
             }

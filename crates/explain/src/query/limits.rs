@@ -44,8 +44,6 @@ pub const BULK_JOBS_MAX: usize = 10_000;
 /// Plans that are kept for open previews, and their total number of jobs. The newest plan is always kept.
 pub const STORED_PLANS_MAX: usize = 32;
 pub const STORED_PLAN_JOBS_MAX: usize = 200_000;
-/// Jobs or keys of a bulk action that share a commit.
-pub const BULK_BATCH_SIZE: usize = 500;
 /// Skipped jobs or keys listed in the result of a bulk action.
 pub const SKIPPED_ROWS_MAX: usize = 100;
 /// Jobs or keys shown in the preview of a bulk action.

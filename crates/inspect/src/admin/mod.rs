@@ -1,7 +1,6 @@
 //! Administration of the local broker: queues, clients, rules, schedules, webhooks and settings.
 
 mod backup;
-pub(crate) mod clean;
 pub(crate) mod clients;
 pub(crate) mod ephemeral;
 pub(crate) mod http;
@@ -9,7 +8,6 @@ pub(crate) mod listen;
 pub(crate) mod overview;
 pub(crate) mod queue_actions;
 pub(crate) mod queue_limits;
-pub(crate) mod queue_plan;
 pub(crate) mod queues;
 mod redis_port;
 pub(crate) mod rules;

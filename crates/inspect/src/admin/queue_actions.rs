@@ -1,24 +1,14 @@
 //! Actions on an entire queue, executed with the same commands that clients use.
 
-use crate::query::core_access::{apply_command, execute, read_core};
+use crate::query::core_access::{execute, read_core};
+use onceover_actions::ui::queues::queue_gone;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
 use onceover_engine::time::Millis;
 use onceover_explain::api::result::{Outcome, bad_request, done, refused};
 use onceover_explain::api::view::{ActionResult, ApiError, ConfigureQueue, RefusalCode};
-use onceover_explain::changes::queues::pause_message;
 use onceover_explain::text::words::code;
 use std::sync::Arc;
-
-pub async fn set_paused(broker: &BrokerHandle, queue: String, is_paused: bool) -> Outcome {
-    let message = pause_message(&queue, is_paused);
-    let queue: Arc<str> = Arc::from(queue);
-    if let Some(refusal) = refuse_if_missing(broker, &queue).await? {
-        return Ok(refusal);
-    }
-    let command = if is_paused { QueueCommand::Pause { queue } } else { QueueCommand::Resume { queue } };
-    apply_command(broker, Command::Queue(command), message).await
-}
 
 /// Returns a refusal if the queue does not exist. Clients may pause a future queue, but the UI acts only on existing
 /// ones.
@@ -29,8 +19,7 @@ pub(crate) async fn refuse_if_missing(
     let queue_name = Arc::clone(name);
     let exists =
         read_core(broker, move |core| core.engine.queues().iter().any(|queue| queue.name == queue_name)).await?;
-    let refusal = || refused(RefusalCode::Gone, format!("Queue {} no longer exists.", code(name)));
-    Ok((!exists).then(refusal))
+    Ok((!exists).then(|| queue_gone(name)))
 }
 
 /// Sets the queue's stall and dead letter options. `dead_max` must be at least 1.

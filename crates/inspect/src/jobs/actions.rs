@@ -1,72 +1,17 @@
-//! Actions on a single job. Each runs an engine command the same way as a client's command and describes the result.
+//! Edits a job's payload, and returns an active job to waiting. Neither has a preview.
 
 use crate::compose;
 use crate::jobs::allowed::refusal;
-use crate::jobs::bulk;
-use crate::jobs::plan::LocalPlans;
 use crate::query::core_access::{execute, read_core};
 use crate::query::data::job_data;
-use onceover_backend::Consequence;
+use onceover_actions::ui;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::worker_command::Claim;
 use onceover_engine::model::ids::{Generation, JobId};
-use onceover_explain::api::request::JobSelection;
 use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{Action, ActionResult, RefusalCode};
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::text::plan::joined;
+use onceover_explain::api::view::{Action, ActionResult, ApiError, RefusalCode};
 use onceover_explain::text::words::short_id;
-
-/// Retries, promotes, removes or fails a job.
-pub async fn change(
-    broker: &BrokerHandle,
-    plans: &LocalPlans,
-    plan: Option<&str>,
-    action: Action,
-    id: String,
-) -> Outcome {
-    let is_previewed = plan.is_some();
-    let plan = match plans.take(plan, &Subject::job(action, &id))? {
-        Some(plan) => plan,
-        None => bulk::plan(broker, action, JobSelection::Ids { ids: vec![id.clone()] }).await?.0,
-    };
-    let (job, applied) = (JobId::parse(&id), plan.apply(broker).await?);
-    if let Some(error) = applied.error {
-        return Ok(refused(RefusalCode::NotPossible, error));
-    }
-    if applied.changed == 0 {
-        return read_core(broker, move |core| explain_skipped(core, action, &job, applied.twins.get(&job))).await;
-    }
-    let label = short_id(&job);
-    let message = match action {
-        Action::Retry => format!("Job {label} is waiting again."),
-        Action::Promote => format!("Job {label} is ready to run."),
-        Action::Fail => format!("Marked job {label} as failed."),
-        _ => format!("Removed job {label}."),
-    };
-    Ok(ActionResult { job_id: Some(id), detail: joined(plan.notes).filter(|_| !is_previewed), ..done(message) })
-}
-
-fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId, twin: Option<&Consequence>) -> ActionResult {
-    let Some(job) = core.engine.job_by_id(id) else { return job_gone(id) };
-    let Some(reason) = refusal(core, action, job) else {
-        let reason =
-            twin.map_or_else(|| format!("Job {} changed after the preview.", short_id(id)), Consequence::skip_reason);
-        return refused(RefusalCode::Changed, format!("{reason} Nothing was changed."));
-    };
-    if action != Action::Retry {
-        return refused(RefusalCode::NotPossible, reason);
-    }
-    let message = format!("Cannot retry job {}. {reason}", short_id(id));
-    let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now));
-    match holder.filter(|entry| entry.owner != job.generation && !job.is_live()) {
-        Some(entry) => {
-            ActionResult { job_id: Some(entry.owner_id.to_string()), ..refused(RefusalCode::KeyTaken, message) }
-        }
-        None => refused(RefusalCode::NotPossible, message),
-    }
-}
 
 /// Replaces the payload of a job that has not started. Refuses if `generation` or the payload's `version` is out of
 /// date.
@@ -131,7 +76,7 @@ pub async fn return_to_waiting(broker: &BrokerHandle, id: String) -> Outcome {
 }
 
 /// Returns a claim with the job's current lock token, so that the command cannot affect a later delivery.
-async fn current_claim(broker: &BrokerHandle, id: &JobId) -> Result<Claim, onceover_explain::api::view::ApiError> {
+async fn current_claim(broker: &BrokerHandle, id: &JobId) -> Result<Claim, ApiError> {
     let id = id.clone();
     read_core(broker, move |core| {
         let delivery = core.engine.job_by_id(&id).and_then(|job| job.delivery.as_deref());
@@ -142,7 +87,7 @@ async fn current_claim(broker: &BrokerHandle, id: &JobId) -> Result<Claim, onceo
 }
 
 pub fn job_gone(id: &JobId) -> ActionResult {
-    refused(RefusalCode::Gone, format!("Job {} no longer exists.", short_id(id)))
+    ui::jobs::job_gone(&short_id(id))
 }
 
 async fn run_command(broker: &BrokerHandle, command: Command, id: JobId, message: String, action: Action) -> Outcome {

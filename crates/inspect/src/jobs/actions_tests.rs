@@ -179,3 +179,19 @@ fn a_queue_is_drained_cleaned_and_obliterated() {
     assert_eq!(bench.call(json!({ "type": "queues" }))["rows"], json!([]));
     assert_eq!(bench.call(json!({ "type": "drainQueue", "queue": "q" }))["code"], "gone");
 }
+
+#[test]
+fn a_failure_is_refused_if_the_job_started_after_its_preview() {
+    let bench = TestBroker::new();
+    bench.add(json!({ "jobId": "a" }));
+    let preview =
+        || bench.call(json!({ "type": "jobsPreview", "action": "fail", "jobs": { "by": "ids", "ids": ["a"] } }));
+    let fail = |preview: &Value| bench.call(json!({ "type": "failJob", "id": "a", "plan": preview["plan"] }));
+    let waiting = preview();
+    assert_eq!((&waiting["possible"], &waiting["keys"]), (&json!(1), &json!(1)));
+    bench.pull();
+    assert_eq!(fail(&waiting)["code"], "changed");
+    assert_eq!(job(&bench, "a")["row"]["state"], "active");
+    assert_eq!(fail(&preview())["ok"], true);
+    assert_eq!(preview()["possible"], 0);
+}

@@ -6,6 +6,7 @@ use crate::query::key_alerts::KeyInspector;
 use onceover_backend::{FAILED_NOT_EDITABLE, JobAction, JobChange, JobLinks, JobState};
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
+use onceover_engine::model::key::KeyEntry;
 use onceover_explain::api::view::{Action, ActionStatus};
 use onceover_explain::text::words::{backend_state, code, short_id};
 
@@ -49,8 +50,13 @@ pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String>
 }
 
 fn key_taken(core: &CoreView<'_>, job: &Job) -> Option<String> {
+    let holder = key_taken_by(core, job)?;
+    Some(format!("The job's key {} is now held by job {}.", code(&holder.key), short_id(&holder.owner_id)))
+}
+
+/// Returns the job's key if another unfinished job holds it.
+pub fn key_taken_by<'a>(core: &CoreView<'a>, job: &Job) -> Option<&'a KeyEntry> {
     let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now))?;
     let is_live = core.engine.job_by_generation(holder.owner).is_some_and(Job::is_live);
-    (is_live && holder.owner != job.generation)
-        .then(|| format!("The job's key {} is now held by job {}.", code(&holder.key), short_id(&holder.owner_id)))
+    (is_live && holder.owner != job.generation).then_some(holder)
 }

@@ -2,12 +2,9 @@
 
 pub(crate) mod actions;
 pub(crate) mod allowed;
-pub(crate) mod bulk;
 pub(crate) mod detail;
 mod family;
 pub(crate) mod flow;
 pub(crate) mod lifecycle;
-pub(crate) mod plan;
 mod record;
 pub(crate) mod row;
-mod twins;

@@ -1,8 +1,6 @@
-//! Deduplication key lists, details and actions for the local broker.
+//! Deduplication key lists and details for the local broker.
 
-pub(crate) mod actions;
 pub(crate) mod alert_groups;
-pub(crate) mod bulk;
 pub(crate) mod detail;
 pub(crate) mod health;
 pub(crate) mod history;
@@ -11,5 +9,7 @@ pub(crate) mod release;
 pub(crate) mod row;
 pub(crate) mod search;
 
+#[cfg(test)]
+mod actions_tests;
 #[cfg(test)]
 mod stuck_tests;

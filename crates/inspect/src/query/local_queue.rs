@@ -4,6 +4,7 @@ use crate::query::local_key;
 use onceover_backend::{JobState, Limits, Queue, RateLimit, RateWindow, Timing};
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
+use onceover_explain::text::words::{backend_state_view, state_name};
 use std::collections::HashMap;
 
 /// Returns each listed queue with its facts. The counts have only the states that a diagnosis needs.
@@ -13,6 +14,13 @@ pub fn all(core: &CoreView<'_>) -> impl Iterator<Item = (QueueView, Queue)> {
         let queue = describe(core, &view, ready_since.get(&view.name).map(|since| since.0));
         (view, queue)
     })
+}
+
+/// Returns a listed queue, with the number of jobs that each state's list has.
+pub fn find(core: &CoreView<'_>, name: &str) -> Option<Queue> {
+    let view = core.engine.queues().into_iter().find(|view| &*view.name == name)?;
+    let count = |state| (state, core.engine.listed_len(Some(name), state_name(backend_state_view(state))) as u64);
+    Some(Queue { counts: JobState::LISTED.map(count).into(), ..describe(core, &view, None) })
 }
 
 fn describe(core: &CoreView<'_>, view: &QueueView, waiting_since: Option<i64>) -> Queue {

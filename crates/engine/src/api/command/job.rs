@@ -108,7 +108,7 @@ pub enum PlannedChange {
     Drain {
         queue: Arc<str>,
     },
-    /// Removes even active jobs, and the queue itself if no job remains.
+    /// Removes even active jobs. A plan without jobs removes the queue itself, if that is empty.
     Obliterate {
         queue: Arc<str>,
     },

@@ -1,0 +1,170 @@
+//! Handles the UI's requests to retry, promote and remove jobs.
+
+use crate::jobs::{self, CompletedJobs};
+use crate::ui::{Applied, FoundJobs, RowSource, Snapshot, require_write_access};
+use crate::{Report, SkipReason};
+use onceover_backend::{Capability, ChangeJobs, Job, JobChange, Plan};
+use onceover_explain::api::request::{JobSelection, JobsQuery};
+use onceover_explain::api::result::{Outcome, bad_request, done, refused};
+use onceover_explain::api::view::{
+    Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped,
+};
+use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note};
+use onceover_explain::query::limits::{BULK_JOBS_MAX, SKIPPED_ROWS_MAX};
+use onceover_explain::query::plan_store::Subject;
+use onceover_explain::rows::job::add_to_counts;
+use onceover_explain::text::plan::{joined, notes};
+use onceover_explain::text::words::{backend_state_view, count};
+
+/// A previewed change to jobs. The other fields are those of [`FoundJobs`].
+pub(super) struct JobsPlan {
+    plan: Plan<ChangeJobs>,
+    gone: Vec<String>,
+    has_more: bool,
+    missing: Option<String>,
+}
+
+pub fn job_gone(label: &str) -> ActionResult {
+    refused(RefusalCode::Gone, format!("Job {label} no longer exists."))
+}
+
+pub fn job_changed(label: &str) -> ActionResult {
+    refused(RefusalCode::Changed, format!("Job {label} changed after the preview. Nothing was changed."))
+}
+
+/// Plans an action on the selected jobs, and describes it.
+pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelection) -> Result<JobsPreview, ApiError> {
+    let change = job_change(action)?;
+    // The dialog for one job shows it as it is now, which a cached list may not.
+    let is_fresh = matches!(&selection, JobSelection::Ids { ids } if ids.len() == 1);
+    let found = find(source, selection.clone(), is_fresh).await?;
+    let (preview, total) = (describe(source, &found), found.jobs.len());
+    let planned = plan(source, change, &selection, found).await?;
+    let targets: Vec<&Job> = planned.plan.targets.iter().map(|target| &target.job).collect();
+    let more = planned.has_more.then(too_many_note);
+    Ok(JobsPreview {
+        possible: targets.len() as u64,
+        keys: source.count_owners(targets).await?,
+        note: joined(more.into_iter().chain(jobs::notes(&planned.plan)).chain(planned.missing.clone())),
+        plan: source.plans().jobs.insert(Subject::Jobs(action, selection), total, planned),
+        ..preview
+    })
+}
+
+/// Returns a preview that shows the selected jobs, and has no plan for them yet.
+pub fn describe(source: &dyn RowSource, found: &FoundJobs) -> JobsPreview {
+    let (Snapshot { revision, now }, mut counts) = (source.snapshot(), JobCounts::default());
+    found.jobs.iter().for_each(|job| add_to_counts(&mut counts, backend_state_view(job.state), 1));
+    let (total, sample) = (found.jobs.len() as u64, found.sample.clone());
+    JobsPreview {
+        revision,
+        now,
+        total,
+        counts,
+        sample,
+        possible: 0,
+        keys: 0,
+        note: None,
+        plan: String::new(),
+        prediction: None,
+    }
+}
+
+/// Applies an action to one job.
+pub async fn apply_one(source: &dyn RowSource, plan_id: Option<&str>, action: Action, id: String) -> Outcome {
+    let (result, report) = run(source, plan_id, action, JobSelection::Ids { ids: vec![id.clone()] }).await?;
+    let summary = match (report.applied.first(), report.skipped.first()) {
+        (Some(job), _) => done(match (job_change(action)?, source.job_label(&job.id)) {
+            (JobChange::Retry, label) => format!("Job {label} is waiting again."),
+            (JobChange::Promote, label) => format!("Job {label} is ready to run."),
+            (JobChange::Remove, label) => format!("Removed job {label}."),
+        }),
+        (_, Some((job, reason))) => {
+            let result = match reason {
+                SkipReason::Stale => job_changed(&source.job_label(&job.id)),
+                SkipReason::Refused(reason) => refused(RefusalCode::NotPossible, reason.clone()),
+            };
+            source.explain_skipped(action, job, result).await?
+        }
+        (None, None) if report.has_failed() => refused(RefusalCode::NotPossible, result.message),
+        (None, None) => job_gone(&source.job_label(&id)),
+    };
+    Ok(ActionResult { job_id: summary.job_id.or(Some(id)), detail: result.detail, ending: result.ending, ..summary })
+}
+
+/// Applies an action to the jobs of a preview, or without one to the selected jobs.
+pub async fn apply(source: &dyn RowSource, plan_id: Option<&str>, action: Action, selection: JobSelection) -> Outcome {
+    Ok(run(source, plan_id, action, selection).await?.0)
+}
+
+async fn run(
+    source: &dyn RowSource,
+    plan_id: Option<&str>,
+    action: Action,
+    selection: JobSelection,
+) -> Result<(ActionResult, Report<Job>), ApiError> {
+    let change = job_change(action)?;
+    if plan_id.is_some() {
+        // The plan remains available until changes are allowed.
+        source.backend().check_write(Capability::ChangeJobs)?;
+    }
+    let JobsPlan { plan, gone, has_more, missing } =
+        match source.plans().jobs.take(plan_id, &Subject::Jobs(action, selection.clone()))? {
+            Some(plan) => plan,
+            None => plan(source, change, &selection, find(source, selection.clone(), false).await?).await?,
+        };
+    let unseen_consequences = joined(notes(&plan.targets, &[], |job| job.id.clone())).filter(|_| plan_id.is_none());
+    let report = require_write_access(jobs::apply(source.backend(), plan, |_| true, |_, _| {}).await)?;
+    source.refresh(Applied::Jobs(&report.applied)).await;
+
+    let mut message = jobs::summary_with_missing(&report, change, gone.len());
+    if has_more {
+        message += &format!(" Only the first {} matching jobs were selected.", count(BULK_JOBS_MAX as u64));
+    }
+    if let Some(note) = missing {
+        message += &format!(" {note}");
+    }
+    let skipped =
+        report.skipped.iter().map(|(job, reason)| (source.job_id(&job.queue, &job.id), reason.message("job")));
+    let skipped = skipped.chain(gone.iter().map(|id| (id.clone(), job_gone(&source.job_label(id)).message)));
+    let left_alone: Vec<_> =
+        skipped.take(SKIPPED_ROWS_MAX).map(|(id, reason)| Skipped { id, queue: String::new(), reason }).collect();
+    let has_failed = report.has_failed() || (report.applied.is_empty() && !left_alone.is_empty());
+    let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };
+    let detail = unseen_consequences.filter(|_| !report.applied.is_empty());
+    let ending = Some(report.ending(has_more || !gone.is_empty()));
+    Ok((ActionResult { detail, left_alone, ending, ..result }, report))
+}
+
+async fn find(source: &dyn RowSource, selection: JobSelection, is_fresh: bool) -> Result<FoundJobs, ApiError> {
+    match selection {
+        JobSelection::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
+            Err(bad_request(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))))
+        }
+        JobSelection::Ids { ids } => source.find_jobs(ids, is_fresh).await,
+        JobSelection::Matching { queue, state, filter, exactly } => {
+            source.search_jobs(JobsQuery { queue, state, filter, exactly, ..JobsQuery::default() }).await
+        }
+    }
+}
+
+async fn plan(
+    source: &dyn RowSource,
+    change: JobChange,
+    selection: &JobSelection,
+    found: FoundJobs,
+) -> Result<JobsPlan, ApiError> {
+    let plan =
+        jobs::plan(source.backend(), found.jobs, change, selection_kind(selection), completed_jobs(selection)).await?;
+    Ok(JobsPlan { plan, gone: found.gone, has_more: found.has_more, missing: found.missing })
+}
+
+/// A retry includes completed jobs only if they were selected individually or by their state.
+fn completed_jobs(selection: &JobSelection) -> CompletedJobs {
+    match selection {
+        JobSelection::Ids { .. } | JobSelection::Matching { state: Some(JobState::Completed), .. } => {
+            CompletedJobs::Retry
+        }
+        JobSelection::Matching { .. } => CompletedJobs::Skip,
+    }
+}

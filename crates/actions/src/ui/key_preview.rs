@@ -1,0 +1,111 @@
+//! Previews the release of several keys.
+
+use crate::keys::{DeferredAdd, can_restore};
+use crate::ui::{FoundKey, FoundKeys, RowSource, Snapshot};
+use onceover_backend::{JobState, Key, KeyKind};
+use onceover_explain::api::request::{KeyRef, KeySelection, KeysQuery, SeenTtl};
+use onceover_explain::api::view::{self, ApiError, KeyGroup, KeysPreview};
+use onceover_explain::changes::keys::{check_limit, describe_owners};
+use onceover_explain::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS};
+use onceover_explain::text::plan::joined;
+use onceover_explain::text::words::{backend_state_view, count, plural, state_name};
+use std::collections::BTreeMap;
+
+pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<KeysPreview, ApiError> {
+    let seen =
+        |key: &Key, named: KeyRef| KeyRef { owner_state: Some(owner_state(key)), seen_ttl: seen_ttl(key), ..named };
+    let (mut found, mut refs, mut protected) = (FoundKeys::default(), Vec::new(), 0);
+    match selection {
+        KeySelection::Refs { keys } => {
+            let selected = check_limit(keys)?;
+            for (current, named) in source.find_keys(&selected).await?.into_iter().zip(selected) {
+                let FoundKey::SameOwner(key) = current else {
+                    refs.push(named);
+                    continue;
+                };
+                refs.push(seen(&key, named));
+                found.keys.extend((key.kind == KeyKind::Key).then_some(key));
+            }
+        }
+        KeySelection::Matching { filter, chip } => {
+            found = source.search_keys(KeysQuery { filter, chip, ..KeysQuery::default() }).await?;
+            protected = found.keys.extract_if(.., |key| loses_deferred_add(key)).count() as u64;
+            refs.extend(found.keys.iter().map(|key| seen(key, source.key_ref(key))));
+        }
+    }
+    let FoundKeys { keys, has_more, missing } = found;
+    let deferred_note = match (protected, keys.iter().filter(|key| loses_deferred_add(key)).count() as u64) {
+        (0, 0) => None,
+        (0, adds) => {
+            Some(format!("The release also deletes {}, whose payload has not run.", plural(adds, "deferred add")))
+        }
+        (keys, _) => Some(format!(
+            "{} will be skipped, because a release would delete a deferred add. To release such a key anyway, select it individually.",
+            plural(keys, "key")
+        )),
+    };
+
+    let more = has_more
+        .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64)));
+    let sample = source.key_rows(&keys[..keys.len().min(SAMPLE_ROWS)]).await?;
+    let Snapshot { revision, now } = source.snapshot();
+    Ok(KeysPreview {
+        revision,
+        now,
+        changed: (refs.len() - keys.len()) as u64,
+        groups: groups(&keys),
+        active: keys.iter().filter(|key| owner_state(key) == view::JobState::Active).count() as u64,
+        sample,
+        note: joined([more, deferred_note, missing].into_iter().flatten()),
+        outlook: source.forecast(&keys),
+        undoable: keys.iter().all(|key| can_restore(source.backend(), key)),
+        keys: refs,
+    })
+}
+
+pub(super) fn owner_state(key: &Key) -> view::JobState {
+    backend_state_view(key.owner.as_ref().map_or(JobState::Gone, |owner| owner.state))
+}
+
+/// Returns the TTL that a release must be checked against, if the key's owner no longer exists.
+pub fn seen_ttl(key: &Key) -> Option<SeenTtl> {
+    key.is_owner_gone().then_some(SeenTtl { ttl_ms: key.ttl_ms, read_at: key.read_at })
+}
+
+fn loses_deferred_add(key: &Key) -> bool {
+    key.has_deferred_add && DeferredAdd::DiscardIfOrphaned.is_discarded(key)
+}
+
+/// Groups keys by the state of their owners, riskiest last.
+fn groups(keys: &[Key]) -> Vec<KeyGroup> {
+    let mut by_state: BTreeMap<(u8, Option<JobState>), u64> = BTreeMap::new();
+    for key in keys {
+        let state = key.owner.as_ref().map(|owner| owner.state);
+        *by_state.entry((state.map_or(0, risk), state)).or_default() += 1;
+    }
+    by_state.into_iter().map(|((_, state), keys)| owner_group(state, keys)).collect()
+}
+
+fn risk(owner: JobState) -> u8 {
+    match owner {
+        JobState::Active => 3,
+        JobState::Delayed => 2,
+        _ => u8::from(owner.is_unfinished()),
+    }
+}
+
+fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
+    let (jobs, do_not) = if keys == 1 { ("a job", "does not reference it") } else { ("jobs", "do not reference them") };
+    let subject = plural(keys, "key");
+    let owners = match owner {
+        None => format!("{subject} with only a deferred add"),
+        Some(JobState::OtherJob) => format!("{subject} held by {jobs} that {do_not}"),
+        Some(JobState::InNoList) => format!("{subject} held by {jobs} with no state"),
+        Some(listed) => return describe_owners(state_name(backend_state_view(listed)), keys),
+    };
+    let next = match owner {
+        None => "Deferred adds will be discarded.".to_owned(),
+        Some(_) => describe_owners(None, keys).next,
+    };
+    KeyGroup { state: view::JobState::Gone, keys, owners, next }
+}

@@ -1,0 +1,143 @@
+//! Reads and changes the jobs of a plan. The engine compares each job with the plan in the same step that changes it.
+
+use crate::core_backend::{failure, read, write};
+use crate::jobs::allowed::refusal;
+use crate::query::local_key;
+use onceover_backend::{
+    self as backend, Consequence, JobAction, JobChange, JobLinks, JobState, Outcome, QueueName, Result, Target,
+    TwinSearch,
+};
+use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJob};
+use onceover_engine::api::reply::Reply;
+use onceover_engine::model::ids::{Generation, JobId};
+use onceover_engine::model::job::{Job, StoredState};
+use onceover_explain::api::view::Action;
+use onceover_explain::text::words::backend_state;
+
+/// Returns the [`backend::Job::version`], which has everything that the engine needs to recognize the job.
+pub fn job_version(core: &CoreView<'_>, job: &Job) -> String {
+    format!("{:x}.{:x}", job.generation.0, job.version(core.now))
+}
+
+fn planned(version: &str, may_affect_flow: bool) -> Result<PlannedJob> {
+    let number = |digits| u64::from_str_radix(digits, 16).ok();
+    let numbers = version.split_once('.').and_then(|(generation, version)| number(generation).zip(number(version)));
+    let (generation, version) = numbers.ok_or_else(|| failure("The job was not read from this broker.".to_owned()))?;
+    Ok(PlannedJob { generation: Generation(generation), version, may_affect_flow })
+}
+
+/// Returns the fields of a job that a plan needs.
+pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
+    backend::Job {
+        queue: local_key::queue(&job.spec.queue),
+        id: job.id.to_string(),
+        state: backend_state(Some(job.state_name(core.now))),
+        version: job_version(core, job),
+        key: job.dedup_key.as_deref().map(str::to_owned),
+        ..backend::Job::default()
+    }
+}
+
+/// Returns what a removal or a retry of the job would do to other work.
+pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
+    let is_awaited = job.state != StoredState::Completed && core.engine.waiting_for(job).next().is_some();
+    let consequences = [
+        job.has_deferred_add().then_some(Consequence::DeletesDeferredAdd),
+        is_awaited.then_some(Consequence::LeavesParentWaiting),
+        (job.is_live() && job.repeats()).then_some(Consequence::EndsSeries),
+    ];
+    let failed = core.engine.failed_dependencies(job).map(|child| (child.spec.queue.to_string(), child.id.to_string()));
+    JobLinks {
+        consequences: consequences.into_iter().flatten().collect(),
+        failed_children: failed.collect(),
+        ..JobLinks::default()
+    }
+}
+
+/// A job that no longer exists has no links. The change then reports it as stale.
+pub async fn read_links(
+    broker: &BrokerHandle,
+    jobs: &[backend::Job],
+    actions: Vec<JobAction>,
+) -> Result<Vec<JobLinks>> {
+    let jobs = jobs.iter().map(|job| planned(&job.version, false)).collect::<Result<Vec<_>>>()?;
+    read(broker, move |core| {
+        let with_refusals = |job| {
+            let refusals = actions.iter().filter_map(|&action| Some((action, refusal(core, ui_action(action), job)?)));
+            JobLinks { unsupported: refusals.collect(), ..links(core, job) }
+        };
+        jobs.iter()
+            .map(|job| core.engine.job_by_generation(job.generation).map(with_refusals).unwrap_or_default())
+            .collect()
+    })
+    .await
+}
+
+fn ui_action(action: JobAction) -> Action {
+    match action {
+        JobAction::Change(JobChange::Retry) => Action::Retry,
+        JobAction::Change(JobChange::Promote) => Action::Promote,
+        JobAction::Change(JobChange::Remove) | JobAction::Clean => Action::Remove,
+        JobAction::Replay => Action::Replay,
+        JobAction::Edit => Action::Edit,
+    }
+}
+
+/// Searches the whole queue in steps, so that clients are served in between.
+pub async fn find_twins(broker: &BrokerHandle, queue: &QueueName, mut search: TwinSearch) -> Result<TwinSearch> {
+    let mut position = None;
+    loop {
+        let queue = queue.name.clone();
+        let step = move |core: &CoreView<'_>| {
+            let next = core.engine.visit_unfinished(&queue, position, |job| {
+                if let Some(key) = job.dedup_key.as_deref().filter(|key| search.missing().contains(*key)) {
+                    search.record(key, &job.id.to_string());
+                }
+            });
+            (search, next)
+        };
+        (search, position) = read(broker, step).await?;
+        if position.is_none() || search.missing().is_empty() {
+            return Ok(search);
+        }
+    }
+}
+
+pub async fn change(
+    broker: &BrokerHandle,
+    targets: &[Target<backend::Job>],
+    change: JobChange,
+) -> Result<Vec<Outcome>> {
+    let may_affect_flow = |target: &Target<backend::Job>| match change {
+        JobChange::Retry => target.consequences.contains(&Consequence::RunsWithoutChild),
+        _ => target.job.state == JobState::Completed || target.consequences.contains(&Consequence::LeavesParentWaiting),
+    };
+    let jobs = targets.iter().map(|target| (&*target.job.id, &*target.job.version, may_affect_flow(target))).collect();
+    let change = match change {
+        JobChange::Retry => PlannedChange::Retry,
+        JobChange::Promote => PlannedChange::Promote,
+        JobChange::Remove => PlannedChange::Remove,
+    };
+    apply_plan(broker, change, jobs).await
+}
+
+/// Changes jobs in one step. Each is given by its ID, its [`job_version`] and [`PlannedJob::may_affect_flow`].
+pub async fn apply_plan(
+    broker: &BrokerHandle,
+    change: PlannedChange,
+    jobs: Vec<(&str, &str, bool)>,
+) -> Result<Vec<Outcome>> {
+    let planned =
+        jobs.iter().map(|(_, version, may_affect_flow)| planned(version, *may_affect_flow)).collect::<Result<_>>()?;
+    let Reply::Cleaned(changed) = write(broker, Command::Job(JobCommand::ApplyPlan { change, jobs: planned })).await?
+    else {
+        return Err(failure("The broker did not report which jobs it changed.".to_owned()));
+    };
+    // The reply keeps the plan's order.
+    let mut changed = changed.into_iter().peekable();
+    Ok(jobs
+        .iter()
+        .map(|(id, ..)| changed.next_if_eq(&JobId::parse(id)).map_or(Outcome::Stale, |_| Outcome::Applied))
+        .collect())
+}

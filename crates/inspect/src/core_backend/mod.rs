@@ -1,0 +1,160 @@
+//! The local broker's bunqueue queues as a backend, so that the UI changes them through the same plans and previews as a connection.
+
+mod jobs;
+mod keys;
+mod purge;
+mod row_source;
+pub mod single_job;
+
+pub use row_source::CoreRows;
+
+use crate::query::core_access::read_core;
+use crate::query::local_queue;
+use onceover_backend::{
+    Backend, Capabilities, Capability, Error, ErrorKind, Failing, IdentityCheck, Job, JobAction, JobChange, JobDetail,
+    JobLinks, JobsQuery, Key, ListedJob, Outcome, Pages, Purge, Queue, QueueName, Result, SetKeyTtl, System, Target,
+    TwinSearch, Writer, async_trait,
+};
+use onceover_broker::{BrokerDown, BrokerHandle, CoreView};
+use onceover_engine::api::command::{Command, QueueCommand};
+use onceover_engine::api::reply::Reply;
+use std::sync::Arc;
+
+/// Reads only what a plan needs. The UI's lists and details come from the engine's indexes, and its adds and payload edits have
+/// MessagePack values and options that [`Writer`] cannot express.
+struct CoreBackend(BrokerHandle);
+
+const NOT_THROUGH_BACKEND: &str = "The local broker does not serve this request through its backend.";
+
+fn unsupported() -> Error {
+    Error::new(ErrorKind::Forbidden, NOT_THROUGH_BACKEND)
+}
+
+fn failure(message: String) -> Error {
+    Error::new(ErrorKind::Other, message)
+}
+
+async fn read<T: Send + 'static>(
+    broker: &BrokerHandle,
+    query: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
+) -> Result<T> {
+    read_core(broker, query).await.map_err(|error| failure(error.message))
+}
+
+/// Executes a command whose rejection is an error.
+async fn write(broker: &BrokerHandle, command: Command) -> Result<Reply> {
+    match broker.execute(command).await.map_err(write_error)? {
+        Reply::Rejected(reason) => Err(failure(format!("{reason}."))),
+        reply => Ok(reply),
+    }
+}
+
+/// A failed commit changes nothing, whereas a core that stops may have applied the command first.
+fn write_error(error: BrokerDown) -> Error {
+    match error {
+        BrokerDown::Storage { message } => failure(format!("Storage error: {message}")),
+        error => Error::new(ErrorKind::Unconfirmed, error.to_string()),
+    }
+}
+
+#[async_trait]
+impl Backend for CoreBackend {
+    fn title(&self) -> &str {
+        "the local broker"
+    }
+
+    fn system(&self) -> System {
+        System::Onceover
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        use Capability::{Add, EditData, LiveAdds, LiveCapture, PastAdds, Replay, Schedules};
+        let missing = [Add, EditData, LiveAdds, LiveCapture, PastAdds, Replay, Schedules];
+        missing.into_iter().fold(Capabilities::all(), |all, missing| all.without(missing, NOT_THROUGH_BACKEND))
+    }
+
+    async fn now(&self) -> Result<i64> {
+        Ok(self.0.now().0)
+    }
+
+    fn queues(&self) -> Box<dyn Pages<Queue>> {
+        Box::new(Failing(unsupported()))
+    }
+
+    async fn queue(&self, queue: &str) -> Result<Queue> {
+        let name = queue.to_owned();
+        let found = read(&self.0, move |core| local_queue::find(core, &name)).await?;
+        found.ok_or_else(|| Error::new(ErrorKind::InvalidInput, format!("Queue {queue} was not found.")))
+    }
+
+    async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>> {
+        Ok(keys::find(&self.0, vec![(queue.to_owned(), key.to_owned())]).await?.pop().flatten())
+    }
+
+    fn jobs(&self, _query: JobsQuery) -> Box<dyn Pages<Job>> {
+        Box::new(Failing(unsupported()))
+    }
+
+    async fn job(&self, _queue: &str, _id: &str) -> Result<Option<JobDetail>> {
+        Err(unsupported())
+    }
+
+    async fn related_job(&self, _name: &str) -> Result<Option<JobDetail>> {
+        Err(unsupported())
+    }
+
+    async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>> {
+        jobs::read_links(&self.0, jobs, actions.to_vec()).await
+    }
+
+    async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
+        *search = jobs::find_twins(&self.0, queue, std::mem::take(search)).await?;
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl Writer for CoreBackend {
+    fn identity(&self) -> Arc<IdentityCheck> {
+        Arc::default()
+    }
+
+    /// A deferred add belongs to its active job here, so there is never an orphaned one to drop.
+    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>> {
+        keys::release(&self.0, keys).await
+    }
+
+    async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>> {
+        keys::restore(&self.0, keys).await
+    }
+
+    async fn set_key_ttl(&self, change: &SetKeyTtl) -> Result<Outcome> {
+        keys::set_ttl(&self.0, change).await
+    }
+
+    async fn change_targets(&self, targets: &[Target<Job>], change: JobChange) -> Result<Vec<Outcome>> {
+        jobs::change(&self.0, targets, change).await
+    }
+
+    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<()> {
+        let queue = Arc::from(&*queue.name);
+        let command = if is_paused { QueueCommand::Pause { queue } } else { QueueCommand::Resume { queue } };
+        write(&self.0, Command::Queue(command)).await.map(drop)
+    }
+
+    /// Lists no schedules, because bunqueue's schedules outlive their queue.
+    async fn purge_targets(&self, queue: &QueueName, purge: Purge) -> Result<(Vec<ListedJob>, Vec<String>)> {
+        Ok((purge::targets(&self.0, queue, purge).await?, Vec::new()))
+    }
+
+    async fn purge_jobs(&self, queue: &QueueName, purge: Purge, jobs: &[ListedJob]) -> Result<Vec<Outcome>> {
+        purge::remove(&self.0, queue, purge, jobs).await
+    }
+
+    async fn delete_queue(&self, queue: &QueueName, purge: Purge) -> Result<Outcome> {
+        purge::remove(&self.0, queue, purge, &[]).await?;
+        let name = queue.name.clone();
+        let left = read(&self.0, move |core| core.engine.listed_len(Some(&name), None)).await?;
+        Ok(if left == 0 { Outcome::Applied } else { Outcome::Stale })
+    }
+}

@@ -1,0 +1,63 @@
+//! What the local broker adds to the planned changes of one job: more precise refusals, and marking a job as failed.
+
+use crate::core_backend::CoreRows;
+use crate::core_backend::jobs::{apply_plan, job_version};
+use crate::jobs::actions::job_gone;
+use crate::jobs::allowed::{key_taken_by, refusal};
+use crate::query::core_access::read_core;
+use onceover_actions::ui::{self, RowSource};
+use onceover_backend as backend;
+use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::api::command::PlannedChange;
+use onceover_engine::model::ids::JobId;
+use onceover_engine::model::job::Job;
+use onceover_explain::api::result::{Outcome, done, refused};
+use onceover_explain::api::view::{Action, ActionResult, ApiError, JobsPreview, RefusalCode};
+use onceover_explain::text::words::short_id;
+
+/// Says whether a skipped job is gone, has lost its key to another job, or has only changed.
+pub(super) fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId, result: ActionResult) -> ActionResult {
+    let Some(job) = core.engine.job_by_id(id) else { return job_gone(id) };
+    match key_taken_by(core, job).filter(|_| action == Action::Retry && !job.is_live()) {
+        Some(key) => {
+            ActionResult { code: Some(RefusalCode::KeyTaken), job_id: Some(key.owner_id.to_string()), ..result }
+        }
+        None if refusal(core, action, job).is_none() => ActionResult { code: Some(RefusalCode::Changed), ..result },
+        None => result,
+    }
+}
+
+/// Previews marking a job as failed. The plan is the job's version.
+pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview, ApiError> {
+    let (job, found) = (JobId::parse(&id), rows.find_jobs(vec![id], true).await?);
+    let plan = found.jobs.first().map(|job| job.version.clone()).unwrap_or_default();
+    let preview = JobsPreview { plan, ..ui::jobs::describe(rows, &found) };
+    read_core(&rows.broker, move |core| match failable(core, &job) {
+        Ok(job) => JobsPreview { possible: 1, keys: u64::from(core.engine.holds_key(job)), ..preview },
+        Err(refusal) => JobsPreview { note: Some(refusal.message), ..preview },
+    })
+    .await
+}
+
+/// Marks a job as failed, unless it has changed since its preview.
+pub async fn fail(broker: &BrokerHandle, plan: Option<&str>, id: String) -> Outcome {
+    let job = JobId::parse(&id);
+    let label = short_id(&job);
+    let version = match read_core(broker, move |core| failable(core, &job).map(|job| job_version(core, job))).await? {
+        Ok(version) if plan.is_none_or(|seen| seen == version) => version,
+        Ok(_) => return Ok(ui::jobs::job_changed(&label)),
+        Err(refusal) => return Ok(*refusal),
+    };
+    let outcomes = apply_plan(broker, PlannedChange::Fail, vec![(&id, &version, false)]).await?;
+    Ok(match outcomes[..] {
+        [backend::Outcome::Applied] => {
+            ActionResult { job_id: Some(id), ..done(format!("Marked job {label} as failed.")) }
+        }
+        _ => ui::jobs::job_changed(&label),
+    })
+}
+
+fn failable<'a>(core: &CoreView<'a>, id: &JobId) -> Result<&'a Job, Box<ActionResult>> {
+    let job = core.engine.job_by_id(id).ok_or_else(|| job_gone(id))?;
+    refusal(core, Action::Fail, job).map_or(Ok(job), |reason| Err(refused(RefusalCode::NotPossible, reason).into()))
+}

@@ -1,0 +1,79 @@
+"""The UI's previews and changes give the same results for a local bunqueue queue and a local BullMQ queue."""
+import pytest
+
+from kit.assertions import same
+from redis_server.test_actions import MAIL, Local
+
+
+class Mail:
+    """A queue of either library, whose jobs have custom IDs."""
+
+    def __init__(self, local, wire, is_bullmq):
+        self.local, self.wire, self.is_bullmq, self.id = local, wire, is_bullmq, MAIL if is_bullmq else "mail"
+        self.ask, self.ref = local.ask, local.ref
+
+    def add(self, job, key="user:42"):
+        if self.is_bullmq:
+            self.local.do("send", options={"jobId": job, "deduplication": {"id": key}})
+        else:
+            self.wire.call("PUSH", queue="mail", data={}, jobId=job, uniqueKey=key)
+
+    def take(self):
+        return self.local.do("take") if self.is_bullmq else self.wire.call("PULL", queue="mail")["job"]["id"]
+
+    def complete(self):
+        job = self.take()
+        return self.local.do("complete", id=job) if self.is_bullmq else self.wire.call("ACK", id=job)
+
+    def result(self, kind, **fields):
+        result = self.ask(kind, **fields)
+        return result["code"], result["message"]
+
+
+@pytest.fixture(params=["bunqueue", "bullmq"])
+def mail(request, server):
+    with Local(server, "bullmq6") as local, local.program, server.connect() as wire:
+        yield Mail(local, wire, request.param == "bullmq")
+
+
+def test_release_and_undo(mail):
+    mail.add("a")
+    key = mail.ref()
+    same(mail.result("releaseKey", **key), (None, "Released `user:42`."))
+    same(mail.result("releaseKey", **key), ("gone", "Key `user:42` is already free. Nothing was changed."))
+    same(mail.result("restoreKeys", keys=[key]), (None, "Key `user:42` is held by job `a` again."))
+    assert mail.ask("releaseKey", **key)["ok"]
+    mail.add("b")
+    same(mail.result("restoreKeys", keys=[key]), ("keyTaken", "Cannot restore key `user:42`: it is now held by job `b`."))
+    changed = ("changed", "The key has changed since it was loaded: it is now held by job `b` (waiting). Nothing was changed.")
+    same([mail.result("releaseKey", **key), mail.result("setKeyWindow", ttlMs=1000, **key)], [changed, changed])
+
+
+def test_owner_starts_after_the_preview(mail):
+    mail.add("a")
+    [key] = mail.ask("keysPreview", keys={"by": "refs", "keys": [mail.ref()]})["keys"]
+    mail.take()
+    same(mail.result("releaseKey", **key)[0], "changed")
+    same([row["ownerState"] for row in mail.local.rows("keys")], ["active"])
+
+
+def test_a_filter_retries_completed_jobs_only_if_it_selects_that_state(mail):
+    mail.add("a")
+    mail.complete()
+    jobs = {"by": "matching", "queue": mail.id, "filter": ""}
+    same(mail.result("bulkJobs", action="retry", jobs=jobs), ("notPossible", "Retried 0 jobs. 1 was skipped."))
+    same(mail.result("bulkJobs", action="retry", jobs={**jobs, "state": "completed"}), (None, "Retried 1 job."))
+
+
+def test_removals(mail):
+    for job in "abc":
+        mail.add(job, key=job)
+    [row] = [row for row in mail.local.rows("jobs") if row["id"].endswith("a")]
+    same(mail.result("removeJob", id=row["id"]), (None, "Removed job `a`."))
+    preview = mail.local.preview("drain", mail.id)
+    same((preview["possible"], preview["keys"]), (2, 2))
+    mail.take()
+    same(mail.result("drainQueue", queue=mail.id, plan=preview["plan"]),
+         (None, "Drained `mail`: 1 job removed. Skipped 1 job that changed after the preview."))
+    assert mail.local.purge("obliterate", mail.id)["ok"]
+    same(mail.result("pauseQueue", queue=mail.id), ("gone", "Queue `mail` was not found."))
