@@ -133,7 +133,7 @@ EXTENDED = [
     Stage("whatif", "Simulating, enforcing, monitoring and removing a rule", files("browser", "whatif")),
     Stage("budget", "The UI stays within its size and work budgets and does not slow down clients",
           files("budget", "bundle page") + files("browser", "frozen")),
-    Stage("window", "The desktop app on a virtual display", files("window", "window mixed_queues")),
+    Stage("window", "The desktop app on a virtual display", files("window", "window mixed_queues upgrade")),
     Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", files("window", "desktop")),
     Stage("ends", "Quitting by any method does not cost an active job an attempt", files("window", "ends")),
     Stage("storage", "Full disks, backups, and deleted, moved, unrecognized or externally modified databases",
