@@ -1,5 +1,7 @@
 """The Playground as a lesson: what a newcomer sees first, full screen, the image, and a user's own add."""
+import json
 import re
+import time
 from xml.etree import ElementTree
 
 import pytest
@@ -8,6 +10,7 @@ from playwright.sync_api import expect
 from browser.playground import Play
 from kit.assertions import same, until
 from kit.connections import connect
+from kit.controls import choose
 from kit.scenes import SIZES
 
 TITLES = ["TTL", "TTL + extend", "TTL + replace"]
@@ -42,7 +45,7 @@ def test_opens_with_the_answer(play):
     """without a click, the question, the lanes and the answer are in view, with few controls and only the symbols in use"""
     expect(play.at("name")).to_have_text(TITLES)
     expect(play.at("ran")).to_have_text(RESULTS)
-    expect(play.at("explanation")).to_contain_text(["A TTL", "With extend", "With replace"])
+    expect(play.at("explanation")).to_contain_text(["A TTL", "With extend", "With replace", "BullMQ differs"])
     expect(controls(play)).to_have_count(9)
     for width, height in SIZES:
         play.page.set_viewport_size({"width": width, "height": height})
@@ -55,10 +58,7 @@ def test_opens_with_the_answer(play):
 
 def test_controls_on_request(play):
     """Edit and Space reveal the controls, and a changed lane shows its result at once"""
-    play.at("edit").click()
-    play.lane(0, "ttl").click()
-    play.at("ttl.options").locator('[data-option="0"]').click()
-    expect(play.lane(0, "ran")).to_have_text("Ran once: v1")
+    remove_ttl(play)
     play.at("edit").click()
     expect(play.lane(0, "name")).to_have_text("Key without TTL")
     expect(play.at("add")).to_have_count(0)
@@ -98,6 +98,96 @@ def test_shares_the_image(play):
     same({*TITLES, *RESULTS} - texts, set())
 
 
+def test_share_tabs_stay_in_place(play):
+    play.at("share").click()
+    tops = set()
+    for tab, content in {"image": "share.image", "file": "share.text", "code": "code"}.items():
+        play.at(f"share.{tab}.tab").click()
+        expect(play.at(content)).to_be_visible()
+        tops.add(play.at("share.image.tab").bounding_box()["y"])
+    same(len(tops), 1)
+
+
+def test_code_uses_no_real_queue_or_job_id(play):
+    play.show("two-queues")
+    play.at("share").click()
+    play.at("share.code.tab").click()
+    for text in ('Queue("demo-emails"', 'jobId: "demo-order-123"'):
+        expect(play.at("code")).to_contain_text(text)
+
+
+def remove_ttl(play):
+    play.at("edit").click()
+    play.lane(0, "ttl").click()
+    play.at("ttl.options").locator('[data-option="0"]').click()
+    expect(play.lane(0, "ran")).to_have_text("Ran once: v1")
+
+
+def saved_file(play):
+    play.at("share").click()
+    play.at("share.file.tab").click()
+    with play.page.expect_download() as download:
+        play.at("share.save").click()
+    play.at("share.dialog.close").click()
+    return json.loads(download.value.path().read_text())
+
+
+def test_keeps_a_users_explanation(play):
+    """changes drop a built-in explanation, but never one from a file"""
+    own = {**saved_file(play), "id": "mine", "explanation": ["My answer."]}
+    remove_ttl(play)
+    same(saved_file(play)["explanation"], [])
+    play.load(own)
+    remove_ttl(play)
+    expect(play.at("explanation")).to_have_text("My answer.")
+    expect(play.at("outdated")).to_be_visible()
+    play.at("auto").uncheck()
+    play.at("add").click()
+    expect(play.at("v")).to_have_attribute("placeholder", "7")
+    saved = saved_file(play)
+    same((saved["explanation"], saved["lanes"][0]["ttlMs"], saved["worker"]["auto"]), (["My answer."], None, False))
+
+
+def test_keeps_a_users_scenario(play):
+    """an opened scenario and its edits outlast another scenario and the window, until they are restored or removed"""
+    play.load({**saved_file(play), "id": "mine"})
+    remove_ttl(play)
+    for is_restart in (False, True):
+        play.show("double-click")
+        if is_restart:
+            play.page.evaluate("sessionStorage.clear()")
+            play.page.reload()
+            play.loaded("double-click")
+        choose(play.page, "playground.scenario", "mine")
+        expect(play.lane(0, "name")).to_have_text("Key without TTL")
+    play.at("restore").click()
+    expect(play.at("name")).to_have_text(TITLES)
+    for part in ("share", "share.file.tab", "share.remove", "share.dialog.close"):
+        play.at(part).click()
+    play.show("double-click")
+    play.at("scenario").click()
+    expect(play.at("scenario.options").get_by_role("option")).to_have_count(12)
+
+
+def test_keeps_the_custom_lanes(play):
+    play.open("custom")
+    play.choose(2, "remove")
+    expect(play.at("lane")).to_have_count(2)
+    play.show("ttl-extend-replace")
+    play.show("custom")
+    expect(play.at("lane")).to_have_count(2)
+
+
+def test_a_long_rule_ttl_keeps_adds_apart(broker):
+    """scaling a rule's TTL down does not move a burst of adds to one instant"""
+    with broker.connect() as wire:
+        wire.call("PUSH", queue="docs", data={})
+        time.sleep(0.03)
+        wire.call("PUSH", queue="docs", data={})
+    rule = {"same": None, "ttlMs": 600_000, "extend": False, "replace": False}
+    assert broker.rpc({"type": "whatIfScenario", "queue": "docs", "rule": rule})["script"][1]["atMs"] >= 29
+
+
 def compare_newest_add(at, page):
     at("nav.adds").click()
     at("adds.row").filter(has_text="final").click()
@@ -111,7 +201,7 @@ def test_compares_a_local_add(page):
     for version in ("draft", "final"):
         page.add("docs", "doc-7", {"doc": 7, "version": version}, dedup={"ttl": 1_800_000})
     compare_newest_add(page.at, page.page)
-    expect(page.at("playground.options").first).to_have_text("Onceover, TTL 30m")
+    expect(page.at("playground.options").first).to_have_text("bunqueue on Onceover, TTL 30m")
     expect(page.at("playground.name")).to_have_text(["TTL", "TTL + replace", "TTL + replace, delay 2s"])
     expect(page.at("playground.ran")).to_have_text(["Ran once: draft", "Ran once: final", "Ran once: final"])
 

@@ -43,7 +43,7 @@ def test_newest_wins(play):
     """"Latest settings win" by keys alone: replace ends with the newest data, the plain key with the oldest, in words"""
     play.all.show("adds")
     play.press("g", "p")
-    expect(play.lane(0, "options")).to_contain_text("Onceover")
+    expect(play.lane(0, "options")).to_contain_text("bunqueue on Onceover")
     # The URL names a scenario once the list of scenarios has loaded.
     expect(play.page).to_have_url(re.compile(r"\?s="))
     play.tab_to("playground.scenario")
@@ -73,7 +73,7 @@ def test_rule_sets(play):
     expect(play.at("ran")).to_have_text([f"Ran twice: backup, {payload}" for payload in ("draft", "final", "final")])
     shows(play.at("explanation").first, "BullMQ replaces only delayed jobs")
     play.choose(2, "remove")
-    shows(play.at("explanation").first, "BullMQ and Onceover diverged", "delayed")
+    shows(play.at("explanation").first, "BullMQ and bunqueue on Onceover diverged", "delayed")
     play.at("restore").click()
     expect(play.at("lane")).to_have_count(3)
     for at, count in enumerate([1, 1, 0]):
@@ -103,7 +103,7 @@ def test_connected_to_bullmq(redis, bullmq, play):
     options = {"deduplication": {"id": "order-7", "ttl": 600_000}, "removeOnComplete": {"age": 60}}
     bullmq.ask("send", "bullmq5", "shop", "orders", options=options)
     play.show("double-click")
-    expect(play.lane(1, "options")).to_have_text("Onceover")
+    expect(play.lane(1, "options")).to_have_text("bunqueue on Onceover")
     at("header.places").wait_for()
     play.press("Control+o")
     at("connect.address").fill(redis.url)
@@ -149,8 +149,8 @@ def test_saves_svg(play):
     root = ElementTree.parse(download.value.path()).getroot()
     same({node.tag.split("}")[1] for node in root.iter()}, {"svg", "title", "rect", "text", "line", "g", "path"})
     texts = [node.text for node in root.iter()]
-    assert {markup, "]]><b>", "BullMQ", "Onceover"} <= set(texts), texts
-    contains(" ".join(filter(None, texts)), "BullMQ and Onceover diverged", "Ran twice: ]]><b>, b")
+    assert {markup, "]]><b>", "BullMQ"} <= set(texts), texts
+    contains(" ".join(filter(None, texts)), "BullMQ and bunqueue on Onceover diverged", "Ran twice: ]]><b>, b")
     expect(play.at("title")).to_have_text(markup)
 
 

@@ -38,6 +38,7 @@ def test_a_lost_edit(page, local):
     expect(page.at("playground.ran").nth(1)).to_have_text("Ran twice: draft, final")
     page.at("playground.lane.showCode").nth(1).click()
     expect(page.at("playground.code")).to_contain_text("keepLastIfActive: true")
+    expect(page.at("playground.code")).to_contain_text('"demo-docs"')
 
 
 def test_a_retry(page, local):
@@ -49,6 +50,7 @@ def test_a_retry(page, local):
     local.call("complete", "docs", id=local.call("take", "docs"))
     expect(page.at("timeline.result")).to_have_text("Ran twice. 1 run was a retry of a failed or interrupted attempt.")
     expect(page.at("playground.legend")).to_contain_text("waiting to retry")
+    expect(page.at("playground.legend")).to_contain_text("not to scale")
     page.page.get_by_role("button", name="Compare in Playground").click()
     expect(page.at("playground.ran")).to_have_text(["Ran twice"] * 3)
 

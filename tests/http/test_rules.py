@@ -112,7 +112,7 @@ def test_by_terminal(broker):
         same((args, done.returncode), (args, code))
         return done.stdout + done.stderr
 
-    text = "In the `mails` queue, an add is a duplicate if another add in the last 10 minutes had the same job name and the same values for `kind` and `user`. Duplicates are discarded."
+    text = "In the `mails` queue, an add is a duplicate if a job created in the last 10 minutes has the same job name and the same values for `kind` and `user`. Duplicates are discarded."
     contains(rule("mails", "--same", "user,kind", "--within", "10m"), text)
     contains(rule(), text)
     contains(rule("mails", "--json"), '"ttl":600000')

@@ -8,6 +8,9 @@ use onceover_explain::api::scenario::{LaneSpec, RuleSet, Scenario};
 use serde::Deserialize;
 use std::collections::HashMap;
 
+/// The ID of the scenario that repeats a real history.
+pub const COMPARED_ID: &str = "your-add";
+
 const FILES: [&str; 12] = [
     include_str!("scenarios/ttl-extend-replace.json"),
     include_str!("scenarios/double-click.json"),
@@ -51,4 +54,9 @@ pub fn scenarios(rules: RuleSet) -> Vec<Scenario> {
         scenario
     };
     FILES.map(adapt).into()
+}
+
+/// Returns whether the ID belongs to a scenario whose explanation is built in or generated.
+pub fn is_reserved(id: &str) -> bool {
+    id == COMPARED_ID || scenarios(RuleSet::Onceover).iter().any(|scenario| scenario.id == id)
 }

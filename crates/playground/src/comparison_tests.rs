@@ -11,10 +11,7 @@ const END: &str = "<!-- End of the generated tables. -->";
 const NO_OPTION: &str = "–";
 
 fn header(title: &str, subject: &str) -> String {
-    format!(
-        "\n### {title}\n\n| {subject} | {} |\n|---|---|---|---|---|\n",
-        RuleSet::ALL.map(RuleSet::label).join(" | ")
-    )
+    format!("\n### {title}\n\n| {subject} | {} |\n|---|---|---|---|---|\n", RuleSet::ALL.map(RuleSet::name).join(" | "))
 }
 
 fn row(subject: &str, cell: impl Fn(&Rules) -> &'static str) -> String {

@@ -17,7 +17,7 @@ pub fn heading(lane: &LaneSpec, lanes: &[LaneSpec]) -> (String, String) {
     let names_ttl = !shows_name || lanes.iter().any(|other| is_alike(other, false) && other.ttl_ms != lane.ttl_ms);
     let peers = || lanes.iter().filter(|other| other.rules == lane.rules && is_alike(other, true));
     let parts = [
-        (Some(lane.rules.label().to_owned()), shows_system),
+        (Some(lane.rules.name().to_owned()), shows_system),
         (Some(name(lane, names_ttl)), shows_name),
         (lane.ttl_ms.filter(|_| !names_ttl).map(|ttl| format!("TTL {}", duration(ttl))), false),
         (

@@ -21,7 +21,7 @@ fn a_new_session_shows_the_result_of_ttl_extend_and_replace() {
         ["TTL | Ran twice: v1, v4", "TTL + extend | Ran once: v1", "TTL + replace | Ran once: v5"]
     );
     assert_eq!((view.clock, &run.explanation), (PlayClock::Done, &run.scenario.explanation));
-    assert_eq!(run.lanes[0].options, "Onceover, TTL 1.5s, delay 3s");
+    assert_eq!(run.lanes[0].options, "bunqueue on Onceover, TTL 1.5s, delay 3s");
     assert_eq!(run.lanes[2].figures.counts, "5 jobs, 4 removed");
 }
 
@@ -34,10 +34,10 @@ fn titles_name_what_differs() {
         (vec![ttl(1_000)], vec!["TTL"]),
         (vec![ttl(1_000), ttl(2_000), replace.clone()], vec!["TTL 1s", "TTL 2s", "Replace"]),
         (vec![ttl(1_000), LaneSpec { delay_ms: 500, ..ttl(1_000) }], vec!["TTL", "TTL, delay 500ms"]),
-        (vec![bullmq.clone(), replace], vec!["BullMQ, TTL", "Onceover, Replace"]),
+        (vec![bullmq.clone(), replace], vec!["BullMQ, TTL", "bunqueue on Onceover, Replace"]),
         (
             vec![bullmq.clone(), ttl(1_000), LaneSpec { remove_when_finished: true, ..bullmq }],
-            vec!["BullMQ", "Onceover", "BullMQ, jobs removed"],
+            vec!["BullMQ", "bunqueue on Onceover", "BullMQ, jobs removed"],
         ),
     ];
     for (lanes, titles) in cases {

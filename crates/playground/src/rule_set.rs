@@ -9,10 +9,8 @@ pub(crate) trait RuleSetExt: Sized {
     const ALL: [RuleSet; 4];
     fn engine_rules(self) -> engine::RuleSet;
     fn table(self) -> &'static Rules;
-    /// Names the system in a sentence.
+    /// Names the system. "Onceover" alone would be ambiguous, because BullMQ keeps its own rules there.
     fn name(self) -> &'static str;
-    /// Names the rule set in menus and headings.
-    fn label(self) -> &'static str;
     /// Returns the name of an option that the strategy needs and the system lacks.
     fn missing_option(self, strategy: LaneStrategy) -> Option<&'static str>;
     fn view(self) -> RuleSetView;
@@ -36,15 +34,11 @@ impl RuleSetExt for RuleSet {
 
     fn name(self) -> &'static str {
         match self {
-            RuleSet::Onceover => "Onceover",
+            RuleSet::Onceover => "bunqueue on Onceover",
             RuleSet::BullMq => "BullMQ",
-            RuleSet::Bunqueue => "bunqueue",
+            RuleSet::Bunqueue => "bunqueue server",
             RuleSet::Conveyor => "Conveyor",
         }
-    }
-
-    fn label(self) -> &'static str {
-        if self == RuleSet::Bunqueue { "bunqueue 2.9.5" } else { self.name() }
     }
 
     fn missing_option(self, strategy: LaneStrategy) -> Option<&'static str> {
@@ -60,7 +54,7 @@ impl RuleSetExt for RuleSet {
 
     fn view(self) -> RuleSetView {
         let source = match self {
-            RuleSet::Onceover => "The rules of Onceover's own broker, with its default settings.",
+            RuleSet::Onceover => "The rules of Onceover's bunqueue queues, with the default settings.",
             RuleSet::BullMq => "Derived from BullMQ's source, and tested against BullMQ 5 and 6.",
             RuleSet::Bunqueue => "Derived from bunqueue's source, and tested against bunqueue 2.9.5.",
             RuleSet::Conveyor => {
@@ -72,7 +66,7 @@ impl RuleSetExt for RuleSet {
         let strategies = offered.filter(|strategy| self.missing_option(*strategy).is_none());
         RuleSetView {
             id: self,
-            label: self.label().to_owned(),
+            label: self.name().to_owned(),
             source: source.to_owned(),
             strategies: strategies
                 .map(|strategy| StrategyOption { strategy, label: strategy.label().to_owned() })

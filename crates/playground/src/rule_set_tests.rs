@@ -56,7 +56,7 @@ fn missing_option_is_rejected_by_name() {
         (Conveyor, LaneStrategy::Extend, "Conveyor has no extend option"),
         (Conveyor, LaneStrategy::Replace, "Conveyor has no replace option"),
         (BullMq, LaneStrategy::Hash, "BullMQ has no hash option"),
-        (Bunqueue, LaneStrategy::KeepLast, "bunqueue 2.9.5 has no keepLastIfActive option"),
+        (Bunqueue, LaneStrategy::KeepLast, "bunqueue server has no keepLastIfActive option"),
     ];
     for (rules, strategy, expected) in cases {
         let error = scripted(&[Onceover, rules], LaneSpec::new(strategy, Some(500)), "+k").validate().unwrap_err();
@@ -103,8 +103,8 @@ fn builtin_scenarios_run_as_explained_for_every_system() {
 #[test]
 fn retained_job_id_blocks_the_next_add_in_bullmq() {
     let run = play(builtin("retained-job-id"));
-    let expected = "BullMQ and Onceover diverged at 2.4s, when `Tuesday` was added. BullMQ deduplicated the add because the completed \
-        job keeps its ID until it is removed. Onceover created a job because it frees a job ID as soon as the job finishes.";
+    let expected = "BullMQ and bunqueue on Onceover diverged at 2.4s, when `Tuesday` was added. BullMQ deduplicated the add because the completed \
+        job keeps its ID until it is removed. bunqueue on Onceover created a job because it frees a job ID as soon as the job finishes.";
     assert_eq!(differences(&run), [expected]);
     assert_eq!((run.differences[0].lanes, run.differences[0].t), ([0, 1], 2_400));
     let sentences: Vec<_> = [0, 2].iter().flat_map(|lane| &run.lanes[*lane].adds).map(|add| &*add.why).collect();
@@ -120,8 +120,8 @@ fn retained_job_id_blocks_the_next_add_in_bullmq() {
 #[test]
 fn replace_without_a_delay_runs_the_old_payload_in_bullmq() {
     let run = play(builtin("replace-without-delay"));
-    let expected = "BullMQ and Onceover diverged at 1.3s, when `final` was added. BullMQ kept the old payload \
-        because the job was waiting, not delayed. Onceover replaced the waiting job.";
+    let expected = "BullMQ and bunqueue on Onceover diverged at 1.3s, when `final` was added. BullMQ kept the old payload \
+        because the job was waiting, not delayed. bunqueue on Onceover replaced the waiting job.";
     assert_eq!(differences(&run), [expected]);
     assert!(run.lanes[0].adds[2].why.ends_with("In BullMQ, `replace` applies only to delayed jobs."));
 }
@@ -132,10 +132,10 @@ fn extend_after_the_job_has_finished_differs_in_three_systems() {
         held the key.";
     let expected = [
         format!(
-            "BullMQ and Onceover {start} Onceover rejected the add because its `extend` fails when the job has finished."
+            "BullMQ and bunqueue on Onceover {start} bunqueue on Onceover rejected the add because its `extend` fails when the job has finished."
         ),
         format!(
-            "BullMQ and bunqueue {start} bunqueue created a job because it releases the key when the job finishes, even before \
+            "BullMQ and bunqueue server {start} bunqueue server created a job because it releases the key when the job finishes, even before \
             the TTL expires."
         ),
     ];
@@ -151,7 +151,7 @@ fn difference_names_the_rule() {
             Bunqueue,
             &plain,
             "+k pull fail +k",
-            "keeps its key between attempts. bunqueue created a job because it releases the key when an attempt fails.",
+            "keeps its key between attempts. bunqueue server created a job because it releases the key when an attempt fails.",
         ),
         (Bunqueue, &plain, "+k pull crash . . . . . . . . . . +k", "it releases the key when a lock expires."),
         (BullMq, &debounce, "+k +k +k +k", "the TTL had expired (its `replace` resets the TTL only with `extend`)."),
@@ -173,7 +173,7 @@ fn difference_names_the_rule() {
             BullMq,
             &plain,
             "+a pull fail . . . +b pull",
-            "Onceover ran v1 but BullMQ ran v2, because their retries returned to the queue in a different order.",
+            "bunqueue on Onceover ran v1 but BullMQ ran v2, because their retries returned to the queue in a different order.",
         ),
     ];
     for (rules, lane, steps, ending) in cases {
@@ -195,8 +195,21 @@ fn no_difference_is_reported_for_equal_results_or_different_options() {
 #[test]
 fn log_says_when_a_system_releases_its_keys_early() {
     let run = play(scripted(&[Bunqueue, Conveyor], LaneSpec::new(LaneStrategy::Ttl, Some(9_000)), "+k +k pull fail"));
-    assert!(run.lanes[0].adds[1].why.ends_with("bunqueue releases the key as soon as an attempt completes or fails."));
+    assert!(
+        run.lanes[0].adds[1]
+            .why
+            .ends_with("bunqueue server releases the key as soon as an attempt completes or fails.")
+    );
     assert!(run.lanes[1].adds[1].why.ends_with("Conveyor releases the key earlier if the job finishes."));
     let releases: Vec<_> = run.lines.iter().filter(|line| line.text.contains("` was released")).collect();
     assert!(matches!(releases[..], [line] if line.lane == Some(0) && line.text.ends_with("failed an attempt.")));
+}
+
+#[test]
+fn a_lesson_mentions_bullmq_if_its_result_differs_there() {
+    let results = |scenario: &Scenario| play(scenario.clone()).lanes.iter().map(runs).collect::<Vec<_>>();
+    for (lesson, bullmq) in scenarios(Onceover).iter().zip(scenarios(BullMq)).filter(|(one, _)| one.is_scripted()) {
+        let text = lesson.explanation.join(" ");
+        assert!(text.contains("BullMQ") || results(lesson) == results(&bullmq), "{}", lesson.id);
+    }
 }

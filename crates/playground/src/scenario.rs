@@ -44,7 +44,7 @@ impl Validate for Scenario {
 
 fn validate_lane(lane: &LaneSpec, limits: Limits) -> Result<(), String> {
     if let Some(option) = lane.rules.missing_option(lane.strategy) {
-        let system = lane.rules.label();
+        let system = lane.rules.name();
         return Err(format!("strategy: {system} has no {option} option. Choose another strategy or rule set"));
     }
     validate_range("delayMs", lane.delay_ms, 0..=limits.delay_or_ttl_ms)?;

@@ -4,11 +4,11 @@
 //! often the UI polls, so runs are reproducible. The clock advances only while the UI polls, and pauses when no events
 //! are pending. The caller supplies the real time.
 
-use super::differences;
 use super::lane::Lane;
 use super::limits::{AUTO_PAUSE_MS, LINES_MAX, Limits, POLL_GAP_MAX, RECORDED_PAUSE_MS_MAX, SPEEDS, STEP_MS_MAX};
 use super::payloads::Payloads;
 use super::scenario::{validate_add, validate_worker};
+use super::{builtin, differences};
 use onceover_backend::Instant;
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::scenario::{Scenario, ScriptAction, ScriptStep, WorkerAction, WorkerSpec};
@@ -195,8 +195,8 @@ impl Session {
     pub fn set_worker(&mut self, worker: WorkerSpec) -> Result<(), String> {
         validate_worker(&worker, Limits::of(&self.scenario)).map_err(|error| format!("worker.{error}"))?;
         let now = Timestamp(self.now);
-        if self.scenario.worker != worker {
-            // The explanation describes a run with the previous settings.
+        if self.scenario.worker != worker && builtin::is_reserved(&self.scenario.id) {
+            // Our explanation describes a run with the previous settings. A user's text is kept.
             self.scenario.explanation.clear();
         }
         self.scenario.worker = worker.clone();

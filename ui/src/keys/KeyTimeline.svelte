@@ -130,7 +130,7 @@
       />
     </div>
     <div class="legend">
-      <LaneLegend lanes={[history]} />
+      <LaneLegend lanes={[history]} isToScale={false} />
       <div class:popup={description} role="status" data-testid="timeline.said">
         {#if pointedAdd}<p class="t2 num">
             {time(pointedAdd.t)} <code>{visible(middle(pointedAdd.dataPreview, PREVIEW_CHARS))}</code>

@@ -16,8 +16,12 @@
   const languages = $derived(languagesOf(system));
   const language = $derived(languages.find((one) => one.id === settings.language)?.id ?? 'typescript');
   const target = $derived({ ...codeTarget(system), ...(run.scenario.recording?.isBull && { isBull: true }) });
+  /** The program connects to the real server, so its sample job must not reach a real queue. */
+  const queue = $derived(`demo-${run.scenario.queue}`);
+  /** bunqueue's job IDs span all queues, so a sample job with a real ID would block real adds. */
+  const key = $derived((lane?.spec.strategy === 'jobId' ? 'demo-' : '') + run.scenario.key);
   const code = $derived(
-    lane ? programFor(target, language, { ...blankAdd(), ...draftOf(lane.spec, run.scenario) }) : '',
+    lane ? programFor(target, language, { ...blankAdd(), ...draftOf(lane.spec, { ...run.scenario, queue, key }) }) : '',
   );
 </script>
 

@@ -3,7 +3,7 @@
   import WordMark from '../components/WordMark.svelte';
   import { legendOf, type Lane } from './labels';
 
-  let { lanes }: { lanes: Lane[] } = $props();
+  let { lanes, isToScale }: { lanes: Lane[]; isToScale: boolean } = $props();
 
   const legend = $derived(legendOf(lanes));
 </script>
@@ -11,6 +11,7 @@
 <div class="legend t2" aria-hidden="true" data-testid="playground.legend">
   {#each legend.words as word (word)}<WordMark {word} quiet />{/each}
   {#each legend.shapes as [id, label] (id)}<span><i class={id}></i>{label}</span>{/each}
+  {#if !isToScale}<span>(not to scale)</span>{/if}
 </div>
 
 <style>

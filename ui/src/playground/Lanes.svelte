@@ -108,7 +108,11 @@
 {#snippet heading(id: string, text: string, detailId: string, detail: string, at?: number)}
   <div class="heading">
     <p class="text-lg" data-testid="playground.{id}">{text}</p>
-    <p class="sub" data-testid="playground.{detailId}">{detail}</p>
+    <p class="sub" data-testid="playground.{detailId}">
+      {#if at === undefined}{detail}{:else}{#each detail.match(/[^,]+,? ?/g) ?? [] as part, i (i)}<span class="part"
+            >{part}</span
+          >{/each}{/if}
+    </p>
     {#if real && at !== undefined}
       <p class="sub">
         {at === 0 && run.explanation.length > 0 ? 'Baseline · ' : ''}<button
@@ -192,7 +196,7 @@
 </div>
 <div class="telling" data-testid="playground.said">
   {#if !said && !table}
-    <LaneLegend lanes={run.lanes} />{/if}
+    <LaneLegend lanes={run.lanes} isToScale={!real} />{/if}
   <p role="status">
     {#if said && pointed && lane}
       <span class="t3 num">t={seconds(pointed.thing.t)} · {lane.title} ·</span>
@@ -211,11 +215,16 @@
     border-top: 1px solid var(--line);
   }
   .editing {
-    --head: 204px;
+    --head: 236px;
   }
   .heading {
     align-self: center;
     overflow-wrap: anywhere;
+  }
+  /* Lines break between options, not inside one. */
+  .part {
+    display: inline-block;
+    white-space: pre-wrap;
   }
   .lane.axis {
     align-items: center;

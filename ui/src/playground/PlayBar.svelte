@@ -15,7 +15,7 @@
   const scenarios = $derived.by(() => {
     const current = play.run?.scenario;
     const unlisted = current && !play.original(current.id) ? [current] : [];
-    const all = [...unlisted, ...play.files, ...play.scenarios];
+    const all = [...unlisted, ...play.files.list, ...play.scenarios];
     return all.map(({ id, title }) => ({ value: id, label: visible(id === current?.id ? current.title : title) }));
   });
   const chosen = $derived(route.place.params.s ?? play.run?.scenario.id ?? '');

@@ -9,7 +9,7 @@
   import { saveFile } from '../lib/export';
   import { readText } from '../lib/readText';
   import LaneCode from './LaneCode.svelte';
-  import { play } from './play.svelte';
+  import { FILES_MAX, play } from './play.svelte';
   import { saveSlide, scenarioFileName, scenarioText, sharingWarning } from './share';
   import { slideOf } from './slide';
 
@@ -61,56 +61,67 @@
   }
 </script>
 
-<Modal bind:open title="Share this scenario" testid="playground.share.dialog" width={720}>
-  <div class="tabs plain" role="group" aria-label="Share format">
-    {#each TABS as { value, label } (value)}
-      <button
-        class="tab"
-        type="button"
-        aria-pressed={shows === value}
-        data-testid="playground.share.{value}.tab"
-        onclick={() => (shows = value)}>{label}</button
-      >
-    {/each}
-  </div>
-  {#if shows === 'code'}
-    <p class="t2">A program that adds a job with the selected lane's options.</p>
-    <LaneCode {run} bind:at={lane} />
-  {:else if shows === 'image'}
-    {#if play.hasResult}
-      <img
-        class="card"
-        alt="The lanes and their results"
-        data-testid="playground.share.image"
-        src="data:image/svg+xml;charset=utf-8,{encodeURIComponent(slideOf(run, play.t))}"
-      />
+<Modal bind:open title="Share this scenario" testid="playground.share.dialog" width={720} height={568}>
+  <div class="vstack parts">
+    <div class="tabs plain" role="group" aria-label="Share format">
+      {#each TABS as { value, label } (value)}
+        <button
+          class="tab"
+          type="button"
+          aria-pressed={shows === value}
+          data-testid="playground.share.{value}.tab"
+          onclick={() => (shows = value)}>{label}</button
+        >
+      {/each}
+    </div>
+    {#if shows === 'code'}
+      <p class="t2">This program adds a sample job to a demo queue. Copy its options into your own code.</p>
+      <LaneCode {run} bind:at={lane} />
+    {:else if shows === 'image'}
+      {#if play.hasResult}
+        <img
+          class="card"
+          alt="The lanes and their results"
+          data-testid="playground.share.image"
+          src="data:image/svg+xml;charset=utf-8,{encodeURIComponent(slideOf(run, play.t))}"
+        />
+      {:else}
+        <p class="t2">The image is available when a run has finished or is paused.</p>
+      {/if}
     {:else}
-      <p class="t2">The image is available when a run has finished or is paused.</p>
+      <p class="t2">
+        {sharingWarning(run) ||
+          `Anyone who opens this file sees the same run${run.played.length > 0 ? ', including your manual actions' : ''}.`}
+        To open a shared scenario, paste it over the JSON below or drop its file on the playground. The scenario menu keeps
+        the last {FILES_MAX} that you opened.
+      </p>
+      <JsonEditor bind:value={written} label="Scenario JSON" testid="playground.share.text" />
+      {#if failure?.written === written}
+        <p class="bad" role="alert" data-testid="playground.share.error"><Sentence text={failure.message} /></p>
+      {/if}
     {/if}
-  {:else}
-    <p class="t2">
-      {sharingWarning(run) ||
-        `Anyone who opens this file sees the same run${run.played.length > 0 ? ', including your manual actions' : ''}.`}
-      To open a shared scenario, paste it over the JSON below or drop its file on the playground.
-    </p>
-    <JsonEditor bind:value={written} label="Scenario JSON" testid="playground.share.text" />
-    {#if failure?.written === written}
-      <p class="bad" role="alert" data-testid="playground.share.error"><Sentence text={failure.message} /></p>
-    {/if}
-  {/if}
-  <input
-    hidden
-    type="file"
-    accept=".json,application/json"
-    data-testid="playground.share.file"
-    bind:this={input}
-    onchange={chosen}
-  />
+    <input
+      hidden
+      type="file"
+      accept=".json,application/json"
+      data-testid="playground.share.file"
+      bind:this={input}
+      onchange={chosen}
+    />
+  </div>
   {#snippet footer()}
     {#if shows === 'file'}
       <button class="btn" type="button" data-testid="playground.share.open" onclick={() => input?.click()}>
         Open file…
       </button>
+      {#if play.files.get(run.scenario.id)}
+        <button
+          class="btn"
+          type="button"
+          data-testid="playground.share.remove"
+          onclick={() => play.removeFile(run.scenario.id)}>Remove from menu</button
+        >
+      {/if}
       <button
         class="btn push"
         type="button"
@@ -143,6 +154,9 @@
 </Modal>
 
 <style>
+  .parts {
+    gap: var(--s3);
+  }
   img {
     width: 100%;
     aspect-ratio: 16 / 9;

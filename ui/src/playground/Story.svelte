@@ -8,7 +8,7 @@
   let { run }: { run: PlayRun } = $props();
 
   const original = $derived(play.original(run.scenario.id));
-  const setup = ({ lanes, script }: PlayRun['scenario']) => JSON.stringify([lanes, script]);
+  const setup = ({ lanes, script, worker }: PlayRun['scenario']) => JSON.stringify([lanes, script, worker]);
 </script>
 
 <div class="story" aria-live="polite">
@@ -16,6 +16,9 @@
     <p data-testid="playground.explanation"><Sentence {text} /></p>
   {/each}
   {#if original && setup(original) !== setup(run.scenario)}
+    {#if run.explanation.length > 0}
+      <p class="sub" data-testid="playground.outdated">This explanation was written before your changes.</p>
+    {/if}
     <button
       class="btn"
       type="button"
@@ -29,8 +32,8 @@
   .story:has(*) {
     display: grid;
     justify-items: start;
-    gap: var(--s1);
-    padding: var(--s2) var(--s4);
+    gap: 2px;
+    padding: var(--s1) var(--s4);
     border-top: 1px solid var(--line);
     overflow-wrap: anywhere;
   }

@@ -10,6 +10,7 @@ import type { WorkerAction } from '../bindings/WorkerAction';
 import type { WorkerSpec } from '../bindings/WorkerSpec';
 import { HostError, theHost } from '../platform';
 import { toasts } from '../lib/toasts.svelte';
+import { StoredScenarios } from './storedScenarios.svelte';
 
 /** Pause between two looks while the clock runs, in ms. */
 const LOOK_MS = 100;
@@ -24,12 +25,13 @@ const FRAME_SHARE = 0.25;
 const NAME_KEY = 'onceover.playground';
 const SYSTEM_KEY = 'onceover.playground.system';
 const FILES_KEY = 'onceover.playground.files';
+const EDITS_KEY = 'onceover.playground.edits';
 /** The ID of the scenario that is built from the user's add. */
 export const COMPARED_ID = 'your-add';
 /** Stores the server that this add came from. */
 export const COMPARED_KEY = 'onceover.playground.compared';
 /** The most scenario files that stay in the list. */
-const FILES_MAX = 10;
+export const FILES_MAX = 10;
 
 export type LaneChoice = number | null;
 
@@ -39,7 +41,9 @@ class Play {
   /** The built-in scenarios for `system`. Empty until they are loaded. */
   scenarios = $state.raw<Scenario[]>([]);
   /** The scenarios that were opened from a file or pasted, newest first. */
-  files = $state.raw(JSON.parse(sessionStorage.getItem(FILES_KEY) ?? '[]') as Scenario[]);
+  readonly files = new StoredScenarios(FILES_KEY);
+  /** The changed versions of those scenarios, and of the custom scenario. */
+  readonly edits = new StoredScenarios(EDITS_KEY);
   ruleSets = $state.raw<RuleSetView[]>([]);
   /** The connected system, whose rules new lanes use. */
   system: RuleSet = 'onceover';
@@ -120,7 +124,23 @@ class Play {
 
   /** Returns a built-in or opened scenario as it was before any changes. */
   original(id: string | undefined): Scenario | undefined {
-    return [...this.scenarios, ...this.files].find((scenario) => scenario.id === id);
+    return [...this.scenarios, ...this.files.list].find((scenario) => scenario.id === id);
+  }
+
+  /** Returns a listed scenario with the user's changes. */
+  latest(id: string | undefined): Scenario | undefined {
+    return this.edits.get(id) ?? this.original(id);
+  }
+
+  /** Returns whether the ID belongs to a built-in or generated scenario, rather than to one that a user wrote. */
+  isReserved(id: string): boolean {
+    const isBuiltIn = this.scenarios.some((one) => id === one.id || id === `${one.id}-under-rule`);
+    return isBuiltIn || id === COMPARED_ID || id === 'from-the-log';
+  }
+
+  removeFile(id: string): void {
+    this.files.remove(id);
+    this.edits.remove(id);
   }
 
   /** Loads a scenario from its JSON and adds it to the list. Returns its ID, or null if it is invalid. */
@@ -129,13 +149,14 @@ class Play {
     let { scenario } = this.run;
     const builtIn = this.scenarios.find(({ id }) => id === scenario.id);
     if (JSON.stringify(builtIn) === JSON.stringify(scenario)) return scenario.id;
-    if (builtIn) {
-      // An edited copy needs its own ID, or the built-in scenario would replace it.
+    if (this.isReserved(scenario.id)) {
+      // An edited copy needs its own ID, or a built-in or generated scenario would replace it.
       scenario = { ...scenario, id: `my-${scenario.id}` };
       await this.act({ do: 'show', scenario });
     }
-    this.files = [scenario, ...this.files.filter(({ id }) => id !== scenario.id)].slice(0, FILES_MAX);
-    sessionStorage.setItem(FILES_KEY, JSON.stringify(this.files));
+    this.edits.remove(scenario.id);
+    this.files.set(scenario);
+    for (const { id } of this.files.list.slice(FILES_MAX)) this.removeFile(id);
     return scenario.id;
   }
 
@@ -161,6 +182,13 @@ class Play {
     this.lane = this.lane === lane ? null : lane;
   }
 
+  private keepEdits(scenario: Scenario): void {
+    const { id } = scenario;
+    if (id !== 'custom' && !this.files.get(id)) return;
+    if (JSON.stringify(scenario) === JSON.stringify(this.original(id))) this.edits.remove(id);
+    else this.edits.set(scenario);
+  }
+
   private async loadScenarios(): Promise<void> {
     if (this.scenarios.length > 0) return;
     try {
@@ -178,6 +206,7 @@ class Play {
     try {
       const view = await theHost().rpc({ type: 'playground', session: sessionName(), act });
       this.waiting -= 1;
+      if (view.run && (act.do === 'show' || act.do === 'setWorker')) this.keepEdits(view.run.scenario);
       // While a key is held down, the answers between need not be drawn one by one.
       if (this.waiting === 0 || performance.now() - this.answeredAt >= LOOK_MS) this.take(view);
       this.trouble = null;

@@ -5,6 +5,7 @@ import type { Scenario } from '../bindings/Scenario';
 import type { ScriptStep } from '../bindings/ScriptStep';
 import { saveFile } from '../lib/export';
 import { toasts } from '../lib/toasts.svelte';
+import { play } from './play.svelte';
 import { slideOf } from './slide';
 
 /** Time a shared run goes on after its last step, in ms. */
@@ -48,6 +49,11 @@ export function sharingWarning(run: PlayRun): string {
   return stepLimitWarning(run, withHandwork(run).script, 'are included');
 }
 
+/** Returns the explanation of a changed run. Ours no longer holds, but a user's text is never dropped. */
+function keptExplanation({ id, explanation }: Scenario): string[] {
+  return play.isReserved(id) ? [] : explanation;
+}
+
 function withHandwork(run: PlayRun): Scenario {
   if (run.played.length === 0) return run.scenario;
   const last = run.played.at(-1)?.atMs ?? 0;
@@ -56,7 +62,7 @@ function withHandwork(run: PlayRun): Scenario {
     ...run.scenario,
     id: `my-${run.scenario.id}`.slice(0, 60),
     title: mine(run.scenario.title),
-    explanation: [],
+    explanation: keptExplanation(run.scenario),
     script: [...run.played, ...run.scenario.script.filter(({ atMs }) => atMs > last)],
     lengthMs,
   };
@@ -82,7 +88,7 @@ export function withLanes(run: PlayRun, lanes: LaneSpec[], removed = Infinity): 
   const last = script.at(-1);
   const needed = last ? last.atMs + Math.max(...lanes.map(({ delayMs }) => delayMs)) + worker.durationMs : 0;
   const length = Math.min(lengthMax(run), Math.max(lengthMs, needed));
-  return { ...run.scenario, lanes, explanation: [], script, lengthMs: length };
+  return { ...run.scenario, lanes, explanation: keptExplanation(run.scenario), script, lengthMs: length };
 }
 
 function mine(title: string): string {

@@ -158,7 +158,7 @@ function bar(one: Bar, now: number): string {
 }
 
 /** Draws a legend of the symbols that occur in the run. */
-function legend({ lanes }: PlayRun, y: number): string {
+function legend({ lanes, scenario }: PlayRun, y: number): string {
   const { words, shapes } = legendOf(lanes);
   let x = MARGIN;
   let markup = '';
@@ -173,5 +173,6 @@ function legend({ lanes }: PlayRun, y: number): string {
     else
       add(label, element('rect', { x, y: y + 3, width: 16, height: 10, rx: 2, ...SHAPES[id as keyof typeof SHAPES] }));
   }
+  if (scenario.recording) add('(not to scale)', '');
   return markup;
 }

@@ -62,12 +62,12 @@
   });
   onDestroy(() => present(false));
 
-  // The URL names the scenario, so links and the Back button work. The ID of a file works only in this window.
+  // The URL names the scenario, so links and the Back button work. The ID of a file works only in this browser.
   $effect(() => {
     const wanted = route.place.params.s;
     if (!run || system === null || play.scenarios.length === 0 || wanted === opened) return;
     const isOtherServers = run.scenario.id === COMPARED_ID && sessionStorage.getItem(COMPARED_KEY) !== currentTarget();
-    const scenario = play.original(wanted) ?? (isOtherServers ? play.scenarios[0] : play.original(run.scenario.id));
+    const scenario = play.latest(wanted) ?? (isOtherServers ? play.scenarios[0] : play.latest(run.scenario.id));
     const isStale = opened === null && play.needsReload(scenario);
     if (scenario && (isStale || scenario.id !== run.scenario.id || (opened !== null && scenario.id === wanted))) {
       next.v = '';

@@ -36,12 +36,15 @@ fn describe(rule: &DeduplicationRule, subject: &str) -> String {
             )
         }
     };
-    let other = rule.ttl.map_or_else(
-        || "an unfinished job has".to_owned(),
-        |ttl| format!("another add in the last {} had", period(ttl)),
-    );
+    let other = match (rule.ttl.map(period), rule.replace) {
+        (None, false) => "an unfinished job has".to_owned(),
+        (None, true) => "a waiting or delayed job has".to_owned(),
+        (Some(ttl), true) => format!("a waiting or delayed job created in the last {ttl} has"),
+        (Some(ttl), false) if rule.extend => format!("another add in the last {ttl} had"),
+        (Some(ttl), false) => format!("a job created in the last {ttl} has"),
+    };
     let action = match (rule.replace, rule.extend) {
-        (true, _) => "replace the waiting job",
+        (true, _) => "replace that job",
         (false, true) if rule.dry_run => "be discarded, and the TTL will be reset",
         (false, true) => "are discarded, and the TTL is reset",
         (false, false) if rule.dry_run => "be discarded",
@@ -73,9 +76,9 @@ mod rule_tests {
             replace: true,
             dry_run: false,
         };
-        let text = "In the `invoices` queue, an add is a duplicate if an unfinished job has the same job name and payload. Duplicates replace the waiting job.";
+        let text = "In the `invoices` queue, an add is a duplicate if a waiting or delayed job has the same job name and payload. Duplicates replace that job.";
         assert_eq!(sentence(&all), text);
-        assert!(proposal(&all).ends_with("When the rule is enforced, duplicates replace the waiting job."));
+        assert!(proposal(&all).ends_with("When the rule is enforced, duplicates replace that job."));
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let fields = DeduplicationRule {
             fields: same,
@@ -87,5 +90,10 @@ mod rule_tests {
         };
         let text = "In the `invoices` queue, an add is a duplicate if another add in the last 10 minutes had the same job name and the same values for `a`, `b.c` and `d`. This is a dry run, so every add still creates a job. If you enforce the rule, duplicates will be discarded, and the TTL will be reset.";
         assert_eq!(sentence(&fields), text);
+        let default = DeduplicationRule { extend: false, ..fields };
+        assert!(sentence(&default).contains("if a job created in the last 10 minutes has the same"));
+        let replace = DeduplicationRule { replace: true, ..default.clone() };
+        assert!(sentence(&replace).contains("if a waiting or delayed job created in the last 10 minutes has the same"));
+        assert!(sentence(&DeduplicationRule { ttl: None, ..default }).contains("if an unfinished job has the same"));
     }
 }

@@ -30,10 +30,13 @@ pub fn build(analysis: &Analysis) -> Option<Scenario> {
         |time: i64| if reference_ms <= target_ms { time } else { time.saturating_mul(target_ms) / reference_ms };
     let gap_max = ttl.map_or(GAP_MS_MAX, |ttl| scale(ttl) + 1_000);
     let at = |add: usize| analysis.sample.adds[add].at;
+    // Adds that all fit into the scaled TTL keep their real times, so that they stay apart on the timeline.
+    let fits = ttl.is_some() && at(*adds.last()?).since(at(first)).0 < TTL_MS_MAX;
+    let pace = |time: i64| if fits { time } else { scale(time) };
     let mut at_ms = 0;
     let mut script = Vec::with_capacity(adds.len());
     for (index, add) in adds.iter().enumerate() {
-        let gap = index.checked_sub(1).map_or(0, |previous| scale(at(*add).since(at(adds[previous])).0));
+        let gap = index.checked_sub(1).map_or(0, |previous| pace(at(*add).since(at(adds[previous])).0));
         at_ms += milliseconds(gap.min(gap_max));
         // Equal payloads share a version number.
         let same = adds[..index].iter().position(|previous| !analysis.fields.differ(*previous, *add));
@@ -41,7 +44,7 @@ pub fn build(analysis: &Analysis) -> Option<Scenario> {
         let act = ScriptAction::Add { v, key: analysis.keys[*add].clone(), queue: None };
         script.push(ScriptStep { at_ms, act, note: None });
     }
-    let job_ms = analysis.estimate.time_to_finish.map_or(WORK_MS.0, |time| scale(time.0)).clamp(WORK_MS.0, WORK_MS.1);
+    let job_ms = analysis.estimate.time_to_finish.map_or(WORK_MS.0, |time| pace(time.0)).clamp(WORK_MS.0, WORK_MS.1);
     let worker = WorkerSpec { auto: true, duration_ms: milliseconds(job_ms), fail_every: 0, lease_ms: 30_000 };
     // Allow time for a single worker to run every job in the lane without the rule.
     let work_ms = worker.duration_ms * u32::try_from(adds.len()).unwrap_or(u32::MAX);

@@ -5,6 +5,7 @@ use super::record::KeyRecord;
 use super::script::{self, millis};
 use super::{completed_at, conclusions, lacks_runs, result, runs, view};
 use crate::bad_request;
+use crate::builtin::COMPARED_ID;
 use crate::describe::duration;
 use crate::limits::{ADDS_MAX, KEY_CHARS_MAX, LANES_MAX, RECORDED_MS_MAX, RECORDED_STEPS_MAX};
 use crate::rule_set::RuleSetExt;
@@ -70,7 +71,7 @@ fn without_lanes(record: &KeyRecord, history: &KeyHistory) -> Scenario {
     // Other systems allow characters that a lane's queue does not.
     let allowed = |c: char| if c.is_ascii_alphanumeric() || "_.".contains(c) { c } else { '-' };
     Scenario {
-        id: "your-add".to_owned(),
+        id: COMPARED_ID.to_owned(),
         title: "Your adds".to_owned(),
         text: vec![format!(
             "The {noun} {} had {}. What would other options have done?",
