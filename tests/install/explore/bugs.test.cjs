@@ -7,6 +7,7 @@ const { KEEP_LAST, KEY, bullmq, debounce, explore, failure, sync } = require('./
 const FAULTS = ['stall', 'redeliver', 'overlap', 'duplicate-add', 'late-duplicate'];
 const REMOVED = { jobId: 'doc', delay: 5_000, removeOnComplete: true, removeOnFail: true };
 const DAY = { deduplication: { id: 'mail', ttl: 86_400_000 } };
+const replace = (keepLastIfActive) => ({ delay: 5_000, deduplication: { id: 'doc', replace: true, keepLastIfActive } });
 
 async function updateOrAdd({ queue }, data) {
   const job = await queue.getJob('doc');
@@ -17,6 +18,11 @@ async function updateIfWaiting({ queue }, data) {
   const job = await queue.getJob('1');
   await ((await job?.getState()) === 'waiting' ? job.updateData(data) : queue.add('sync', data));
 }
+
+const behindAnotherJob = (options) => async ({ queue }, data) => {
+  const jobs = [{ name: 'other', data, opts: { delay: 1_000 } }, { name: 'sync', data, opts: { ...options, priority: 1 } }];
+  await queue.addBulk(jobs.slice(data.version - 1));
+};
 
 const commit = (isFixed, add = (run) => run.queue.add('import', {})) => async (run) => {
   let [row, missing] = [isFixed, 0];
@@ -120,6 +126,9 @@ const CASES = {
   'update of a started job': [sync(updateOrAdd, true), sync(debounce(5_000), true), /Job doc started.*getJob\(\) returned job doc.*updateData/s],
   'TTL longer than delay': [sync(debounce(60_000), true), sync(debounce(4_000), true), /make `ttl` shorter than `delay`/],
   'TTL 5ms longer than delay': [sync(debounce(15, 10), true), sync(debounce(10, 10), true), /Skipped 10ms/],
+  'replace, add while active': [sync(replace(false), true), sync(debounce(4_900), true), /enough only if the handler loads.*`ttl` shorter.*#1=active'/s],
+  'replace, add while waiting': [sync(replace(true), true), sync(replace(true)), /job 1 is waiting after its delay.*only an ID.*`ttl` shorter.*#1=waiting'/s],
+  'replace, second job is prioritized': [sync(behindAnotherJob(replace(true)), true), sync(behindAnotherJob(debounce(4_900)), true), /Job 2 moved.*=waiting:2/s],
   'add before commit': [commit(false), commit(true), /job 1 is active when queue.add\(\) at bugs.test.cjs:\d+ returns/],
   'status written after add': [status(false), status(true), /Save what it needs before the add/],
   'handler repeats its effect': [email('none', DAY), email('claim', DAY), /lost its lock.*safe to repeat.*delivery#1=stall/s, FAULTS],

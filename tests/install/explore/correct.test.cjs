@@ -25,6 +25,19 @@ test('maxGap keeps a burst within its debounce delay', async () => {
   assert.equal((await explore(burst, { maxGap: '1s' })).notReached.length, 3);
 });
 
+test('a retry is tried as waiting, but never before it is due', async () => {
+  const states = new Set();
+  await explore(async ({ queue, work, settle }) => {
+    work(async (job) => assert.ok(job.attemptsMade > 0));
+    const [job, later] = await queue.addBulk([{ name: 'call', opts: { attempts: 2, backoff: 60_000 } }, { name: 'later', opts: { delay: 86_400_000 } }]);
+    const minutes = Math.round((Date.now() - job.timestamp) / 60_000);
+    states.add(`${minutes}m ${await job.getState()}`);
+    assert.equal(await later.getState(), 'delayed');
+    await settle();
+  });
+  assert.deepEqual([...states].sort(), ['0m active', '0m delayed', '0m waiting', '1m active', '1m completed', '1m waiting']);
+});
+
 test('settle waits for slow listeners and their adds', () =>
   explore(async ({ queue, work, settle, open, broker }) => {
     const seen = [];

@@ -258,6 +258,7 @@ function describeCall({ label }: Call, site: string, count: number): string {
 
 function describeChoice(choice: string, job: Job | undefined, call: string): string {
   if (choice === 'duplicate-add') return `${call} is sent twice`;
+  if (choice.startsWith('waiting')) return `${job ? `job ${job.id}` : 'no job'} is waiting after its delay when ${call} returns`;
   if (!job) return `no job runs before ${call} returns`;
   if (choice === 'late-duplicate') return `${call} is sent again after job ${job.id} has finished`;
   if (choice === 'fail') return `job ${job.id} fails permanently before ${call} returns`;

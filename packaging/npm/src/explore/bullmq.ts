@@ -4,13 +4,17 @@ import type { BullMQ } from '../types.js';
 
 export interface Job {
   id?: string;
-  name: string;
   queueName: string;
-  opts: { jobId?: string; deduplication?: { id: string }; debounce?: { id: string } };
+  opts: { jobId?: string; delay?: number; deduplication?: { id: string; replace?: boolean }; debounce?: { id: string } };
   parentKey?: string;
   stalledCounter?: number;
   finishedOn?: number;
   failedReason?: string;
+}
+
+interface Commands {
+  getRanges(states: string[], start: number, end: number, isAscending: boolean): Promise<string[][]>;
+  promote(id: string): Promise<void>;
 }
 
 export interface Worker extends EventEmitter {
@@ -21,6 +25,10 @@ export interface Worker extends EventEmitter {
   running: boolean;
   processFn?: unknown;
   childPool?: unknown;
+  backend?: Commands;
+  /** BullMQ 5's name for `backend`. */
+  scripts?: Commands;
+  isPaused(): boolean;
   waitUntilReady(): Promise<unknown>;
   getNextJob(token: string, options: { block: boolean }): Promise<Job | undefined>;
   /** Only early versions of BullMQ 5 take the last argument. */
@@ -114,6 +122,16 @@ function methodNames(target: object): Set<string> {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(level))) if (typeof value === 'function') names.add(name);
   }
   return names;
+}
+
+/** Moves delayed jobs to waiting, and returns their IDs. Keeps the order in which a worker would move them. */
+export async function promoteJobs(worker: Worker, ids: Set<string>): Promise<string[]> {
+  const commands = worker.backend ?? worker.scripts;
+  if (!commands?.getRanges || !commands.promote) throw unknownInternals('a worker cannot promote jobs');
+  const [delayed = []] = await commands.getRanges(['delayed'], 0, -1, true);
+  const promoted = delayed.filter((id) => ids.has(id));
+  for (const id of promoted) await commands.promote(id);
+  return promoted;
 }
 
 /** Returns the jobs in the result of an add, a bulk add or a flow. */

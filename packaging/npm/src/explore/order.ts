@@ -11,7 +11,8 @@ const STACK_FRAMES_MAX = 50;
 
 /**
  * The choice at each point that deviates. A choice is a fault, or how far the workers get: `active` or `active:N` stops while the first
- * or Nth job is active, `finished:N` stops after the Nth job, and `finished` runs all jobs.
+ * or Nth job is active, `waiting` or `waiting:N` stops when its delay has ended but it has not started, `finished:N` stops after the Nth
+ * job, and `finished` runs all jobs.
  */
 export type Order = ReadonlyMap<string, string>;
 
@@ -21,6 +22,11 @@ export interface Point {
   kind: 'add' | 'call' | 'listener-call' | 'delivery' | 'redelivery';
   /** The keys and custom IDs of the jobs that the call added. */
   identities: string[];
+}
+
+/** Names the choice that stops while the Nth job is in a state. */
+export function stopAt(state: 'waiting' | 'active', nth: number): string {
+  return nth === 1 ? state : `${state}:${nth}`;
 }
 
 export function formatOrder(order: Order): string {
@@ -33,7 +39,7 @@ export function parseOrder(text: string): Order {
     const [, point = '', choice = ''] = /^(.+#\d+)=(.+)$/.exec(part) ?? [];
     const isValid = point.startsWith('delivery#')
       ? DELIVERY_FAULTS.includes(choice as ExploreFault)
-      : ADD_FAULTS.includes(choice as ExploreFault) || /^(active|finished)(:[1-9]\d*)?$/.test(choice);
+      : ADD_FAULTS.includes(choice as ExploreFault) || /^(waiting|active|finished)(:[1-9]\d*)?$/.test(choice);
     if (!isValid) throw new TypeError(`Invalid only '${text}'. Copy the value from a failure, such as 'app.js:14#1=active'.`);
     return [point, choice];
   });

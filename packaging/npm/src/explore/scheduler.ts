@@ -3,6 +3,7 @@ import { QUIET_CHECKS_MAX, type Control, type Status } from '../control.js';
 import { caller, describeListener, type ListenerRun } from '../listeners.js';
 import { resolvesWithin } from '../timers.js';
 import type { Job } from './bullmq.js';
+import { stopAt } from './order.js';
 import type { Settings } from './settings.js';
 import { Signal } from './sync.js';
 import type { Trace } from './trace.js';
@@ -28,7 +29,7 @@ export interface Goal {
 }
 
 export interface Progress {
-  /** The last job that started or finished. */
+  /** The last job that was promoted, started or finished. */
   job?: Job;
   /** A handler or listener is overdue, or the first job is due only after the horizon. */
   isBlocked: boolean;
@@ -113,6 +114,7 @@ export class Scheduler {
     const progress: Progress = { isBlocked: false, stops: [] };
     const stopsAt = (choice: string): boolean => (progress.stops.push(choice), choice === goal.choice);
     let [started, finished] = [0, 0];
+    let hasSkipped = false;
     let checkedStallsAt: number | undefined;
     while (!this.isStopped) {
       if (this.#mayHaveFollowUps() || goal.isReached) await this.#awaitFollowUps();
@@ -122,13 +124,21 @@ export class Scheduler {
       const { held } = this.workers;
       const first = held.find((delivery) => !delivery.finishesLast);
       const { length } = this.trace.steps;
+      const waiting = stopAt('waiting', started + 1);
+      const promoted = !first && goal.choice === waiting && (await this.workers.promoteDueJobs());
+      if (promoted) {
+        if (this.#mayHaveFollowUps()) await this.#awaitFollowUps();
+        return { ...progress, job: promoted };
+      }
       const delivery = first ? undefined : await this.workers.startJob(goal.failing ?? [], goal.listenerQueue);
       const finishing = first ?? held[0];
       if (delivery) {
         progress.job = delivery.job;
         if (finished > 0) progress.stops.push(`finished:${finished}`);
+        if (hasSkipped || delivery.job.opts.delay) progress.stops.push(waiting);
+        hasSkipped = false;
         if (!(await this.#awaitHandler(delivery)) && goal.choice) return { ...progress, isBlocked: true };
-        if (!stopsAt(++started === 1 ? 'active' : `active:${started}`)) continue;
+        if (!stopsAt(stopAt('active', ++started))) continue;
         delivery.finishesLast = Boolean(goal.isNested);
         if (this.#mayHaveFollowUps()) await this.#awaitFollowUps();
         break;
@@ -161,11 +171,13 @@ export class Scheduler {
         if (!dueMs || dueMs > remainingMs) break;
         if (finished > 0) progress.stops.push(`finished:${finished}`);
         await this.control.advance(dueMs);
+        hasSkipped = true;
         this.trace.steps.push({ kind: 'skip', ms: dueMs, isBetweenCalls: Boolean(goal.choice) });
         for (const each of this.#budgets) each.remainingMs = Math.max(0, each.remainingMs - dueMs);
       }
     }
-    return progress;
+    // The job had no delay left to end, for example because only a rate limit held it back.
+    return goal.choice?.startsWith('waiting') ? { ...progress, job: undefined } : progress;
   }
 
   /** Returns false if the handler is overdue. The time during which one of its calls is paused does not count. */

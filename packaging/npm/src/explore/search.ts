@@ -145,7 +145,12 @@ class Search {
         if (effect === 'blocked' || effect === 'unawaited') result.notReached.push(formatOrder(order));
         if (effect !== 'applied' && effect !== 'unawaited') continue;
         if (choice === 'active' && stops.includes('active')) candidates.push({ parent, point, choice: 'finished' });
-        if (choice === 'finished') for (const stop of new Set(stops)) if (stop !== 'active') candidates.push({ parent, point, choice: stop });
+        if (choice === 'finished') {
+          // Only a later call can tell a waiting job from a delayed one.
+          const isObserved = [parent, attempt].some(({ trace }) => trace.hasCallAfter(point));
+          const earlier = [...new Set(stops)].filter((stop) => stop !== 'active' && (isObserved || !stop.startsWith('waiting')));
+          candidates.push(...earlier.map((stop) => ({ parent, point, choice: stop })));
+        }
         if (order.size < this.settings.maxDeviations) deeper.push(...this.#extend(attempt));
       }
       candidates = deeper;

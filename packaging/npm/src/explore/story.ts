@@ -8,6 +8,9 @@ import type { Step } from './trace.js';
 
 /** A longer story loses its middle. */
 const LINES_MAX = 80;
+const REPLACE_LIMIT =
+  'BullMQ replaces only delayed jobs, so `keepLastIfActive` is enough only if the handler loads the data. To keep the data in the payload, ' +
+  'use `replace` with `extend: true` and a `ttl` shorter than `delay`, without `keepLastIfActive`. Two jobs can then run at the same time.';
 
 export interface MatchedAdds {
   entries: Map<Step, LoggedAdd>;
@@ -40,6 +43,7 @@ export function tellStory(attempt: Attempt, { entries }: MatchedAdds): string {
     ...listSteps(steps, entries),
     '',
     ...(advice.size > 0 ? advice : adviseOnOrder([...order.values()])),
+    ...([...entries].some(([step, add]) => isLateReplace(step, add)) ? [REPLACE_LIMIT] : []),
     ...(steps.some((step) => step.kind === 'skip' && step.isBetweenCalls) ? ['If that much time cannot pass between these calls, set maxGap.'] : []),
     ...describeLeftovers(attempt),
     `To repeat this order, pass { only: ${inspect(formatOrder(order))} }.`,
@@ -68,6 +72,13 @@ export function describeUnserved({ scheduler, workers }: Attempt): string[] {
   return (scheduler.status?.redis.busy ?? [])
     .filter(({ queue }) => !workers.queues.some((name) => `:${queue}`.endsWith(`:${name}`)))
     .map(({ queue }) => `The body started no worker for ${queue}. One in another process or from a second copy of BullMQ does not count.`);
+}
+
+/** The broker advises on the state that such an add found, but a correction must hold for both a waiting and an active job. */
+function isLateReplace(step: Step, { payloadDiscarded, advice }: LoggedAdd): boolean {
+  if (step.kind !== 'add') return false;
+  const { delay, deduplication, jobId } = step.job.opts;
+  return Boolean(payloadDiscarded && advice && delay && deduplication?.replace && !jobId);
 }
 
 function adviseOnOrder(choices: string[]): string[] {

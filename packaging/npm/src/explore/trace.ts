@@ -24,8 +24,14 @@ export class Trace {
   readonly deviations = new Map<string, Deviation>();
   hasFailedAdd = false;
   readonly #counts = new Map<string, number>();
+  /** Where the steps of each point begin. They include the point's own call. */
+  readonly #firstSteps = new Map<string, number>();
 
   constructor(readonly order: Order) {}
+
+  hasCallAfter(point: string): boolean {
+    return this.steps.slice(this.#firstSteps.get(point)).filter((step) => 'site' in step).length > 1;
+  }
 
   /** Records a point, and returns it with the order's choice. */
   reach(site: string, kind: Point['kind']): { point: Point; count: number; choice: string | undefined } {
@@ -33,6 +39,7 @@ export class Trace {
     this.#counts.set(site, count);
     const point: Point = { name: `${site}#${count}`, kind, identities: [] };
     this.points.push(point);
+    this.#firstSteps.set(point.name, this.steps.length);
     return { point, count, choice: this.order.get(point.name) };
   }
 }

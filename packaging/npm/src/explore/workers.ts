@@ -4,7 +4,8 @@ import { AsyncResource } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import type { Control } from '../control.js';
 import { caller } from '../listeners.js';
-import { unknownInternals, type Job, type Proceed, type Worker } from './bullmq.js';
+import type { Job as ListedJob } from '../types.js';
+import { promoteJobs, unknownInternals, type Job, type Proceed, type Worker } from './bullmq.js';
 import { Mutex, Signal } from './sync.js';
 import type { Trace } from './trace.js';
 
@@ -107,6 +108,23 @@ export class Workers {
       return delivery;
     }
     return undefined;
+  }
+
+  /** Moves all due jobs to waiting, as a worker does when it takes an older job from a backlog. Returns the first one. */
+  async promoteDueJobs(): Promise<Job | undefined> {
+    let first: Job | undefined;
+    for (const worker of this.free.filter((candidate) => !candidate.isPaused())) {
+      await worker.waitUntilReady();
+      const { rows } = await this.control.api.call<{ rows: ListedJob[] }>('/testing/jobs', { queue: worker.qualifiedName });
+      const now = Date.now();
+      const due = rows.filter(({ runsAt }) => runsAt !== null && runsAt <= now);
+      for (const id of await promoteJobs(worker, new Set(due.map((row) => row.id)))) {
+        const job = { id, queueName: worker.name, opts: {} };
+        this.trace.steps.push({ kind: 'job', job, text: 'moved from delayed to waiting, as it does behind a backlog' });
+        first ??= job;
+      }
+    }
+    return first;
   }
 
   /** Stands in for `worker.callProcessJob()`. */
