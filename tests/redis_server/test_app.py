@@ -1,11 +1,13 @@
 """The UI shows BullMQ and bunqueue queues together, and tells them apart."""
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 from urllib.parse import quote
 
 import pytest
 from playwright.sync_api import expect
 
+from attach.servers import Program
 from browser.libraries import HOUR, BullMq, Bunqueue
 from browser.waits import expect_parts
 from kit.assertions import contains, same
@@ -164,3 +166,15 @@ def test_a_bull_add_is_copied_as_a_bull_program(page):
     run_program(page.at("code.text").inner_text().replace("from 'bull'", "from 'bull4'"))
     page.page.keyboard.press("Escape")
     expect(page.at("adds.row", queue="shop:mail@bullmq-3", decision="existing.key")).to_be_visible()
+
+
+def test_a_blocked_parents_id_is_not_listed_as_released_automatically(page):
+    page.show("keys")
+    with Program(SimpleNamespace(url=f"redis://127.0.0.1:{page.broker.port}")) as program:
+        children = [{"name": "bad", "queueName": "parts", "opts": {"jobId": "part-1"}}]
+        program.ask("flow", "bullmq6", "bull", "parts", tree={"name": "report", "queueName": "mail", "opts": {"jobId": "rep-1"}, "children": children})
+        program.ask("drain", "bullmq6", "bull", "parts")
+    for text in ("is waiting for a failed job", "Never"):
+        expect(page.at("keys.row", key="rep-1")).to_contain_text(text)
+    expect(page.page.get_by_text("Blocked by a flow")).to_be_visible()
+    expect(page.page.get_by_text("released automatically")).to_have_count(0)

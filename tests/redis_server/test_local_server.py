@@ -197,3 +197,64 @@ def test_the_queues_are_listed_and_writable_after_a_reset(local):
     same([local.pages(kind) for kind in ("adds", "keys", "jobs")], [[], [], []])
     added = local.ask("sendAdd", queue="sms@bullmq", name="n", dataText="1")
     same([(row["seq"], row["jobId"], row["client"]) for row in local.pages("adds")], [(added["seq"], "sms@bullmq/1", "UI")])
+
+
+def add_flow(local, parent, child):
+    children = [{"name": "part", "queueName": "parts", "opts": {"jobId": child}}]
+    local.bullmq("flow", tree={"name": "report", "queueName": "mail", "opts": {"jobId": parent}, "children": children})
+
+
+@pytest.mark.parametrize("child", [0, 1], ids=["custom ID", "generated ID"])
+def test_a_parent_is_listed_while_its_child_has_failed(local, child):
+    add_flow(local, "rep-1", "part-1")
+    local.bullmq("send", "parts", options={"parent": {"id": "rep-1", "queue": "bull:mail"}})
+    failed = [local.bullmq("take", "parts") for _ in range(2)][child]
+    same(local.pages("keys"), [])
+    local.bullmq("fail", "parts", id=failed)
+    same([row["missingOwner"] for row in local.pages("keys", filter="rep-1")], ["Job rep-1 is waiting for a failed job"])
+    local.bullmq("retry", "parts", id=failed, state="failed")
+    same(local.pages("keys"), [])
+
+
+def test_a_parent_whose_only_child_was_rejected_is_blocked(local, broker):
+    for parent in ("rep-1", "rep-2"):
+        add_flow(local, parent, "part-1")
+    assert "blocker" not in local.ask("job", id="mail@bullmq/rep-1")
+    same(local.ask("job", id="mail@bullmq/rep-2")["blocker"]["title"], "Blocked: no children")
+    contains(json.dumps(rows("adds", "--port", str(broker.port))), "another parent. The requested job ID was `part-1`.")
+
+
+def test_a_bunqueue_job_that_waits_without_children_is_blocked(local, broker):
+    local.push(jobId="rep-1")
+    with broker.connect() as wire:
+        wire.call("PULL", queue="mail")
+        assert wire.call("MoveToWaitingChildren", id="rep-1")["ok"]
+    same(local.ask("job", id="rep-1")["blocker"]["title"], "Blocked: no children")
+
+
+def test_a_deferred_add_says_what_became_of_it(local, broker):
+    def send():
+        local.bullmq("send", options={"deduplication": {"id": "doc", "keepLastIfActive": True}})
+        local.push(uniqueKey="doc", dedup={"keepLastIfActive": True})
+
+    with broker.connect() as wire:
+        send()
+        active = local.bullmq("take"), wire.call("PULL", queue="mail")["job"]["id"]
+        send()
+        send()
+        local.bullmq("complete", id=active[0])
+        assert wire.call("ACK", id=active[1])["ok"]
+        created = f"`{local.bullmq('take')}`", "…" + wire.call("PULL", queue="mail")["job"]["id"][-6:]
+    adds = [local.ask("add", seq=seq) for seq in range(3, 7)]
+    same([add["since"] for add in adds], ["A later add overwrote this one, so it never ran."] * 2 + [f"This add later became job {job}." for job in created])
+    for add in adds:
+        contains(add["steps"][-1], "the ID of the active job")
+
+
+def test_an_add_says_that_its_queue_is_paused(local, broker):
+    local.fill(2)
+    with broker.connect() as wire:
+        for command in ("Pause", "Resume"):
+            assert wire.call(command, queue="mail")["ok"]
+            local.bullmq(command.lower())
+            same(["The queue is paused." in (local.ask("add", seq=seq).get("since") or "") for seq in (1, 2)], [command == "Pause"] * 2)

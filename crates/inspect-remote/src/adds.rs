@@ -21,14 +21,17 @@ use onceover_explain::rows::add::{AddFacts, build_filter};
 use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row};
 use onceover_explain::rows::values::payload_text;
 use onceover_explain::text::content::{text_or_size, undecided_note};
-use onceover_explain::text::decision::{advice, script_response, traced_steps};
+use onceover_explain::text::decision::{OVERWRITTEN, advice, became, script_response, traced_steps};
 use onceover_explain::text::key::stuck_cause;
+use onceover_explain::text::queue_health::PAUSED;
 use onceover_explain::text::words::{self, chip, decision_code, is_deduplicated};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// A job whose timestamp is later than an add by more than this is another job. Producers set it from their own clocks.
 const CLOCK_SKEW_MAX_MS: i64 = 60_000;
+/// How many of a key's newest adds are searched for the one that overwrote a deferred add.
+const LATER_ADDS_MAX: usize = 1_000;
 
 /// Returns a page of adds, newest first.
 pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
@@ -190,9 +193,10 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     let job = job.filter(|_| !is_id_reused);
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
     let is_job_gone = add.job.is_some() && state == JobState::Gone;
-    let since = match is_id_reused {
-        true => Some("The job no longer exists. A later add reused its ID.".to_owned()),
-        false => current_state(connection, add, state).await?,
+    let since = match deferred_outcome(connection, seq, add).await? {
+        Some(outcome) => Some(outcome),
+        None if is_id_reused => Some("The job no longer exists. A later add reused its ID.".to_owned()),
+        None => current_state(connection, add, state).await?,
     };
     let recorded = connection.backend.load_add(add).await?;
     let refusal = replay::refusal(connection, recorded.as_ref().unwrap_or(add), job.as_ref()).await;
@@ -235,15 +239,35 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     })
 }
 
+fn is_deferred(add: &Add) -> bool {
+    matches!(add.decision, Decision::Deferred | Decision::DeferredUpdated)
+}
+
+/// Says what became of a deferred add, if the log shows it.
+async fn deferred_outcome(connection: &Connection, seq: u64, add: &Add) -> Result<Option<String>, ApiError> {
+    let Some(key) = add.key.as_ref().filter(|_| is_deferred(add)) else { return Ok(None) };
+    let adds = connection.adds_of(&(add.queue.clone(), key.clone(), KeyKind::Key), LATER_ADDS_MAX).await?;
+    let next = adds.iter().rev().skip_while(|(other, _)| *other != seq).skip(1).find(|(_, later)| is_deferred(later));
+    if next.is_some_and(|(_, next)| next.decision == Decision::DeferredUpdated && next.job == add.job) {
+        return Ok(Some(OVERWRITTEN.to_owned()));
+    }
+    Ok(add.trace.job.as_ref().and_then(|job| job.deferred_job.as_deref()).map(|id| became(&words::code(id))))
+}
+
 /// Describes an add's job and key as they are now. Servers do not record their earlier states.
 async fn current_state(connection: &Connection, add: &Add, state: JobState) -> Result<Option<String>, ApiError> {
     let Some(id) = &add.job else { return Ok(None) };
+    let job = if is_deferred(add) { format!("Job {}", words::code(id)) } else { "The job".to_owned() };
+    let is_paused = connection.cache().queues.get(&add.queue).is_some_and(|queue| queue.is_paused == Some(true));
     let job = match state {
-        JobState::Gone => "The job no longer exists.".to_owned(),
-        JobState::Completed | JobState::Failed => format!("The job has {}.", state.as_str()),
-        JobState::WaitingChildren => "The job is now waiting for children.".to_owned(),
-        state if state.is_unfinished() => format!("The job is now {}.", state.as_str()),
-        _ => "The job has no state.".to_owned(),
+        JobState::Gone => format!("{job} no longer exists."),
+        JobState::Completed | JobState::Failed => format!("{job} has {}.", state.as_str()),
+        JobState::WaitingChildren => format!("{job} is now waiting for children."),
+        JobState::Waiting | JobState::Prioritized | JobState::Delayed if is_paused => {
+            format!("{job} is now {}. {PAUSED}", state.as_str())
+        }
+        state if state.is_unfinished() => format!("{job} is now {}.", state.as_str()),
+        _ => format!("{job} has no state."),
     };
     let has_key =
         add.decision != Decision::ExistingJobId && connection.backend.capabilities().reason(Capability::Keys).is_none();

@@ -5,7 +5,7 @@ use crate::connection::Connection;
 use crate::edit::data_mark;
 use onceover_actions::jobs::refusals;
 use onceover_backend::{
-    Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState, KeyKind,
+    Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState, KeyKind, System,
 };
 use onceover_explain::api::request::JobPart;
 use onceover_explain::api::result::not_found;
@@ -16,7 +16,7 @@ use onceover_explain::api::view::{
 use onceover_explain::query::limits::JOB_ADDS_MAX;
 use onceover_explain::rows::lifecycle::{attempt_outcome, split_at_due, wait_span};
 use onceover_explain::rows::values::split_qualified_id;
-use onceover_explain::text::blocker::{FailedJob, describe};
+use onceover_explain::text::blocker::{FailedJob, describe, no_children};
 use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::decision::logged_remote_sentence;
 use onceover_explain::text::queue::job_note;
@@ -30,7 +30,7 @@ const RECORD_FIELDS: [JobField; 5] =
 pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiError> {
     let detail = read(connection, name).await?;
     let can = action_statuses(connection, &detail.job).await;
-    let (blocker, blocker_note) = match blocker(connection, &detail.job).await {
+    let (blocker, blocker_note) = match blocker(connection, &detail).await {
         Ok(blocker) => (blocker, None),
         Err(error) => (None, Some(format!("Cannot check whether a child has failed. {}", error.message))),
     };
@@ -75,8 +75,9 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
     })
 }
 
-/// Finds the failed or missing job that keeps `job` waiting.
-async fn blocker(connection: &Connection, job: &Job) -> Result<Option<BlockingJob>, ApiError> {
+/// Finds the failed or missing job that keeps a job waiting.
+async fn blocker(connection: &Connection, detail: &BackendJob) -> Result<Option<BlockingJob>, ApiError> {
+    let job = &detail.job;
     if job.state != JobState::WaitingChildren {
         return Ok(None);
     }
@@ -87,6 +88,13 @@ async fn blocker(connection: &Connection, job: &Job) -> Result<Option<BlockingJo
         held = backend.key(&queue, key).await?;
     }
     let owner = held.and_then(|key| key.owner).filter(|owner| owner.id == job.id);
+    let is_checked =
+        owner.as_ref().is_some_and(|owner| !owner.has_unchecked_dependencies && owner.blocked_by.is_none());
+    let is_childless = is_checked && detail.children.is_empty() && !detail.has_more_children;
+    // A bunqueue job can also wait for jobs that are not its children.
+    if is_childless && backend.policy(&queue).await?.system == System::BullMq {
+        return Ok(Some(no_children()));
+    }
     let Some(blocker) = owner.and_then(|owner| owner.blocked_by) else { return Ok(None) };
     let child = match blocker.state {
         JobState::Gone => None,

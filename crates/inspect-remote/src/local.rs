@@ -136,13 +136,16 @@ impl LocalReader {
 
 /// Lists the custom IDs of the jobs that have just failed. Returns false if that needs a scan.
 async fn read_failed_ids(connection: &Connection, changed: Vec<&str>) -> Result<bool, ApiError> {
+    let has_parents =
+        connection.cache().queues.values().any(|queue| queue.counts.get(&JobState::WaitingChildren) > Some(&0));
+    let is_custom = |id: &str| id.parse::<u64>().is_err();
     let (mut jobs, bases) = (BTreeSet::new(), changed.iter().filter_map(|name| name.strip_suffix(":failed")));
     for base in bases.filter(|base| connection.cache().queues.contains_key(&QueueName::from_redis_id(base))) {
         let ids = changed.iter().filter_map(|name| name.strip_prefix(base)?.strip_prefix(':'));
-        let is_custom = |id: &&str| {
-            id.parse::<u64>().is_err() && !id.starts_with("repeat:") && !System::BullMq.is_reserved_job_id(id)
+        let is_wanted = |id: &&str| {
+            (has_parents || is_custom(id)) && !id.starts_with("repeat:") && !System::BullMq.is_reserved_job_id(id)
         };
-        jobs.extend(ids.filter(is_custom).map(|id| (base, id)));
+        jobs.extend(ids.filter(is_wanted).map(|id| (base, id)));
     }
     // Only a scan tells a custom UUID from that of a flow.
     if jobs.len() > FAILED_IDS_MAX || jobs.iter().any(|(_, id)| is_uuid(id)) {
@@ -150,7 +153,14 @@ async fn read_failed_ids(connection: &Connection, changed: Vec<&str>) -> Result<
     }
     for (queue, id) in jobs {
         let row = connection.backend.job_id(queue, id).await?.filter(|row| row.lasting_block().is_some());
-        row.into_iter().for_each(|row| connection.cache().offer_key(row, false));
+        let Some(row) = row else { continue };
+        // A failed child blocks its ancestors without changing them.
+        if has_parents && connection.backend.job(queue, id).await?.is_some_and(|job| job.parent.is_some()) {
+            return Ok(false);
+        }
+        if is_custom(id) {
+            connection.cache().offer_key(row, false);
+        }
     }
     Ok(true)
 }

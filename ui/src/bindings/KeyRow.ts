@@ -39,6 +39,6 @@ attention: Array<KeyAlert>,
  */
 holder?: string, 
 /**
- * On a connection, why the key has no usable owner.
+ * Why the key has no usable owner.
  */
 missingOwner?: string, };

@@ -27,11 +27,11 @@ const SECTIONS = {
 const hasAlert = (row: KeyRow, code: KeyAlert['code']) => row.attention.some((alert) => alert.code === code);
 export const hasFinished = (row: KeyRow): boolean => ['completed', 'failed', 'gone'].includes(row.ownerState);
 
-/** Returns whether a finished job still holds its ID. */
-export const isRetained = (row: KeyRow): boolean => row.kind === 'jobId' && hasFinished(row);
+/** Returns whether a finished job, or a parent that cannot run, still holds its ID. */
+export const isRetained = (row: KeyRow): boolean => row.kind === 'jobId' && (hasFinished(row) || !!row.missingOwner);
 
 export function sectionOf(row: KeyRow): Section {
-  if (isRetained(row)) return SECTIONS.retained;
+  if (isRetained(row)) return hasFinished(row) ? SECTIONS.retained : SECTIONS.blocked;
   if (!row.stuck) return SECTIONS.held;
   if (hasAlert(row, 'renewed')) return SECTIONS.renewed;
   return hasAlert(row, 'blocked') ? SECTIONS.blocked : SECTIONS.stuck;

@@ -28,3 +28,16 @@ pub fn describe(blocker: &Blocker, job: Option<FailedJob>) -> BlockingJob {
         error,
     }
 }
+
+/// Describes a job that is waiting for children but has none.
+pub fn no_children() -> BlockingJob {
+    let text =
+        "This job will not run until a child is added and completes. Check whether the add of a child was rejected.";
+    BlockingJob {
+        id: None,
+        name: String::new(),
+        title: "Blocked: no children".to_owned(),
+        text: text.to_owned(),
+        error: None,
+    }
+}

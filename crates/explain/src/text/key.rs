@@ -49,6 +49,11 @@ pub fn missing_owner(key: &Key) -> Option<String> {
         JobState::OtherJob => "does not reference this key",
         JobState::InNoList if key.kind == KeyKind::JobId => "has no state and will never run",
         JobState::InNoList => "has no state, so it will never run",
+        // A stuck row has an alert that says this.
+        JobState::WaitingChildren if is_unused_id(key) => match owner.blocked_by.as_ref()?.state {
+            JobState::Gone => "is waiting for a missing job",
+            _ => "is waiting for a failed job",
+        },
         _ => return None,
     };
     Some(format!("Job {} {status}", visible(&owner.id)))

@@ -7,6 +7,7 @@ use onceover_backend::{JobState, Key, Queue, QueueStatus, Throttle};
 use onceover_engine::time::Millis;
 
 const MINUTE: i64 = 60_000;
+pub const PAUSED: &str = "The queue is paused. Resume it to let its jobs run.";
 pub const NO_WORKERS: &str = "Onceover found no worker for the queue. Start a worker.";
 
 /// Returns a few words for a list of queues, or `None` if there is nothing to report.
@@ -34,7 +35,7 @@ pub fn elapsed(since: i64, now: i64) -> String {
 pub fn explain(queue: &Queue, status: QueueStatus, now: i64) -> Option<String> {
     Some(match status {
         QueueStatus::Ok => return None,
-        QueueStatus::Paused => "The queue is paused. Resume it to let its jobs run.".to_owned(),
+        QueueStatus::Paused => PAUSED.to_owned(),
         QueueStatus::PartlyResumed => format!(
             "The last resume left {} where no worker looks. Resume the queue again.",
             plural(queue.stranded, "job")

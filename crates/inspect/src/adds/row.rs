@@ -131,7 +131,7 @@ fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
     let entry = core.add_log.get(seq)?.clone();
     let data = full_payload(core, &entry);
     let owner_data = lost::owner_data(core, &entry);
-    let since = entry.decided().and_then(|record| since::changes(core, record));
+    let since = entry.decided().and_then(|record| since::changes(core, seq, record));
     let job = entry.decided().and_then(|record| record.decision.generation);
     let is_job_gone = job.is_some_and(|job| core.engine.job_by_generation(job).is_none());
     Some(AddSnapshot { revision: core.revision, now: core.now, entry, data, owner_data, since, is_job_gone })

@@ -8,7 +8,7 @@ use onceover_engine::model::job::{Job, StoredState};
 use onceover_explain::api::view::{BlockingJob, Family, JobState, Relative};
 use onceover_explain::query::job_errors::attempt_errors;
 use onceover_explain::query::limits::RELATIVES_SHOWN_MAX;
-use onceover_explain::text::blocker::{FailedJob, describe};
+use onceover_explain::text::blocker::{FailedJob, describe, no_children};
 use onceover_explain::text::words;
 use std::collections::HashSet;
 
@@ -29,6 +29,12 @@ pub fn family(core: &CoreView<'_>, job: &Job) -> Family {
 
 /// Finds the failed or missing job that keeps `job` waiting.
 pub fn blocker(core: &CoreView<'_>, job: &Job) -> Option<BlockingJob> {
+    if job.state == StoredState::Blocked
+        && job.children_ids().is_empty()
+        && core.engine.waits_for(job.generation).is_empty()
+    {
+        return Some(no_children());
+    }
     let record = core.engine.blocker(job, &mut BlockerCache::default())?;
     let failed = core.engine.job_by_id(&record.job_id).map(|child| FailedJob {
         id: child.id.to_string(),

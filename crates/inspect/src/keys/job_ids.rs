@@ -16,6 +16,7 @@ use onceover_explain::query::paging::Rank;
 use onceover_explain::rows::alert_codes::{AlertCodes, stuck_alert};
 use onceover_explain::rows::key::{KeyFacts, ParsedQuery};
 use onceover_explain::rows::values::{Id, Queue};
+use onceover_explain::text::key::missing_owner;
 use onceover_explain::text::words::backend_state;
 
 /// Returns a page of job IDs, with `counts` for the chips. Scans only the newest IDs, starting at the cursor if the
@@ -97,6 +98,8 @@ fn facts<'a>(
 }
 
 pub fn row(core: &CoreView<'_>, job: &Job, blockers: &mut BlockerCache) -> KeyRow {
-    let alert = stuck_alert(&local_key::job_id(core, job, blockers));
-    facts(core, job, &job.id.to_string(), blockers).row(job.generation.0, alert.into_iter().collect())
+    let id = local_key::job_id(core, job, blockers);
+    let row =
+        facts(core, job, &job.id.to_string(), blockers).row(job.generation.0, stuck_alert(&id).into_iter().collect());
+    KeyRow { missing_owner: missing_owner(&id), ..row }
 }

@@ -84,7 +84,7 @@ pub struct KeyRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub holder: Option<String>,
-    /// On a connection, why the key has no usable owner.
+    /// Why the key has no usable owner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub missing_owner: Option<String>,

@@ -2,6 +2,7 @@
 
 use crate::api::view::{Fact, FactKind, KeySnapshot};
 use crate::text::decision::local::Describer;
+use crate::text::decision::phrases::deferred_response;
 use crate::text::decision::warnings::{self, REPEAT_WITHIN_MS};
 use crate::text::notes;
 use crate::text::words::{self, Tense, code, short_id, visible};
@@ -127,6 +128,9 @@ fn outcome(record: &AddRecord) -> String {
     let decision = &record.decision;
     match (&decision.job, &decision.rejection) {
         (_, Some(refusal)) => format!("The client received this error: {}", code(refusal)),
+        (Some(job), None) if matches!(decision.code, DecisionCode::NextHeld | DecisionCode::NextUpdated) => {
+            deferred_response(&short_id(job))
+        }
         (Some(job), None) if words::is_deduplicated(decision.code) => {
             format!("No job was created. The response contained the ID of job {}.", short_id(job))
         }

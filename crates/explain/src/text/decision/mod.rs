@@ -18,6 +18,7 @@ pub use details::{facts, key_states, predicted_facts, steps, warns};
 pub use explanation::Explanation;
 pub use local::{explanation, logged_explanation, logged_sentence, sentence};
 pub use local::{prediction, short_rejection, short_sentence};
+pub use phrases::{OVERWRITTEN, became};
 pub use reasons::{late_note, late_summary};
 pub use remote::logged_remote_sentence;
 pub use remote::{add_result_sentence, remote_sentence};

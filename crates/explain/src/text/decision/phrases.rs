@@ -60,6 +60,19 @@ pub fn was_deferred(owner: &str) -> Explanation {
     Explanation::new("Deferred").because(format!("{owner} was active, so this add was saved to run after it."))
 }
 
+/// Says that a deferred add was lost.
+pub const OVERWRITTEN: &str = "A later add overwrote this one, so it never ran.";
+
+/// Names the job that a deferred add created. `id` is already formatted.
+pub fn became(id: &str) -> String {
+    format!("This add later became job {id}.")
+}
+
+/// Returns the last step of a deferred add. `id` is the formatted ID of the active job.
+pub fn deferred_response(id: &str) -> String {
+    format!("The response contained the ID of the active job, {id}.")
+}
+
 /// Returns a clause without its final punctuation. `verb` is "is" or "was".
 pub fn deferred_again(owner: &str, verb: &str) -> Explanation {
     Explanation::new("Deferred").because(format!("{owner} {verb} active. This add replaced an earlier deferred add"))

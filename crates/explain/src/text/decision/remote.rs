@@ -51,13 +51,16 @@ fn notes(add: &Add) -> String {
     text
 }
 
-/// Like [`remote_sentence`], for front ends that have no other place for an unknown option or a late duplicate.
+/// Like [`remote_sentence`], for front ends that have no other place for a rejected ID, an unknown option or a late duplicate.
 pub fn full_sentence(add: &Add) -> String {
     let late = match add.is_late() {
         Some(true) => Some(format!("Late duplicate: no job with this {} has started since.", identity(add))),
         _ => late_note(add).filter(|_| add.trace.library.is_some()),
     };
-    let notes = unknown_options(add).filter(|_| add.explanation.is_none()).into_iter().chain(late);
+    let is_rejected = decision_code(&add.decision).map(chip) == Some(Chip::Rejected);
+    let id =
+        add.requested_id.as_deref().filter(|_| is_rejected).map(|id| format!("The requested job ID was {}.", code(id)));
+    let notes = id.into_iter().chain(unknown_options(add).filter(|_| add.explanation.is_none())).chain(late);
     notes.fold(remote_sentence(add), |text, note| format!("{text} {note}"))
 }
 

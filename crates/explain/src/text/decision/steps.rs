@@ -1,5 +1,6 @@
 //! The steps and the response of an add that a backend or the Redis server has reported.
 
+use crate::text::decision::phrases::deferred_response;
 use crate::text::decision::reasons::{ttl_left, was, why_free};
 use crate::text::words::code;
 use onceover_backend::trace::Expiry;
@@ -50,6 +51,7 @@ pub fn traced_steps(add: &Add) -> Vec<String> {
     }
     steps.push(match add.is_created() {
         true => format!("Job {job} was created."),
+        false if matches!(add.decision, Decision::Deferred | Decision::DeferredUpdated) => deferred_response(&job),
         false => format!("No job was created. The response contained the ID of job {job}."),
     });
     steps
