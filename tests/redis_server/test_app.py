@@ -172,7 +172,8 @@ def test_a_blocked_parents_id_is_not_listed_as_released_automatically(page):
     page.show("keys")
     with Program(SimpleNamespace(url=f"redis://127.0.0.1:{page.broker.port}")) as program:
         children = [{"name": "bad", "queueName": "parts", "opts": {"jobId": "part-1"}}]
-        program.ask("flow", "bullmq6", "bull", "parts", tree={"name": "report", "queueName": "mail", "opts": {"jobId": "rep-1"}, "children": children})
+        tree = {"name": "report", "queueName": "mail", "opts": {"jobId": "rep-1"}, "children": children}
+        program.ask("flow", "bullmq6", "bull", "parts", tree=tree)
         program.ask("drain", "bullmq6", "bull", "parts")
     for text in ("is waiting for a failed job", "Never"):
         expect(page.at("keys.row", key="rep-1")).to_contain_text(text)

@@ -246,7 +246,8 @@ def test_a_deferred_add_says_what_became_of_it(local, broker):
         assert wire.call("ACK", id=active[1])["ok"]
         created = f"`{local.bullmq('take')}`", "…" + wire.call("PULL", queue="mail")["job"]["id"][-6:]
     adds = [local.ask("add", seq=seq) for seq in range(3, 7)]
-    same([add["since"] for add in adds], ["A later add overwrote this one, so it never ran."] * 2 + [f"This add later became job {job}." for job in created])
+    overwritten = ["A later add overwrote this one, so it never ran."] * 2
+    same([add["since"] for add in adds], overwritten + [f"This add later became job {job}." for job in created])
     for add in adds:
         contains(add["steps"][-1], "the ID of the active job")
 
