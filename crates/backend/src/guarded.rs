@@ -151,6 +151,10 @@ impl Backend for Guarded {
         self.backend.title()
     }
 
+    fn version(&self) -> Option<&str> {
+        self.backend.version()
+    }
+
     fn system(&self) -> System {
         self.backend.system()
     }

@@ -133,6 +133,10 @@ impl Backend for Labeled {
         &self.title
     }
 
+    fn version(&self) -> Option<&str> {
+        self.inner.version()
+    }
+
     fn system(&self) -> System {
         self.inner.system()
     }

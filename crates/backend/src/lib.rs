@@ -103,6 +103,11 @@ pub trait Backend: Send + Sync {
     /// Returns the server's kind and address without credentials, such as `Redis 7.0.15 at localhost:6379`.
     fn title(&self) -> &str;
 
+    /// Returns the product and its version, such as `Redis 7.2.4`, if the server reports a version.
+    fn version(&self) -> Option<&str> {
+        None
+    }
+
     /// Returns the software that the server's queues are assumed to use. [`Backend::policy`] reports it for a specific queue.
     fn system(&self) -> System;
 

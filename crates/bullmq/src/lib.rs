@@ -133,6 +133,10 @@ impl Backend for BullMq {
         &self.servers.info.title
     }
 
+    fn version(&self) -> Option<&str> {
+        self.servers.info.version.as_deref()
+    }
+
     fn system(&self) -> System {
         System::BullMq
     }

@@ -24,6 +24,8 @@ enum Deployment {
 pub struct ServerInfo {
     /// The product, version and address.
     pub title: String,
+    /// The product and version, if the server reports one.
+    pub version: Option<String>,
     /// Whether the server records every add.
     pub has_add_log: bool,
     /// See [`Settings::is_local`].
@@ -188,6 +190,7 @@ impl ServerInfo {
         });
         ServerInfo {
             title: format!("{product} {location}"),
+            version: product.contains(|c: char| c.is_ascii_digit()).then_some(product),
             has_add_log: is_onceover,
             is_local: false,
             has_queue_index,

@@ -81,6 +81,10 @@ impl Backend for BrokerBackend {
         self.client.title()
     }
 
+    fn version(&self) -> Option<&str> {
+        self.client.version.as_deref()
+    }
+
     fn system(&self) -> System {
         match self.client.kind() {
             ServerKind::Onceover => System::Onceover,

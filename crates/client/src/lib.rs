@@ -75,6 +75,7 @@ pub struct Client {
     links: Arc<LinkCache>,
     kind: ServerKind,
     title: String,
+    version: Option<String>,
 }
 
 impl Client {
@@ -99,7 +100,18 @@ impl Client {
                 return Err(Error::new(ErrorKind::Forbidden, message));
             }
         };
-        Ok(Client { connection: Arc::new(connection), cache: Arc::default(), links: Arc::default(), kind, title })
+        let version = hello["version"]
+            .as_str()
+            .filter(|_| kind == ServerKind::Bunqueue)
+            .map(|version| format!("bunqueue {version}"));
+        Ok(Client {
+            connection: Arc::new(connection),
+            cache: Arc::default(),
+            links: Arc::default(),
+            kind,
+            title,
+            version,
+        })
     }
 
     /// Returns a client with the same cache and its own connection, which opens on first use. Long tasks use one, so that other

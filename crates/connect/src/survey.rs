@@ -41,10 +41,9 @@ pub async fn survey(backend: &dyn Backend, time_limit: Duration) -> Result<Surve
     } else {
         None
     };
-    let product = backend.title().split(" at ").next().filter(|name| name.contains(|c: char| c.is_ascii_digit()));
     Ok(Survey {
         system: if queues > 0 && bull_queues == queues { System::Bull } else { backend.system() },
-        version: product.map(str::to_owned),
+        version: backend.version().map(str::to_owned),
         queues,
         is_complete,
         latency,

@@ -15,6 +15,10 @@ impl Backend for AllQueues {
         self.main.title()
     }
 
+    fn version(&self) -> Option<&str> {
+        self.main.version()
+    }
+
     fn system(&self) -> System {
         self.main.system()
     }
