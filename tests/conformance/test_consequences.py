@@ -8,7 +8,7 @@ import pytest
 from conformance.driver_bull import Bull
 from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover
 from conformance.session import Session
-from kit.assertions import contains, same
+from kit.assertions import contains, same, until
 from kit.prompt import Prompt
 
 BULLMQ = [pytest.param((BullMq, package), id=package) for package in ("bullmq5", "bullmq6")]
@@ -242,6 +242,17 @@ def test_retry_flow(t, front_end):
     t.server.complete("q", t.server.take("q"))
     same(t.server.take("q"), parent)
     t.server.complete("q", parent)
+
+
+@pytest.mark.parametrize("server", [*BULLMQ, ONCEOVER, BUNQUEUE])
+def test_retry_after_the_failed_child_was_removed(t):
+    parent, child = fail_flow(t)
+    until("the parent has failed", lambda: t.server.state("q", parent) == "failed")
+    t.cli("remove", child, "--yes")
+    contains(ask(t, "retry", "--all").preview, "Skipped", "without that child's result")
+    if isinstance(t.server, Onceover):
+        local(t).refusal("bulkJobs", action="retry", jobs=MATCHING | {"state": "failed"})
+    same(t.server.state("q", parent), "failed")
 
 
 @pytest.mark.parametrize("server", [BULLMQ[0], BULL, ONCEOVER, BUNQUEUE])

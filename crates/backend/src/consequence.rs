@@ -25,8 +25,15 @@ pub enum Consequence {
     )]
     MayRunTwice { key: String, reason: String },
     /// A retry runs the job although one of its children or dependencies has failed.
-    #[strum(to_string = "A child of the job has failed, so the job would run without that child's result.")]
+    #[strum(
+        to_string = "A child of the job has failed, so the job would run without that child's result. Retry the child first, if it still exists."
+    )]
     RunsWithoutChild,
+    /// The server does not say why the job failed, and a removed child is the likely cause.
+    #[strum(
+        to_string = "The job failed before it started, and a child no longer exists, so the job may run without that child's result."
+    )]
+    MayRunWithoutChild,
     /// A retry of a completed child takes its result away from an unfinished parent.
     #[strum(to_string = "The job's parent has not finished, and loses this job's result until it completes again.")]
     WithdrawsResult,
@@ -59,6 +66,7 @@ impl JobAction {
             Consequence::RunsTwice { .. }
             | Consequence::MayRunTwice { .. }
             | Consequence::RunsWithoutChild
+            | Consequence::MayRunWithoutChild
             | Consequence::WithdrawsResult => is_retry,
         };
         let without_child = (is_retry && !links.failed_children.is_empty()).then_some(Consequence::RunsWithoutChild);

@@ -40,7 +40,7 @@ pub struct JobLinks {
     pub dedup: Dedup,
     /// What a removal or a retry would do to other work.
     pub consequences: Vec<Consequence>,
-    /// The queue and ID of each failed child or dependency whose result the job needs.
+    /// The queue and ID of each failed child or dependency whose result the job needs. A removed one may have the job's own queue.
     pub failed_children: Vec<(String, String)>,
     /// Actions that the backend cannot perform on this job, each with a complete sentence that says why.
     pub unsupported: Vec<(JobAction, String)>,
@@ -70,7 +70,9 @@ pub enum Refusal {
     Gone,
     #[error("The job is active and locked by a worker.")]
     Locked,
-    #[error("The job belongs to a flow. Removing it would leave the job that depends on it waiting forever.")]
+    #[error(
+        "The job belongs to a flow. Its parent would wait forever or run without it. Retry a failed job, or remove it with its library's job.remove()."
+    )]
     Awaited,
     #[error("The job is the unfinished parent of a flow. Use BullMQ's job.remove(), which also removes its children.")]
     OwnsChildren,

@@ -40,7 +40,7 @@ impl Client {
                 found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
             }
             if actions.contains(&JobAction::Change(JobChange::Retry)) && !job.state.is_unfinished() {
-                found.failed_children = self.failed_dependencies(job).await?;
+                self.check_dependencies(job, &mut found).await?;
             }
             found.consequences.extend(job.links.has_deferred_add.then_some(Consequence::DeletesDeferredAdd));
             found
@@ -52,17 +52,27 @@ impl Client {
         Ok(links)
     }
 
-    /// Returns the queue and ID of each failed dependency whose failure the job does not ignore.
-    async fn failed_dependencies(&self, job: &Job) -> Result<Vec<(String, String)>, Error> {
-        let mut failed = Vec::new();
+    /// Records each failed dependency whose failure the job does not ignore.
+    async fn check_dependencies(&self, job: &Job, links: &mut JobLinks) -> Result<(), Error> {
+        let (failed, mut has_removed, mut has_other_cause) = (&mut links.failed_children, false, false);
         for id in &job.links.depends_on {
             let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
+            let is_removed = response["state"] == "unknown";
+            has_removed |= is_removed;
+            has_other_cause |= !is_removed && response["state"] != JobState::Completed.as_str();
             if response["state"] == JobState::Failed.as_str() {
                 let child = self.detail(id).await?.filter(|child| !child.may_fail);
                 failed.extend(child.map(|child| (child.job.queue.name, child.job.id)));
+            } else if is_removed && was_failed_by(job, id) {
+                failed.push((job.queue.name.clone(), id.clone()));
             }
         }
-        Ok(failed)
+        // A bunqueue server leaves a child's error out of the parent's record.
+        let is_unexplained = job.state == JobState::Failed && job.error.is_none() && job.started_at.is_none();
+        links
+            .consequences
+            .extend((is_unexplained && has_removed && !has_other_cause).then_some(Consequence::MayRunWithoutChild));
+        Ok(())
     }
 
     /// Returns whether the parent that a record names is waiting for its children.
@@ -111,4 +121,9 @@ impl Client {
         *slot() = (requests > CHEAP_REQUESTS).then(|| (Arc::clone(&awaited), Instant::now()));
         Ok(awaited)
     }
+}
+
+/// A removed child may have completed or failed. Only the error that bunqueue's protocol gives the parent tells which.
+fn was_failed_by(parent: &Job, child: &str) -> bool {
+    parent.error.as_ref().is_some_and(|error| error.known_text().starts_with(&format!("Child job {child} failed")))
 }

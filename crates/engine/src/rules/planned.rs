@@ -52,6 +52,16 @@ impl Engine {
         dependencies.filter(move |child| child.state == StoredState::Failed && !may_fail(child))
     }
 
+    /// Returns the dependencies that were removed without completing, if the job failed while it waited for them.
+    pub fn lost_dependencies<'a>(&'a self, job: &'a Job) -> impl Iterator<Item = &'a JobId> {
+        let has_not_run = job.state == StoredState::Failed && job.started_at.is_none() && job.attempts == 0;
+        let has_outcome =
+            |id| self.dependencies.get(&job.generation).is_some_and(|known| known.outcomes.contains_key(id));
+        job.depends_on().iter().filter(move |id| {
+            has_not_run && self.jobs.by_id(id).is_none() && !self.has_completed(id) && !has_outcome(*id)
+        })
+    }
+
     /// Returns [`Reply::Cleaned`] with the IDs of the jobs that were changed.
     pub(crate) fn apply_plan(
         &mut self,
@@ -86,7 +96,9 @@ impl Engine {
     ) -> Option<JobId> {
         let job = self.jobs.get(planned.generation).filter(|job| job.version(now) == planned.version)?;
         let affects_flow = match change {
-            PlannedChange::Retry => self.failed_dependencies(job).next().is_some(),
+            PlannedChange::Retry => {
+                self.failed_dependencies(job).next().is_some() || self.lost_dependencies(job).next().is_some()
+            }
             PlannedChange::Promote | PlannedChange::Fail => false,
             _ => self.waiting_for(job).next().is_some(),
         };

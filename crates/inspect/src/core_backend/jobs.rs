@@ -48,9 +48,10 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         (job.is_live() && job.repeats()).then_some(Consequence::EndsSeries),
     ];
     let failed = core.engine.failed_dependencies(job).map(|child| (child.spec.queue.to_string(), child.id.to_string()));
+    let lost = core.engine.lost_dependencies(job).map(|id| (job.spec.queue.to_string(), id.to_string()));
     JobLinks {
         consequences: consequences.into_iter().flatten().collect(),
-        failed_children: failed.collect(),
+        failed_children: failed.chain(lost).collect(),
         ..JobLinks::default()
     }
 }
