@@ -123,3 +123,11 @@ def test_local_warnings(stack, tmp_path):
     same([row["oldestWaitingAt"] for row in broker.rpc({"type": "queues"})["rows"]], [added_at])
     clock.set(125)
     until("the alert is raised", lambda: "postponed_jobs" in [alert["kind"] for alert in broker.rpc({"type": "alerts"})["active"]])
+
+
+def test_active_job_without_a_worker(redis):
+    make_queues(redis, 1)
+    now = round(time.time() * 1000)
+    redis("HSET", "bull:org-1:lost", "timestamp", now, "processedOn", now)
+    redis("RPUSH", "bull:org-1:active", "lost")
+    contains(str(onceoverd("queues", redis.url, "--check")), "Jobs are active, but no worker is connected")

@@ -2,7 +2,7 @@
 from playwright.sync_api import expect
 
 from browser.waits import requests_held
-from kit.assertions import same
+from kit.assertions import same, until
 
 
 def test_an_add_is_sent_with_the_json_that_was_just_typed(page):
@@ -64,3 +64,19 @@ def test_edit_stays_open_when_the_chosen_scenario_arrives(page):
         page.at("playground.edit").click()
     expect(page.at("playground.text").first).to_contain_text("saves a draft")
     expect(page.at("playground.log")).to_be_visible()
+
+
+def test_a_sent_change_does_not_offer_cancel(page):
+    page.add("mails", "user:42")
+    page.show("keys")
+    expect(page.at("keys.row")).to_be_visible()
+    page.at("table.checkAll").click()
+    page.at("keys.bulk.release").click()
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    page.at("keys.bulk.copy").click()
+    until("the keys are copied", lambda: page.page.evaluate("navigator.clipboard.readText()") == "user:42")
+    with requests_held(page.page, "releaseKeys"):
+        page.at("keys.bulk.dialog.confirm").click()
+        expect(page.at("keys.bulk.dialog")).to_contain_text("does not cancel the change")
+        expect(page.at("keys.bulk.dialog.cancel")).to_have_text("Close")
+    expect(page.at("keys.bulk.dialog")).to_have_count(0)

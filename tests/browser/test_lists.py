@@ -135,6 +135,9 @@ def test_window_by_hand(page):
     page.at("keys.table").press("Home")
     page.page.keyboard.press("t")
     expect(page.at("keys.window.text")).to_be_focused()
+    page.at("keys.window.text").fill("30")
+    expect(page.at("keys.window.dialog")).to_contain_text("add a unit")
+    expect(page.at("keys.window.set")).to_be_disabled()
     page.at("keys.window.text").fill("2 h")
     page.page.keyboard.press("Enter")
     ttl = lambda: page.broker.rpc({"type": "key", "queue": "window", "key": "w"})["row"]["ttlMs"]  # noqa: E731

@@ -1,7 +1,7 @@
 """The UI's previews and changes give the same results for a local bunqueue queue and a local BullMQ queue."""
 import pytest
 
-from kit.assertions import same
+from kit.assertions import contains, same
 from redis_server.test_actions import MAIL, Local
 
 
@@ -77,3 +77,22 @@ def test_removals(mail):
          (None, "Drained `mail`: 1 job removed. Skipped 1 job that changed after the preview."))
     assert mail.local.purge("obliterate", mail.id)["ok"]
     same(mail.result("pauseQueue", queue=mail.id), ("gone", "Queue `mail` was not found."))
+
+
+def test_obliterate_says_what_becomes_of_schedules(mail):
+    mail.add("a")
+    if mail.is_bullmq:
+        mail.local.do("schedule", id="leap", repeat={"pattern": "0 0 29 2 *"})
+    else:
+        mail.wire.call("Cron", name="leap", queue="mail", data={}, schedule="0 0 29 2 *")
+    contains(mail.local.preview("obliterate", mail.id)["note"], "1 schedule will " + ("also be deleted" if mail.is_bullmq else "be kept"))
+    assert mail.local.purge("obliterate", mail.id)["ok"]
+    same(len(mail.local.rows("schedules")), 0 if mail.is_bullmq else 1)
+
+
+def test_a_bulk_release_warns_about_a_running_ttl(mail):
+    mail.add("a")
+    assert mail.ask("setKeyWindow", ttlMs=3_600_000, **mail.ref())["ok"]
+    mail.complete()
+    [group] = mail.ask("keysPreview", keys={"by": "refs", "keys": [mail.ref()]})["groups"]
+    contains(group["next"], "only if it is safe to repeat the work")

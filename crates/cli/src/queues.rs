@@ -117,6 +117,13 @@ pub async fn list(backend: &AllQueues, options: &QueuesOptions) -> Result<u8, Er
             QueueStatus::NoWorkers if check && !is_stuck => {
                 terminal::warn(&format!("{text} The check will fail if this lasts."))
             }
+            // A worker that is shutting down also disconnects before it finishes its jobs.
+            QueueStatus::Ok if check && queue.workers == Some(0) && queue.count(JobState::Active) > 0 => {
+                terminal::warn(&format!(
+                    "{}: Jobs are active, but no worker is connected. The check will fail if this lasts.",
+                    queue.name
+                ))
+            }
             // The table says enough about these.
             QueueStatus::NoWorkers | QueueStatus::Unknown if !check => {}
             _ if is_stuck || status == QueueStatus::Unknown => terminal::warn(&text),

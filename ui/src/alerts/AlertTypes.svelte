@@ -14,7 +14,7 @@
 <details>
   <summary class="group-head" data-testid="alerts.types">
     Alert categories
-    {#if undetected.length > 0}<span class="sub">{undetected.length} not available on this server</span>{/if}
+    {#if undetected.length > 0}<span class="sub">{undetected.length} limited or unavailable</span>{/if}
     <span class="push t3 arrow"><Icon name="down" /></span>
   </summary>
   <div class="types">

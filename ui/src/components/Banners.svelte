@@ -42,6 +42,7 @@
   <Banner kind="bad" testid="banner.unauthorized">
     <span>
       Not authorized. Open the link that onceoverd printed at startup, including the part after <code>#token=</code>.
+      You need to do this again after each restart.
     </span>
   </Banner>
 {:else if place && away}

@@ -58,10 +58,13 @@
   /** Fixed for the life of the component, which ends when the UI switches to another connection. */
   const target = currentTarget();
   const form = $props.id();
+  const LATE_MS = 700;
   let cancel = $state<HTMLElement>();
   let confirm = $state<HTMLElement>();
   let text = $state('');
   let busy = $state(false);
+  /** Whether the response is so late that the user may try to cancel the request. */
+  let isLate = $state(false);
   let hasFailed = $state(false);
   /** Counts how often the dialog has opened or closed, so that a late result leaves the next dialog alone. */
   let toggles = 0;
@@ -76,7 +79,7 @@
 
   $effect(() => {
     void isOpen;
-    hasFailed = false;
+    hasFailed = isLate = false;
     text = '';
     return () => (toggles += 1);
   });
@@ -85,8 +88,10 @@
     if (blocked !== null || busy || needsRefresh) return;
     const before = toggles;
     busy = true;
+    const timer = setTimeout(() => (isLate = toggles === before), LATE_MS);
     const succeeded = await runConfirmed(target, run, allows);
-    busy = false;
+    clearTimeout(timer);
+    busy = isLate = false;
     if (toggles !== before) return;
     hasFailed = !succeeded;
     if (needsRefresh) cancel?.focus();
@@ -112,6 +117,9 @@
   <div class="t2">
     {@render children()}
     {#if !permission}<AllowNote />{/if}
+    {#if isLate}<p class="warn" role="status">
+        Waiting for the server. Closing this dialog does not cancel the change.
+      </p>{/if}
   </div>
   <form
     id={form}
@@ -142,7 +150,7 @@
       data-testid="{testid}.cancel"
       bind:this={cancel}
       onkeydown={keydown}
-      onclick={() => (open = false)}>Cancel</button
+      onclick={() => (open = false)}>{isLate ? 'Close' : 'Cancel'}</button
     >
     {#if needsRefresh}
       <button class="btn primary" type="button" data-testid="{testid}.refresh" onclick={previewAgain}

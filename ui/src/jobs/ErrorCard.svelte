@@ -20,7 +20,11 @@
 <div class="card card-row">
   <div class="hstack sub">
     <span class="grow num">
-      Error on attempt {error.attempt}{attemptsMax !== null && error.attempt <= attemptsMax ? ` of ${attemptsMax}` : ''}
+      {#if error.attempt === 0}Error before the first attempt{:else}
+        Error on attempt {error.attempt}{attemptsMax !== null && error.attempt <= attemptsMax
+          ? ` of ${attemptsMax}`
+          : ''}
+      {/if}
       {#if error.at !== null}· <Moment at={error.at} log />{/if}
     </span>
     <CopyButton text={error.stack ? `${error.message}\n${error.stack}` : error.message} what="the error" />

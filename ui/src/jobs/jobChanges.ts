@@ -52,10 +52,11 @@ export const JOB_CHANGES: Record<JobChangeId, JobChange> = {
     can: 'fail',
     needs: 'failJobs',
     title: (id) => `Fail job ${id} permanently?`,
-    effect: (job) =>
-      `The job moves to the dead-letter queue after ${job.attemptsMade} of ${job.attemptsMax} attempts. You can retry it later.`,
+    effect: () => 'The job moves to the dead-letter queue and gets no more attempts. You can retry it later.',
     warning: ({ state }) =>
-      state === 'active' ? 'The worker keeps running the job, but its result will be rejected.' : null,
+      state === 'active'
+        ? 'The worker keeps running the job, but its result will be rejected. If you retry the job meanwhile, two copies run at once.'
+        : null,
   },
   remove: {
     label: 'Remove job…',

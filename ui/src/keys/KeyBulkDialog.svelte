@@ -6,7 +6,7 @@
   import QueueName from '../components/QueueName.svelte';
   import SampleList from '../components/SampleList.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import type { Perform } from '../lib/actions';
+  import { copyText, type Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { count, plural } from '../lib/format';
   import { ask, followPulse } from '../lib/live.svelte';
@@ -42,6 +42,10 @@
   followPulse(500, () => {
     if (bulk.keys?.by === 'refs') void preview.load(fetchPreview, false);
   });
+
+  function copyKeys(): void {
+    void copyText(seen?.keys.map((key) => key.key).join('\n') ?? '', 'keys');
+  }
 
   async function run(send: Perform) {
     if (!seen) return;
@@ -99,7 +103,8 @@
     </SampleList>
     <p class="t3">
       {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This action cannot be undone.'}
-      No jobs will be removed.
+      No jobs will be removed, so job IDs stay in use.
+      <button class="link" type="button" data-testid="keys.bulk.copy" onclick={copyKeys}>Copy the keys</button>
     </p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>

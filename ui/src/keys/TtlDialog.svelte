@@ -25,6 +25,9 @@
   const wrong = $derived.by(() => {
     if (text.trim() === '') return '';
     if (wanted === null) return `TTL: ${expectedDuration(text)}.`;
+    // Such a key would expire before the user could undo the change.
+    if (wanted > 0 && wanted < 10_000 && !/[a-z]/i.test(text))
+      return `TTL: add a unit, as in ${wanted}s or ${wanted}ms.`;
     return wanted < 1 || wanted > LONGEST_MS ? 'TTL: must be between 1ms and 365d.' : '';
   });
   const offers = $derived([
@@ -80,7 +83,12 @@
   </form>
   <div class="row-buttons">
     {#each offers as ttl (ttl)}
-      <button class="btn small" type="button" data-testid="keys.window.offer" onclick={() => set(ttl)}>
+      <button
+        class="btn small"
+        type="button"
+        data-testid="keys.window.offer"
+        onclick={() => (text = formatDuration(ttl))}
+      >
         {formatDuration(ttl)}{ttl === row.ttlMs ? ' (current TTL)' : ''}
       </button>
     {/each}
@@ -90,7 +98,7 @@
       >
     {/if}
   </div>
-  <p class="sub">A key without a TTL is held until its job finishes.</p>
+  <p class="sub">With a TTL, the key can block adds even after its job finishes. Without one, it is released then.</p>
   {#snippet footer()}
     <ConnectionLabel target={currentTarget()} />
     <button class="btn ghost" type="button" onclick={onclose}>Cancel</button>

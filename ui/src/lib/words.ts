@@ -59,6 +59,6 @@ export const REASONS: Record<string, string> = {
   max_attempts_exceeded: 'max attempts reached',
   timeout: 'timed out',
   stalled: 'stalled',
-  unknown: 'discarded',
+  unknown: 'marked as failed',
   explicit_fail: 'failed',
 };

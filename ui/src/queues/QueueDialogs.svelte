@@ -88,6 +88,7 @@
               row.completed,
             )} completed
           </li>
+          <li>Jobs that are added after this preview</li>
           <li>The queue and its history on the Adds screen</li>
         </ul>
       </dd>

@@ -2,7 +2,7 @@
 
 use crate::keys::{DeferredAdd, can_restore};
 use crate::ui::{FoundKey, FoundKeys, RowSource, Snapshot};
-use onceover_backend::{JobState, Key, KeyKind};
+use onceover_backend::{JobState, Key, KeyKind, Verdict};
 use onceover_explain::api::request::{KeyRef, KeySelection, KeysQuery, SeenTtl};
 use onceover_explain::api::view::{self, ApiError, KeyGroup, KeysPreview};
 use onceover_explain::changes::keys::{check_limit, describe_owners};
@@ -78,12 +78,21 @@ fn loses_deferred_add(key: &Key) -> bool {
 
 /// Groups keys by the state of their owners, riskiest last.
 fn groups(keys: &[Key]) -> Vec<KeyGroup> {
-    let mut by_state: BTreeMap<(u8, Option<JobState>), u64> = BTreeMap::new();
+    let mut by_state: BTreeMap<(u8, bool, Option<JobState>), u64> = BTreeMap::new();
     for key in keys {
         let state = key.owner.as_ref().map(|owner| owner.state);
-        *by_state.entry((state.map_or(0, risk), state)).or_default() += 1;
+        let is_in_ttl = key.verdict() == Verdict::HeldUntilExpiry && !key.is_stuck();
+        *by_state.entry((state.map_or(0, risk), is_in_ttl, state)).or_default() += 1;
     }
-    by_state.into_iter().map(|((_, state), keys)| owner_group(state, keys)).collect()
+    let describe = |((_, is_in_ttl, state), keys)| match (is_in_ttl, owner_group(state, keys)) {
+        (true, group) => KeyGroup {
+            owners: format!("{}, with time left on the TTL", group.owners),
+            next: "Release only if it is safe to repeat the work before the TTL expires.".to_owned(),
+            ..group
+        },
+        (false, group) => group,
+    };
+    by_state.into_iter().map(describe).collect()
 }
 
 fn risk(owner: JobState) -> u8 {

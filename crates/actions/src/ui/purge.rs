@@ -34,6 +34,13 @@ pub async fn preview(source: &dyn RowSource, action: Action, jobs: JobSelection)
     let also =
         |number: usize, noun| (number > 0).then(|| format!("{} will also be deleted.", plural(number as u64, noun)));
     let repeating = also(plan.jobs.iter().filter(|job| job.repeats).count(), "repeating job");
+    let surviving = if plan.purge == Purge::Drain { 0 } else { source.surviving_schedules(&plan.queue).await? };
+    let surviving = (surviving > 0).then(|| {
+        format!(
+            "{} will be kept, and will recreate the queue. See the Schedules screen.",
+            plural(surviving, "schedule")
+        )
+    });
     let Snapshot { revision, now } = source.snapshot();
     Ok(JobsPreview {
         prediction: None,
@@ -45,7 +52,7 @@ pub async fn preview(source: &dyn RowSource, action: Action, jobs: JobSelection)
         keys: plan.jobs.iter().filter(|job| job.holds_key).count() as u64,
         sample: Vec::new(),
         note: joined(
-            [also(plan.schedules.len(), "schedule"), repeating, also(deferred, "deferred add"), kept]
+            [also(plan.schedules.len(), "schedule"), repeating, also(deferred, "deferred add"), kept, surviving]
                 .into_iter()
                 .flatten(),
         ),

@@ -115,6 +115,11 @@ pub trait RowSource: Sync {
         None
     }
 
+    /// Counts the schedules that keep adding jobs to a queue after it is obliterated.
+    async fn surviving_schedules(&self, _queue: &QueueName) -> Result<u64, ApiError> {
+        Ok(0)
+    }
+
     /// Plans a cleanup. A source may stop reading at the `deadline`.
     async fn plan_cleanup(
         &self,

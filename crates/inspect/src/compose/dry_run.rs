@@ -81,6 +81,9 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
     let Simulation { revision, record, invalid_option, replaces, blocking_key } = simulation;
     let decision = record.decision.code;
     let prediction = decision::prediction(record);
+    let repeat = record.add.spec.rare.as_ref().and_then(|rare| rare.repeat.as_ref());
+    let series = (decision.outcome() == Outcome::Created && repeat.is_some_and(|repeat| repeat.job_id.is_none()))
+        .then(|| "This add starts a new series of repeating jobs. Any existing series continues.".to_owned());
     let facts: Vec<Fact> = decision::predicted_facts(record);
     DryRun {
         revision: *revision,
@@ -94,7 +97,7 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
         facts,
         field: invalid_option.map(str::to_owned),
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),
-        notes: replaces.iter().cloned().chain(notes(new)).collect(),
+        notes: replaces.iter().cloned().chain(series).chain(notes(new)).collect(),
         uncertain: None,
         replaces: replaced_owner(record),
         blocking_key: blocking_key.clone(),

@@ -3,6 +3,13 @@
 use super::*;
 
 #[test]
+fn a_repeating_add_warns_about_a_second_series() {
+    let request = serde_json::json!({ "type": "dryRun", "queue": "q", "dataText": "1", "repeat": { "everyMs": 1_000, "count": 0 } });
+    let notes = &crate::testing::TestBroker::new().call(request)["notes"];
+    assert_eq!(notes[0], "This add starts a new series of repeating jobs. Any existing series continues.");
+}
+
+#[test]
 fn ineffective_options_get_a_note() {
     let key = NewAdd { dedup_id: Some("k".to_owned()), ..NewAdd::default() };
     let table = [

@@ -166,6 +166,14 @@ impl RowSource for CoreRows {
         Some(Key::new(local_key::queue(&key.queue), &key.key, Some(owner), self.broker.now().0))
     }
 
+    async fn surviving_schedules(&self, queue: &QueueName) -> Result<u64, ApiError> {
+        let name = queue.name.clone();
+        read_core(&self.broker, move |core| {
+            core.engine.schedules().filter(|schedule| *schedule.rule.spec.queue == name).count() as u64
+        })
+        .await
+    }
+
     async fn plan_cleanup(
         &self,
         queue: QueueName,

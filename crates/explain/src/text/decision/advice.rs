@@ -107,7 +107,7 @@ impl Adviser<'_> {
             }
             if dedup.ttl_ms.is_none() || (dedup.keep_last && has_keep_last) {
                 return format!(
-                    "An earlier add gave the key a TTL. Use the same `{}` options for every add with this key.",
+                    "An earlier add or Set TTL gave the key a TTL. Use the same `{}` options for every add with this key.",
                     self.key_option()
                 );
             }
@@ -150,7 +150,7 @@ impl Adviser<'_> {
             changes.push("remove `extend`".to_owned());
         }
         let timing = match (self.dedup.ttl_ms, self.delay_ms) {
-            _ if self.dedup.is_inferred => Some("use a `ttl` that is shorter than the job's `delay`"),
+            _ if self.dedup.is_inferred => Some("use a `ttl` together with a longer `delay`"),
             (None, 0) => Some("set a `ttl` and a longer `delay`"),
             (None, _) => Some("set a `ttl` shorter than `delay`"),
             (Some(_), 0) => Some("set a `delay` longer than `ttl`"),

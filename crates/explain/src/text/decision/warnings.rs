@@ -48,7 +48,7 @@ pub(super) fn job_id_not_used(id: &str, tense: Tense) -> Fact {
 pub(super) fn may_run_twice(has_same_id: bool) -> Fact {
     let text = match has_same_id {
         true => "If this add repeats the same request, the work runs twice.",
-        false => "Two unfinished jobs have this key and can run at the same time.",
+        false => "At the time of this add, another job with this key had not finished, so both could run at once.",
     };
     warning("may run twice", text.to_owned())
 }
