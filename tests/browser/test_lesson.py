@@ -141,6 +141,9 @@ def test_keeps_a_users_explanation(play):
     remove_ttl(play)
     expect(play.at("explanation")).to_have_text("My answer.")
     expect(play.at("outdated")).to_be_visible()
+    play.at("share").click()
+    expect(play.at("share.outdated")).to_be_visible()
+    play.at("share.dialog.close").click()
     play.at("auto").uncheck()
     play.at("add").click()
     expect(play.at("v")).to_have_attribute("placeholder", "7")
@@ -176,6 +179,30 @@ def test_keeps_the_custom_lanes(play):
     play.show("ttl-extend-replace")
     play.show("custom")
     expect(play.at("lane")).to_have_count(2)
+
+
+def test_keeps_manual_adds(play):
+    play.open("custom")
+    for _ in range(2):
+        play.at("add").click()
+    expect(play.lane(0, "add-mark")).to_have_count(2)
+    play.show("ttl-extend-replace")
+    choose(play.page, "playground.scenario", "custom")
+    expect(play.lane(0, "add-mark")).to_have_count(2)
+    play.at("restore").click()
+    expect(play.lane(0, "add-mark")).to_have_count(0)
+
+
+def test_keeps_two_scenarios_with_one_id(play):
+    """only a scenario with the same title is replaced"""
+    base = {**saved_file(play), "id": "mine"}
+    for title, listed in [("Monday", "mine"), ("Tuesday", "mine-2"), ("Monday", "mine"), ("Tuesday", "mine-2")]:
+        play.at("share").click()
+        content = json.dumps({**base, "title": title}).encode()
+        play.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": content})
+        expect(play.at("scenario")).to_have_attribute("data-value", listed)
+    play.at("scenario").click()
+    expect(play.at("scenario.options").get_by_role("option").filter(has_text=re.compile("Monday|Tuesday"))).to_have_count(2)
 
 
 def test_a_long_rule_ttl_keeps_adds_apart(broker):

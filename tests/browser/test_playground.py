@@ -314,12 +314,14 @@ def test_code(play):
 def test_windows(play):
     """two windows have runs of their own, and a reload keeps a window's run"""
     play.open("custom", "1")
-    play.at("add").click()
-    play.expect_jobs(0, 1)
     other = play.page.context.new_page()
     other.goto(f"{play.all.broker.url}/#/playground?s=custom")
     there = Play(play.all)
     there.page = other
+    there.loaded("custom")
+    play.at("add").click()
+    play.expect_jobs(0, 1)
+    there.page.reload()
     there.loaded("custom")
     there.expect_jobs(0, 0)
     other.close()

@@ -61,7 +61,14 @@
   }
 </script>
 
-<Modal bind:open title="Share this scenario" testid="playground.share.dialog" width={720} height={568}>
+<Modal
+  bind:open
+  title="Share this scenario"
+  testid="playground.share.dialog"
+  width={720}
+  height={568}
+  hasEdits={written !== text}
+>
   <div class="vstack parts">
     <div class="tabs plain" role="group" aria-label="Share format">
       {#each TABS as { value, label } (value)}
@@ -74,6 +81,11 @@
         >
       {/each}
     </div>
+    {#if shows !== 'code' && run.explanation.length > 0 && play.isChanged(run.scenario)}
+      <p class="warn" data-testid="playground.share.outdated">
+        The explanation was written before your changes. Check it in the scenario's JSON before you share it.
+      </p>
+    {/if}
     {#if shows === 'code'}
       <p class="t2">This program adds a sample job to a demo queue. Copy its options into your own code.</p>
       <LaneCode {run} bind:at={lane} />

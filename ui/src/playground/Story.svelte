@@ -8,14 +8,13 @@
   let { run }: { run: PlayRun } = $props();
 
   const original = $derived(play.original(run.scenario.id));
-  const setup = ({ lanes, script, worker }: PlayRun['scenario']) => JSON.stringify([lanes, script, worker]);
 </script>
 
 <div class="story" aria-live="polite">
   {#each play.isRunning ? [] : answerOf(run) as text, i (i)}
     <p data-testid="playground.explanation"><Sentence {text} /></p>
   {/each}
-  {#if original && setup(original) !== setup(run.scenario)}
+  {#if original && play.isChanged(run.scenario)}
     {#if run.explanation.length > 0}
       <p class="sub" data-testid="playground.outdated">This explanation was written before your changes.</p>
     {/if}

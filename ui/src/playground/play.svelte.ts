@@ -10,6 +10,7 @@ import type { WorkerAction } from '../bindings/WorkerAction';
 import type { WorkerSpec } from '../bindings/WorkerSpec';
 import { HostError, theHost } from '../platform';
 import { toasts } from '../lib/toasts.svelte';
+import { lengthFor, playedScript, stepsMax } from './manualSteps';
 import { StoredScenarios } from './storedScenarios.svelte';
 
 /** Pause between two looks while the clock runs, in ms. */
@@ -32,6 +33,10 @@ export const COMPARED_ID = 'your-add';
 export const COMPARED_KEY = 'onceover.playground.compared';
 /** The most scenario files that stay in the list. */
 export const FILES_MAX = 10;
+/** Leaves room for a number within the server's limit on a scenario's ID. */
+const ID_CHARS_MAX = 56;
+/** The actions that change what a run would repeat. */
+const EDITS: PlaygroundAction['do'][] = ['show', 'setWorker', 'add', 'work', 'reset'];
 
 export type LaneChoice = number | null;
 
@@ -132,6 +137,12 @@ class Play {
     return this.edits.get(id) ?? this.original(id);
   }
 
+  /** Returns whether a listed scenario's lanes, script or worker differ from its original's. */
+  isChanged(scenario: Scenario): boolean {
+    const setup = ({ lanes, script, worker }: Scenario) => JSON.stringify([lanes, script, worker]);
+    return setup(this.original(scenario.id) ?? scenario) !== setup(scenario);
+  }
+
   /** Returns whether the ID belongs to a built-in or generated scenario, rather than to one that a user wrote. */
   isReserved(id: string): boolean {
     const isBuiltIn = this.scenarios.some((one) => id === one.id || id === `${one.id}-under-rule`);
@@ -149,14 +160,14 @@ class Play {
     let { scenario } = this.run;
     const builtIn = this.scenarios.find(({ id }) => id === scenario.id);
     if (JSON.stringify(builtIn) === JSON.stringify(scenario)) return scenario.id;
-    if (this.isReserved(scenario.id)) {
-      // An edited copy needs its own ID, or a built-in or generated scenario would replace it.
-      scenario = { ...scenario, id: `my-${scenario.id}` };
+    const id = this.listedId(scenario);
+    if (id !== scenario.id) {
+      scenario = { ...scenario, id };
       await this.act({ do: 'show', scenario });
     }
     this.edits.remove(scenario.id);
     this.files.set(scenario);
-    for (const { id } of this.files.list.slice(FILES_MAX)) this.removeFile(id);
+    for (const old of this.files.list.slice(FILES_MAX)) this.removeFile(old.id);
     return scenario.id;
   }
 
@@ -182,9 +193,23 @@ class Play {
     this.lane = this.lane === lane ? null : lane;
   }
 
-  private keepEdits(scenario: Scenario): void {
+  /** Returns an ID that no built-in or generated scenario has, nor a listed one with another title. */
+  private listedId({ id, title }: Scenario): string {
+    const first = this.isReserved(id) ? `my-${id}` : id;
+    const candidates = [first, ...this.files.list.map((_, index) => `${first.slice(0, ID_CHARS_MAX)}-${index + 2}`)];
+    const withTitle = (wanted?: string) => candidates.find((candidate) => this.files.get(candidate)?.title === wanted);
+    return withTitle(title) ?? withTitle(undefined) ?? first;
+  }
+
+  private keepEdits(run: PlayRun): void {
+    let { scenario } = run;
     const { id } = scenario;
     if (id !== 'custom' && !this.files.get(id)) return;
+    if (run.played.length > 0) {
+      const steps = playedScript(run).script.slice(0, stepsMax(run));
+      const lengthMs = lengthFor(run, steps, scenario.lanes);
+      scenario = { ...scenario, lengthMs, script: steps.filter(({ atMs }) => atMs <= lengthMs) };
+    }
     if (JSON.stringify(scenario) === JSON.stringify(this.original(id))) this.edits.remove(id);
     else this.edits.set(scenario);
   }
@@ -206,7 +231,7 @@ class Play {
     try {
       const view = await theHost().rpc({ type: 'playground', session: sessionName(), act });
       this.waiting -= 1;
-      if (view.run && (act.do === 'show' || act.do === 'setWorker')) this.keepEdits(view.run.scenario);
+      if (view.run && EDITS.includes(act.do)) this.keepEdits(view.run);
       // While a key is held down, the answers between need not be drawn one by one.
       if (this.waiting === 0 || performance.now() - this.answeredAt >= LOOK_MS) this.take(view);
       this.trouble = null;

@@ -5,19 +5,9 @@ import type { Scenario } from '../bindings/Scenario';
 import type { ScriptStep } from '../bindings/ScriptStep';
 import { saveFile } from '../lib/export';
 import { toasts } from '../lib/toasts.svelte';
+import { lengthFor, playedScript, STEPS_MAX, stepsMax } from './manualSteps';
 import { play } from './play.svelte';
 import { slideOf } from './slide';
-
-/** Time a shared run goes on after its last step, in ms. */
-const AFTER_MS = 3_000;
-/** The longest run there is, in ms. */
-const LENGTH_MAX_MS = 600_000;
-/** The most steps that a script can have. */
-const STEPS_MAX = 200;
-
-/** The server enforces the higher limits of a recording. */
-const stepsMax = (run: PlayRun) => (run.scenario.recording ? Infinity : STEPS_MAX);
-const lengthMax = (run: PlayRun) => (run.scenario.recording ? Infinity : LENGTH_MAX_MS);
 
 /** The scenario that plays this run again, its members in the order in which one reads them. */
 export function sharedScenario(run: PlayRun): Scenario {
@@ -56,15 +46,12 @@ function keptExplanation({ id, explanation }: Scenario): string[] {
 
 function withHandwork(run: PlayRun): Scenario {
   if (run.played.length === 0) return run.scenario;
-  const last = run.played.at(-1)?.atMs ?? 0;
-  const lengthMs = Math.min(lengthMax(run), Math.max(run.scenario.lengthMs, last + AFTER_MS));
   return {
     ...run.scenario,
     id: `my-${run.scenario.id}`.slice(0, 60),
     title: mine(run.scenario.title),
     explanation: keptExplanation(run.scenario),
-    script: [...run.played, ...run.scenario.script.filter(({ atMs }) => atMs > last)],
-    lengthMs,
+    ...playedScript(run),
   };
 }
 
@@ -73,8 +60,7 @@ function withHandwork(run: PlayRun): Scenario {
  * Tells the user if the run has more steps than a scenario can hold.
  */
 export function withLanes(run: PlayRun, lanes: LaneSpec[], removed = Infinity): Scenario {
-  const { script: steps, lengthMs, worker } = withHandwork(run);
-  const script = steps.flatMap((step): ScriptStep[] => {
+  const script = playedScript(run).script.flatMap((step): ScriptStep[] => {
     const { act } = step;
     if (act.do !== 'work' || act.lane === null || act.lane < removed) return [step];
     return act.lane === removed ? [] : [{ ...step, act: { ...act, lane: act.lane - 1 } }];
@@ -84,11 +70,8 @@ export function withLanes(run: PlayRun, lanes: LaneSpec[], removed = Infinity): 
     toasts.error(warning);
     script.length = STEPS_MAX;
   }
-  // A longer delay must not move the last job past the end of the run.
-  const last = script.at(-1);
-  const needed = last ? last.atMs + Math.max(...lanes.map(({ delayMs }) => delayMs)) + worker.durationMs : 0;
-  const length = Math.min(lengthMax(run), Math.max(lengthMs, needed));
-  return { ...run.scenario, lanes, explanation: keptExplanation(run.scenario), script, lengthMs: length };
+  const lengthMs = lengthFor(run, script, lanes);
+  return { ...run.scenario, lanes, explanation: keptExplanation(run.scenario), script, lengthMs };
 }
 
 function mine(title: string): string {
