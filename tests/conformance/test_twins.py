@@ -136,3 +136,19 @@ def test_user_without_a_permission(t, denied, warning):
     prompt = ask(t, "retry", failed)
     contains(prompt.preview, warning)
     same((prompt.confirm()[0], t.server.state("q", failed)), (0, "waiting"))
+
+
+@pytest.mark.parametrize("server", [ONCEOVER])
+def test_a_retry_that_would_end_the_ttl_of_a_completed_job(t):
+    failed = t.server.add_in_state("q", "failed", key=KEY)
+    completed = t.server.add_in_state("q", "completed", key=KEY, ttl=HOUR)
+    warning = f"Job `{completed}` has completed and still holds the key"
+    for ui in windows(t):
+        preview = ui.rpc("jobsPreview", action="retry", jobs=FAILED)
+        same(preview["possible"], 0)
+        contains(preview["note"], warning)
+    t.cli("retry", "--all", "--yes", code=3)
+    same(t.server.owner("q", KEY), completed)
+    contains(ask(t, "retry", failed).preview, "ends that TTL")
+    t.cli("retry", failed, "--yes")
+    same(t.server.owner("q", KEY), failed)

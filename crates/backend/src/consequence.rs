@@ -24,6 +24,11 @@ pub enum Consequence {
         to_string = "Cannot check whether another unfinished job has the key `{key}`, so the work may run twice. {reason}"
     )]
     MayRunTwice { key: String, reason: String },
+    /// A retry takes the key from a completed job whose TTL has not expired.
+    #[strum(
+        to_string = "Job `{other_job}` has completed and still holds the key `{key}`. The retry takes the key and ends that TTL, so the work may run again."
+    )]
+    EndsTtl { key: String, other_job: String },
     /// A retry runs the job although one of its children or dependencies has failed.
     #[strum(
         to_string = "A child of the job has failed, so the job would run without that child's result. Retry the child first, if it still exists."
@@ -65,6 +70,7 @@ impl JobAction {
             }
             Consequence::RunsTwice { .. }
             | Consequence::MayRunTwice { .. }
+            | Consequence::EndsTtl { .. }
             | Consequence::RunsWithoutChild
             | Consequence::MayRunWithoutChild
             | Consequence::WithdrawsResult => is_retry,

@@ -5,12 +5,14 @@
 
 use crate::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_JOBS, TWIN_SEARCH_TIME};
 use crate::{
-    Backend, Consequence, ErrorKind, Guarded, Instant, Job, JobAction, JobChange, JobLinks, QueueName, Result,
-    format_bytes,
+    Backend, Consequence, ErrorKind, Guarded, Instant, Job, JobAction, JobChange, JobLinks, JobState, QueueName,
+    Result, System, format_bytes,
 };
 use std::collections::{HashMap, HashSet};
 
 const RETRY: JobAction = JobAction::Change(JobChange::Retry);
+/// Each owner takes a request, so they are not read for a retry with more keys in one queue.
+const OWNERS_MAX: usize = 100;
 
 /// The keys to look for in one queue, the jobs found so far, and the budget that is used up.
 #[derive(Debug, Default)]
@@ -18,6 +20,8 @@ pub struct TwinSearch {
     missing: HashSet<String>,
     /// The ID of one unfinished job for each key.
     found: HashMap<String, String>,
+    /// The ID of the completed job that would lose a key to the retry.
+    completed_owners: HashMap<String, String>,
     /// Why the server refuses to retry a job with this key.
     refusals: HashMap<String, String>,
     /// Why a key in `missing` may have an unfinished job all the same.
@@ -105,6 +109,10 @@ impl Twins {
         if !links.consequences.iter().any(Consequence::is_second_run) {
             links.consequences.extend(search.consequence(key));
         }
+        let owner = search.completed_owners.get(key).filter(|owner| **owner != job.id);
+        links
+            .consequences
+            .extend(owner.map(|owner| Consequence::EndsTtl { key: key.clone(), other_job: owner.clone() }));
     }
 }
 
@@ -122,8 +130,22 @@ impl Guarded {
                 }
                 result => result?,
             }
+            self.find_completed_owners(queue, search).await?;
         }
         Ok(twins)
+    }
+
+    /// Only in Onceover's bunqueue queues does a retried job take its key back from a completed one.
+    async fn find_completed_owners(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
+        if self.system() != System::Onceover || queue.prefix.is_some() || search.missing.len() > OWNERS_MAX {
+            return Ok(());
+        }
+        for key in &search.missing {
+            let owner = self.key(&queue.name, key).await?.and_then(|held| held.owner);
+            let completed = owner.filter(|owner| owner.state == JobState::Completed);
+            search.completed_owners.extend(completed.map(|owner| (key.clone(), owner.id)));
+        }
+        Ok(())
     }
 
     /// Reads the links of jobs, and adds their twins.
