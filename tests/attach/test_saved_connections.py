@@ -242,6 +242,14 @@ def test_password_is_not_probed(host):
         same({data[:2] for data in received}, {b"\x16\x03"})
 
 
+def test_a_known_password_that_is_no_longer_needed(host, redis):
+    """the form shows no password, so it must not fail because of one"""
+    assert save(host, redis.url, name="first", password=PASSWORD, connect=True)["opened"]
+    redis("CONFIG", "SET", "requirepass", "")
+    fails(try_connection(host, f"{redis.url}/1", password=PASSWORD), "password", "does not require a password")
+    same(save(host, f"{redis.url}/1", name="second", connect=True)["problem"], None)
+
+
 def test_lifecycle(host, redis):
     """connections are saved without secrets, validated, kept across restarts, edited and deleted"""
     first = save(host, redis.url, name=" Shop  production ", password=PASSWORD, connect=True)

@@ -220,7 +220,7 @@ impl<'a> Editor<'a> {
 }
 
 /// Returns the passwords that the user has typed or pasted.
-fn entered_secrets(draft: &ConnectionDraft, url: &ServerUrl) -> Secrets {
+pub(super) fn entered_secrets(draft: &ConnectionDraft, url: &ServerUrl) -> Secrets {
     let non_empty = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
     let typed =
         Secrets { password: non_empty(&draft.password), sentinel_password: non_empty(&draft.sentinel_password) };

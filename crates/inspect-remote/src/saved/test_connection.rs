@@ -2,8 +2,9 @@
 
 use super::fields::form_problem;
 use crate::saved::Editor;
+use crate::saved::editor::entered_secrets;
 use crate::saved::fields::{FormAddress, problem, read_form, to_fields};
-use onceover_backend::{Guarded, System};
+use onceover_backend::{ErrorKind, Guarded, System};
 use onceover_connect::{Detected, Problem, ServerUrl, Survey, TlsOptions};
 use onceover_explain::api::request::ConnectionDraft;
 use onceover_explain::api::view::{ConnectionTest, Detection, FormField, FormProblem, ServerFields, ServerSummary};
@@ -74,6 +75,7 @@ impl Editor<'_> {
     }
 
     /// Connects with the form's passwords, or else with those that are known for this server. Returns the address with them.
+    /// The form cannot clear a known password, so one that the server rejects is dropped if the server now needs none.
     pub(super) async fn log_in(
         &self,
         draft: &ConnectionDraft,
@@ -81,6 +83,14 @@ impl Editor<'_> {
     ) -> Result<(ServerUrl, Guarded), FormProblem> {
         let login = self.with_passwords(draft, url).await.map_err(|message| problem(FormField::Password, message))?;
         let backend = self.connections.connect(login.clone()).await;
+        let known = self.connections.known_secrets(url);
+        if backend.as_ref().is_err_and(|error| error.kind == ErrorKind::Unauthenticated)
+            && !known.is_empty()
+            && entered_secrets(draft, url).is_empty()
+            && let Ok(backend) = self.connections.connect(url.clone()).await
+        {
+            return Ok((url.clone(), backend));
+        }
         let backend = backend.map_err(|error| form_problem(Problem::of_login(&login, &error)))?;
         Ok((login, backend))
     }
