@@ -5,7 +5,8 @@ import pytest
 from playwright.sync_api import expect
 
 from browser.libraries import HOUR, BullMq
-from kit.assertions import same
+from browser.waits import requests_held
+from kit.assertions import contains, same, until
 from redis_server.client import Client
 
 
@@ -105,3 +106,47 @@ def test_a_replay_that_deletes_a_job_needs_its_button(page):
     same(jobs(page), ["mail@bullmq/1"])
     page.at("composer.send").click()
     expect(page.at("adds.row").first).to_contain_text("Replaced")
+
+
+def test_a_replay_that_becomes_blocked_opens_no_release(page, add, request):
+    """the click was meant for Replay, so it must not lead to the release of another job's key"""
+    add(1, "user:42")
+    assert page.broker.rpc({"type": "removeJob", "id": jobs(page)[0]})["ok"]
+    replay_newest(page)
+    expect(page.at("composer.ifSent")).to_contain_text("create")
+    with requests_held(page.page, "dryRun") as held:
+        if request.node.callspec.id == "bunqueue":
+            # Only this dialog refreshes its prediction, and it must not see the new job before the click.
+            until("the next refresh is held", lambda: page.page.evaluate("0") or held.routes)
+        add(2, "user:42")
+        page.at("composer.send").click()
+    expect(page.at("composer.ifSent")).to_contain_text("Nothing was added")
+    expect(page.at("replay.release")).to_be_visible()
+    expect(page.page.get_by_role("dialog")).to_have_count(1)
+    same(versions(page), [2])
+
+
+def test_escape_warns_before_it_discards_an_edited_payload(page, add):
+    add(1, "user:42")
+    replay_newest(page, '{"v": 2}')
+    page.at("composer.close").press("Escape")
+    expect(page.at("composer.edits")).to_be_visible()
+    expect(page.at("composer.data")).to_contain_text('"v": 2')
+    page.page.keyboard.press("Escape")
+    expect(page.at("composer")).to_have_count(0)
+    same(versions(page), [1])
+
+
+def test_an_edited_payload_is_mentioned(page, add, request):
+    add(1, "user:42")
+    add(2, "user:42")
+    page.show("adds", open=2)
+    expect(page.at("timeline.result")).to_have_text("No job has run. v1 is waiting. v2 was discarded.")
+    [job] = jobs(page)
+    detail = page.broker.rpc({"type": "job", "id": job})
+    edit = {"type": "editJobData", "id": job, "generation": detail["generation"], "dataMark": detail["dataMark"], "dataText": '{"v": 2}'}
+    assert page.broker.rpc(edit)["ok"]
+    page.page.reload()
+    expect(page.at("timeline.result")).to_contain_text("payload was edited after its add")
+    if request.node.callspec.id == "bunqueue":
+        contains(page.broker.rpc({"type": "draft", "seq": 1})["notes"][0], "edited later")

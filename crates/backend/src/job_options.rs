@@ -63,6 +63,7 @@ pub fn parse(library: Library, options: &Value, existing: Option<&Value>) -> Add
     AddOptions {
         dedup: parse_dedup(options).filter(|_| !options[key_option].is_null()).unwrap_or_default(),
         reschedule: options["de"]["reschedule"] == true,
+        has_debounce: false,
         delay_ms: options["delay"].as_f64().unwrap_or(0.0) as u64,
         unknown: paths,
         discarded: RUN_OPTIONS.split(' ').filter(is_set).filter(differs).map(str::to_owned).collect(),

@@ -72,6 +72,8 @@ pub struct AddOptions {
     /// `is_inferred` means that these are the options of the existing job, because those of the add are unknown.
     pub dedup: Dedup,
     pub reschedule: bool,
+    /// Whether the add set bunqueue's `debounce` option, which is only stored.
+    pub has_debounce: bool,
     pub delay_ms: u64,
     /// The paths of the options that the library does not have.
     pub unknown: Vec<String>,
@@ -105,7 +107,7 @@ impl PreviousJob {
                 JobEventKind::Completed => JobState::Completed,
                 JobEventKind::Failed => JobState::Failed,
                 JobEventKind::Removed if job.state.is_unfinished() => JobState::Gone,
-                JobEventKind::Removed | JobEventKind::KeyReleased => continue,
+                JobEventKind::Removed | JobEventKind::KeyReleased | JobEventKind::Edited => continue,
             };
             job.since = Some(event.at);
         }
@@ -143,6 +145,8 @@ pub struct JobTrace {
     pub events: Vec<JobEvent>,
     /// Whether attempts after the first were dropped from `events`.
     pub is_truncated: bool,
+    /// Whether the job's payload was replaced while no attempt was running.
+    pub is_edited: bool,
 }
 
 impl JobTrace {
@@ -153,6 +157,11 @@ impl JobTrace {
         let last = self.events.iter().map(|event| event.kind).rfind(|kind| *kind != JobEventKind::KeyReleased);
         let is_redundant = match event.kind {
             JobEventKind::Started | JobEventKind::KeyReleased => false,
+            // A handler often saves its progress in the payload, which does not change what the attempt received.
+            JobEventKind::Edited => {
+                self.is_edited |= last != Some(JobEventKind::Started);
+                true
+            }
             JobEventKind::Retrying => last != Some(JobEventKind::Started),
             kind => last == Some(kind),
         };
@@ -191,4 +200,6 @@ pub enum JobEventKind {
     Removed,
     /// The job's key was deleted. An expiry is not an event.
     KeyReleased,
+    /// The job's payload was replaced. A trace keeps this only as [`JobTrace::is_edited`].
+    Edited,
 }

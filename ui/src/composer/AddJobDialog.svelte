@@ -174,6 +174,7 @@
   testid="composer"
   width={isReplay ? 700 : 620}
   height={stored ? STORED_HEIGHT_PX : canSend ? HEIGHT_PX : undefined}
+  hasEdits={isReplay && composer.draft.dataText !== composer.originalText}
   {focus}
 >
   <div class="views" hidden={!!stored}>

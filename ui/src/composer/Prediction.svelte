@@ -42,6 +42,8 @@
 
   const isDuplicate = ({ chip, uncertain }: Predicted) => !uncertain && (chip === 'returned' || chip === 'extended');
 
+  const isBlocked = (predicted: Predicted | null) => !!(predicted?.blockingKey || predicted?.blockingJob);
+
   function schedule(delayMs: number): void {
     clearTimeout(timer);
     if (isMounted) timer = setTimeout(() => void predict(), delayMs);
@@ -81,19 +83,20 @@
   }
 
   /**
-   * Returns whether `add`, a copy of the draft, may be sent. It may not if it is shown as a duplicate and is no longer one, or if it
-   * replaces a job that has not been shown. `ready` can wait for the user, so the check follows it.
+   * Returns whether `add`, a copy of the draft, may be sent. It may not if it is shown as a duplicate and is no longer one, if it
+   * replaces a job that has not been shown, or if it is a replay that has become blocked. `ready` can wait for the user, so the check follows it.
    */
   export async function confirm(add: NewAdd, ready?: () => Promise<boolean>): Promise<boolean> {
     wasWithheld = false;
     const shown = isStale || !isCertain ? null : dry;
-    const [wasDuplicate, namedJob] = [shown && isDuplicate(shown), dry?.replaces];
+    const [wasDuplicate, wasBlocked, namedJob] = [shown && isDuplicate(shown), isBlocked(dry), dry?.replaces];
     // The user has seen that there is no prediction.
     if (error && !isStale) return true;
     if (ready && !(await ready())) return false;
     const latest = await refresh(add);
     if (!latest) return false;
     wasWithheld = wasDuplicate ? !isDuplicate(latest) : !!latest.replaces && latest.replaces !== namedJob;
+    wasWithheld ||= composer.isReplay && !wasBlocked && isBlocked(latest);
     return !wasWithheld;
   }
 

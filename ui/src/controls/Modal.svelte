@@ -18,10 +18,34 @@
     focus?: () => void;
     /** Called when the user dismisses the dialog. */
     onclose?: () => void;
+    /** Whether closing the dialog would discard what the user has typed. `Esc` and a click outside then warn first. */
+    hasEdits?: boolean;
     children: Snippet;
     footer?: Snippet;
   }
-  let { open = $bindable(), title, testid, width = 480, height, focus, onclose, children, footer }: Props = $props();
+  let {
+    open = $bindable(),
+    title,
+    testid,
+    width = 480,
+    height,
+    focus,
+    onclose,
+    hasEdits,
+    children,
+    footer,
+  }: Props = $props();
+
+  let hasWarned = $state(false);
+  $effect(() => {
+    if (!open || !hasEdits) hasWarned = false;
+  });
+
+  function protectEdits(event: Event): void {
+    if (!hasEdits || hasWarned) return;
+    event.preventDefault();
+    hasWarned = true;
+  }
 
   /** The first click or key press may have opened or changed the dialog, so its repetition confirms nothing that the user has read. */
   function ignoreRepetition(event: MouseEvent | KeyboardEvent): void {
@@ -40,9 +64,10 @@
     else if (open && !wasOpen) ignoreRepetition(event);
   }
 
-  /** Keeps the dialog open after a double click. */
+  /** Keeps the dialog open after a double click, or to warn about edits. */
   function keepOpen(event: PointerEvent): void {
     if (clicks > 1) event.preventDefault();
+    else protectEdits(event);
   }
 
   /** A footer button tries again or cancels, so the last error no longer applies. */
@@ -77,6 +102,7 @@
         style="width: min({width}px, 100vw - 32px); height: {height ? `${height}px` : 'auto'}"
         data-testid={testid}
         onInteractOutside={keepOpen}
+        onEscapeKeydown={protectEdits}
         onOpenAutoFocus={(event) => {
           if (!focus) return;
           event.preventDefault();
@@ -87,6 +113,9 @@
           {#if typeof title === 'string'}{title}{:else}{@render title()}{/if}
         </Dialog.Title>
         <div class="body vstack" class:stretched={height}>{@render children()}</div>
+        {#if hasWarned}
+          <p class="warn edits" role="alert" data-testid="{testid}.edits">Press Esc to discard your changes.</p>
+        {/if}
         <DialogStatus {testid} onleave={leave} />
         {#if footer}
           <div class="footer hstack" onclickcapture={clickFooter} onkeydowncapture={ignoreRepetition}>
@@ -122,6 +151,9 @@
     position: absolute;
     top: 10px;
     right: var(--s3);
+  }
+  .edits {
+    padding: 0 var(--s4) var(--s2);
   }
   .body {
     gap: var(--s3);

@@ -39,6 +39,8 @@ class Composer {
   tab = $state<ComposerTab>('form');
   draft = $state<NewAdd>(blankAdd());
   stored = $state.raw<StoredReplay | null>(null);
+  /** The draft's payload before any edits. */
+  originalText = $state<string | null>(null);
   /** What is different when the draft's origin is sent again. */
   notes = $state.raw<string[]>([]);
   /** Size of the origin's payload. */
@@ -72,6 +74,7 @@ class Composer {
 
   set(draft: NewAdd): void {
     this.draft = draft;
+    this.originalText = draft.dataText;
     this.stored = null;
     this.notes = [];
     this.originBytes = 0;
@@ -100,7 +103,9 @@ class Composer {
     if (origin === null || dataText !== null) return;
     const edition = this.edition;
     const data = await ask({ type: 'addData', seq: origin, plain: false });
-    if (edition === this.edition && data.complete) this.draft.dataText ??= data.text;
+    if (edition !== this.edition || !data.complete) return;
+    this.originalText = data.text;
+    this.draft.dataText ??= data.text;
   }
 
   /** Follows a run until its end, wherever the user goes meanwhile. */

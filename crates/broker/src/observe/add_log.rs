@@ -227,8 +227,9 @@ impl AddLog {
         self.keyed.record_event(Name::ScriptedJob(queue, id), key.as_ref().map(|key| Name::Key(queue, key)), event);
     }
 
-    pub(crate) fn record_attempt(&mut self, AttemptEvent { at, queue, id, key, state, .. }: &AttemptEvent) {
+    pub(crate) fn record_attempt(&mut self, AttemptEvent { at, queue, id, key, state, is_edit, .. }: &AttemptEvent) {
         let kind = match state {
+            _ if *is_edit => JobEventKind::Edited,
             StoredState::Active => JobEventKind::Started,
             StoredState::Queued | StoredState::Blocked => JobEventKind::Retrying,
             StoredState::Completed => JobEventKind::Completed,

@@ -88,9 +88,10 @@ fn engine_trace(record: &AddRecord) -> AddTrace {
         is_inferred: false,
     };
     let (delay_ms, unknown) = (spec.delay.0.unsigned_abs(), record.add.unknown_options().to_vec());
+    let has_debounce = spec.rare.as_ref().is_some_and(|rare| rare.debounce_id.is_some());
     AddTrace {
         library: Some(Library { system: System::Onceover, newest_feature: Some(Feature::KeepLast) }),
-        options: Some(Box::new(AddOptions { dedup, delay_ms, unknown, ..AddOptions::default() })),
+        options: Some(Box::new(AddOptions { dedup, has_debounce, delay_ms, unknown, ..AddOptions::default() })),
         key_before: record.key_before.as_ref().map(expiry),
         key_after: record.key_after.as_ref().map(expiry),
         previous: engine_previous(record).map(Box::new),

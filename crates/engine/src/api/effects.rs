@@ -52,14 +52,24 @@ impl Effects {
     /// Records that an attempt has started or ended. Call this after the job's state has changed.
     #[inline]
     pub(crate) fn record_attempt_event(&mut self, job: &Job, at: Timestamp) {
+        self.record_job_event(job, at, false);
+    }
+
+    pub(crate) fn record_edit(&mut self, job: &Job, at: Timestamp) {
+        self.record_job_event(job, at, true);
+    }
+
+    #[inline]
+    fn record_job_event(&mut self, job: &Job, at: Timestamp, is_edit: bool) {
         if job.dedup_key.is_some() || job.has_custom_id {
             let (queue, id, key) = (Arc::clone(&job.spec.queue), job.id.clone(), job.dedup_key.clone());
-            self.attempts.push(AttemptEvent { at, queue, id, key, state: job.state, adds_before: self.adds.len() });
+            let (state, adds_before) = (job.state, self.adds.len());
+            self.attempts.push(AttemptEvent { at, queue, id, key, state, is_edit, adds_before });
         }
     }
 }
 
-/// The start or end of an attempt, for the add log.
+/// The start or end of an attempt, or an edit of the payload that the next attempt gets, for the add log.
 #[derive(Debug)]
 pub struct AttemptEvent {
     pub at: Timestamp,
@@ -68,6 +78,7 @@ pub struct AttemptEvent {
     pub key: Option<KeyText>,
     /// The job's new state.
     pub state: StoredState,
+    pub is_edit: bool,
     /// How many of [`Effects::adds`] precede the event.
     pub adds_before: usize,
 }

@@ -69,7 +69,7 @@ impl Engine {
     ) -> Result<Reply, Rejection> {
         match change {
             JobCommand::Progress { id, progress, message } => self.set_progress(now, &id, progress, message, effects),
-            JobCommand::Update { id, data } => self.update_data(&id, data),
+            JobCommand::Update { id, data } => self.update_data(now, &id, data, effects),
             JobCommand::ChangePriority { id, priority, lifo } => self.change_priority(now, &id, priority, lifo),
             JobCommand::ChangeDelay { claim, delay } => self.change_delay(now, &claim, delay, effects),
             JobCommand::MoveToDelayed { claim, delay } => self.move_to_delayed(now, &claim, delay, effects),
@@ -81,7 +81,7 @@ impl Engine {
             JobCommand::RemoveJob { id } => self.remove_manually(now, &id, effects),
             JobCommand::RemoveMoved { id, copied } => self.remove_moved(now, &id, copied, effects),
             JobCommand::EditData { id, generation, expected_fingerprint, data } => {
-                self.edit_manually(now, &id, generation, expected_fingerprint, data)
+                self.edit_manually(now, &id, generation, expected_fingerprint, data, effects)
             }
             JobCommand::RetryJob { id } => self.retry_manually(now, &id),
             JobCommand::ApplyPlan { change, jobs } => Ok(self.apply_plan(now, &change, &jobs, effects)),

@@ -52,7 +52,13 @@ impl Engine {
         }
     }
 
-    pub(crate) fn update_data(&mut self, id: &JobId, data: Option<Payload>) -> Result<Reply, Rejection> {
+    pub(crate) fn update_data(
+        &mut self,
+        now: Timestamp,
+        id: &JobId,
+        data: Option<Payload>,
+        effects: &mut Effects,
+    ) -> Result<Reply, Rejection> {
         let generation = self.current_run(id).ok_or(Rejection::CannotUpdate)?;
         let fingerprint = self.fingerprint(data.as_ref());
         let job = self.job_mut(generation);
@@ -63,6 +69,7 @@ impl Engine {
             job.links_mut();
         }
         self.dirty.job_data(generation);
+        effects.record_edit(self.job(generation), now);
         Ok(Reply::Ok)
     }
 
@@ -249,6 +256,7 @@ impl Engine {
         generation: Generation,
         seen: u64,
         data: Option<Payload>,
+        effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).filter(|job| job.generation == generation).ok_or(Rejection::JobNotFound)?;
         match job.state {
@@ -260,7 +268,7 @@ impl Engine {
         if job.fingerprint != seen {
             return Err(Rejection::Changed(format!("The payload of job {id} has changed since it was loaded")));
         }
-        self.update_data(id, data)
+        self.update_data(now, id, data, effects)
     }
 
     /// Handles the UI's Retry action. Requeues a finished job unless another unfinished job owns its key.

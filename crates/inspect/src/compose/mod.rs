@@ -4,7 +4,8 @@ pub(crate) mod dry_run;
 pub(crate) mod runs;
 
 use crate::query::core_access::read_core;
-use crate::query::data::{can_replay, full_payload};
+use crate::query::data::{can_replay, full_payload, job_data};
+use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_spec::{Add, Payload};
@@ -14,6 +15,7 @@ use onceover_explain::api::view::{ApiError, DraftView, DryRun, Text};
 use onceover_explain::compose::check::Invalid;
 use onceover_explain::compose::{check, draft, send};
 use onceover_explain::payload;
+use onceover_explain::text::words::is_deduplicated;
 use onceover_wire::long_integer::{exact_payload, for_each_rounded};
 
 /// Limits the text form of a payload. The frame decoder enforces the limit on the encoded payload.
@@ -34,11 +36,19 @@ fn read_draft(core: &CoreView<'_>, seq: u64) -> Option<Result<DraftView, String>
             revision: core.revision,
             add: NewAdd { origin: Some(seq), ..draft::options(&record.add) },
             data_bytes: entry.data_bytes as u64,
-            notes: notes(record),
+            notes: edit_note(core, entry).into_iter().chain(notes(record)).collect(),
         }),
         (_, reason) => Err(reason.unwrap_or_default()),
     };
     Some(draft)
+}
+
+/// Warns if the job that an add created now has another payload.
+fn edit_note(core: &CoreView<'_>, entry: &AddEntry) -> Option<String> {
+    let record = entry.decided().filter(|record| !entry.is_truncated() && !is_deduplicated(record.decision.code))?;
+    let current = job_data(core, record.decision.generation?)?;
+    (record.add.data.as_ref() != Some(&current))
+        .then(|| "The job's payload was edited later. The replay starts from the original payload.".to_owned())
 }
 
 /// Lists the ways in which a replay can differ from the original add.

@@ -65,6 +65,12 @@ impl Versions {
             labels.push(label.unwrap_or_else(|| Label::Version(format!("v{}", labels.len() + 1))));
             labels.len() as u32
         };
+        // One add's position cannot name a payload that several jobs have.
+        let mut jobs_with = HashMap::<u64, usize>::new();
+        for payload in record.jobs.iter().filter_map(|job| record.adds[job.add?].payload.as_ref()) {
+            *jobs_with.entry(payload.fingerprint).or_default() += 1;
+        }
+        let is_shared = |payload: &RecordedPayload| jobs_with.get(&payload.fingerprint).is_some_and(|jobs| *jobs > 1);
         let of_add: Vec<u32> = (1..)
             .zip(&record.adds)
             .map(|(position, add)| {
@@ -72,7 +78,7 @@ impl Versions {
                 match &add.payload {
                     Some(payload) => *numbers
                         .entry(payload.fingerprint)
-                        .or_insert_with(|| push(by_field.next().or_else(by_position))),
+                        .or_insert_with(|| push(by_field.next().or(by_position().filter(|_| !is_shared(payload))))),
                     None => push(by_position()),
                 }
             })

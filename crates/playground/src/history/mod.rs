@@ -22,6 +22,7 @@ use std::collections::BTreeSet;
 
 /// More discarded payloads are counted instead of named.
 const NAMED_MAX: usize = 3;
+const EDITED: &str = "A job's payload was edited after its add, and this history does not show the edit";
 
 #[must_use]
 pub fn view(record: &KeyRecord) -> KeyHistory {
@@ -134,7 +135,14 @@ fn result(record: &KeyRecord, history: &KeyHistory, labels: &[Label]) -> String 
         let subject = if all.len() == 1 { "The job".to_owned() } else { labels[job.v as usize - 1].in_sentence(true) };
         Some(format!("{subject} {state}"))
     });
-    let sentences: Vec<String> = [Some(ran), newest_job, later_adds(history, labels)].into_iter().flatten().collect();
+    let older_jobs = match history.jobs.iter().rev().skip(1).filter(|job| job.end.is_none()).count() {
+        0 => None,
+        1 => Some("An older job has not finished".to_owned()),
+        many => Some(format!("{} older jobs have not finished", count(many as u64))),
+    };
+    let edit = record.jobs.iter().any(|job| job.is_edited).then(|| EDITED.to_owned());
+    let sentences = [Some(ran), newest_job, older_jobs, later_adds(history, labels), edit];
+    let sentences: Vec<String> = sentences.into_iter().flatten().collect();
     format!("{}.", sentences.join(". "))
 }
 
@@ -150,19 +158,22 @@ fn later_adds(history: &KeyHistory, labels: &[Label]) -> Option<String> {
         Chip::Created | Chip::Replaced | Chip::Moved | Chip::Unknown => None,
     };
     // Only the newest deferred add is kept.
+    let deferred = later.clone().find(|add| add.chip == Chip::Held).filter(|_| newest.chip != Chip::Held);
     let earlier =
         later.filter(|add| add.v != newest.v && add.chip != Chip::Held && verb(add.chip) == verb(newest.chip));
     let earlier: BTreeSet<u32> = earlier.map(|add| add.v).collect();
     let verb = verb(newest.chip)?;
     let name = |v: u32, position: usize| labels[v as usize - 1].in_sentence(position == 0);
-    Some(match earlier.len() {
+    let deferred = deferred.map(|add| format!("{} was deferred. ", name(add.v, 0))).unwrap_or_default();
+    let dropped = match earlier.len() {
         0 => format!("{} was {verb}", name(newest.v, 0)),
         1..NAMED_MAX => {
             let names = earlier.into_iter().chain([newest.v]).enumerate().map(|(position, v)| name(v, position));
             format!("{} were {verb}", join_list(names, "and"))
         }
         others => format!("The last {} payloads were {verb}", count(others as u64 + 1)),
-    })
+    };
+    Some(deferred + &dropped)
 }
 
 fn notes(record: &KeyRecord, history: &KeyHistory) -> Vec<String> {

@@ -53,6 +53,7 @@ pub struct RecordedJob {
     pub(super) events: Vec<JobEvent>,
     /// Whether `events` has every attempt.
     pub(super) is_traced: bool,
+    pub(super) is_edited: bool,
     /// The indexes of the adds that the job deduplicated, deferred or rejected.
     pub(super) duplicates: Vec<usize>,
     /// The current state, if the job was read and exists.
@@ -199,6 +200,7 @@ fn find_jobs(adds: &[RecordedAdd]) -> Vec<RecordedJob> {
             created_at: time_of(JobEventKind::Created).unwrap_or(add.at),
             released_at: time_of(JobEventKind::KeyReleased),
             is_traced: trace.is_none_or(|trace| !trace.is_truncated),
+            is_edited: trace.is_some_and(|trace| trace.is_edited),
             events: events
                 .into_iter()
                 .filter(|event| !matches!(event.kind, JobEventKind::Created | JobEventKind::KeyReleased))

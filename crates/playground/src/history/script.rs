@@ -66,7 +66,9 @@ fn job_steps(record: &KeyRecord, job: &RecordedJob, bar: &LaneJob, start: i64, r
             }
             JobEventKind::Completed => JobStep::Complete,
             JobEventKind::Failed => JobStep::Fail,
-            JobEventKind::Created | JobEventKind::Removed | JobEventKind::KeyReleased => continue,
+            JobEventKind::Created | JobEventKind::Removed | JobEventKind::KeyReleased | JobEventKind::Edited => {
+                continue;
+            }
         };
         is_active = step == JobStep::Start;
         steps.push((order, step));

@@ -32,9 +32,11 @@ impl JobHistory<'_> {
                 JobEventKind::Completed => Some(LaneEnding::Completed),
                 JobEventKind::Failed => Some(LaneEnding::Failed),
                 JobEventKind::Removed => Some(LaneEnding::Removed),
-                JobEventKind::Created | JobEventKind::Started | JobEventKind::Retrying | JobEventKind::KeyReleased => {
-                    None
-                }
+                JobEventKind::Created
+                | JobEventKind::Started
+                | JobEventKind::Retrying
+                | JobEventKind::KeyReleased
+                | JobEventKind::Edited => None,
             };
         }
         match job.state.filter(|state| state.is_unfinished()) {

@@ -1,4 +1,4 @@
-//! Recognizes the writes that start, end or remove a job, or release its key. They are the same in BullMQ and Bull.
+//! Recognizes the writes that start, end, edit or remove a job, or release its key. They are the same in BullMQ and Bull.
 
 use super::decision::Data;
 use super::text;
@@ -17,6 +17,7 @@ impl State {
     pub(crate) fn observe_job(&mut self, db: u8, command: &str, args: &[&[u8]]) {
         match (command, args) {
             ("hset" | "hmset", [_, job, b"processedOn", ..]) => _ = self.observe_start(db, job),
+            ("hset", [_, job, b"data", _]) => _ = self.observe_edit(db, job),
             ("lrem", [_, list, _, id]) if list.ends_with(b":active") => {
                 self.push_job_event(db, &list[..list.len() - "active".len()], id, None, JobEventKind::Retrying);
             }
@@ -45,6 +46,11 @@ impl State {
         let (prefix, id) = self.split_prefix(db, job)?;
         let key = Data(&mut self.keyspace, db).string(&[b"hget", job, b"deid"]);
         self.push_job_event(db, prefix, id, key.as_deref(), JobEventKind::Started)
+    }
+
+    fn observe_edit(&mut self, db: u8, job: &[u8]) -> Option<()> {
+        let (prefix, id) = self.split_prefix(db, job)?;
+        self.push_job_event(db, prefix, id, None, JobEventKind::Edited)
     }
 
     fn observe_deletion(&mut self, db: u8, name: &[u8]) -> Option<()> {

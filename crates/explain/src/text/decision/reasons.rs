@@ -93,6 +93,9 @@ fn blocked_options(add: &Add) -> Vec<String> {
 pub(super) fn idle_options(add: &Add) -> Vec<String> {
     let (Some(library), Some(options)) = (add.trace.library, &add.trace.options) else { return Vec::new() };
     let dedup = options.dedup;
+    if options.has_debounce && add.key.is_none() {
+        return vec!["`debounce` does not deduplicate jobs in bunqueue queues. Use `deduplication`.".to_owned()];
+    }
     if dedup.is_inferred || add.key.is_none() || add.decision == Decision::ExistingJobId {
         return Vec::new();
     }
@@ -156,7 +159,7 @@ pub(super) fn why_free(add: &Add) -> Option<String> {
     };
     Some(match state {
         JobState::Active => format!("{key}, but job {id} was still running. Both jobs could run."),
-        JobState::Waiting => format!("{key}, but job {id} was still waiting. Both jobs could run."),
+        JobState::Waiting => format!("{key}, but job {id} had not finished. Both jobs could run."),
         _ => format!("{key}. Its previous owner, job {id}, {ended}{when}."),
     })
 }
