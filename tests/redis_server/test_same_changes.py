@@ -96,3 +96,41 @@ def test_a_bulk_release_warns_about_a_running_ttl(mail):
     mail.complete()
     [group] = mail.ask("keysPreview", keys={"by": "refs", "keys": [mail.ref()]})["groups"]
     contains(group["next"], "only if it is safe to repeat the work")
+
+
+def test_a_cleanup_warns_about_keys(mail):
+    mail.add("a")
+    mail.complete()
+    contains(mail.ask("cleanPreview", queue=mail.id, state="completed", olderThanMs=0)["deleted"], "keys that they still hold")
+
+
+def test_a_bulk_preview_lists_only_the_jobs_that_will_change(mail):
+    mail.add("a")
+    mail.complete()
+    mail.add("b")
+    ids = sorted(row["id"] for row in mail.local.rows("jobs"))
+    mail.add("c", key="other")
+    same(mail.take(), "b")
+    preview = mail.ask("jobsPreview", action="remove", jobs={"by": "ids", "ids": ids})
+    same((preview["total"], preview["possible"], [row["id"] for row in preview["sample"]]), (2, 1, ids[:1]))
+
+
+def test_a_history_counts_every_unfinished_job(mail):
+    mail.add("a")
+    assert mail.ask("releaseKey", **mail.ref())["ok"]
+    mail.add("b")
+    contains(mail.ask("keyHistory", queue=mail.id, key="user:42", jobId=False)["result"], "is waiting. An older job has not finished.")
+
+
+def test_obliterate_names_the_jobs_that_keep_a_queue(server):
+    with Local(server, "bullmq6") as local, server.connect() as wire:
+        child = wire.call("PUSH", queue="children", data={})["id"]
+        wire.call("PUSH", queue="parents", data={}, dependsOn=[child])
+        contains(local.purge("obliterate", "children")["message"], "still has 1 job that a parent in another queue needs")
+
+
+def test_the_debounce_option_of_bunqueue_is_explained(server):
+    with server.connect() as wire:
+        wire.call("PUSH", queue="mail", data={}, debounceId="user:42", debounceTtl=5_000)
+    [fact] = server.rpc({"type": "adds", "limit": 1})["rows"][0]["facts"]
+    contains(fact["text"], "Use `deduplication`")

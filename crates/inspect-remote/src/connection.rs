@@ -360,7 +360,8 @@ impl Connection {
     fn server_change_notice(&self) -> Option<String> {
         let is_current =
             |at: &Instant| at.elapsed() < NOTICE_TIME && self.backend.write_access() == WriteAccess::Denied;
-        let effects = "Open confirmations were canceled, the connection is read-only, and everything was read again.";
+        let effects =
+            "Open confirmations were canceled, the connection was set to read-only, and everything was read again.";
         self.replaced_at.filter(is_current).map(|_| format!("{} {effects}", onceover_backend::Error::server_changed()))
     }
 

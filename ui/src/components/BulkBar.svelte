@@ -2,7 +2,7 @@
 <script lang="ts" generics="Row">
   import { count } from '../lib/format';
   import { live } from '../lib/live.svelte';
-  import { forMany, type RowAction } from '../lib/rowActions.svelte';
+  import { bulkLabel, forMany, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
 
   interface Props {
@@ -40,7 +40,7 @@
       data-testid="{testid}.bulk.{action.id}"
       onclick={() => action.bulk?.run(selection)}
     >
-      {action.bulk?.label(n)}
+      {bulkLabel(action, selection, total)}
     </button>
   {/each}
   <button

@@ -117,6 +117,7 @@
   <div class="t2">
     {@render children()}
     {#if !permission}<AllowNote />{/if}
+    {#if !live.connected}<p class="warn" role="status">The server is not connected.</p>{/if}
     {#if isLate}<p class="warn" role="status">
         Waiting for the server. Closing this dialog does not cancel the change.
       </p>{/if}

@@ -361,7 +361,7 @@
       {/snippet}
       {#snippet empty()}
         {#if filterError}<InvalidFilter testid="{screen}.filter" {filter} error={filterError} />
-        {:else if !p.pager.ready}{p.label} are unavailable. Reconnecting…
+        {:else if !p.pager.ready}{p.label} are unavailable.{live.link.state === 'unauthorized' ? '' : ' Reconnecting…'}
         {:else if !p.isFoundInNotes}
           <Empty
             what={p.what}

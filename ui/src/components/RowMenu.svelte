@@ -2,7 +2,7 @@
   the row is part of it. Shift F10 in the table opens it, too. -->
 <script lang="ts" generics="Row">
   import { DropdownMenu } from 'bits-ui';
-  import { forMany, type RowAction } from '../lib/rowActions.svelte';
+  import { bulkLabel, forMany, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
   import ActionItems from './ActionItems.svelte';
   import Icon from './Icon.svelte';
@@ -40,14 +40,13 @@
         onCloseAutoFocus={(event) => event.preventDefault()}
       >
         {#if many && selection}
-          {@const n = selection.count(total)}
           {#each forMany(actions, selection, total) as action (action.id)}
             <DropdownMenu.Item
               class="menu-item {action.danger ? 'bad' : ''}"
               data-testid="{testid}.menu.{action.id}"
               onSelect={() => action.bulk?.run(selection)}
             >
-              <Icon name={action.icon ?? 'dots'} size={16} /><span>{action.bulk?.label(n)}</span>
+              <Icon name={action.icon ?? 'dots'} size={16} /><span>{bulkLabel(action, selection, total)}</span>
             </DropdownMenu.Item>
           {:else}<div class="menu-note t2">No bulk actions available.</div>{/each}
         {:else}

@@ -17,7 +17,7 @@
 <ul aria-label="Preview">
   {#each rows as one (rowKey(one))}<li style:grid-template-columns={columns}>{@render row(one)}</li>{/each}
 </ul>
-{#if total > rows.length}<p class="t3">and {count(total - rows.length)} more</p>{/if}
+{#if rows.length > 0 && total > rows.length}<p class="t3">and {count(total - rows.length)} more</p>{/if}
 
 <style>
   ul {

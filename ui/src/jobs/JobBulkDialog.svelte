@@ -88,7 +88,7 @@
     {#if bulk.action === 'retry' && possible > 0 && seen.counts.completed > 0}
       <p class="warn">Retrying a completed job runs its work twice.</p>
     {/if}
-    <SampleList rows={seen.sample} total={seen.total} rowKey={(row) => row.id} columns="120px 1fr 1fr">
+    <SampleList rows={seen.sample} total={possible} rowKey={(row) => row.id} columns="120px 1fr 1fr">
       {#snippet row(row)}
         <Ident text={row.id} id /> <span class="t2 cut"><QueueName id={row.queue} /></span>
         <span class="cut">{visible(row.name)}</span>

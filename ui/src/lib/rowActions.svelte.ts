@@ -4,6 +4,7 @@ import type { Action } from '../bindings/Action';
 import type { ActionStatus } from '../bindings/ActionStatus';
 import { supports, type Capability } from './capabilities';
 import type { IconName } from './icons';
+import { count } from './format';
 import { live } from './live.svelte';
 import { route } from './route.svelte';
 import type { Selection } from './selection.svelte';
@@ -78,11 +79,18 @@ export function forMany<Row>(actions: RowAction<Row>[], selection: Selection<Row
   // In the tab of one state, the loaded rows stand for the others.
   const hasUnseen = all && (!counted || total > rows.length) && !route.place.params.state;
   return actions.filter(
-    (action) =>
-      action.bulk &&
-      exists(action) &&
-      (hasUnseen || rows.some((row) => !action.hidden?.(row) && !action.blocked?.(row))),
+    (action) => action.bulk && exists(action) && (hasUnseen || rows.some((row) => allows(action, row))),
   );
+}
+
+/** Returns a bulk action's label, which counts only the selected rows that allow the action. */
+export function bulkLabel<Row>(action: RowAction<Row>, selection: Selection<Row>, total: number): string | undefined {
+  const allowed = selection.rows.filter((row) => allows(action, row));
+  return action.bulk?.label(selection.all ? selection.count(total) : count(allowed.length));
+}
+
+function allows<Row>(action: RowAction<Row>, row: Row): boolean {
+  return !action.hidden?.(row) && !action.blocked?.(row);
 }
 
 /** Whether a key press, already known to be a single key, is the action's. */

@@ -148,8 +148,10 @@
               {plural(planned.counts.active, 'active job')}: workers keep running, but their results will be rejected
             </li>
           {/if}
-          {#if row.keys > 0}<li>{plural(row.keys, 'deduplication key')}</li>{/if}
-          <li>The queue and its settings{row.paused ? ', including its paused state' : ''}</li>
+          {#if planned.possible === planned.total}
+            {#if row.keys > 0}<li>{plural(row.keys, 'deduplication key')}</li>{/if}
+            <li>The queue and its settings{row.paused ? ', including its paused state' : ''}</li>
+          {:else}<li>{planned.possible > 0 ? 'The keys that these jobs hold' : 'No jobs'}</li>{/if}
         </ul>
       </dd>
       <dt>Not affected:</dt>
@@ -160,7 +162,9 @@
       </dd>
     </dl>
     {@render note()}
-    <p class="after">Adding a job to <code>{queueLabel(name)}</code> recreates the queue.</p>
+    {#if planned.possible === planned.total}
+      <p class="after">Adding a job to <code>{queueLabel(name)}</code> recreates the queue.</p>
+    {/if}
   {:else}<p>{off ?? 'Counting…'}</p>{/if}
 </ConfirmDialog>
 

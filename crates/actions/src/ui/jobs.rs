@@ -15,6 +15,7 @@ use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::job::add_to_counts;
 use onceover_explain::text::plan::{joined, notes};
 use onceover_explain::text::words::{backend_state_view, count};
+use std::collections::HashSet;
 
 /// A previewed change to jobs. The other fields are those of [`FoundJobs`].
 pub(super) struct JobsPlan {
@@ -32,15 +33,19 @@ pub fn job_changed(label: &str) -> ActionResult {
     refused(RefusalCode::Changed, format!("Job {label} changed after the preview. Nothing was changed."))
 }
 
-/// Plans an action on the selected jobs, and describes it.
+/// Plans an action on the selected jobs, and describes it. The sample of several jobs leaves out those that will be skipped.
 pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelection) -> Result<JobsPreview, ApiError> {
     let change = job_change(action)?;
     // The dialog for one job shows it as it is now, which a cached list may not.
     let is_fresh = matches!(&selection, JobSelection::Ids { ids } if ids.len() == 1);
     let found = find(source, selection.clone(), is_fresh).await?;
-    let (preview, total) = (describe(source, &found), found.jobs.len());
+    let (mut preview, total) = (describe(source, &found), found.jobs.len());
     let planned = plan(source, change, &selection, found).await?;
     let targets: Vec<&Job> = planned.plan.targets.iter().map(|target| &target.job).collect();
+    if total > 1 {
+        let ids: HashSet<String> = targets.iter().map(|job| source.job_id(&job.queue, &job.id)).collect();
+        preview.sample.retain(|row| ids.contains(&row.id));
+    }
     let more = planned.has_more.then(too_many_note);
     Ok(JobsPreview {
         possible: targets.len() as u64,

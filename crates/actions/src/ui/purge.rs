@@ -13,6 +13,8 @@ use onceover_explain::rows::job::add_to_counts;
 use onceover_explain::text::plan::joined;
 use onceover_explain::text::words::{backend_state_view, code, plural, queue_name};
 
+const NEEDED_BY_PARENT: &str = "a parent in another queue needs";
+
 fn purge_of(action: Action) -> Purge {
     if action == Action::Drain { Purge::Drain } else { Purge::Obliterate }
 }
@@ -28,7 +30,7 @@ pub async fn preview(source: &dyn RowSource, action: Action, jobs: JobSelection)
     plan.jobs.iter().for_each(|job| add_to_counts(&mut counts, backend_state_view(job.state), 1));
     let kept = (plan.kept > 0).then(|| match plan.purge {
         Purge::Drain => format!("{} that {STILL_NEEDED} will be kept.", plural(plan.kept, "job")),
-        _ => format!("The queue will be kept, with {} that a parent in another queue needs.", plural(plan.kept, "job")),
+        _ => format!("The queue will be kept, with {} that {NEEDED_BY_PARENT}.", plural(plan.kept, "job")),
     });
     let deferred = plan.jobs.iter().filter(|job| job.has_deferred_add).count();
     let also =
@@ -79,7 +81,11 @@ pub async fn apply(source: &dyn RowSource, action: Action, name: &str, plan_id: 
     }
     let also = if schedules > 0 { format!(" and {}", plural(schedules, "schedule")) } else { String::new() };
     let summary = format!("Removed {}{also} from {}", plural(removed, "job"), code(queue_name(name)));
-    let rest = "The queue was kept, because it still has jobs or schedules that the preview did not include or that changed since then.";
+    let cause = match (kept, skipped) {
+        (1.., 0) => format!("{} that {NEEDED_BY_PARENT}", plural(kept, "job")),
+        _ => "jobs or schedules that the preview did not include or that changed since then".to_owned(),
+    };
+    let rest = format!("The queue was kept, because it still has {cause}.");
     let result = match &error {
         Some(error) => refused(RefusalCode::NotPossible, format!("{summary}. {error}")),
         None => refused(RefusalCode::Changed, format!("{summary}. {rest}")),

@@ -73,7 +73,9 @@ pub fn describe(
     let share = total
         .map_or_else(|| plural(matching, &noun), |total| format!("{} of {}", count(matching), plural(total, &noun)));
     let effect = match request.state {
-        JobState::Completed | JobState::Failed => "New adds can then reuse their job IDs.",
+        JobState::Completed | JobState::Failed => {
+            "Their job IDs and any keys that they still hold may become free, so a repeated add can run again."
+        }
         _ => "They will never run, and their keys are released.",
     };
     let deleted = match (exact, matching) {

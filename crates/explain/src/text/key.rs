@@ -115,13 +115,13 @@ pub fn assumption(key: &Key) -> Option<String> {
             format!("This assumes that the producers use BullMQ {major}.{minor}.{patch}, which opened the queue last.")
         }
         Assumption::UnknownVersion => {
-            "The queue does not record its BullMQ version, so this assumes an old one.".to_owned()
+            "The queue does not record its BullMQ version, so Onceover assumes an old one.".to_owned()
         }
         Assumption::MixedLibraries => {
-            "Several libraries or versions have used the queue, so this assumes the oldest.".to_owned()
+            "Several libraries or versions have used the queue, so Onceover assumes the oldest.".to_owned()
         }
         Assumption::BlockedAdds => {
-            "The key has blocked adds, so this assumes that it will block the next one.".to_owned()
+            "The key has blocked adds, so Onceover assumes that it will block the next one.".to_owned()
         }
     };
     Some(format!(

@@ -151,8 +151,8 @@ impl Problem {
                 "Jobs that will not run still hold the IDs. Retry or remove the jobs.",
             ),
             AlertKind::BlockedKeys => pick(
-                "The job that holds the key {key} depends on a job that failed or no longer exists. Retry the failed job, or remove the blocked job.",
-                "The jobs that hold these keys depend on jobs that failed or no longer exist. Retry the failed jobs, or remove the blocked jobs.",
+                "The job that holds the key {key} depends on a job that failed or no longer exists. Retry the failed job, or release the key.",
+                "The jobs that hold these keys depend on jobs that failed or no longer exist. Retry the failed jobs, or release the keys.",
             ),
             AlertKind::RenewedKeys => pick(
                 "Duplicates keep renewing the TTL of {key} although its job has finished. Release the key.",

@@ -85,6 +85,9 @@ impl Adviser<'_> {
         let replace = self.enable("replace", self.dedup.replace);
         let cost = "Each job then starts later, and can be replaced only during that delay.";
         match (state, self.delay_ms) {
+            (JobState::Delayed, 0) if !self.dedup.is_inferred => format!(
+                "To run the newest payload, {replace}. That works only while the job is delayed, as it is before a retry."
+            ),
             (JobState::Delayed, _) => format!(
                 "To run the newest payload, {replace}. Each add then restarts the delay, so constant adds keep postponing the job."
             ),
