@@ -63,7 +63,9 @@ def test_keys_and_adds(broker):
     for path in ("/queues/keys/jobs", "/queues/keys/jobs/bulk", "/queues/keys/ingest?token=wrong", "/commands/PUSH"):
         for body, headers in ((bad, {}), (b"{", {}), (bad, {"Idempotency-Key": ""})):
             for client in (Client(broker), visitor):
-                same(sorted(client.ask("POST", path, body, **headers)[1]), ["error", "ok"])
+                response = client.ask("POST", path, body, **headers)[1]
+                same((response.pop("code", "readOnly"), sorted(response)), ("readOnly", ["error", "ok"]))
+    same(visitor.ask("POST", "/queues/keys/jobs", bad)[1]["code"], "readOnly")
     same(worker.ask("POST", "/queues/keys/jobs", bad, Origin="https://other.example")[0], 403)
     same(visitor.good("GET", "/adds")["newest"], seq)
 

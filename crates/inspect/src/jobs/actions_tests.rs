@@ -127,7 +127,8 @@ fn bulk_action_reports_skipped_jobs() {
         )
     );
     assert_eq!((&preview["counts"]["delayed"], &preview["counts"]["active"]), (&json!(1_200), &json!(1)));
-    assert_eq!(preview["sample"].as_array().unwrap().len(), 5);
+    let sampled: Vec<&Value> = preview["sample"].as_array().unwrap().iter().map(|row| &row["state"]).collect();
+    assert_eq!(sampled, ["delayed"; 4]);
 
     let promoted = bench.call(json!({ "type": "bulkJobs", "action": "promote", "jobs": { "by": "ids", "ids": ["job-7", "ready", "nobody"] } }));
     assert_eq!(promoted["message"], "Promoted 1 job. 2 were skipped.");
