@@ -27,7 +27,7 @@ def test_release_keeps_a_new_key_whose_owner_had_the_same_id(stage, redis, bullm
     bullmq.ask("send", "bullmq5", "bull", "mail")
     expect(stage.at("keys.release.preview")).to_contain_text(re.compile("[45]h"))
     stage.click("keys.release.confirm")
-    expect(stage.at("keys.release.changed")).to_contain_text("It was not released")
+    expect(stage.at("keys.release.changed")).to_contain_text("Nothing was changed")
     same(redis("GET", "bull:mail:de:sync"), "order-1")
 
 

@@ -130,7 +130,7 @@ def test_a_backlog_is_not_unknown(broker):
             program.add("docs", KEY, {"v": v})
             program.call("release", "docs", key=KEY)
     history, played = history_and_run(broker, "docs@bullmq")
-    assert (history["result"], history["notes"]) == ("No job has run. v30 is waiting.", [])
+    assert (history["result"], history["notes"]) == ("No job has run. v30 is waiting. 29 older jobs have not finished.", [])
     assert "such as a release" in played["explanation"][0]
 
 

@@ -48,7 +48,7 @@ impl RowSource for Connection {
         KeyRef {
             queue: self.ids.queue(&key.queue).into_owned(),
             key: key.key.clone(),
-            owner_id: key.owner.as_ref().map_or_else(String::new, |owner| owner.id.clone()),
+            owner_id: key.owner.as_ref().map_or_else(String::new, |owner| self.job_id(&key.queue, &owner.id)),
             generation: generation(key),
             owner_state: None,
             seen_ttl: None,
