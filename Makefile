@@ -3,7 +3,7 @@
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 PYTHON := $(TARGET)/venv/bin/python
 TAURI := ui/node_modules/.bin/tauri
-# The same files as in crates/http/build.rs. The folders are included so that deleting a file rebuilds the UI.
+# The same files as in crates/ui-files/build.rs. The folders are included so that deleting a file rebuilds the UI.
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help

@@ -1,4 +1,4 @@
-//! Generates the configuration and permissions that the desktop app embeds. `onceover-http` embeds the UI.
+//! Generates the configuration and permissions that the desktop app embeds. `onceover-ui-files` embeds the UI.
 
 fn main() {
     println!("cargo:rerun-if-changed=src-tauri/capabilities");

@@ -39,15 +39,16 @@ OURS = {
     "onceover-http": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-inspect", "onceover-explain"},
     "onceover-maintenance": {"onceover-activity", "onceover-connect", "onceover-terminal", "onceover-migrate", "onceover-broker", "onceover-store"},
     "onceover-terminal": {"onceover-hidden-chars"},
+    "onceover-ui-files": set(),
     "onceover-version": {"onceover-broker"},
     "onceover-args": {"onceover-activity", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-explain", "onceover-maintenance", "onceover-terminal"},
     "onceover-cli": {"onceover-activity", "onceover-broker", "onceover-maintenance", "onceover-args", "onceover-explain", "onceover-actions", "onceover-backend", "onceover-connect", "onceover-terminal"},
-    "onceover-headless": {"onceover-activity", "onceover-args", "onceover-backend", "onceover-connect", "onceover-cli", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-inspect-remote", "onceover-maintenance", "onceover-redis-server", "onceover-terminal", "onceover-version"},
+    "onceover-headless": {"onceover-activity", "onceover-args", "onceover-backend", "onceover-connect", "onceover-cli", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-inspect-remote", "onceover-maintenance", "onceover-redis-server", "onceover-terminal", "onceover-ui-files", "onceover-version"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-test-features": set(),
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-keyspace", "onceover-redis-server", "onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover": {"onceover-activity", "onceover-args", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-explain", "onceover-inspect-remote", "onceover-connect", "onceover-maintenance", "onceover-terminal", "onceover-version"},
+    "onceover": {"onceover-activity", "onceover-args", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-explain", "onceover-inspect-remote", "onceover-connect", "onceover-maintenance", "onceover-terminal", "onceover-ui-files", "onceover-version"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {

@@ -247,7 +247,8 @@ fn serve_http(
     });
     let rules = HttpConfig { listen: ListenConfig::default(), cors, read_only: false };
     let runtime = tauri::async_runtime::handle().inner().clone();
-    let interface = HttpServer::new(broker, (inspector, settings), rules, launch.http_port, runtime);
+    let ui_files = onceover_ui_files::FILES;
+    let interface = HttpServer::new(broker, (inspector, settings), rules, ui_files, launch.http_port, runtime);
     let opened = interface.and_then(|interface| {
         if is_enabled {
             interface.open(Sockets::bind_or_any(ListenConfig::default().host, launch.http_port)?)?;

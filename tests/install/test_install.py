@@ -32,10 +32,10 @@ def test_from_sources(tmp_path):
     """the build script builds the web UI from the committed sources alone, as it must for cargo install, and leaves them unchanged"""
     sources, out = os.path.join(tmp_path, "sources"), os.path.join(tmp_path, "out")
     os.makedirs(out)
-    call("git", "checkout-index", f"--prefix={sources}/", "--", *call("git", "ls-files", "ui", "crates/http/Cargo.toml").splitlines())
+    call("git", "checkout-index", f"--prefix={sources}/", "--", *call("git", "ls-files", "ui", "crates/ui-files/Cargo.toml").splitlines())
     before = sorted(os.listdir(os.path.join(sources, "ui")))
-    script = max(glob.glob(os.path.join(TARGET, "debug", "build", "onceover-http-*", "build-script-build")), key=os.path.getmtime)
-    call(script, env={**os.environ, "CARGO_MANIFEST_DIR": os.path.join(sources, "crates", "http"), "OUT_DIR": out})
+    script = max(glob.glob(os.path.join(TARGET, "debug", "build", "onceover-ui-files-*", "build-script-build")), key=os.path.getmtime)
+    call(script, env={**os.environ, "CARGO_MANIFEST_DIR": os.path.join(sources, "crates", "ui-files"), "OUT_DIR": out})
     with open(os.path.join(out, "page_files.rs"), encoding="utf-8") as table:
         contains(table.read(), '"/index.html"', '"/assets/index-')
     assert sorted(os.listdir(os.path.join(sources, "ui"))) == before

@@ -281,7 +281,8 @@ fn serve_ui(
     let settings = UiSettings::transient(rules.read_only);
     let inspector = inspector.with_settings(settings.clone());
     let port = sockets.addr().port();
-    let interface = HttpServer::new(broker, (inspector, &settings), rules, port, Handle::current())?;
+    let ui_files = onceover_ui_files::FILES;
+    let interface = HttpServer::new(broker, (inspector, &settings), rules, ui_files, port, Handle::current())?;
     interface.open(sockets)?;
     Ok(interface)
 }

@@ -1,7 +1,7 @@
-//! The web UI's files, embedded at build time.
+//! Finds the web UI's files, which the programs embed.
 
-/// (absolute URL path, content)
-static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page_files.rs"));
+/// The absolute URL path and the content of each file.
+pub type Files = &'static [(&'static str, &'static [u8])];
 
 /// Served if the program was built without the web UI.
 const FALLBACK: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Onceover</title>\
@@ -17,16 +17,11 @@ pub struct Asset {
     pub immutable: bool,
 }
 
-/// Returns the URL path and content of every file.
-pub fn all() -> impl Iterator<Item = (&'static str, &'static [u8])> {
-    FILES.iter().copied()
-}
-
 /// Returns the file at a URL path. `/` means `/index.html`.
 #[must_use]
-pub fn find(path: &str) -> Option<Asset> {
+pub fn find(files: Files, path: &str) -> Option<Asset> {
     let path = if path == "/" { "/index.html" } else { path };
-    let found = FILES.iter().find(|(name, _)| *name == path).map(|(_, content)| *content);
+    let found = files.iter().find(|(name, _)| *name == path).map(|(_, content)| *content);
     let content = found.or_else(|| (path == "/index.html").then_some(FALLBACK.as_bytes()))?;
     Some(Asset { media_type: media_type(path), content, immutable: path.starts_with("/assets/") })
 }

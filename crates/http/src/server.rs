@@ -1,5 +1,6 @@
 //! The HTTP server of one broker, which can be started and stopped at runtime.
 
+use crate::assets;
 use crate::guard::{Access, Guard};
 use crate::listener::{Service, Sockets};
 use crate::rest::Rest;
@@ -52,6 +53,7 @@ impl HttpServer {
         broker: &BrokerHandle,
         (inspector, settings): (Inspector, &Settings),
         rules: HttpConfig,
+        ui_files: assets::Files,
         port: u16,
         runtime: Handle,
     ) -> io::Result<Arc<HttpServer>> {
@@ -72,6 +74,7 @@ impl HttpServer {
                 .with_activity(activity.clone()),
             inspector: inspector.with_activity(activity),
             broker: broker.clone(),
+            files: ui_files,
         };
         let service = Service::new(web_ui::router(Arc::new(ui), rest), broker.clone(), listen.remote_access);
         let server = Arc::new(HttpServer { service, listen, guard, runtime, port, open: Mutex::default() });

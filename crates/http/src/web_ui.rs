@@ -46,6 +46,7 @@ pub struct WebUi {
     /// Handles the requests of read-only sessions.
     pub read_only_inspector: Inspector,
     pub broker: BrokerHandle,
+    pub files: assets::Files,
 }
 
 /// Builds the router for both the web UI and the HTTP API.
@@ -130,11 +131,11 @@ async fn changes(State(web_ui): State<Arc<WebUi>>, uri: Uri, headers: HeaderMap)
     (UNBUFFERED, Sse::new(hints).keep_alive(KeepAlive::new().interval(HEARTBEAT_INTERVAL))).into_response()
 }
 
-async fn static_file(method: Method, uri: Uri) -> Response {
+async fn static_file(State(web_ui): State<Arc<WebUi>>, method: Method, uri: Uri) -> Response {
     if method != Method::GET && method != Method::HEAD {
         return StatusCode::METHOD_NOT_ALLOWED.into_response();
     }
-    let Some(asset) = assets::find(uri.path()) else { return StatusCode::NOT_FOUND.into_response() };
+    let Some(asset) = assets::find(web_ui.files, uri.path()) else { return StatusCode::NOT_FOUND.into_response() };
     let cache_control = if asset.immutable { "public, max-age=31536000, immutable" } else { "no-cache" };
     let headers = [(CONTENT_TYPE, asset.media_type), (CACHE_CONTROL, cache_control)];
     (headers, Body::from(asset.content)).into_response()

@@ -1,4 +1,4 @@
-//! Embeds the web UI by generating a table of its files for `assets.rs`.
+//! Embeds the web UI by generating a table of its files for `lib.rs`.
 //!
 //! Uses `ui/dist` if it is newer than the sources. Otherwise the UI is built in `OUT_DIR`, so that `cargo install` needs no
 //! earlier step and does not modify the source tree. `ONCEOVER_PAGE=none` omits the UI, for machines without Node.
