@@ -59,7 +59,8 @@ class Postgres:
 class Server:
     """bunqueue from npm."""
 
-    def __init__(self, postgres=None):
+    def __init__(self, postgres=None, env=None):
+        self.env = env or {}
         self.folder, self.port = tempfile.TemporaryDirectory(prefix="onceover-bunqueue-"), reserve_port()
         self.file, self.url = os.path.join(self.folder.name, "data.db"), f"bunqueue://127.0.0.1:{self.port}"
         self.storage = {"BUNQUEUE_POSTGRES_URL": postgres.url} if postgres else {"BUNQUEUE_DATA_PATH": self.file}
@@ -75,7 +76,7 @@ class Server:
         clean = {key: value for key, value in os.environ.items() if key not in NAMES}
         env = {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(reserve_port()), "AUTH_TOKENS": TOKEN}
         command = [os.path.join(MODULES, ".bin", "bun"), os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js"), "start"]
-        self.process = subprocess.Popen(command, env={**clean, **env, **self.storage}, **SILENT)
+        self.process = subprocess.Popen(command, env={**clean, **env, **self.storage, **self.env}, **SILENT)
         try:
             self.wire = until("bunqueue listens", self._connect)
             same(self.wire.call("Auth", token=TOKEN)["ok"], True)

@@ -20,11 +20,13 @@ class Proxy:
     """Forwards bytes. `total` is the number of bytes that the server sent, and `largest` the most that followed one request.
 
     `on_request(chunk)` runs before a client's bytes are forwarded, and can block or raise `Disconnect`. `latency` delays them, in seconds.
+    `on_response(chunk)` runs before the server's bytes are forwarded.
     `announced` lists the ports to which a Redis cluster or Sentinel refers its clients. They are replaced with ports of this proxy.
     """
 
-    def __init__(self, server_port, on_request=None, latency=0, announced=()):
+    def __init__(self, server_port, on_request=None, latency=0, announced=(), on_response=None):
         self.on_request, self.latency = on_request, latency
+        self.on_response = on_response
         self.listener, self.lock, self.clients = socket.create_server(("127.0.0.1", 0)), threading.Lock(), []
         self.port, self.is_down = self.listener.getsockname()[1], False
         self.total = self.largest = 0
@@ -83,6 +85,8 @@ class Proxy:
 
         def response(chunk):
             nonlocal response_bytes
+            if self.on_response:
+                self.on_response(chunk)
             with self.lock:
                 response_bytes += len(chunk)
                 self.total, self.largest = self.total + len(chunk), max(self.largest, response_bytes)

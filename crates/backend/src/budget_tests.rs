@@ -1,4 +1,4 @@
-//! Batch and page sizes.
+//! Batch and page sizes, and the wait for a rate limit.
 
 use super::*;
 
@@ -16,4 +16,14 @@ fn pages_grow_only_while_rows_are_small() {
         size.rows()
     });
     assert_eq!(sizes, [4, 16, 50, 5, 1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn backoff_outlasts_the_default_rate_limit_window_and_then_ends() {
+    let start = tokio::time::Instant::now();
+    let mut backoff = Backoff::default();
+    while backoff.wait().await {
+        assert!(start.elapsed() < 2 * RATE_LIMIT_WAIT);
+    }
+    assert!(start.elapsed() > Duration::from_secs(60));
 }
