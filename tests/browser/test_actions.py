@@ -24,6 +24,7 @@ CHANGES = {
 # Polling a connection, and the window's own write permission.
 HARMLESS = {"look", "allowChanges"}
 MENU_ITEMS = '[role="menuitem"]:not([data-testid*="unavailable"])'
+IS_PLAIN_SCREEN = """hash => location.hash === hash && !document.querySelector('.drawer, [data-testid$=".bulk"]')"""
 STATES = ("completed", "failed", "active", "delayed")
 
 
@@ -38,6 +39,9 @@ class Tour:
 
     def show(self, route):
         """Opens a screen without a drawer or selection. A reload would end the write permission, which could hide a change."""
+        # Most canceled actions leave the screen as it was, and mounting two screens costs more than the action itself.
+        if self.page.evaluate(IS_PLAIN_SCREEN, self.prefix + route):
+            return
         for step in ("queues" if route == "schedules" else "schedules", route):
             self.page.evaluate("hash => { location.hash = hash }", self.prefix + step)
             self.stage.see("screen", screen=step.split("?")[0])

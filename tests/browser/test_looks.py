@@ -11,19 +11,10 @@ import pytest
 from kit.assertions import PATIENCE_S
 from kit.axe import COLOURS, WCAG, grave, set_theme
 from kit.broker import TARGET
-from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage
+from kit.scenes import EMPTY, SCENES, SIZES, THEMES, Stage
 from kit.traffic import traffic
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-# Each scene has a new page, which discards optimized code before it has paid for its compilation.
-SHORT_LIVED_PAGES = "--js-flags=--no-opt --no-maglev --no-flush-bytecode --min-semi-space-size=32"
-
-
-@pytest.fixture(scope="module")
-def chromium(chromium):
-    launched = chromium.browser_type.launch(executable_path=CHROMIUM, args=[*FLAGS, SHORT_LIVED_PAGES])
-    yield launched
-    launched.close()
 
 
 class BlankStage(Stage):

@@ -1,4 +1,4 @@
-"""The replay dialog on the local broker, with each library."""
+"""The replay dialog on the local broker, for bunqueue and BullMQ. test_replay_requests.py covers the other libraries without a browser."""
 import json
 
 import pytest
@@ -10,14 +10,14 @@ from kit.assertions import contains, same, until
 from redis_server.client import Client
 
 
-@pytest.fixture(params=["bunqueue", "bullmq5", "bullmq6", "bull4"])
+@pytest.fixture(params=["bunqueue", "bullmq6"])
 def add(request, page):
     """Returns a function that adds a job to `mail`."""
     with BullMq(page.broker) as program:
         def send(version, key=None, **options):
             if request.param == "bunqueue":
                 return page.add("mail", key, {"v": version}, **options)
-            keyed = {"debounce" if request.param == "bull4" else "deduplication": {"id": key}} if key else {}
+            keyed = {"deduplication": {"id": key}} if key else {}
             return program.ask("send", request.param, "bull", "mail", data={"v": version}, options={**options, **keyed})
         yield send
 
