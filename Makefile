@@ -7,7 +7,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test setup-lint setup-test-all run dev headless test lint test-all test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
+.PHONY: help setup setup-headless setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -26,7 +26,7 @@ setup-test-all: ## Install what `make test-all` needs (also a virtual display, P
 
 # The compiler is faster when its allocator, jemalloc, asks for huge pages.
 ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
-run headless dev test lint test-all test-programs: export MALLOC_CONF ?= thp:always,metadata_thp:always
+run headless dev test lint test-all test-changed test-programs: export MALLOC_CONF ?= thp:always,metadata_thp:always
 endif
 
 # The build is unoptimized, which takes less than half as long. Use `make build` for production and benchmarks.
@@ -54,15 +54,19 @@ lint: setup-lint ## Check formatting, lints and types
 test-all: setup-test ## Run the lints and every test, including soak, packaging and the desktop app
 	@$(PYTHON) tests/run.py $(or $(STAGES),main lint extended)
 
-# pytest makes this target before the first test that needs an executable.
+test-changed: $(if $(filter list,$(STAGES)),,setup-test) ## Run the stages that your uncommitted changes can affect; SINCE=COMMIT includes later commits
+	@$(if $(filter list,$(STAGES)),python3,$(PYTHON)) tests/run.py --since='$(or $(SINCE),HEAD)' $(filter list,$(STAGES))
+
 test-programs: ui/dist/index.html
 	@cargo build --quiet --bins --examples
 
 simulate: ## Run randomized model tests, then simulate crashes and power failures; MINUTES=10, SEED=1
 	ONCEOVER_MODEL_SEQUENCES=100000 cargo test --quiet --test model
-	cargo run --quiet --release --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
+	cargo run --quiet --release --config profile.release.package.onceover-sim.opt-level=3 --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
-BENCH := cargo run --quiet --release --package onceover-bench --bin onceover-bench --
+# The load generator must not limit a benchmark. In Cargo.toml, this setting would make `cargo install` print a warning.
+FAST_BENCH := --config profile.release.package.onceover-bench.opt-level=3
+BENCH := cargo run --quiet --release $(FAST_BENCH) --package onceover-bench --bin onceover-bench --
 BENCH_EPHEMERAL := scripts/setup test && ONCEOVERD=$(TARGET)/release/onceoverd python3 tests/budget/ephemeral.py
 SDKS := tests/sdk/npm/node_modules
 BUNQUEUE := TCP_PORT={port} HTTP_PORT={http} BUNQUEUE_DATA_PATH={data}/bunqueue.db RATE_LIMIT_MAX_REQUESTS=1000000000 \
@@ -97,7 +101,7 @@ bench-history: setup-test ui/dist/index.html ## Measure the size and load time o
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/history.py
 
 bench-instructions: setup-test-all ## Count instructions per operation in an optimized build; ARGS=--renew updates the budget
-	cargo build --quiet --profile profiling --package onceover-bench --bin onceover-turns
+	cargo build --quiet --profile profiling $(FAST_BENCH) --package onceover-bench --bin onceover-turns
 	@$(PYTHON) tests/budget/instructions.py --optimised $(ARGS)
 
 bench-lists: setup-test ui/dist/index.html ## Measure how list queries scale with the number of jobs; ARGS=--full

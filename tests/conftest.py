@@ -10,7 +10,12 @@ import pytest
 
 from attach.servers import Program, Redis
 from kit.broker import ROOT, TARGET, Broker
-from stages import stage_of
+from kit.client_source import BUILD_FOLDER
+from stages import select, stage_of
+from suite.builds import build_commands
+from suite.order import read_slow_tests, slowest_first
+
+pytest_plugins = ["suite.recording"]
 
 # With this variable, Node parses all CA certificates at every start, which takes three times as long as the start itself.
 NODE_CERTIFICATES = os.environ.pop("NODE_EXTRA_CA_CERTS", None)
@@ -30,9 +35,18 @@ def pytest_addoption(parser):
     parser.addoption("--no-build", action="store_true", help="do not build the executables first")
 
 
+def stage_name(item):
+    return stage_of(item.nodeid.removeprefix("tests/"))
+
+
+# The order depends on the number of tests, so this runs after -k and -m have selected them.
+@pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
     if names := config.getoption("stages"):
-        items[:] = [item for item in items if stage_of(item.nodeid.removeprefix("tests/")) in names.split(",")]
+        items[:] = [item for item in items if stage_name(item) in names.split(",")]
+    if hasattr(config, "workerinput"):
+        by_id = {item.nodeid: item for item in items}
+        items[:] = [by_id[test] for test in slowest_first(list(by_id), read_slow_tests(), config.workerinput["workercount"])]
 
 
 @pytest.hookimpl(wrapper=True)
@@ -52,11 +66,15 @@ def build_lock():
 
 
 @pytest.fixture(scope="session", autouse=True)
-def current_build(pytestconfig):
-    """Builds the executables from the current source, unless ONCEOVERD names another executable to test."""
-    if "ONCEOVERD" not in os.environ and not pytestconfig.getoption("no_build"):
+def current_build(request):
+    """Builds the programs of the selected tests from the current source."""
+    if request.config.getoption("no_build"):
+        return
+    # A test that has no stage yet gets the same programs as `make run`.
+    stages = select({stage_name(item) or "build" for item in request.session.items})
+    for command in build_commands(stages):
         with build_lock():
-            done = subprocess.run(["make", "--silent", "test-programs"], cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         if done.returncode != 0:
             pytest.exit(f"The build failed:\n{done.stdout}")
 
@@ -64,9 +82,8 @@ def current_build(pytestconfig):
 @pytest.fixture(scope="session")
 def rust_client():
     """Builds the test programs that use the official Rust client."""
-    command = ["cargo", "build", "--quiet", "--locked", "--manifest-path", "tests/sdk/rust/Cargo.toml", "--target-dir", TARGET]
-    with build_lock():
-        subprocess.run(command, cwd=ROOT, check=True)
+    command = ["cargo", "build", "--quiet", "--locked", "--manifest-path", "tests/sdk/rust/Cargo.toml", "--target-dir", BUILD_FOLDER]
+    subprocess.run(command, cwd=ROOT, check=True)
 
 
 @pytest.fixture(autouse=True)

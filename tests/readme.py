@@ -13,6 +13,7 @@ from pathlib import Path
 
 from kit.broker import ROOT, TARGET, Broker
 from kit.certificates import authority
+from kit.client_source import BUILD_FOLDER
 from kit.assertions import same
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -36,7 +37,7 @@ def runs(folder, name, language, command, page="docs/clients.md"):
         with open(path, "w", encoding="utf-8") as file:
             file.write(example(page, language, broker))
         done = subprocess.run([*command, path] if name != "main.rs" else command, cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, timeout=1800, env={**os.environ, "CARGO_TARGET_DIR": TARGET})
+                              text=True, timeout=1800, env={**os.environ, "CARGO_TARGET_DIR": BUILD_FOLDER})
         assert done.returncode == 0, f"ended with {done.returncode}: {done.stdout} {done.stderr}"
         lines = done.stdout.strip().splitlines()
         assert lines[0].lower() == "true", done.stdout
@@ -92,6 +93,6 @@ def runs_start_program(name, path, command, has_token=False, has_tls=False):
                 file.write(json.loads(programs)[name])
             for _ in range(2 if name == "http" else 1):
                 done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=1800,
-                                      env={**os.environ, "CARGO_TARGET_DIR": TARGET, "ONCEOVER_TOKEN": "secret"})
+                                      env={**os.environ, "CARGO_TARGET_DIR": BUILD_FOLDER, "ONCEOVER_TOKEN": "secret"})
                 assert done.returncode == 0, f"{name} ended with {done.returncode}: {done.stdout} {done.stderr}"
             same([row["chip"] for row in broker.rpc({"type": "adds", "limit": 3})["rows"]], ["returned", "created"])

@@ -4,19 +4,25 @@ from dataclasses import dataclass, field
 
 # Cargo's integration test targets. The slow ones belong to `make test-all`.
 RUST_TESTS, SLOW_RUST_TESTS = ["args", "protocol", "sockets"], ["corpus", "memory", "model", "worlds"]
+# `cargo test --lib` would compile and link an empty test program for each of these.
+CRATES_WITHOUT_UNIT_TESTS = ["bench", "maintenance", "sim", "tls", "ui-files", "version"]
+BOTH_PROGRAMS = ("onceover", "onceoverd")
+# Lets the test programs print each test's time, which is an unstable option. Set for Cargo itself, the variable would cause a rebuild.
+TIMED_TESTS = """--config=target."cfg(all())".runner=["env", "RUSTC_BOOTSTRAP=1"]"""
 
 
 @dataclass
 class Stage:
     """`tests` are folders, files or `FILE::FUNCTION`, relative to this folder. If several match a test, the most specific one wins.
 
-    `commands` run in the repository's root.
+    `commands` run in the repository's root. `programs` are the Cargo binaries and examples that are built first.
     """
 
     name: str
     about: str
     tests: list[str] = field(default_factory=list)
     commands: list[list[str]] = field(default_factory=list)
+    programs: tuple[str, ...] = ("onceoverd",)
 
 
 def files(folder, names):
@@ -28,22 +34,20 @@ def cargo(words):
 
 
 def cargo_test(targets, *flags):
-    return ["cargo", "test", *flags, *(f"--test={name}" for name in targets), "--no-fail-fast", "--", "--quiet"]
+    tests = [f"--test={name}" for name in targets]
+    return ["cargo", TIMED_TESTS, "test", *flags, *tests, "--no-fail-fast", "--", "-Zunstable-options", "--report-time"]
 
-
-BUILD = [
-    Stage("ui-build", "Build the UI that the executables embed", commands=[["make", "--silent", "ui/dist/index.html"]]),
-    Stage("build", "Build the executables", commands=[["make", "--silent", "ui/dist/index.html"], cargo("build --bin onceover --bin onceoverd")]),
-]
 
 # These stages must be quick. They must pass on Linux and macOS, with Redis or Valkey, for an ordinary user who has only 127.0.0.1.
 MAIN = [
-    *BUILD,
-    Stage("unit", "Rust unit and integration tests", commands=[
-        ["make", "--silent", "ui/dist/index.html"], cargo_test(RUST_TESTS, "--lib", "--bin=onceoverd"),
+    Stage("ui-build", "Build the UI that the executables embed", programs=()),
+    Stage("build", "Build the executables", programs=BOTH_PROGRAMS),
+    Stage("unit", "Rust unit and integration tests", programs=(), commands=[
+        cargo_test(RUST_TESTS, "--lib", "--bin=onceoverd", "--workspace", *(f"--exclude=onceover-{name}" for name in CRATES_WITHOUT_UNIT_TESTS)),
     ]),
-    Stage("ui-test", "UI unit tests", commands=[["npm", "--prefix", "ui", "run", "--silent", "test"]]),
-    Stage("sdk-rust", "The official Rust client's methods", ["sdk/rust/test_rust.py::test_client"]),
+    Stage("ui-test", "UI unit tests", programs=(), commands=[
+        ["env", "NO_COLOR=1", "npm", "--prefix", "ui", "run", "--silent", "test", "--", "--reporter=verbose"],
+    ]),
     Stage("sdk-python", "Every method of the official Python client", ["sdk/python"]),
     Stage("sdk-npm", "Every method of the official TypeScript client, the bunqueue CLI, and MCP", ["sdk/npm"]),
     Stage("kill", "Acknowledged changes survive kill -9", ["kill"]),
@@ -58,37 +62,36 @@ MAIN = [
 ]
 
 LINT = [
-    Stage("clippy", "Rust lints", commands=[
-        ["make", "--silent", "ui/dist/index.html"], cargo("clippy --all-targets -- --deny warnings"),
-    ]),
-    Stage("ui-check", "UI type check", files("lint", "ui_types")),
-    Stage("format", "Formatting (rustfmt and Prettier)", files("lint", "format")),
-    Stage("linters", "Lints (ruff and ESLint)", files("lint", "linters browser_assertions")),
-    Stage("types", "Type checks of the packages and the examples (tsc and ty)", files("lint", "types")),
-    Stage("tidy", "Dependency rules, file sizes, documentation links, and the build and test setup", ["tooling"]),
-    Stage("clients", "Lints of the programs that use the official Rust client", files("lint", "rust_client")),
+    Stage("clippy", "Rust lints", commands=[cargo("clippy --all-targets -- --deny warnings")], programs=()),
+    Stage("ui-check", "UI type check", files("lint", "ui_types"), programs=()),
+    Stage("format", "Formatting (rustfmt and Prettier)", files("lint", "format"), programs=()),
+    Stage("linters", "Lints (ruff and ESLint)", files("lint", "linters browser_assertions"), programs=()),
+    Stage("types", "Type checks of the packages and the examples (tsc and ty)", files("lint", "types"), programs=()),
+    Stage("tidy", "Dependency rules, file sizes, documentation links, and the build and test setup", ["tooling"], programs=()),
+    Stage("clients", "Lints of the programs that use the official Rust client", files("lint", "rust_client"), programs=()),
 ]
 
 # Wide matrices, slow tests, and tests that need Linux or more programs.
 EXTENDED = [
-    Stage("simulations", "The engine's model test, crash simulations, memory limits and the fuzz corpus", commands=[
-        ["make", "--silent", "ui/dist/index.html"], cargo_test(SLOW_RUST_TESTS),
+    Stage("simulations", "The engine's model test, crash simulations, memory limits and the fuzz corpus", programs=(), commands=[
+        cargo_test(SLOW_RUST_TESTS),
     ]),
     Stage("redis-stress", "BullMQ and Bull on --redis-port with large queues and storage errors", files("redis_server", "large_queues outages")),
+    Stage("sdk-rust", "The official Rust client's methods", ["sdk/rust/test_rust.py::test_client"]),
     Stage("sdk-rust-suite", "The official Rust client's own test suite and conformance driver", ["sdk/rust"]),
-    Stage("rustdoc", "Rust documentation examples pass, and the documentation builds without warnings", commands=[
-        ["make", "--silent", "ui/dist/index.html"], cargo("test --quiet --doc"),
-        ["env", "RUSTDOCFLAGS=--deny warnings", *cargo("doc --quiet --no-deps --document-private-items")],
+    Stage("rustdoc", "Rust documentation examples pass, and the documentation builds without warnings", programs=(), commands=[
+        cargo("test --doc"), ["scripts/check-rustdoc"],
     ]),
     Stage("settings", "Settings and form fields in the UI", files("browser", "settings fields")),
     Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
     Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row confirmations drawers job_list")),
     Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover",
           files("conformance", "conformance consequences expected_state filters search plans server_identity why why_mixed")),
-    Stage("ratelimit", "A move waits for bunqueue's default rate limit", files("attach", "move_rate_limit")),
-    Stage("install", "The web UI builds from a clean checkout, and the packaged programs show an add", files("install", "install")),
-    Stage("instructions", "Instruction budget for each operation", files("budget", "instructions")),
-    Stage("growth", "List queries use the same number of instructions with 1,000 and 20,000 jobs", files("budget", "growth")),
+    Stage("ratelimit", "A move waits for bunqueue's rate limit", files("attach", "move_rate_limit")),
+    Stage("install", "The web UI builds from a clean checkout, and the packaged programs show an add", files("install", "install"),
+          programs=BOTH_PROGRAMS),
+    Stage("instructions", "Instruction budget for each operation", files("budget", "instructions"), programs=("onceover-turns",)),
+    Stage("growth", "List queries use the same number of instructions with 1,000 and 20,000 jobs", files("budget", "growth"), programs=("growth",)),
     Stage("soak", "No memory, disk or file handle leaks under mixed traffic", ["soak"]),
     Stage("fleet", "Workers in three languages lose no jobs and repeat none needlessly after kills and disconnects", files("fleet", "fleet")),
     Stage("hostile", "Abusive clients cannot block other clients or exhaust memory", ["hostile"]),
@@ -133,15 +136,17 @@ EXTENDED = [
     Stage("whatif", "Simulating, enforcing, monitoring and removing a rule", files("browser", "whatif")),
     Stage("budget", "The UI stays within its size and work budgets and does not slow down clients",
           files("budget", "bundle page") + files("browser", "frozen")),
-    Stage("window", "The desktop app on a virtual display", files("window", "window mixed_queues upgrade")),
-    Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", files("window", "desktop")),
-    Stage("ends", "Quitting by any method does not cost an active job an attempt", files("window", "ends")),
+    Stage("window", "The desktop app on a virtual display", files("window", "window mixed_queues upgrade"), programs=BOTH_PROGRAMS),
+    Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", files("window", "desktop"),
+          programs=BOTH_PROGRAMS),
+    Stage("ends", "Quitting by any method does not cost an active job an attempt", files("window", "ends"), programs=BOTH_PROGRAMS),
     Stage("storage", "Full disks, backups, and deleted, moved, unrecognized or externally modified databases",
           files("faults", "storage full_disk locked data_file formats")),
     Stage("time", "System clock jumps", files("faults", "time")),
     Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", files("faults", "alerts")),
-    Stage("maintenance", "Backup, restore, reset and move act on the selected broker and stop when their caller exits", ["maintenance"]),
-    Stage("schedules", "Cron run times match an independent implementation", ["schedules"]),
+    Stage("maintenance", "Backup, restore, reset and move act on the selected broker and stop when their caller exits", ["maintenance"],
+          programs=BOTH_PROGRAMS),
+    Stage("schedules", "Cron run times match an independent implementation", ["schedules"], programs=("occurrences",)),
     Stage("crossing", "Clients in different languages share a queue, including over TLS and across restarts",
           files("fleet", "crossing values secure restart")),
     Stage("readme", "Example programs in the manual run as written", files("docs", "readme")),
@@ -155,7 +160,7 @@ EXTENDED = [
           files("conformance", "reused_ids rule_plans twins") + files("attach", "plan_dialogs")),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
     Stage("local-actions", "Replay, drain, obliterate and the other actions on local BullMQ and Bull queues",
-          files("redis_server", "actions replay")),
+          files("redis_server", "actions replay replay_requests")),
     Stage("reasons", "The reason and advice for each option and job state agree with what each library runs", files("redis_server", "reasons")),
     Stage("compose", "The Compose example works across network namespaces", files("redis_server", "compose")),
     Stage("frameworks", "NestJS and Bull Board run on --redis-port", ["frameworks"]),
@@ -163,7 +168,7 @@ EXTENDED = [
     Stage("bad-input", "Invalid requests are rejected with specific errors", files("badinput", "wire")),
     Stage("bad-start", "Invalid flags and files are rejected with specific errors", files("badinput", "start")),
     Stage("bad-door", "Unauthorized HTTP requests are rejected", files("badinput", "door")),
-    Stage("audit", "Dependencies have no known vulnerabilities", ["audit"]),
+    Stage("audit", "Dependencies have no known vulnerabilities", ["audit"], programs=()),
 ]
 
 STAGES = MAIN + LINT + EXTENDED

@@ -17,7 +17,7 @@ import pytest
 
 from kit.broker import ROOT, TARGET
 from kit.assertions import same
-from kit.client_source import PROFILE
+from kit.client_source import BUILD_FOLDER, PROFILE
 
 BUN = os.path.join(ROOT, "tests/sdk/npm/node_modules/.bin/bun")
 # Only one test uses this folder. In a temporary one, each run would leave another build in the target folder.
@@ -188,7 +188,7 @@ def test_rust(bench):
     write(os.path.join(folder, "Cargo.toml"), '[workspace]\n[package]\nname = "onceover-codegen"\nversion = "0.1.0"\nedition = "2024"\n'
           '[dependencies]\nbunqueue-client = "=0.1.1"\nserde_json = "1"\n')
     shutil.copy(os.path.join(ROOT, "tests/sdk/rust/Cargo.lock"), os.path.join(folder, "Cargo.lock"))
-    ran(["cargo", *PROFILE, "run", "--quiet", "--manifest-path", os.path.join(folder, "Cargo.toml")], cwd=ROOT, env={**os.environ, "CARGO_TARGET_DIR": TARGET})
+    ran(["cargo", *PROFILE, "run", "--quiet", "--manifest-path", os.path.join(folder, "Cargo.toml")], cwd=ROOT, env={**os.environ, "CARGO_TARGET_DIR": BUILD_FOLDER})
     bench.compare("rust", programs)
     bench.one_job_each("rust")
 

@@ -7,7 +7,8 @@ import pytest
 from readme import BUN, runs, runs_first_bullmq_job, runs_start_program, runs_typescript, rust_package, with_modules
 
 from kit.assertions import contains, same
-from kit.broker import ROOT, TARGET
+from kit.broker import ROOT
+from kit.client_source import BUILD_FOLDER
 
 START_SCRIPTS = {"typescript": ("start.ts", BUN), "python": ("start.py", sys.executable), "node": ("start.mjs", "node"), "http": ("start.sh", "sh")}
 
@@ -64,5 +65,5 @@ def test_start_rust():
     folder, command = rust_package("onceover-start")
     # Builds in the repository, so that its toolchain and Cargo settings apply.
     build = [command[0], "build", *command[2:]]
-    script = f"(cd {shlex.quote(ROOT)} && {shlex.join(build)}) && {shlex.quote(os.path.join(TARGET, 'debug', 'onceover-start'))}"
+    script = f"(cd {shlex.quote(ROOT)} && {shlex.join(build)}) && {shlex.quote(os.path.join(BUILD_FOLDER, 'debug', 'onceover-start'))}"
     runs_start_program("rust", os.path.join(folder, "main.rs"), ["sh", "-c", script], has_token=True, has_tls=True)

@@ -1,6 +1,8 @@
+import fcntl
 import os
 import shutil
 import subprocess
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -11,13 +13,19 @@ from kit.broker import ROOT, program
 
 @pytest.fixture(scope="session")
 def installed(tmp_path_factory):
-    """The folder of a project in which the tarball was installed."""
-    project = Project(tmp_path_factory.mktemp("npm"))
-    subprocess.run([Path(ROOT, "scripts/package-npm"), "debug", project.clone / TARBALLS], env={**os.environ, "ONCEOVERD": program()},
-                   stdout=subprocess.DEVNULL, check=True)
-    project.call(command(GUIDE, INSTALL))
-    yield project.folder
-    shutil.rmtree(project.folder.parent)
+    """The folder of a project in which the tarball was installed. The workers of a run share it."""
+    own = tmp_path_factory.getbasetemp()
+    shared = own.parent if "PYTEST_XDIST_WORKER" in os.environ else own
+    link = shared / "installed"
+    with open(shared / "installed.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not link.exists():
+            project = Project(Path(tempfile.mkdtemp(prefix="npm-", dir=shared)))
+            subprocess.run([Path(ROOT, "scripts/package-npm"), "debug", project.clone / TARBALLS], env={**os.environ, "ONCEOVERD": program()},
+                           stdout=subprocess.DEVNULL, check=True)
+            project.call(command(GUIDE, INSTALL))
+            link.symlink_to(project.folder)
+    return link.resolve()
 
 
 @pytest.fixture

@@ -14,6 +14,7 @@ import tempfile
 from .broker import ROOT, TARGET
 
 CLIENT = "bunqueue-client"
+# The target folder of everything that uses the client. In the workspace's folder, Cargo would wait for the lock of other stages.
 BUILD_FOLDER = os.path.join(TARGET, "sdk")
 PROJECT = os.path.join(ROOT, "tests", "sdk", "rust")
 # The profile of that project, or cargo would build everything a second time.
@@ -50,6 +51,6 @@ def client_source():
 
 
 def cargo(folder, subcommand, *args, env=None, **options):
-    """Runs cargo in the copy, in the target folder and the profile of all other builds."""
+    """Runs cargo in the copy, in the target folder and the profile of the client's other builds."""
     command = ["cargo", *PROFILE, subcommand, "--quiet", *args]
-    return subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, env={**(env or os.environ), "CARGO_TARGET_DIR": TARGET}, **options)
+    return subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, env={**(env or os.environ), "CARGO_TARGET_DIR": BUILD_FOLDER}, **options)

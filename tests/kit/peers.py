@@ -16,14 +16,15 @@ import os
 import subprocess
 import sys
 
-from .broker import ROOT, TARGET
+from .broker import ROOT
+from .client_source import BUILD_FOLDER
 from .assertions import PATIENCE_S
 
 SDK = os.path.join(ROOT, "tests", "sdk")
 PROGRAMS = {
     "npm": [os.path.join(SDK, "npm", "node_modules", ".bin", "bun"), os.path.join(SDK, "npm", "peer.ts")],
     "python": [sys.executable, os.path.join(SDK, "python", "peer.py")],
-    "rust": [os.path.join(TARGET, "debug", "onceover-sdk-peer")],
+    "rust": [os.path.join(BUILD_FOLDER, "debug", "onceover-sdk-peer")],
 }
 OPTIONS = {"concurrency": 4, "lock_ms": 30_000, "heartbeat_ms": 10_000}
 

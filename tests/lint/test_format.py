@@ -9,4 +9,4 @@ def test_rustfmt(manifest):
 
 
 def test_prettier():
-    assert_passes("npm", "--prefix", "ui", "run", "--silent", "format:check")
+    assert_passes("npm", "--prefix", "ui", "run", "--silent", "format:check", "--", "--cache", "--cache-strategy=content")

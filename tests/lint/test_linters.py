@@ -10,4 +10,6 @@ def test_ruff():
 
 def test_eslint():
     paths = linted_files(".ts", ".mts", ".cts", ".js", ".mjs", ".cjs", ".svelte")
-    assert_passes(HERE / "node_modules/.bin/eslint", "--max-warnings=0", "--config", HERE / "eslint.config.js", *paths)
+    # Installing other versions of the linters deletes this cache.
+    cache = ["--cache", "--cache-strategy=content", "--cache-location", HERE / "node_modules/.cache/eslint"]
+    assert_passes(HERE / "node_modules/.bin/eslint", "--max-warnings=0", *cache, "--config", HERE / "eslint.config.js", *paths)

@@ -3,12 +3,14 @@ import subprocess
 import tomllib
 from pathlib import Path
 
+from stages import CRATES_WITHOUT_UNIT_TESTS
+
 ROOT = Path(__file__).resolve().parents[2]
 
 
-def features(edges):
+def features(edges, *packages):
     """Returns a pair of package and enabled features for each build of a package."""
-    command = ["cargo", "tree", "--locked", "--edges", edges, "--prefix", "none", "--format", "{p}|{f}"]
+    command = ["cargo", "tree", "--locked", *packages, "--edges", edges, "--prefix", "none", "--format", "{p}|{f}"]
     lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
     return {tuple(line.removesuffix(" (*)").split("|")) for line in lines if line}
 
@@ -16,6 +18,17 @@ def features(edges):
 def test_tests_enable_no_more_features_than_the_executables():
     missing = features("normal,build") - features("normal,build,dev")
     assert missing == set(), "a dev-dependency adds features to these packages; add them to crates/test-features/Cargo.toml"
+
+
+def test_leaving_out_crates_without_tests_changes_no_features():
+    excluded = [f"--exclude=onceover-{name}" for name in CRATES_WITHOUT_UNIT_TESTS]
+    assert features("normal,build,dev", "--workspace", *excluded) <= features("normal,build,dev")
+
+
+def test_only_the_programs_depend_on_the_ui_and_the_commit():
+    for package in ("onceover-ui-files", "onceover-version"):
+        dependents = {name.split()[0] for name, _ in features("normal,build,dev", f"--invert={package}")}
+        assert dependents == {package, "onceover", "onceover-headless"}
 
 
 def test_there_is_one_development_profile():

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from stages import RUST_TESTS, SLOW_RUST_TESTS, STAGES, stage_of
+from stages import CRATES_WITHOUT_UNIT_TESTS, RUST_TESTS, SLOW_RUST_TESTS, STAGES, stage_of
 
 TESTS = Path(__file__).resolve().parents[1]
 PATHS = [path for stage in STAGES for path in stage.tests]
@@ -22,6 +22,14 @@ def test_every_rust_test_target_has_a_stage():
     packages = json.loads(subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=TESTS))["packages"]
     targets = {target["name"] for package in packages for target in package["targets"] if target["test"] and target["kind"] != ["lib"]}
     assert targets == {"onceoverd", *RUST_TESTS, *SLOW_RUST_TESTS}, "list each test target in tests/stages.py"
+
+
+def test_no_crate_with_tests_is_left_out():
+    for name in CRATES_WITHOUT_UNIT_TESTS:
+        crate = TESTS.parent / "crates" / name
+        with_tests = [file for file in crate.glob("src/**/*.rs") if "test]" in file.read_text() or "cfg(test)" in file.read_text()]
+        with_tests += [target for target in RUST_TESTS if list(crate.glob(f"tests/{target}*"))]
+        assert with_tests == [], f"remove {name} from CRATES_WITHOUT_UNIT_TESTS in tests/stages.py"
 
 
 def test_no_path_is_listed_twice():

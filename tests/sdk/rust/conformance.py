@@ -9,8 +9,8 @@ import re
 import subprocess
 import uuid
 
-from kit.broker import TARGET
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.client_source import BUILD_FOLDER
 
 
 class Driver:
@@ -19,7 +19,7 @@ class Driver:
     used = set()
 
     def __init__(self, port, **options):
-        self.process = subprocess.Popen([os.path.join(TARGET, "debug", "examples", "conformance-driver")], text=True,
+        self.process = subprocess.Popen([os.path.join(BUILD_FOLDER, "debug", "examples", "conformance-driver")], text=True,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.count = 0
         self.ok("connect", host="127.0.0.1", port=port, **options)

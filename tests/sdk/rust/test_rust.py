@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 from kit.assertions import PATIENCE_S, contains, same
-from kit.broker import TARGET
-from kit.client_source import cargo, client_source
+from kit.client_source import BUILD_FOLDER, cargo, client_source
 from sdk.rust import conformance
 from sdk.rust.suite import SUITES, environment
 
@@ -35,7 +34,7 @@ def run(*command, env=None):
 @pytest.mark.usefixtures("rust_client")
 @pytest.mark.parametrize("name", CHECKS, ids=lambda name: re.sub(r"\W+", "_", name))
 def test_client(broker, name):
-    run(Path(TARGET, "debug", "onceover-sdk-smoke"), str(broker.port), name)
+    run(Path(BUILD_FOLDER, "debug", "onceover-sdk-smoke"), str(broker.port), name)
 
 
 @pytest.mark.usefixtures("published_programs")
