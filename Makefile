@@ -54,8 +54,8 @@ lint: setup-lint ## Check formatting, lints and types
 test-all: setup-test ## Run the lints and every test, including soak, packaging and the desktop app
 	@$(PYTHON) tests/run.py $(or $(STAGES),main lint extended)
 
-test-changed: $(if $(filter list,$(STAGES)),,setup-test) ## Run the stages that your uncommitted changes can affect; SINCE=COMMIT includes later commits
-	@$(if $(filter list,$(STAGES)),python3,$(PYTHON)) tests/run.py --since='$(or $(SINCE),HEAD)' $(filter list,$(STAGES))
+test-changed: $(if $(filter list,$(STAGES)),,setup-test) ## Run the stages that your uncommitted changes can affect; SINCE=COMMIT adds the commits after COMMIT
+	@$(if $(filter list,$(STAGES)),python3,$(PYTHON)) tests/run.py --since='$(or $(SINCE),HEAD)' $(STAGES)
 
 test-programs: ui/dist/index.html
 	@cargo build --quiet --bins --examples

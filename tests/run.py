@@ -2,7 +2,7 @@
 """Runs the stages of `stages.py`. `JOBS` sets the number of pytest workers.
 
     run.py STAGE...          runs these stages or groups
-    run.py --since COMMIT    runs the stages that the changes since that commit can affect
+    run.py --since COMMIT    runs the stages that the changes since that commit can affect; add stages to limit them, or `list`
     run.py list              describes the stages
 """
 import argparse
@@ -99,6 +99,12 @@ def main() -> int:
     else:
         stages = changes.select_changed(options.since)
         if not stages or options.names == ["list"]:
+            return 0
+        if options.names:
+            allowed = {stage.name for stage in select(options.names)}
+            stages = [stage for stage in stages if stage.name in allowed]
+        if not stages:
+            print(f"None of them is in STAGES='{' '.join(options.names)}', so no test ran.")
             return 0
     return run_stages(stages) if set_up(stages) else 1
 

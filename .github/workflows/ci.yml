@@ -60,6 +60,7 @@ jobs:
           path: |
             target/browser
             target/looks
+            target/test-logs
 
   package:
     if: github.ref_type == 'tag'

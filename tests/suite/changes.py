@@ -20,12 +20,12 @@ def git(*args: str) -> list[str]:
 
 
 def changed_paths(commit: str) -> list[str]:
-    """Includes uncommitted changes, new files, and both names of a renamed file."""
+    """Includes uncommitted changes, new files, and both names of a renamed file, but not the commits that only another branch has."""
     found = subprocess.run(["git", "rev-parse", "--quiet", "--verify", "--end-of-options", f"{commit}^{{commit}}"], cwd=ROOT,
                            stdout=subprocess.PIPE, text=True, check=False)
     if found.returncode != 0:
         sys.exit(f"SINCE: '{commit}' is not a commit. Use a branch, a tag or a hash, as in SINCE=main.")
-    changed = git("diff", "--name-only", "--no-renames", found.stdout.strip(), "--")
+    changed = git("diff", "--name-only", "--no-renames", "--merge-base", found.stdout.strip(), "--")
     return sorted({*changed, *git("ls-files", "--others", "--exclude-standard")})
 
 
@@ -104,13 +104,13 @@ def select_changed(commit: str) -> list[Stage]:
     """Also prints the selection."""
     paths = changed_paths(commit)
     if not paths:
-        print(f"Nothing has changed since {commit}, so no test ran. Name an earlier commit with SINCE, as in SINCE=HEAD~1.")
+        print(f"Nothing has changed since {commit}, so no tests are selected. Name an earlier commit with SINCE, as in SINCE=HEAD~1.")
         return []
     targets = set()
     for path in paths:
         selected = targets_of(path)
         if selected is None:
-            print(f"Selected all stages, because {path} has changed since {commit}.", flush=True)
+            print(f"Selected all stages, because {path} has changed since {commit} and might affect any test.", flush=True)
             return STAGES
         targets.update(selected)
     print(f"Selected for the changes since {commit}: {' '.join(sorted(targets))}", flush=True)

@@ -47,6 +47,15 @@ def test_every_kind_of_change_is_found(clone, tmp_path):
     assert changes.select_changed("HEAD") == STAGES
 
 
+def test_commits_of_another_branch_are_not_changes(clone, tmp_path):
+    clone("checkout", "--quiet", "-b", "other")
+    (tmp_path / "docs/committed.md").write_text("new")
+    clone("commit", "--quiet", "--all", "--message=Second")
+    clone("checkout", "--quiet", "-")
+    (tmp_path / "docs/edited.md").write_text("new")
+    assert changes.changed_paths("other") == ["docs/edited.md"]
+
+
 @pytest.mark.parametrize("commit", ["missing", "--all", "HEAD:docs"])
 def test_a_wrong_commit_is_an_error(clone, commit):
     with pytest.raises(SystemExit, match=f"'{commit}' is not a commit"):
