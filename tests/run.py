@@ -6,7 +6,6 @@
     run.py list              describes the stages
 """
 import argparse
-import math
 import os
 import resource
 import subprocess
@@ -35,8 +34,8 @@ def pytest_step(stages: list[Stage]) -> Step:
     names = ",".join(stage.name for stage in stages)
     paths = dict.fromkeys("tests/" + path.split("::")[0] for stage in stages for path in stage.tests)
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    # Tests spend part of their time waiting for servers. With more workers, each test takes longer, and so polls more often.
-    workers = os.environ.get("JOBS") or str(min(math.ceil(1.5 * cores), 16))
+    # Tests spend about half of their time waiting for servers.
+    workers = os.environ.get("JOBS") or str(min(2 * cores, 16))
     flags = ["--quiet", f"--numprocesses={workers}", "--dist=worksteal", f"--stages={names}"]
     return command_step(PYTEST, [[sys.executable, "-m", "pytest", *flags, *paths]])
 
