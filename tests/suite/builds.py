@@ -4,6 +4,7 @@ from pathlib import Path
 
 from stages import Stage
 
+# kit.broker has these too, but it imports installed packages, and listing the stages needs no setup.
 ROOT = Path(__file__).resolve().parents[2]
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).absolute()
 EXAMPLES = {"growth", "occurrences"}

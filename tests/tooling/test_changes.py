@@ -82,6 +82,12 @@ def test_a_helper_selects_its_folder_and_its_other_users():
     assert "readme" in selected("tests/readme.py")
 
 
+def test_a_rule_for_a_folder_wins_over_a_rule_for_a_file_name():
+    assert "whatif" in selected("ui/src/whatif/PlayMenu.svelte")
+    assert "actions" in selected("ui/src/components/RowMenu.svelte")
+    assert "simulations" in selected("crates/engine/tests/model/new_tests.rs")
+
+
 def test_every_rule_names_tests_that_exist():
     for _, targets in RULES:
         for target in targets.split():
