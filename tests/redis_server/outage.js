@@ -33,13 +33,19 @@ async function outages(times) {
 
 /** Adds jobs until the outages are over, and then one more, which must be accepted and completed. */
 async function run(library, name, [producerStart, workerStart, runTime], ended) {
-  const result = { accepted: [], refused: [], ran: [], failed: [] };
+  const result = { accepted: [], refused: [], ran: [], failed: [], erased: [] };
   const completed = new Set();
   let isOver = false;
   ended.then(() => (isOver = true));
   sleep(workerStart).then(() => {
     const started = worker(library, name, (job) => sleep(runTime, result.ran.push(job.data.n)));
-    started.on('completed', (job) => completed.add(job.data.n)).on('failed', (job, error) => result.failed.push(error.message));
+    started.on('completed', (job) => completed.add(job.data.n));
+    started.on('failed', (job, error) => {
+      // Bull takes a job's ID with one command, and reads the job with another. If the data is erased between them, Bull fails an
+      // empty job. The same happens on Redis after FLUSHALL.
+      const wasErased = library === 'bull4' && job.data.n === undefined;
+      (wasErased ? result.erased : result.failed).push(error.message);
+    });
   });
   await sleep(producerStart);
   const queue = producer(library, name);

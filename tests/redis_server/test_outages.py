@@ -31,13 +31,14 @@ def run_programs(server, seed, begin, end):
     assert line, "a producer or worker did not recover"
     same(len(queues := json.loads(line)), 9)
     for name, queue in queues.items():
-        same((name, queue["failed"], queue["failedCount"]), (name, [], 0))
+        same((name, queue["failed"]), (name, []))
+        assert queue["failedCount"] <= len(queue["erased"]), name
     return queues
 
 
 def assert_each_accepted_job_ran_once(queues):
     for name, queue in queues.items():
-        same((name, sorted(queue["ran"])), (name, [-1, *queue["accepted"]]))
+        same((name, sorted(queue["ran"]), queue["erased"]), (name, [-1, *queue["accepted"]], []))
 
 
 @pytest.mark.parametrize("seed", range(3))
