@@ -94,6 +94,12 @@ pub use tokio::time::sleep;
 pub use twins::TwinSearch;
 pub use writer::Writer;
 
+/// The result of a function that many others await, or that another crate calls.
+///
+/// The future of an `async fn` contains the futures of everything that it awaits. The compiler examines them all again for each
+/// caller, and generates their code again in each crate that polls them. A box ends that chain.
+pub type BoxFuture<'a, T> = std::pin::Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
 /// A connection to a queue server, for reading. [`Writer`] has the changes.
 ///
 /// A `queue` argument is a [`QueueName`] as text, or only its name if that is unambiguous. Timestamps are milliseconds since the Unix

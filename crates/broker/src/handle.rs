@@ -15,6 +15,7 @@ use crate::observe::core_view::CoreView;
 use crate::observe::event_feed::EventFeed;
 use crate::scheduler::inbox::Inbox;
 use crate::webhook::body::RaisedAlert;
+use onceover_backend::BoxFuture;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
@@ -23,6 +24,7 @@ use onceover_engine::model::job_spec::Add;
 use onceover_engine::time::Timestamp;
 use onceover_wire::request::RejectedAdd;
 use parking_lot::{Mutex, MutexGuard};
+use std::any::Any;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -32,6 +34,8 @@ use std::time::Duration;
 use tokio::io::DuplexStream;
 use tokio::runtime;
 use tokio::sync::{oneshot, watch};
+
+type AnyQuery = Box<dyn FnOnce(&CoreView<'_>) -> Box<dyn Any + Send> + Send>;
 
 /// The chunk size for batches that arrive over HTTP.
 const HTTP_CHUNK: Size = Size { commands: TURN_COMMANDS_MAX, bytes: TURN_BYTES_MAX };
@@ -139,17 +143,25 @@ impl BrokerHandle {
         &self,
         query: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
     ) -> Result<T, BrokerDown> {
-        let (response, responded) = oneshot::channel();
-        let view = move |core: &CoreView<'_>| {
-            // Queries are read-only, so a panic leaves the core intact and must not stop the broker.
-            let result = catch_unwind(AssertUnwindSafe(|| query(core))).map_err(|_| panic_error());
-            // The caller may have stopped waiting.
-            let _ = response.send((core.revision, result));
-        };
-        self.0.inbox.send(Message::View(Box::new(view))).map_err(|_| self.down())?;
-        let (revision, result) = responded.await.map_err(|_| self.down())?;
-        self.0.revision.fetch_max(revision, Ordering::Relaxed);
-        result
+        let result = self.view_any(Box::new(move |core| Box::new(query(core)))).await?;
+        Ok(*result.downcast().expect("the result has the query's type"))
+    }
+
+    /// Does the work of [`BrokerHandle::view`], and is compiled once instead of once for each query.
+    fn view_any(&self, query: AnyQuery) -> BoxFuture<'_, Result<Box<dyn Any + Send>, BrokerDown>> {
+        Box::pin(async move {
+            let (response, responded) = oneshot::channel();
+            let view = move |core: &CoreView<'_>| {
+                // Queries are read-only, so a panic leaves the core intact and must not stop the broker.
+                let result = catch_unwind(AssertUnwindSafe(|| query(core))).map_err(|_| panic_error());
+                // The caller may have stopped waiting.
+                let _ = response.send((core.revision, result));
+            };
+            self.0.inbox.send(Message::View(Box::new(view))).map_err(|_| self.down())?;
+            let (revision, result) = responded.await.map_err(|_| self.down())?;
+            self.0.revision.fetch_max(revision, Ordering::Relaxed);
+            result
+        })
     }
 
     /// Runs slow work on a blocking thread, so that it delays neither the core nor a connection.

@@ -9,7 +9,7 @@ use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::tracer::{JobKeys, Tracer, attach_options};
 use crate::value::{list, number};
-use onceover_backend::{Add, Error, Omission, Page, Pages, async_trait};
+use onceover_backend::{Add, BoxFuture, Error, Omission, Page, Pages, async_trait};
 use redis::cmd;
 use std::collections::VecDeque;
 
@@ -50,33 +50,36 @@ impl PastAdds {
     }
 
     /// Reads a page from the queue whose history has been read back the least. Returns `None` at the end.
-    async fn step(&mut self) -> Result<Option<Vec<Add>>, Error> {
-        if !self.is_discovery_done {
-            self.discover().await?;
-        }
-        if self.found.len() >= STREAMS_PER_BATCH {
-            let mut batch: Vec<QueueHistory> = self.found.drain(..STREAMS_PER_BATCH).collect();
-            let rows = read_short_streams(&mut batch).await;
-            self.unread.extend(batch);
-            return rows.map(Some);
-        }
-        let newest =
-            || (0..self.started.len()).max_by_key(|index| self.started[*index].entries.first().map(|entry| entry.id));
-        let mut past = match self.unread.pop_front().or_else(|| self.found.pop_front()) {
-            Some(past) => past,
-            None => match newest() {
-                Some(index) => self.started.swap_remove(index),
-                None => return Ok((!self.is_discovery_done).then(Vec::new)),
-            },
-        };
-        let rows = self.read(&mut past).await;
-        match &rows {
-            // The other queues come first, in case this one keeps failing.
-            Err(_) => self.unread.push_back(past),
-            Ok(_) if past.at_end => {}
-            Ok(_) => self.started.push(past),
-        }
-        rows.map(Some)
+    fn step(&mut self) -> BoxFuture<'_, Result<Option<Vec<Add>>, Error>> {
+        Box::pin(async move {
+            if !self.is_discovery_done {
+                self.discover().await?;
+            }
+            if self.found.len() >= STREAMS_PER_BATCH {
+                let mut batch: Vec<QueueHistory> = self.found.drain(..STREAMS_PER_BATCH).collect();
+                let rows = read_short_streams(&mut batch).await;
+                self.unread.extend(batch);
+                return rows.map(Some);
+            }
+            let newest = || {
+                (0..self.started.len()).max_by_key(|index| self.started[*index].entries.first().map(|entry| entry.id))
+            };
+            let mut past = match self.unread.pop_front().or_else(|| self.found.pop_front()) {
+                Some(past) => past,
+                None => match newest() {
+                    Some(index) => self.started.swap_remove(index),
+                    None => return Ok((!self.is_discovery_done).then(Vec::new)),
+                },
+            };
+            let rows = self.read(&mut past).await;
+            match &rows {
+                // The other queues come first, in case this one keeps failing.
+                Err(_) => self.unread.push_back(past),
+                Ok(_) if past.at_end => {}
+                Ok(_) => self.started.push(past),
+            }
+            rows.map(Some)
+        })
     }
 
     async fn discover(&mut self) -> Result<(), Error> {
@@ -88,19 +91,21 @@ impl PastAdds {
         Ok(())
     }
 
-    async fn read(&mut self, past: &mut QueueHistory) -> Result<Vec<Add>, Error> {
-        past.conn = self.discovery.servers.reconnect_if_lost(&past.conn, &past.keyspace).await?;
-        let rows = past.next().await?;
-        // Every long-lived queue has lost old events. That is reported only where an empty list would suggest that it had no adds.
-        let has_none =
-            past.at_end && past.returned == 0 && (past.entries.is_empty() || self.discovery.is_for_one_queue());
-        if let Some(adds) = past.counter.filter(|adds| has_none && *adds > 0)
-            && flavor::of(&past.conn, &past.keyspace).await? == Flavor::BullMq
-        {
-            let cause = missed_cause(&past.conn, &past.keyspace).await?;
-            self.missed.push(Omission::MissedAdds { queue: past.keyspace.queue(), adds, cause });
-        }
-        Ok(rows)
+    fn read<'a>(&'a mut self, past: &'a mut QueueHistory) -> BoxFuture<'a, Result<Vec<Add>, Error>> {
+        Box::pin(async move {
+            past.conn = self.discovery.servers.reconnect_if_lost(&past.conn, &past.keyspace).await?;
+            let rows = past.next().await?;
+            // Every long-lived queue has lost old events. That is reported only where an empty list would suggest that it had no adds.
+            let has_none =
+                past.at_end && past.returned == 0 && (past.entries.is_empty() || self.discovery.is_for_one_queue());
+            if let Some(adds) = past.counter.filter(|adds| has_none && *adds > 0)
+                && flavor::of(&past.conn, &past.keyspace).await? == Flavor::BullMq
+            {
+                let cause = missed_cause(&past.conn, &past.keyspace).await?;
+                self.missed.push(Omission::MissedAdds { queue: past.keyspace.queue(), adds, cause });
+            }
+            Ok(rows)
+        })
     }
 }
 

@@ -5,7 +5,7 @@ use crate::connection::Connection;
 use crate::ranges::run_scripts;
 use crate::value::number;
 use crate::{error, mistyped};
-use onceover_backend::{Error, ErrorKind};
+use onceover_backend::{BoxFuture, Error, ErrorKind};
 use redis::{Arg, Cmd, Pipeline, Value};
 
 const READ_ATOMICALLY: &str = include_str!("scripts/read_atomically.lua");
@@ -16,38 +16,42 @@ const ATTEMPTS_MAX: usize = 8;
 ///
 /// If the server refuses a block, its commands run in a script. Without scripts, they are repeated until two results agree.
 /// Either way, the response to `EXEC` has the results of one consistent observation.
-pub async fn query(conn: &Connection, pipeline: &Pipeline) -> Result<Vec<Value>, Error> {
-    let mut responses = conn.try_query(pipeline).await?;
-    let commands: Vec<&Cmd> = pipeline.cmd_iter().collect();
-    let position = |name: &str, from: usize| (from..commands.len()).find(|index| is_named(commands[*index], name));
-    let (mut refused, mut from) = (Vec::new(), 0);
-    while let Some((multi, exec)) = position("MULTI", from).and_then(|multi| Some((multi, position("EXEC", multi)?))) {
-        let is_full = responses[multi..exec].iter().any(is_out_of_memory);
-        if is_full {
-            conn.record_full();
-        }
-        if is_full || error::is_unavailable(&responses[multi]) || error::is_exec_denied(&responses[exec]) {
-            refused.push(multi..exec);
-        }
-        from = exec;
-    }
-    let blocks: Vec<&[&Cmd]> = refused.iter().map(|block| &commands[block.start + 1..block.end]).collect();
-    let calls: Vec<_> = blocks.iter().map(|block| script_call(block)).collect();
-    let scripted = run_scripts(conn, READ_ATOMICALLY, &calls).await?;
-    for ((range, block), result) in refused.into_iter().zip(blocks).zip(scripted) {
-        responses[range.end] = match result {
-            Some(result) => result,
-            None => read_until_stable(conn, block).await?,
-        };
-        if let Value::Array(results) = &responses[range.end]
-            && let Some(denied) = results.iter().find(|result| error::is_command_denied(result))
+pub fn query<'a>(conn: &'a Connection, pipeline: &'a Pipeline) -> BoxFuture<'a, Result<Vec<Value>, Error>> {
+    Box::pin(async move {
+        let mut responses = conn.try_query(pipeline).await?;
+        let commands: Vec<&Cmd> = pipeline.cmd_iter().collect();
+        let position = |name: &str, from: usize| (from..commands.len()).find(|index| is_named(commands[*index], name));
+        let (mut refused, mut from) = (Vec::new(), 0);
+        while let Some((multi, exec)) =
+            position("MULTI", from).and_then(|multi| Some((multi, position("EXEC", multi)?)))
         {
-            conn.check(denied.clone())?;
+            let is_full = responses[multi..exec].iter().any(is_out_of_memory);
+            if is_full {
+                conn.record_full();
+            }
+            if is_full || error::is_unavailable(&responses[multi]) || error::is_exec_denied(&responses[exec]) {
+                refused.push(multi..exec);
+            }
+            from = exec;
         }
-        responses[range].fill(Value::Okay);
-    }
-    mistyped::skip(conn, pipeline, &mut responses);
-    responses.into_iter().map(|response| conn.check(response)).collect()
+        let blocks: Vec<&[&Cmd]> = refused.iter().map(|block| &commands[block.start + 1..block.end]).collect();
+        let calls: Vec<_> = blocks.iter().map(|block| script_call(block)).collect();
+        let scripted = run_scripts(conn, READ_ATOMICALLY, &calls).await?;
+        for ((range, block), result) in refused.into_iter().zip(blocks).zip(scripted) {
+            responses[range.end] = match result {
+                Some(result) => result,
+                None => read_until_stable(conn, block).await?,
+            };
+            if let Value::Array(results) = &responses[range.end]
+                && let Some(denied) = results.iter().find(|result| error::is_command_denied(result))
+            {
+                conn.check(denied.clone())?;
+            }
+            responses[range].fill(Value::Okay);
+        }
+        mistyped::skip(conn, pipeline, &mut responses);
+        responses.into_iter().map(|response| conn.check(response)).collect()
+    })
 }
 
 fn is_out_of_memory(response: &Value) -> bool {

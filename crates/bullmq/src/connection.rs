@@ -9,7 +9,7 @@ use crate::redirect;
 use crate::socket::Socket;
 use crate::topology::Topology;
 use crate::value::{list, text};
-use onceover_backend::{Error, ErrorKind};
+use onceover_backend::{BoxFuture, Error, ErrorKind};
 use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, ConnectionLike, Pipeline, RedisResult, Value, cmd};
 use std::collections::HashMap;
@@ -76,12 +76,14 @@ impl Connection {
     }
 
     /// Returns the server's free memory, reusing a recent reading.
-    pub async fn headroom(&self) -> Result<Headroom, Error> {
-        let cached = *self.headroom.lock();
-        match cached {
-            Some((headroom, read_at)) if read_at.elapsed() < HEADROOM_MAX_AGE => Ok(headroom),
-            _ => self.current_headroom().await,
-        }
+    pub fn headroom(&self) -> BoxFuture<'_, Result<Headroom, Error>> {
+        Box::pin(async move {
+            let cached = *self.headroom.lock();
+            match cached {
+                Some((headroom, read_at)) if read_at.elapsed() < HEADROOM_MAX_AGE => Ok(headroom),
+                _ => self.current_headroom().await,
+            }
+        })
     }
 
     /// Queries the server's current free memory.
@@ -155,29 +157,33 @@ impl Connection {
 
     /// Sends read-only commands in one round trip. Individual responses can be errors, but only about that command or key: if the
     /// server as a whole cannot respond, the call fails.
-    pub async fn try_query(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
-        let conn = self.current(Retry::Yes).await?;
-        // A cursor is valid only on the server that returned it.
-        if !conn.is_same(self) && commands.cmd_iter().any(|command| redirect::is_named(command, "SCAN")) {
-            let message =
-                format!("The primary changed from {} to {} during a scan. Try again.", self.address, conn.address);
-            return Err(Error::new(ErrorKind::Unreachable, message));
-        }
-        let mut responses = conn.send(commands, Retry::Yes).await?;
-        conn.follow_redirects(commands, &mut responses, Retry::Yes).await?;
-        for response in responses.iter().flat_map(|response| [response].into_iter().chain(list(response))) {
-            if error::is_outage(response) {
-                conn.check(response.clone())?;
+    pub fn try_query<'a>(&'a self, commands: &'a Pipeline) -> BoxFuture<'a, Result<Vec<Value>, Error>> {
+        Box::pin(async move {
+            let conn = self.current(Retry::Yes).await?;
+            // A cursor is valid only on the server that returned it.
+            if !conn.is_same(self) && commands.cmd_iter().any(|command| redirect::is_named(command, "SCAN")) {
+                let message =
+                    format!("The primary changed from {} to {} during a scan. Try again.", self.address, conn.address);
+                return Err(Error::new(ErrorKind::Unreachable, message));
             }
-        }
-        Ok(responses)
+            let mut responses = conn.send(commands, Retry::Yes).await?;
+            conn.follow_redirects(commands, &mut responses, Retry::Yes).await?;
+            for response in responses.iter().flat_map(|response| [response].into_iter().chain(list(response))) {
+                if error::is_outage(response) {
+                    conn.check(response.clone())?;
+                }
+            }
+            Ok(responses)
+        })
     }
 
     /// Sends read-only commands in one round trip, and fails if any response is an error. A key of the wrong type reads as nil.
-    pub async fn query(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
-        let mut responses = self.try_query(commands).await?;
-        crate::mistyped::skip(self, commands, &mut responses);
-        responses.into_iter().map(|response| self.check(response)).collect()
+    pub fn query<'a>(&'a self, commands: &'a Pipeline) -> BoxFuture<'a, Result<Vec<Value>, Error>> {
+        Box::pin(async move {
+            let mut responses = self.try_query(commands).await?;
+            crate::mistyped::skip(self, commands, &mut responses);
+            responses.into_iter().map(|response| self.check(response)).collect()
+        })
     }
 
     /// Like [`Connection::try_query`], for one command.
@@ -186,27 +192,33 @@ impl Connection {
     }
 
     /// Like [`Connection::query`], for one command.
-    pub async fn query_one(&self, command: &Cmd) -> Result<Value, Error> {
-        Ok(self.query(Pipeline::new().add_command(command.clone())).await?.pop().unwrap_or_default())
+    pub fn query_one<'a>(&'a self, command: &'a Cmd) -> BoxFuture<'a, Result<Value, Error>> {
+        Box::pin(async move {
+            Ok(self.query(Pipeline::new().add_command(command.clone())).await?.pop().unwrap_or_default())
+        })
     }
 
     /// Sends commands that modify data, at most once. Individual responses can be errors.
-    pub async fn write(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
-        let conn = self.current(Retry::No).await?;
-        let mut responses = conn.send(commands, Retry::No).await?;
-        match conn.follow_redirects(commands, &mut responses, Retry::No).await {
-            Ok(()) => Ok(responses),
-            // The commands that were not redirected have run.
-            Err(error) if commands.len() > 1 => Err(Error { kind: ErrorKind::Unconfirmed, ..error }),
-            Err(error) => Err(error),
-        }
+    pub fn write<'a>(&'a self, commands: &'a Pipeline) -> BoxFuture<'a, Result<Vec<Value>, Error>> {
+        Box::pin(async move {
+            let conn = self.current(Retry::No).await?;
+            let mut responses = conn.send(commands, Retry::No).await?;
+            match conn.follow_redirects(commands, &mut responses, Retry::No).await {
+                Ok(()) => Ok(responses),
+                // The commands that were not redirected have run.
+                Err(error) if commands.len() > 1 => Err(Error { kind: ErrorKind::Unconfirmed, ..error }),
+                Err(error) => Err(error),
+            }
+        })
     }
 
     /// Sends commands to exactly this server. Individual responses can be errors, including redirects.
-    pub async fn send(&self, commands: &Pipeline, retry: Retry) -> Result<Vec<Value>, Error> {
-        let mut commands = commands.clone();
-        commands.ignore_errors();
-        self.with_socket(retry, move |socket| commands.query(socket)).await
+    pub fn send<'a>(&'a self, commands: &'a Pipeline, retry: Retry) -> BoxFuture<'a, Result<Vec<Value>, Error>> {
+        Box::pin(async move {
+            let mut commands = commands.clone();
+            commands.ignore_errors();
+            self.with_socket(retry, move |socket| commands.query(socket)).await
+        })
     }
 
     /// Sends one read-only command to exactly this server. The response can be an error.

@@ -5,7 +5,7 @@ use crate::events::{self, Entry, EventKind, EventPage};
 use crate::keyspace::Keyspace;
 use crate::ranges::safe_count;
 use crate::value::list;
-use onceover_backend::{Assumption, Dedup, Duplicates, Error, ErrorKind, JobState, Key, KeyKind};
+use onceover_backend::{Assumption, BoxFuture, Dedup, Duplicates, Error, ErrorKind, JobState, Key, KeyKind};
 use redis::Pipeline;
 use std::collections::HashMap;
 
@@ -85,25 +85,32 @@ impl History {
     }
 
     /// Reads older events until there are no more, or `limit` have been read in all.
-    pub async fn finish(&mut self, conn: &Connection, keyspace: &Keyspace, limit: usize) -> Result<(), Error> {
-        if self.is_finished(limit) {
-            return Ok(());
-        }
-        let is_small = match safe_count(conn, &keyspace.key("events"), PLAIN_PAGE, "the queue's events").await {
-            Err(error) if error.kind == ErrorKind::TooLarge => false,
-            count => count? == PLAIN_PAGE,
-        };
-        while let Some(oldest) = self.oldest.filter(|_| !self.is_finished(limit)) {
-            if is_small {
-                let entries = read_plain(conn, keyspace, oldest).await?;
-                let at_end = entries.len() < PLAIN_PAGE;
-                self.record(entries.into_iter().filter(|entry| entry.id < oldest), at_end);
-            } else {
-                let page = events::before(conn, keyspace, Some(oldest)).await?;
-                self.record(page.entries.into_iter().rev(), page.at_end);
+    pub fn finish<'a>(
+        &'a mut self,
+        conn: &'a Connection,
+        keyspace: &'a Keyspace,
+        limit: usize,
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        Box::pin(async move {
+            if self.is_finished(limit) {
+                return Ok(());
             }
-        }
-        Ok(())
+            let is_small = match safe_count(conn, &keyspace.key("events"), PLAIN_PAGE, "the queue's events").await {
+                Err(error) if error.kind == ErrorKind::TooLarge => false,
+                count => count? == PLAIN_PAGE,
+            };
+            while let Some(oldest) = self.oldest.filter(|_| !self.is_finished(limit)) {
+                if is_small {
+                    let entries = read_plain(conn, keyspace, oldest).await?;
+                    let at_end = entries.len() < PLAIN_PAGE;
+                    self.record(entries.into_iter().filter(|entry| entry.id < oldest), at_end);
+                } else {
+                    let page = events::before(conn, keyspace, Some(oldest)).await?;
+                    self.record(page.entries.into_iter().rev(), page.at_end);
+                }
+            }
+            Ok(())
+        })
     }
 
     pub fn is_finished(&self, limit: usize) -> bool {

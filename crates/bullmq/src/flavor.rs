@@ -7,7 +7,7 @@ use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
 use crate::value::{list, text};
 use onceover_backend::budget::batches;
-use onceover_backend::{Error, ErrorKind, Job, JobState};
+use onceover_backend::{BoxFuture, Error, ErrorKind, Job, JobState};
 use redis::{Pipeline, Value};
 use std::time::Instant;
 
@@ -97,58 +97,61 @@ pub async fn for_add(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, E
 }
 
 /// Detects for each base whether it is a queue.
-pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Detection>, Error> {
-    let mut found = Vec::with_capacity(bases.len());
-    if bases.is_empty() {
-        return Ok(found);
-    }
-    for batch in batches(bases, BATCH_SIZE, conn.headroom().await?.budget(), |base| 2 * base.len()) {
-        let keyspaces: Vec<Keyspace> = batch.iter().map(|base| Keyspace::new(base)).collect();
-        let mut commands = Pipeline::new();
-        for keyspace in &keyspaces {
-            commands.cmd("HMGET").arg(keyspace.key("meta")).arg(&["opts.maxLenEvents", "version"]);
-            // A queue that only a flow has added to has no such settings.
-            commands.cmd("TYPE").arg(keyspace.key("events"));
+pub fn detect<'a>(conn: &'a Connection, bases: &'a [&'a str]) -> BoxFuture<'a, Result<Vec<Detection>, Error>> {
+    Box::pin(async move {
+        let mut found = Vec::with_capacity(bases.len());
+        if bases.is_empty() {
+            return Ok(found);
         }
-        let responses = probe(conn, &commands).await?;
-        let (mut flavors, mut candidates, mut with_colon) = (Vec::new(), Vec::new(), Vec::new());
-        for (index, (keyspace, responses)) in keyspaces.iter().zip(responses.chunks(2)).enumerate() {
-            let has_settings = list(&responses[0]).iter().any(|value| *value != Value::Nil);
-            let has_events = text(&responses[1]).as_deref() == Some("stream");
-            flavors.push((has_settings || has_events).then_some(Flavor::BullMq));
-            // The versions of BullMQ 5 and later that record their number also reject a colon in a name.
-            let version = list(&responses[0]).get(1).and_then(text);
-            if version.is_none_or(|version| version.starts_with("bullmq:4.")) {
-                with_colon.extend(keyspace.with_colon_in_name().map(|keyspace| (index, keyspace)));
+        for batch in batches(bases, BATCH_SIZE, conn.headroom().await?.budget(), |base| 2 * base.len()) {
+            let keyspaces: Vec<Keyspace> = batch.iter().map(|base| Keyspace::new(base)).collect();
+            let mut commands = Pipeline::new();
+            for keyspace in &keyspaces {
+                commands.cmd("HMGET").arg(keyspace.key("meta")).arg(&["opts.maxLenEvents", "version"]);
+                // A queue that only a flow has added to has no such settings.
+                commands.cmd("TYPE").arg(keyspace.key("events"));
             }
-            // Settings alone are not proof: BullMQ writes them when it merely opens a Bull queue.
-            if !has_events {
-                candidates.push(bull::Candidate { index, keyspace, has_settings });
+            let responses = probe(conn, &commands).await?;
+            let (mut flavors, mut candidates, mut with_colon) = (Vec::new(), Vec::new(), Vec::new());
+            for (index, (keyspace, responses)) in keyspaces.iter().zip(responses.chunks(2)).enumerate() {
+                let has_settings = list(&responses[0]).iter().any(|value| *value != Value::Nil);
+                let has_events = text(&responses[1]).as_deref() == Some("stream");
+                flavors.push((has_settings || has_events).then_some(Flavor::BullMq));
+                // The versions of BullMQ 5 and later that record their number also reject a colon in a name.
+                let version = list(&responses[0]).get(1).and_then(text);
+                if version.is_none_or(|version| version.starts_with("bullmq:4.")) {
+                    with_colon.extend(keyspace.with_colon_in_name().map(|keyspace| (index, keyspace)));
+                }
+                // Settings alone are not proof: BullMQ writes them when it merely opens a Bull queue.
+                if !has_events {
+                    candidates.push(bull::Candidate { index, keyspace, has_settings });
+                }
             }
-        }
-        for index in bull::recognize(conn, candidates).await? {
-            flavors[index] = Some(Flavor::Bull);
-        }
-        with_colon.retain(|(index, _)| flavors[*index].is_some());
-        conn.cache().names_with_colon.extend(with_colon.into_iter().map(|(_, keyspace)| keyspace));
-        for (keyspace, flavor) in keyspaces.iter().zip(&flavors) {
-            let detected_at = &mut conn.cache().detected_at;
-            match flavor {
-                Some(Flavor::BullMq) => detected_at.insert(keyspace.clone(), Instant::now()),
-                _ => detected_at.remove(keyspace),
-            };
-        }
-        let queues = keyspaces.into_iter().zip(&flavors).filter_map(|(keyspace, flavor)| Some((keyspace, (*flavor)?)));
-        conn.cache().flavors.extend(queues);
-        found.extend(flavors.into_iter().zip(responses.chunks(2)).map(|(flavor, responses)| {
-            match (flavor, &responses[0]) {
-                (Some(flavor), _) => Detection::Queue(flavor),
-                (None, Value::ServerError(error)) if error.code() == "NOPERM" => Detection::Forbidden,
-                (None, _) => Detection::Other,
+            for index in bull::recognize(conn, candidates).await? {
+                flavors[index] = Some(Flavor::Bull);
             }
-        }));
-    }
-    Ok(found)
+            with_colon.retain(|(index, _)| flavors[*index].is_some());
+            conn.cache().names_with_colon.extend(with_colon.into_iter().map(|(_, keyspace)| keyspace));
+            for (keyspace, flavor) in keyspaces.iter().zip(&flavors) {
+                let detected_at = &mut conn.cache().detected_at;
+                match flavor {
+                    Some(Flavor::BullMq) => detected_at.insert(keyspace.clone(), Instant::now()),
+                    _ => detected_at.remove(keyspace),
+                };
+            }
+            let queues =
+                keyspaces.into_iter().zip(&flavors).filter_map(|(keyspace, flavor)| Some((keyspace, (*flavor)?)));
+            conn.cache().flavors.extend(queues);
+            found.extend(flavors.into_iter().zip(responses.chunks(2)).map(|(flavor, responses)| {
+                match (flavor, &responses[0]) {
+                    (Some(flavor), _) => Detection::Queue(flavor),
+                    (None, Value::ServerError(error)) if error.code() == "NOPERM" => Detection::Forbidden,
+                    (None, _) => Detection::Other,
+                }
+            }));
+        }
+        Ok(found)
+    })
 }
 
 /// Reads keys that may belong to another application. A key of the wrong type, or one that this user may not read, gives

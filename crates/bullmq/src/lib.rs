@@ -87,10 +87,10 @@ use crate::discovery::Discovery;
 use crate::mistyped::reporting;
 use crate::servers::Servers;
 use onceover_backend::{
-    Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup, Error,
-    ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks, JobsQuery,
-    Key, KeyKind, LOCAL_ONLY, ListedJob, MinuteCount, NewJob, Outcome, Pages, Purge, Queue, QueueName, QueuePolicy,
-    QueueUpdate, Schedule, System, TwinSearch, Writer, async_trait,
+    Add, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
+    Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
+    JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, MinuteCount, NewJob, Outcome, Pages, Purge, Queue, QueueName,
+    QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use redis::cmd;
@@ -108,13 +108,15 @@ impl BullMq {
     ///
     /// # Errors
     /// The server is unreachable, authentication fails, or the address does not identify one of a Sentinel's masters.
-    pub async fn open(settings: Settings) -> Result<BullMq, Error> {
-        let servers = Servers::open(&settings).await?;
-        for conn in servers.all().await? {
-            // The reading is only for `warnings`. A node that is down is reported by the request that needs it.
-            conn.headroom().await.ok();
-        }
-        Ok(BullMq { servers, bull: Arc::default() })
+    pub fn open(settings: Settings) -> BoxFuture<'static, Result<BullMq, Error>> {
+        Box::pin(async move {
+            let servers = Servers::open(&settings).await?;
+            for conn in servers.all().await? {
+                // The reading is only for `warnings`. A node that is down is reported by the request that needs it.
+                conn.headroom().await.ok();
+            }
+            Ok(BullMq { servers, bull: Arc::default() })
+        })
     }
 
     fn discover(&self, queue: Option<&str>) -> Discovery {

@@ -10,7 +10,7 @@ use crate::waiting::WaitingJobs;
 use crate::{libraries, mistyped};
 use onceover_backend::budget::batches;
 pub use onceover_backend::scripted::parse_dedup;
-use onceover_backend::{Error, ErrorKind, JobState, Key, Owner};
+use onceover_backend::{BoxFuture, Error, ErrorKind, JobState, Key, Owner};
 use redis::{Pipeline, cmd};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -34,25 +34,33 @@ pub struct KeyRef {
 }
 
 /// Reads keys, omitting those with no owner and no deferred add. Flows are searched only as far as [`blockers::QUICK`] allows.
-pub async fn read(conn: &Connection, waiting: &mut WaitingJobs, refs: &[KeyRef]) -> Result<Vec<Key>, Error> {
-    let (mut reader, mut unlisted) = (Reader { conn, waiting, found: Vec::new() }, Vec::new());
-    for batch in key_batches(conn, refs, |key_ref| &key_ref.key).await? {
-        let mut held = read_owner_ids(conn, batch, &mut reader.found).await?;
-        for attempt in 0..=RETRIES_MAX {
-            let snapshots = snapshot::read(conn, &held, Lists::Skip).await?;
-            for (target, snapshot) in std::mem::take(&mut held).into_iter().zip(snapshots) {
-                match snapshot {
-                    Snapshot::OwnerChanged(owner, _) if attempt < RETRIES_MAX => held.push(Target { owner, ..target }),
-                    snapshot => unlisted.extend(reader.accept(target, snapshot)),
+pub fn read<'a>(
+    conn: &'a Connection,
+    waiting: &'a mut WaitingJobs,
+    refs: &'a [KeyRef],
+) -> BoxFuture<'a, Result<Vec<Key>, Error>> {
+    Box::pin(async move {
+        let (mut reader, mut unlisted) = (Reader { conn, waiting, found: Vec::new() }, Vec::new());
+        for batch in key_batches(conn, refs, |key_ref| &key_ref.key).await? {
+            let mut held = read_owner_ids(conn, batch, &mut reader.found).await?;
+            for attempt in 0..=RETRIES_MAX {
+                let snapshots = snapshot::read(conn, &held, Lists::Skip).await?;
+                for (target, snapshot) in std::mem::take(&mut held).into_iter().zip(snapshots) {
+                    match snapshot {
+                        Snapshot::OwnerChanged(owner, _) if attempt < RETRIES_MAX => {
+                            held.push(Target { owner, ..target })
+                        }
+                        snapshot => unlisted.extend(reader.accept(target, snapshot)),
+                    }
                 }
             }
         }
-    }
-    let mut found = reader.finish(unlisted).await?;
-    read_options(conn, &mut found).await?;
-    read_deferred_versions(conn, &mut found).await?;
-    libraries::judge_orphans(conn, &mut found).await?;
-    Ok(found)
+        let mut found = reader.finish(unlisted).await?;
+        read_options(conn, &mut found).await?;
+        read_deferred_versions(conn, &mut found).await?;
+        libraries::judge_orphans(conn, &mut found).await?;
+        Ok(found)
+    })
 }
 
 /// Reads the jobs that hold job IDs, in any state, omitting the IDs that are free.

@@ -11,7 +11,7 @@ use crate::ranges::EVAL_COMMANDS;
 use crate::replica::{self, Role};
 use crate::sentinel::Sentinels;
 use crate::topology::{Kind, Topology};
-use onceover_backend::Error;
+use onceover_backend::{BoxFuture, Error};
 use std::sync::Arc;
 
 #[derive(Clone)]
@@ -49,43 +49,47 @@ pub struct Servers {
 
 impl Servers {
     /// Connects and detects the topology.
-    pub async fn open(settings: &Settings) -> Result<Servers, Error> {
-        let address = Address::new(settings)?;
-        let (conn, identity) = identify::connect(&address, &settings.sentinel_login).await?;
-        let pin = Pin::new(identity.mode);
-        let conn = if identity.mode == Mode::Sentinel { conn } else { conn.pinned(&pin).await? };
-        let (deployment, info) = match identity.mode {
-            Mode::Single if settings.is_local => {
-                let title = crate::address::LOCAL_TITLE.to_owned();
-                (Deployment::Single(conn), ServerInfo { title, is_local: true, ..ServerInfo::new(identity, "") })
-            }
-            Mode::Single => {
-                let label = if identity.is_replica == Some(true) { " (replica)" } else { "" };
-                (Deployment::Single(conn), ServerInfo::new(identity, &format!("at {address}{label}")))
-            }
-            Mode::Cluster => {
-                let kind = Kind::Cluster { is_seed_primary: identity.is_replica == Some(false) };
-                let info = ServerInfo::new(identity, &format!("at {address}"));
-                (Deployment::Managed(Topology::open(address, kind, &pin, &conn).await?), info)
-            }
-            Mode::Sentinel => {
-                let sentinels = Sentinels::discover(conn.clone(), settings.master.as_deref()).await?;
-                // The primary's own address would be wrong after a failover.
-                let location = format!("at {address}#{} (Sentinel)", sentinels.master);
-                let topology = Topology::open(address, Kind::Sentinel(sentinels), &pin, &conn).await?;
-                let identity = identify::identify(&topology.server_for("").await?).await?;
-                (Deployment::Managed(topology), ServerInfo::new(identity, &location))
-            }
-        };
-        Ok(Servers { info, pin, deployment })
+    pub fn open(settings: &Settings) -> BoxFuture<'_, Result<Servers, Error>> {
+        Box::pin(async move {
+            let address = Address::new(settings)?;
+            let (conn, identity) = identify::connect(&address, &settings.sentinel_login).await?;
+            let pin = Pin::new(identity.mode);
+            let conn = if identity.mode == Mode::Sentinel { conn } else { conn.pinned(&pin).await? };
+            let (deployment, info) = match identity.mode {
+                Mode::Single if settings.is_local => {
+                    let title = crate::address::LOCAL_TITLE.to_owned();
+                    (Deployment::Single(conn), ServerInfo { title, is_local: true, ..ServerInfo::new(identity, "") })
+                }
+                Mode::Single => {
+                    let label = if identity.is_replica == Some(true) { " (replica)" } else { "" };
+                    (Deployment::Single(conn), ServerInfo::new(identity, &format!("at {address}{label}")))
+                }
+                Mode::Cluster => {
+                    let kind = Kind::Cluster { is_seed_primary: identity.is_replica == Some(false) };
+                    let info = ServerInfo::new(identity, &format!("at {address}"));
+                    (Deployment::Managed(Topology::open(address, kind, &pin, &conn).await?), info)
+                }
+                Mode::Sentinel => {
+                    let sentinels = Sentinels::discover(conn.clone(), settings.master.as_deref()).await?;
+                    // The primary's own address would be wrong after a failover.
+                    let location = format!("at {address}#{} (Sentinel)", sentinels.master);
+                    let topology = Topology::open(address, Kind::Sentinel(sentinels), &pin, &conn).await?;
+                    let identity = identify::identify(&topology.server_for("").await?).await?;
+                    (Deployment::Managed(topology), ServerInfo::new(identity, &location))
+                }
+            };
+            Ok(Servers { info, pin, deployment })
+        })
     }
 
     /// Returns the servers that hold queues now. On a cluster, this costs a round trip to each of them.
-    pub async fn all(&self) -> Result<Vec<Connection>, Error> {
-        match &self.deployment {
-            Deployment::Single(conn) => Ok(vec![conn.clone()]),
-            Deployment::Managed(topology) => topology.primaries().await,
-        }
+    pub fn all(&self) -> BoxFuture<'_, Result<Vec<Connection>, Error>> {
+        Box::pin(async move {
+            match &self.deployment {
+                Deployment::Single(conn) => Ok(vec![conn.clone()]),
+                Deployment::Managed(topology) => topology.primaries().await,
+            }
+        })
     }
 
     /// Returns one of the servers, for a command without keys.
@@ -162,11 +166,13 @@ impl Servers {
         is_resharding.then(|| warning.to_owned())
     }
 
-    async fn for_key(&self, key: &str) -> Result<Connection, Error> {
-        match &self.deployment {
-            Deployment::Single(conn) => Ok(conn.clone()),
-            Deployment::Managed(topology) => topology.server_for(key).await,
-        }
+    fn for_key<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Connection, Error>> {
+        Box::pin(async move {
+            match &self.deployment {
+                Deployment::Single(conn) => Ok(conn.clone()),
+                Deployment::Managed(topology) => topology.server_for(key).await,
+            }
+        })
     }
 
     /// Returns the last known servers, without a request.

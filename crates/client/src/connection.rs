@@ -16,7 +16,7 @@ use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper_util::rt::TokioIo;
 use onceover_backend::budget::{BROKER_TIMEOUT, Backoff};
-use onceover_backend::{Error, ErrorKind, format_bytes};
+use onceover_backend::{BoxFuture, Error, ErrorKind, format_bytes};
 use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, write_frame};
 use onceover_wire::json::{parse_response, to_json, to_json_value, write_json};
 use serde_json::{Value, json};
@@ -87,8 +87,8 @@ impl Connection {
     }
 
     /// Sends a read-only request, and sends it again on a new connection if the old one was lost. A rejection is an error.
-    pub async fn query(&self, request: Value) -> Result<Value, Error> {
-        Ok(self.try_query(request).await??)
+    pub fn query(&self, request: Value) -> BoxFuture<'_, Result<Value, Error>> {
+        Box::pin(async move { Ok(self.try_query(request).await??) })
     }
 
     /// Sends a request like [`Connection::query`], but leaves a rejection to the caller.
@@ -107,19 +107,25 @@ impl Connection {
         self.query_with_body(request, ANY_SIZE).await
     }
 
-    async fn query_with_body(&self, request: Command<'_>, max_bytes: usize) -> Result<(Response, Bytes), Error> {
-        let mut slot = self.transport.lock().await;
-        if let Some(transport) = slot.take() {
-            match self.exchange(transport, request, max_bytes).await {
-                Ok((transport, response)) => {
-                    *slot = Some(transport);
-                    return response.classify();
+    fn query_with_body<'a>(
+        &'a self,
+        request: Command<'a>,
+        max_bytes: usize,
+    ) -> BoxFuture<'a, Result<(Response, Bytes), Error>> {
+        Box::pin(async move {
+            let mut slot = self.transport.lock().await;
+            if let Some(transport) = slot.take() {
+                match self.exchange(transport, request, max_bytes).await {
+                    Ok((transport, response)) => {
+                        *slot = Some(transport);
+                        return response.classify();
+                    }
+                    Err(error) if error.kind() == io::ErrorKind::FileTooLarge => return Err(self.io_error(&error)),
+                    Err(_) => {}
                 }
-                Err(error) if error.kind() == io::ErrorKind::FileTooLarge => return Err(self.io_error(&error)),
-                Err(_) => {}
             }
-        }
-        self.send_once(&mut slot, request, max_bytes).await
+            self.send_once(&mut slot, request, max_bytes).await
+        })
     }
 
     /// Sends a command that changes state. It is not resent after a lost connection, so a ping checks the connection first.
@@ -189,43 +195,47 @@ impl Connection {
     }
 
     /// Sends a request on the transport in `slot`, or on a new one if `slot` is empty. Leaves `slot` empty after an I/O error.
-    async fn send_once(
-        &self,
-        slot: &mut Option<Transport>,
-        request: Command<'_>,
+    fn send_once<'a>(
+        &'a self,
+        slot: &'a mut Option<Transport>,
+        request: Command<'a>,
         max_bytes: usize,
-    ) -> Result<(Response, Bytes), Error> {
-        let transport = match slot.take() {
-            Some(transport) => transport,
-            None => self.open().await?,
-        };
-        let (transport, response) =
-            self.exchange(transport, request, max_bytes).await.map_err(|error| self.io_error(&error))?;
-        *slot = Some(transport);
-        response.classify()
+    ) -> BoxFuture<'a, Result<(Response, Bytes), Error>> {
+        Box::pin(async move {
+            let transport = match slot.take() {
+                Some(transport) => transport,
+                None => self.open().await?,
+            };
+            let (transport, response) =
+                self.exchange(transport, request, max_bytes).await.map_err(|error| self.io_error(&error))?;
+            *slot = Some(transport);
+            response.classify()
+        })
     }
 
     /// Connects, and checks that the address still leads to the same broker.
-    async fn open(&self) -> Result<Transport, Error> {
-        self.pin.check.require_same()?;
-        let transport = match &self.address {
-            Address::Clients { at, token, security } => self.connect_tcp(at, token.as_deref(), security).await?,
-            Address::Http(link) => {
-                let (sender, connection) = handshake(TokioIo::new(link.connect().await?))
-                    .await
-                    .map_err(|error| self.io_error(&io::Error::other(error)))?;
-                // If this task fails, the pending request returns the error.
-                tokio::spawn(connection);
-                Transport::Http(sender)
+    fn open(&self) -> BoxFuture<'_, Result<Transport, Error>> {
+        Box::pin(async move {
+            self.pin.check.require_same()?;
+            let transport = match &self.address {
+                Address::Clients { at, token, security } => self.connect_tcp(at, token.as_deref(), security).await?,
+                Address::Http(link) => {
+                    let (sender, connection) = handshake(TokioIo::new(link.connect().await?))
+                        .await
+                        .map_err(|error| self.io_error(&io::Error::other(error)))?;
+                    // If this task fails, the pending request returns the error.
+                    tokio::spawn(connection);
+                    Transport::Http(sender)
+                }
+            };
+            let started = Instant::now();
+            let (transport, stats) = self.read_once(transport, "Stats").await?;
+            if let Some(identity) = Identity::reported(&stats) {
+                return self.pin.verify(identity).map(|()| transport);
             }
-        };
-        let started = Instant::now();
-        let (transport, stats) = self.read_once(transport, "Stats").await?;
-        if let Some(identity) = Identity::reported(&stats) {
-            return self.pin.verify(identity).map(|()| transport);
-        }
-        let (transport, ping) = self.read_once(transport, "Ping").await?;
-        self.pin.verify(Identity::from_uptime(&stats, &ping, started.elapsed())).map(|()| transport)
+            let (transport, ping) = self.read_once(transport, "Ping").await?;
+            self.pin.verify(Identity::from_uptime(&stats, &ping, started.elapsed())).map(|()| transport)
+        })
     }
 
     /// Sends a command without fields. A rejection is returned as null.
@@ -272,20 +282,22 @@ impl Connection {
 
     /// Sends a request, and sends it again while the rate limit refuses it. A refused request was not executed, so this is also
     /// safe for changes.
-    async fn exchange(
-        &self,
+    fn exchange<'a>(
+        &'a self,
         mut transport: Transport,
-        request: Command<'_>,
+        request: Command<'a>,
         max_bytes: usize,
-    ) -> io::Result<(Transport, Received)> {
-        let mut backoff = Backoff::default();
-        loop {
-            let response;
-            (transport, response) = self.exchange_once(transport, request, max_bytes).await?;
-            if !is_rate_limited(&response.tree) || !backoff.wait().await {
-                return Ok((transport, response));
+    ) -> BoxFuture<'a, io::Result<(Transport, Received)>> {
+        Box::pin(async move {
+            let mut backoff = Backoff::default();
+            loop {
+                let response;
+                (transport, response) = self.exchange_once(transport, request, max_bytes).await?;
+                if !is_rate_limited(&response.tree) || !backoff.wait().await {
+                    return Ok((transport, response));
+                }
             }
-        }
+        })
     }
 
     async fn exchange_once(

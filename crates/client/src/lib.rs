@@ -55,7 +55,7 @@ pub use crate::subscription::{AddEvent, Subscription};
 
 use crate::cache::Cache;
 use crate::links::LinkCache;
-use onceover_backend::{Error, ErrorKind, IdentityCheck};
+use onceover_backend::{BoxFuture, Error, ErrorKind, IdentityCheck};
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
 use std::sync::Arc;
@@ -80,37 +80,39 @@ pub struct Client {
 
 impl Client {
     /// Connects, authenticates and identifies the server.
-    pub async fn connect(address: Address) -> Result<Client, Error> {
-        let mut connection = Connection::new(address.clone());
-        let mut hello = connection.query(json!({ "cmd": "Hello" })).await;
-        if let Some(secure) = address.with_detected_tls().filter(|_| hello == Err(connection.tls_required())) {
-            connection = Connection::new(secure);
-            hello = connection.query(json!({ "cmd": "Hello" })).await;
-        }
-        let (hello, endpoint) = (hello?, connection.endpoint());
-        // Onceover also reports `server: "bunqueue"`, which the official clients expect.
-        let (kind, title) = match (hello["implementation"].as_str(), hello["server"].as_str()) {
-            (Some("onceover"), _) => (ServerKind::Onceover, format!("Onceover at {endpoint}")),
-            (_, Some("bunqueue")) => {
-                let version = hello["version"].as_str().unwrap_or_default();
-                (ServerKind::Bunqueue, format!("bunqueue {version} at {endpoint}"))
+    pub fn connect(address: Address) -> BoxFuture<'static, Result<Client, Error>> {
+        Box::pin(async move {
+            let mut connection = Connection::new(address.clone());
+            let mut hello = connection.query(json!({ "cmd": "Hello" })).await;
+            if let Some(secure) = address.with_detected_tls().filter(|_| hello == Err(connection.tls_required())) {
+                connection = Connection::new(secure);
+                hello = connection.query(json!({ "cmd": "Hello" })).await;
             }
-            _ => {
-                let message = format!("{endpoint} is not an Onceover or bunqueue server.");
-                return Err(Error::new(ErrorKind::Forbidden, message));
-            }
-        };
-        let version = hello["version"]
-            .as_str()
-            .filter(|_| kind == ServerKind::Bunqueue)
-            .map(|version| format!("bunqueue {version}"));
-        Ok(Client {
-            connection: Arc::new(connection),
-            cache: Arc::default(),
-            links: Arc::default(),
-            kind,
-            title,
-            version,
+            let (hello, endpoint) = (hello?, connection.endpoint());
+            // Onceover also reports `server: "bunqueue"`, which the official clients expect.
+            let (kind, title) = match (hello["implementation"].as_str(), hello["server"].as_str()) {
+                (Some("onceover"), _) => (ServerKind::Onceover, format!("Onceover at {endpoint}")),
+                (_, Some("bunqueue")) => {
+                    let version = hello["version"].as_str().unwrap_or_default();
+                    (ServerKind::Bunqueue, format!("bunqueue {version} at {endpoint}"))
+                }
+                _ => {
+                    let message = format!("{endpoint} is not an Onceover or bunqueue server.");
+                    return Err(Error::new(ErrorKind::Forbidden, message));
+                }
+            };
+            let version = hello["version"]
+                .as_str()
+                .filter(|_| kind == ServerKind::Bunqueue)
+                .map(|version| format!("bunqueue {version}"));
+            Ok(Client {
+                connection: Arc::new(connection),
+                cache: Arc::default(),
+                links: Arc::default(),
+                kind,
+                title,
+                version,
+            })
         })
     }
 

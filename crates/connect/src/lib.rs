@@ -26,7 +26,7 @@ pub use server_url::{AddressError, Protocol, Secrets, ServerUrl};
 pub use survey::{Survey, survey};
 
 use crate::server_url::{HostPort, Server};
-use onceover_backend::{Error, ErrorKind, Guarded, Result, Writer};
+use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, Result, Writer};
 use onceover_bullmq::{BullMq, Endpoint, Login, Settings};
 use onceover_client::{BrokerBackend, Client, Link, Security};
 use std::sync::Arc;
@@ -41,20 +41,24 @@ enum Target {
 }
 
 /// Connects to a server. The connection is read-only until [`Guarded::set_write_access`] is called.
-pub async fn open(url: &ServerUrl) -> Result<Guarded> {
-    let backend: Arc<dyn Writer> = match target(url)? {
-        Target::Redis(settings) => Arc::new(BullMq::open(settings).await?),
-        Target::Broker(address) => Arc::new(BrokerBackend::new(Client::connect(address).await?)),
-    };
-    Ok(Guarded::new(backend))
+pub fn open(url: &ServerUrl) -> BoxFuture<'_, Result<Guarded>> {
+    Box::pin(async move {
+        let backend: Arc<dyn Writer> = match target(url)? {
+            Target::Redis(settings) => Arc::new(BullMq::open(settings).await?),
+            Target::Broker(address) => Arc::new(BrokerBackend::new(Client::connect(address).await?)),
+        };
+        Ok(Guarded::new(backend))
+    })
 }
 
 /// Opens a database of this process's own Redis server, at its private address.
-pub async fn open_local(url: &ServerUrl) -> Result<Guarded> {
-    let Target::Redis(settings) = target(url)? else {
-        return Err(Error::new(ErrorKind::InvalidInput, "The address is not a Redis address."));
-    };
-    Ok(Guarded::new(Arc::new(BullMq::open(Settings { is_local: true, ..settings }).await?)))
+pub fn open_local(url: &ServerUrl) -> BoxFuture<'_, Result<Guarded>> {
+    Box::pin(async move {
+        let Target::Redis(settings) = target(url)? else {
+            return Err(Error::new(ErrorKind::InvalidInput, "The address is not a Redis address."));
+        };
+        Ok(Guarded::new(Arc::new(BullMq::open(Settings { is_local: true, ..settings }).await?)))
+    })
 }
 
 /// Connects to an Onceover broker to manage its deduplication rules.

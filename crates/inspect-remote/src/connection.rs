@@ -9,7 +9,9 @@ use crate::poller::{Poller, is_disconnected};
 use crate::{adds, compose, flow, history, job, keys, queues, replay, why};
 use onceover_actions::ui;
 use onceover_activity::{Ending, Outcome};
-use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Instant, Key, KeyKind, Verdict, WriteAccess};
+use onceover_backend::{
+    Backend, BoxFuture, Capability, ErrorKind, Guarded, Instant, Key, KeyKind, Verdict, WriteAccess,
+};
 use onceover_broker::BrokerHandle;
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::{ConnectionRequest, QueueAction, QueueQuery, Request};
@@ -129,30 +131,32 @@ impl Connection {
     }
 
     /// Handles a request that targets this connection. `plan` is the ID that its preview returned.
-    pub async fn handle(&self, request: Request, plan: Option<&str>) -> Result<Reply, ApiError> {
-        let mut result = match request {
-            Request::QueueQuery(query) => return self.query_queues(query).await,
-            // Muting is no reason to read the server again.
-            Request::QueueAction(action @ (QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. })) => {
-                self.change_queues(action, plan).await?
-            }
-            Request::QueueAction(action) => {
-                let result = self.change_queues(action, plan).await;
-                self.cache().activity.record_own_change();
-                self.refresh_alerts();
-                result?
-            }
-            Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
-            Request::Connection(ConnectionRequest::ReplayJob(job)) => replay::apply(self, plan, job).await?,
-            Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
-            Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
-            Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) | Request::Activity(_) => {
-                let message = format!("This action is not supported on {}.", self.backend.title());
-                return Err(ApiError::new(ApiErrorCode::Refused, message));
-            }
-        };
-        result.revision = self.cache().revision;
-        Ok(result.into())
+    pub fn handle<'a>(&'a self, request: Request, plan: Option<&'a str>) -> BoxFuture<'a, Result<Reply, ApiError>> {
+        Box::pin(async move {
+            let mut result = match request {
+                Request::QueueQuery(query) => return self.query_queues(query).await,
+                // Muting is no reason to read the server again.
+                Request::QueueAction(action @ (QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. })) => {
+                    self.change_queues(action, plan).await?
+                }
+                Request::QueueAction(action) => {
+                    let result = self.change_queues(action, plan).await;
+                    self.cache().activity.record_own_change();
+                    self.refresh_alerts();
+                    result?
+                }
+                Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
+                Request::Connection(ConnectionRequest::ReplayJob(job)) => replay::apply(self, plan, job).await?,
+                Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
+                Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
+                Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) | Request::Activity(_) => {
+                    let message = format!("This action is not supported on {}.", self.backend.title());
+                    return Err(ApiError::new(ApiErrorCode::Refused, message));
+                }
+            };
+            result.revision = self.cache().revision;
+            Ok(result.into())
+        })
     }
 
     async fn query_queues(&self, query: QueueQuery) -> Result<Reply, ApiError> {

@@ -10,7 +10,7 @@ use crate::saved::fields::to_fields;
 use crate::saved::keychain::{self, Keychain};
 use crate::saved::record::Record;
 use crate::saved::store::Store;
-use onceover_backend::{Backend, Error, Guarded, Instant, WriteAccess};
+use onceover_backend::{Backend, BoxFuture, Error, Guarded, Instant, WriteAccess};
 use onceover_connect::{AddressError, Field, Problem, Secrets, ServerUrl};
 use onceover_explain::api::request::{ConnectionRequest, OpenConnection, Request};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, Environment};
@@ -106,10 +106,12 @@ impl Connections {
     ///
     /// # Errors
     /// The server is unreachable or rejects the credentials.
-    pub async fn open_home(&self) -> Result<Option<String>, ApiError> {
-        let Some(home) = &self.shared.home else { return Ok(None) };
-        let request = OpenConnection { address: home.to_string(), ..OpenConnection::default() };
-        Ok(Some(self.open(request, true).await?.title))
+    pub fn open_home(&self) -> BoxFuture<'_, Result<Option<String>, ApiError>> {
+        Box::pin(async move {
+            let Some(home) = &self.shared.home else { return Ok(None) };
+            let request = OpenConnection { address: home.to_string(), ..OpenConnection::default() };
+            Ok(Some(self.open(request, true).await?.title))
+        })
     }
 
     /// Returns a separate set for the read-only link, with the same home server if there is one.
@@ -191,41 +193,44 @@ impl Connections {
     ///
     /// # Errors
     /// The server is unreachable or rejects the credentials.
-    pub async fn open(&self, request: OpenConnection, read_only: bool) -> Result<ConnectionOpened, ApiError> {
-        let OpenConnection { address, password, sentinel_password } = request;
-        let entered = Secrets { password, sentinel_password };
-        if self.shared.opener.is_none() || (read_only && !(self.is_home(&address) && entered.is_empty())) {
-            let message = "Cannot connect to remote servers in read-only mode.".to_owned();
-            return Err(ApiError::new(ApiErrorCode::ReadOnly, message));
-        }
-        self.check_files(&address)?;
-        let invalid = self.startup_login(&address).filter(|_| address == INVALID);
-        let url = invalid.unwrap_or_else(|| ServerUrl::parse(&address)).map_err(Error::from)?;
-        let redacted = url.to_string();
-        // If the saved connections cannot be read, the address opens like one that is not saved.
-        let saved = self.saved(&redacted).ok().flatten().filter(|_| !read_only);
-        let startup = self.startup_login(&redacted).and_then(Result::ok);
-        let pinned = startup.iter().chain(saved.as_ref().map(Record::url)).find_map(ServerUrl::fingerprint);
-        let url = url.or_fingerprint(pinned);
-        let login = if !entered.is_empty() || !url.secrets().is_empty() {
-            let secrets = url.secrets().or(entered);
-            Login { url: url.with_secrets(secrets), is_private: true }
-        } else {
-            match self.find(&redacted) {
-                // A second start of the program may have supplied another password.
-                Some((_, login)) if !login.is_private && startup.as_ref().is_some_and(|url| *url != login.url) => {
-                    Login { url: startup.unwrap_or(url), is_private: false }
-                }
-                Some((open, login)) if open.cache().outage().is_none() => {
-                    open.reopen();
-                    return Ok(opened(&open, &login.url, saved.as_ref()));
-                }
-                Some((_, login)) if !saved.as_ref().is_some_and(|saved| saved.in_keychain) => login,
-                _ => self.stored_login(url, startup, saved.as_ref()).await?,
+    pub fn open(&self, request: OpenConnection, read_only: bool) -> BoxFuture<'_, Result<ConnectionOpened, ApiError>> {
+        Box::pin(async move {
+            let OpenConnection { address, password, sentinel_password } = request;
+            let entered = Secrets { password, sentinel_password };
+            if self.shared.opener.is_none() || (read_only && !(self.is_home(&address) && entered.is_empty())) {
+                let message = "Cannot connect to remote servers in read-only mode.".to_owned();
+                return Err(ApiError::new(ApiErrorCode::ReadOnly, message));
             }
-        };
-        let backend = self.connect(login.url.clone()).await.map_err(|error| login_error(&login.url, error, &saved))?;
-        Ok(self.register(login, backend, saved.as_ref()))
+            self.check_files(&address)?;
+            let invalid = self.startup_login(&address).filter(|_| address == INVALID);
+            let url = invalid.unwrap_or_else(|| ServerUrl::parse(&address)).map_err(Error::from)?;
+            let redacted = url.to_string();
+            // If the saved connections cannot be read, the address opens like one that is not saved.
+            let saved = self.saved(&redacted).ok().flatten().filter(|_| !read_only);
+            let startup = self.startup_login(&redacted).and_then(Result::ok);
+            let pinned = startup.iter().chain(saved.as_ref().map(Record::url)).find_map(ServerUrl::fingerprint);
+            let url = url.or_fingerprint(pinned);
+            let login = if !entered.is_empty() || !url.secrets().is_empty() {
+                let secrets = url.secrets().or(entered);
+                Login { url: url.with_secrets(secrets), is_private: true }
+            } else {
+                match self.find(&redacted) {
+                    // A second start of the program may have supplied another password.
+                    Some((_, login)) if !login.is_private && startup.as_ref().is_some_and(|url| *url != login.url) => {
+                        Login { url: startup.unwrap_or(url), is_private: false }
+                    }
+                    Some((open, login)) if open.cache().outage().is_none() => {
+                        open.reopen();
+                        return Ok(opened(&open, &login.url, saved.as_ref()));
+                    }
+                    Some((_, login)) if !saved.as_ref().is_some_and(|saved| saved.in_keychain) => login,
+                    _ => self.stored_login(url, startup, saved.as_ref()).await?,
+                }
+            };
+            let backend =
+                self.connect(login.url.clone()).await.map_err(|error| login_error(&login.url, error, &saved))?;
+            Ok(self.register(login, backend, saved.as_ref()))
+        })
     }
 
     /// Returns the login from the command line, or else from the keychain.

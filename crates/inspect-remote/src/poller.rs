@@ -4,7 +4,7 @@
 use crate::cache::CachedKey;
 use crate::connection::Connection;
 use crate::omissions::Source;
-use onceover_backend::{Add, AddsMode, Backend, Error, ErrorKind, Instant, Key, Page, Pages, QueueUpdate};
+use onceover_backend::{Add, AddsMode, Backend, BoxFuture, Error, ErrorKind, Instant, Key, Page, Pages, QueueUpdate};
 use onceover_explain::query::limits::{REMOTE_BATCH_SIZE, REMOTE_POLL_TIME_MAX};
 use std::time::Duration;
 
@@ -98,24 +98,26 @@ pub struct Poller {
 
 impl Poller {
     /// Reads for a limited time, and returns the delay until the next poll in ms.
-    pub async fn poll(&mut self, connection: &Connection) -> u32 {
-        let result = self.read(connection).await;
-        connection.cache().record_poll(result.is_ok() && self.sees_changes());
-        connection.cache().first_read.record_poll(result.is_ok() && self.is_busy());
-        match result {
-            Ok(()) if self.is_busy() => BUSY_MS,
-            Ok(()) => IDLE_MS,
-            Err(error) => {
-                let needs_user = !matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged);
-                if is_disconnected(&error) {
-                    // The server may come back with different data.
-                    self.schedule_scan();
-                    connection.cache().activity.invalidate();
+    pub fn poll<'a>(&'a mut self, connection: &'a Connection) -> BoxFuture<'a, u32> {
+        Box::pin(async move {
+            let result = self.read(connection).await;
+            connection.cache().record_poll(result.is_ok() && self.sees_changes());
+            connection.cache().first_read.record_poll(result.is_ok() && self.is_busy());
+            match result {
+                Ok(()) if self.is_busy() => BUSY_MS,
+                Ok(()) => IDLE_MS,
+                Err(error) => {
+                    let needs_user = !matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged);
+                    if is_disconnected(&error) {
+                        // The server may come back with different data.
+                        self.schedule_scan();
+                        connection.cache().activity.invalidate();
+                    }
+                    connection.cache().record_error(error);
+                    if needs_user { BLOCKED_MS } else { IDLE_MS }
                 }
-                connection.cache().record_error(error);
-                if needs_user { BLOCKED_MS } else { IDLE_MS }
             }
-        }
+        })
     }
 
     /// Makes a key scan and a check of the queues due now.

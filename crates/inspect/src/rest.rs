@@ -10,7 +10,7 @@ use crate::server::redis_lists::{add_row, key_row};
 use crate::why::{address, ask_broker};
 use crate::{Inspector, LocalServer};
 use onceover_actions::why::{self, server::predict};
-use onceover_backend::{Backend, JobState, Key, KeyKind, Queue, QueueName, QueueSystem};
+use onceover_backend::{Backend, BoxFuture, JobState, Key, KeyKind, Queue, QueueName, QueueSystem};
 use onceover_broker::CoreView;
 use onceover_broker::observe::prometheus::RedisQueue;
 use onceover_explain::api::request::{JobsQuery, QueueQuery};
@@ -51,28 +51,32 @@ async fn read_queues(server: &LocalServer, queue: Option<&str>) -> Result<BTreeM
 }
 
 /// Returns the rows of `/queues/summary`.
-pub async fn queues(server: &LocalServer) -> Result<Vec<Value>> {
-    let row = |(id, queue): (String, Queue)| {
-        let counts = BTreeMap::from(JobState::LISTED.map(|state| (state.as_str(), queue.counts.get(&state))));
-        local_key::queue(&id).in_json(json!({ "name": id, "paused": queue.is_paused, "counts": counts }))
-    };
-    Ok(read_queues(server, None).await?.into_iter().map(row).collect())
+pub fn queues(server: &LocalServer) -> BoxFuture<'_, Result<Vec<Value>>> {
+    Box::pin(async move {
+        let row = |(id, queue): (String, Queue)| {
+            let counts = BTreeMap::from(JobState::LISTED.map(|state| (state.as_str(), queue.counts.get(&state))));
+            local_key::queue(&id).in_json(json!({ "name": id, "paused": queue.is_paused, "counts": counts }))
+        };
+        Ok(read_queues(server, None).await?.into_iter().map(row).collect())
+    })
 }
 
-pub async fn schedules(server: &LocalServer) -> Result<Vec<Value>> {
-    let mut rows = Vec::new();
-    for (system, connection) in server.databases().await? {
-        let mut pages = connection.backend.labeled(system, TITLE).schedules(None);
-        while let Some(page) = pages.next().await? {
-            rows.extend(page.rows.iter().map(|schedule| {
-                schedule.queue.in_json(json!({
-                    "name": schedule.id, "jobName": schedule.name, "schedule": schedule.pattern,
-                    "timezone": schedule.time_zone, "repeatEvery": schedule.every_ms, "nextRun": schedule.next_at,
-                }))
-            }));
+pub fn schedules(server: &LocalServer) -> BoxFuture<'_, Result<Vec<Value>>> {
+    Box::pin(async move {
+        let mut rows = Vec::new();
+        for (system, connection) in server.databases().await? {
+            let mut pages = connection.backend.labeled(system, TITLE).schedules(None);
+            while let Some(page) = pages.next().await? {
+                rows.extend(page.rows.iter().map(|schedule| {
+                    schedule.queue.in_json(json!({
+                        "name": schedule.id, "jobName": schedule.name, "schedule": schedule.pattern,
+                        "timezone": schedule.time_zone, "repeatEvery": schedule.every_ms, "nextRun": schedule.next_at,
+                    }))
+                }));
+            }
         }
-    }
-    Ok(rows)
+        Ok(rows)
+    })
 }
 
 /// Turns the raw facts in a page of `ListAdds` into advice, and gives BullMQ rows the payload and explanation that the others have.
@@ -138,49 +142,54 @@ impl Keys {
 }
 
 /// Returns a page of `GET /jobs`, which lists one system or queue after another.
-pub async fn jobs(inspector: &Inspector, systems: Systems, query: &JobsQuery) -> Result<Value> {
-    let (server, queue) = (inspector.local_server()?, query.queue.as_deref());
-    if systems == Systems::Bunqueue {
-        let page = crate::jobs::row::page(server.broker(), query).await?;
-        return Ok(json!({ "jobs": page.rows.iter().map(job_row).collect::<Vec<_>>(), "next": page.next }));
-    }
-    // Without a queue, a source is the local ID of an empty name.
-    let mut sources =
-        Vec::from_iter(bunqueue_name(queue.unwrap_or_default()).filter(|_| systems == Systems::All).map(str::to_owned));
-    match queue {
-        Some(_) => sources.extend(read_queues(server, queue).await?.into_keys()),
-        None => sources.extend(server.databases().await?.keys().map(|system| system.local_id("".into()).into_owned())),
-    }
-    let position = |source: &String| (system_of(source), source.clone());
-    sources.sort_by_key(position);
-    let cursor = query.after.as_deref().map(serde_json::from_str::<(String, Option<String>)>).transpose();
-    let (start, after) =
-        cursor.map_err(|_| bad_request("after: must be a value that a response returned"))?.unwrap_or_default();
-    sources.retain(|source| position(source) >= position(&start));
-    let (mut rows, mut notes, mut next) = (Vec::new(), Vec::new(), None);
-    for source in sources {
-        let limit = query.limit.min(PAGE_ROWS_MAX as u32).saturating_sub(rows.len() as u32);
-        if limit == 0 {
-            next = Some(json!([source, null]));
-            break;
+pub fn jobs<'a>(inspector: &'a Inspector, systems: Systems, query: &'a JobsQuery) -> BoxFuture<'a, Result<Value>> {
+    Box::pin(async move {
+        let (server, queue) = (inspector.local_server()?, query.queue.as_deref());
+        if systems == Systems::Bunqueue {
+            let page = crate::jobs::row::page(server.broker(), query).await?;
+            return Ok(json!({ "jobs": page.rows.iter().map(job_row).collect::<Vec<_>>(), "next": page.next }));
         }
-        let part = JobsQuery {
-            queue: queue.map(|_| source.clone()),
-            after: after.clone().filter(|_| source == start),
-            limit,
-            ..query.clone()
-        };
-        let Reply::Jobs(page) = inspector.query_part(system_of(&source), QueueQuery::Jobs(part)).await? else {
-            return Err(unexpected_reply());
-        };
-        rows.extend(page.rows.iter().map(job_row));
-        notes.push(page.note);
-        if page.next.is_some() {
-            next = Some(json!([source, page.next]));
-            break;
+        // Without a queue, a source is the local ID of an empty name.
+        let mut sources = Vec::from_iter(
+            bunqueue_name(queue.unwrap_or_default()).filter(|_| systems == Systems::All).map(str::to_owned),
+        );
+        match queue {
+            Some(_) => sources.extend(read_queues(server, queue).await?.into_keys()),
+            None => {
+                sources.extend(server.databases().await?.keys().map(|system| system.local_id("".into()).into_owned()))
+            }
         }
-    }
-    Ok(json!({ "jobs": rows, "next": next.map(|next| next.to_string()), "note": join_notes(notes) }))
+        let position = |source: &String| (system_of(source), source.clone());
+        sources.sort_by_key(position);
+        let cursor = query.after.as_deref().map(serde_json::from_str::<(String, Option<String>)>).transpose();
+        let (start, after) =
+            cursor.map_err(|_| bad_request("after: must be a value that a response returned"))?.unwrap_or_default();
+        sources.retain(|source| position(source) >= position(&start));
+        let (mut rows, mut notes, mut next) = (Vec::new(), Vec::new(), None);
+        for source in sources {
+            let limit = query.limit.min(PAGE_ROWS_MAX as u32).saturating_sub(rows.len() as u32);
+            if limit == 0 {
+                next = Some(json!([source, null]));
+                break;
+            }
+            let part = JobsQuery {
+                queue: queue.map(|_| source.clone()),
+                after: after.clone().filter(|_| source == start),
+                limit,
+                ..query.clone()
+            };
+            let Reply::Jobs(page) = inspector.query_part(system_of(&source), QueueQuery::Jobs(part)).await? else {
+                return Err(unexpected_reply());
+            };
+            rows.extend(page.rows.iter().map(job_row));
+            notes.push(page.note);
+            if page.next.is_some() {
+                next = Some(json!([source, page.next]));
+                break;
+            }
+        }
+        Ok(json!({ "jobs": rows, "next": next.map(|next| next.to_string()), "note": join_notes(notes) }))
+    })
 }
 
 fn job_row(job: &JobRow) -> Value {
@@ -193,59 +202,63 @@ fn job_row(job: &JobRow) -> Value {
 }
 
 /// Returns the answer of `onceoverd why --json`.
-pub async fn why(server: &LocalServer, queue: &str, text: &str) -> Result<Value> {
-    let (broker, ids, mut answers) = (server.broker(), read_queues(server, Some(queue)).await?, Vec::new());
-    let name = bunqueue_name(queue).unwrap_or(queue).to_owned();
-    let listed = name.clone();
-    if ids.is_empty() || read_core(broker, move |core| core.engine.lists_queue(&listed)).await? {
-        answers.push(ask_broker(broker, name, text.to_owned()).await?);
-    }
-    let databases = server.databases().await?;
-    for id in ids.keys() {
-        let connection = databases
-            .get(&system_of(id))
-            .ok_or_else(|| ApiError::new(ApiErrorCode::NotFound, "The queue no longer exists."))?;
-        let backend = connection.backend.labeled(system_of(id), TITLE);
-        let mut known = connection.cached_rows(text);
-        known.iter_mut().for_each(|row| row.queue = local_key::queue(&system_of(id).local_id(row.queue.id())));
-        // A command could not reach the queue unless the broker's port serves it.
-        answers.push(match broker.redis_address().and(address(broker)) {
-            Some(address) => why::ask(&backend, &address, id, text, &known).await?.why,
-            None => predict(&backend, id, text, &known).await?,
-        });
-    }
-    answers.sort_by_key(|why| !why.diagnosis.blocked);
-    Ok(why::to_json(&answers))
+pub fn why<'a>(server: &'a LocalServer, queue: &'a str, text: &'a str) -> BoxFuture<'a, Result<Value>> {
+    Box::pin(async move {
+        let (broker, ids, mut answers) = (server.broker(), read_queues(server, Some(queue)).await?, Vec::new());
+        let name = bunqueue_name(queue).unwrap_or(queue).to_owned();
+        let listed = name.clone();
+        if ids.is_empty() || read_core(broker, move |core| core.engine.lists_queue(&listed)).await? {
+            answers.push(ask_broker(broker, name, text.to_owned()).await?);
+        }
+        let databases = server.databases().await?;
+        for id in ids.keys() {
+            let connection = databases
+                .get(&system_of(id))
+                .ok_or_else(|| ApiError::new(ApiErrorCode::NotFound, "The queue no longer exists."))?;
+            let backend = connection.backend.labeled(system_of(id), TITLE);
+            let mut known = connection.cached_rows(text);
+            known.iter_mut().for_each(|row| row.queue = local_key::queue(&system_of(id).local_id(row.queue.id())));
+            // A command could not reach the queue unless the broker's port serves it.
+            answers.push(match broker.redis_address().and(address(broker)) {
+                Some(address) => why::ask(&backend, &address, id, text, &known).await?.why,
+                None => predict(&backend, id, text, &known).await?,
+            });
+        }
+        answers.sort_by_key(|why| !why.diagnosis.blocked);
+        Ok(why::to_json(&answers))
+    })
 }
 
 /// Returns the metrics of each queue. They are all unknown if the queues cannot be read.
-pub async fn metrics(server: &LocalServer) -> Result<Vec<RedisQueue>> {
-    let Ok(databases) = server.databases().await else {
-        let unknown =
-            |id: &str| RedisQueue { local_id: id.to_owned(), jobs: BTreeMap::new(), keys: None, stuck_keys: None };
-        let ids = read_core(server.broker(), move |core| {
-            core.redis_queue_ids().map(|ids| ids.into_iter().map(unknown).collect())
-        });
-        return ids.await?.map_err(|error| ApiError::new(ApiErrorCode::Internal, error.to_string()));
-    };
-    let mut rows = Vec::new();
-    for (system, connection) in databases {
-        let (is_complete, mut counts) =
-            (connection.incomplete_keys_note().is_none(), BTreeMap::<QueueName, (u64, u64)>::new());
-        for key in connection.cached_keys() {
-            let (held, stuck) = counts.entry(key.queue.clone()).or_default();
-            *held += u64::from(key.kind == KeyKind::Key && key.owner.is_some());
-            *stuck += u64::from(key.is_stuck());
-        }
-        rows.extend(connection.cache().queues.values().map(|queue| {
-            let (held, stuck) = counts.remove(&queue.name).unwrap_or_default();
-            RedisQueue {
-                local_id: labeled(system, &queue.name).name,
-                jobs: queue.counts.clone(),
-                keys: is_complete.then_some(held),
-                stuck_keys: (is_complete || stuck > 0).then_some(stuck),
+pub fn metrics(server: &LocalServer) -> BoxFuture<'_, Result<Vec<RedisQueue>>> {
+    Box::pin(async move {
+        let Ok(databases) = server.databases().await else {
+            let unknown =
+                |id: &str| RedisQueue { local_id: id.to_owned(), jobs: BTreeMap::new(), keys: None, stuck_keys: None };
+            let ids = read_core(server.broker(), move |core| {
+                core.redis_queue_ids().map(|ids| ids.into_iter().map(unknown).collect())
+            });
+            return ids.await?.map_err(|error| ApiError::new(ApiErrorCode::Internal, error.to_string()));
+        };
+        let mut rows = Vec::new();
+        for (system, connection) in databases {
+            let (is_complete, mut counts) =
+                (connection.incomplete_keys_note().is_none(), BTreeMap::<QueueName, (u64, u64)>::new());
+            for key in connection.cached_keys() {
+                let (held, stuck) = counts.entry(key.queue.clone()).or_default();
+                *held += u64::from(key.kind == KeyKind::Key && key.owner.is_some());
+                *stuck += u64::from(key.is_stuck());
             }
-        }));
-    }
-    Ok(rows)
+            rows.extend(connection.cache().queues.values().map(|queue| {
+                let (held, stuck) = counts.remove(&queue.name).unwrap_or_default();
+                RedisQueue {
+                    local_id: labeled(system, &queue.name).name,
+                    jobs: queue.counts.clone(),
+                    keys: is_complete.then_some(held),
+                    stuck_keys: (is_complete || stuck > 0).then_some(stuck),
+                }
+            }));
+        }
+        Ok(rows)
+    })
 }

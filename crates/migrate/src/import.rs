@@ -17,6 +17,7 @@ use crate::plural::counted;
 use crate::{Error, Finished, Record};
 use database::{BunqueueError, BunqueueFile};
 use onceover_activity::{Outcome, quoted};
+use onceover_backend::BoxFuture;
 use onceover_broker::{BrokerDown, BrokerHandle, CoreView, Progress};
 use onceover_engine::api::command::{Command, ImportItem, ImportedState, SourceJob};
 use onceover_engine::api::reply::Reply;
@@ -62,34 +63,36 @@ enum ImportError {
 ///
 /// # Errors
 /// The import cannot start, is canceled or fails partway. The message includes what was imported until then.
-pub async fn import(
-    broker: &BrokerHandle,
+pub fn import<'a>(
+    broker: &'a BrokerHandle,
     import: Import,
-    seen: Option<&str>,
+    seen: Option<&'a str>,
     progress: Progress,
-) -> Result<Finished, Error> {
-    let file = import.file.display().to_string();
-    let refused = |cause: String| {
-        let message = format!("cannot import {file}: {cause} Nothing was imported.");
-        Error::unchanged(message.clone(), message)
-    };
-    // A restore or a second import must not come between reading the import log and writing to it.
-    let _exclusive = broker.lock_data(seen).await.map_err(|error| refused(error.to_string()))?;
-    let (source, names) = prepare(broker, import, &progress).await.map_err(|error| refused(error.to_string()))?;
-    let mut report = ImportReport::new(names.renames());
-    let result = run(broker, source, names, &progress, &mut report).await;
-    let record = record(&file, &report, result.as_ref().err());
-    match result {
-        Ok(()) => Ok(Finished { report: report.to_string(), record }),
-        Err(error) => {
-            let message = format!(
-                "the import of {file} stopped: {}.\nRepeat the command to continue. No job is imported twice.\n{}",
-                error.to_string().trim_end_matches('.'),
-                report.incomplete(),
-            );
-            Err(Error::Stopped { message, record })
+) -> BoxFuture<'a, Result<Finished, Error>> {
+    Box::pin(async move {
+        let file = import.file.display().to_string();
+        let refused = |cause: String| {
+            let message = format!("cannot import {file}: {cause} Nothing was imported.");
+            Error::unchanged(message.clone(), message)
+        };
+        // A restore or a second import must not come between reading the import log and writing to it.
+        let _exclusive = broker.lock_data(seen).await.map_err(|error| refused(error.to_string()))?;
+        let (source, names) = prepare(broker, import, &progress).await.map_err(|error| refused(error.to_string()))?;
+        let mut report = ImportReport::new(names.renames());
+        let result = run(broker, source, names, &progress, &mut report).await;
+        let record = record(&file, &report, result.as_ref().err());
+        match result {
+            Ok(()) => Ok(Finished { report: report.to_string(), record }),
+            Err(error) => {
+                let message = format!(
+                    "the import of {file} stopped: {}.\nRepeat the command to continue. No job is imported twice.\n{}",
+                    error.to_string().trim_end_matches('.'),
+                    report.incomplete(),
+                );
+                Err(Error::Stopped { message, record })
+            }
         }
-    }
+    })
 }
 
 fn record(file: &str, report: &ImportReport, error: Option<&ImportError>) -> Record {

@@ -7,7 +7,7 @@ mod lists;
 use crate::detect::is_shared_port;
 use crate::{Protocol, ServerUrl, broker_address};
 use onceover_backend::{
-    AddsMode, Backend, Capability, Error, ErrorKind, Guarded, Omission, QueueIdentity, QueueSystem, Result,
+    AddsMode, Backend, BoxFuture, Capability, Error, ErrorKind, Guarded, Omission, QueueIdentity, QueueSystem, Result,
     resolve_queue,
 };
 use onceover_client::{BrokerBackend, Client, RedisSummary};
@@ -35,20 +35,22 @@ pub struct NamedQueue {
 
 impl AllQueues {
     /// Connects read-only. `HOST:PORT` means Redis, unless that is a broker's own port.
-    pub async fn open(url: &ServerUrl) -> Result<AllQueues> {
-        let (main, client) = match broker_address(url)? {
-            Some(address) => {
-                let client = Client::connect(address).await?;
-                (Guarded::new(Arc::new(BrokerBackend::new(client.clone()))), Some(client))
+    pub fn open(url: &ServerUrl) -> BoxFuture<'_, Result<AllQueues>> {
+        Box::pin(async move {
+            let (main, client) = match broker_address(url)? {
+                Some(address) => {
+                    let client = Client::connect(address).await?;
+                    (Guarded::new(Arc::new(BrokerBackend::new(client.clone()))), Some(client))
+                }
+                None => (crate::open(url).await?, None),
+            };
+            if url.is_bare() && main.capabilities().supports(Capability::AddClient) && is_shared_port(url).await {
+                return Box::pin(AllQueues::open(&at_same_port(url, Protocol::Broker)?)).await;
             }
-            None => (crate::open(url).await?, None),
-        };
-        if url.is_bare() && main.capabilities().supports(Capability::AddClient) && is_shared_port(url).await {
-            return Box::pin(AllQueues::open(&at_same_port(url, Protocol::Broker)?)).await;
-        }
-        AllQueues { url: url.clone(), main: Arc::new(main), client, redis: None, databases: Arc::default() }
-            .refreshed()
-            .await
+            AllQueues { url: url.clone(), main: Arc::new(main), client, redis: None, databases: Arc::default() }
+                .refreshed()
+                .await
+        })
     }
 
     /// Reads the names of the BullMQ queues again. Their databases are opened again too, because a reset ends those connections.

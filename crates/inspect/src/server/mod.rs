@@ -6,7 +6,7 @@ pub(crate) mod redis_lists;
 mod sync;
 
 use crate::query::core_access::read_core;
-use onceover_backend::{QueueIdentity, QueueSystem, resolve_queue};
+use onceover_backend::{BoxFuture, QueueIdentity, QueueSystem, resolve_queue};
 use onceover_broker::BrokerHandle;
 use onceover_broker::observe::add_log::{AddEntry, AddSource};
 use onceover_engine::model::ids::JobId;
@@ -70,10 +70,12 @@ impl LocalServer {
     ///
     /// # Errors
     /// They cannot be read.
-    pub async fn databases(&self) -> Result<Databases, ApiError> {
-        self.catch_up().await?;
-        let published = self.published();
-        published.error.clone().map_or_else(|| Ok(published.databases.clone()), Err)
+    pub fn databases(&self) -> BoxFuture<'_, Result<Databases, ApiError>> {
+        Box::pin(async move {
+            self.catch_up().await?;
+            let published = self.published();
+            published.error.clone().map_or_else(|| Ok(published.databases.clone()), Err)
+        })
     }
 
     /// Returns one Redis database, which may be empty.

@@ -5,7 +5,7 @@
 
 use super::LocalServer;
 use crate::query::core_access::{broker_error, read_core};
-use onceover_backend::{Instant, QueueSystem, sleep};
+use onceover_backend::{BoxFuture, Instant, QueueSystem, sleep};
 use onceover_broker::CoreView;
 use onceover_connect::ServerUrl;
 use onceover_explain::api::view::{ApiError, ApiErrorCode};
@@ -92,37 +92,39 @@ impl LocalServer {
         Ok(())
     }
 
-    async fn update(self, requested_at: Instant) {
-        let readers = &mut *self.0.readers.lock().await;
-        if readers.updated_at > Some(requested_at) {
-            return;
-        }
-        let may_wait = self.published().version.is_some_and(|seen| seen.data == self.version().data);
-        if may_wait && readers.paused_until > Some(Instant::now()) && !self.is_quiet().await {
-            return self.retry_after(readers, BUSY_RETRY);
-        }
-        readers.updated_at = Some(Instant::now());
-        let (version, requested) = (self.version(), self.published().requested.len());
-        let mut result = Box::pin(self.read(readers)).await;
-        if result.is_err() && self.redis().status().is_running {
-            // A reset or a restore closes the connections.
-            readers.databases.clear();
-            result = Box::pin(self.read(readers)).await;
-        }
-        let error = result
-            .err()
-            .map(|error| ApiError::new(ApiErrorCode::Internal, format!("Cannot read the BullMQ queues: {error}")));
-        if error.is_some() {
-            readers.databases.clear();
-        }
-        let is_final = error.is_none() || !self.redis().status().is_running;
-        let connections = readers
-            .databases
-            .iter()
-            .map(|(&database, open)| (QueueSystem::BullMq { database }, open.reader.connection.clone()));
-        let mut published = self.published();
-        published.version = (is_final && published.requested.len() == requested).then_some(version);
-        (published.databases, published.error) = (connections.collect(), error);
+    fn update(self, requested_at: Instant) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let readers = &mut *self.0.readers.lock().await;
+            if readers.updated_at > Some(requested_at) {
+                return;
+            }
+            let may_wait = self.published().version.is_some_and(|seen| seen.data == self.version().data);
+            if may_wait && readers.paused_until > Some(Instant::now()) && !self.is_quiet().await {
+                return self.retry_after(readers, BUSY_RETRY);
+            }
+            readers.updated_at = Some(Instant::now());
+            let (version, requested) = (self.version(), self.published().requested.len());
+            let mut result = self.read(readers).await;
+            if result.is_err() && self.redis().status().is_running {
+                // A reset or a restore closes the connections.
+                readers.databases.clear();
+                result = self.read(readers).await;
+            }
+            let error = result
+                .err()
+                .map(|error| ApiError::new(ApiErrorCode::Internal, format!("Cannot read the BullMQ queues: {error}")));
+            if error.is_some() {
+                readers.databases.clear();
+            }
+            let is_final = error.is_none() || !self.redis().status().is_running;
+            let connections = readers
+                .databases
+                .iter()
+                .map(|(&database, open)| (QueueSystem::BullMq { database }, open.reader.connection.clone()));
+            let mut published = self.published();
+            published.version = (is_final && published.requested.len() == requested).then_some(version);
+            (published.databases, published.error) = (connections.collect(), error);
+        })
     }
 
     async fn is_quiet(&self) -> bool {

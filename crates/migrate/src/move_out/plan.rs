@@ -6,6 +6,7 @@ use super::report::Report;
 use super::server::Server;
 use super::{LocalQueue, Move, Mover, survey};
 use crate::{Error, Finished};
+use onceover_backend::BoxFuture;
 use onceover_broker::{BrokerHandle, Progress};
 use onceover_client::Identity;
 use onceover_engine::model::ids::{Generation, JobId};
@@ -61,8 +62,8 @@ pub(super) struct PlannedJob {
 ///
 /// # Errors
 /// The server is unreachable or is not bunqueue, the queue does not exist, or the preview was canceled.
-pub async fn plan_move(broker: &BrokerHandle, request: Move, progress: Progress) -> Result<MovePlan, Error> {
-    broker.spawn(plan(broker.clone(), request, progress)).await?
+pub fn plan_move(broker: &BrokerHandle, request: Move, progress: Progress) -> BoxFuture<'_, Result<MovePlan, Error>> {
+    Box::pin(async move { broker.spawn(plan(broker.clone(), request, progress)).await? })
 }
 
 async fn plan(broker: BrokerHandle, request: Move, progress: Progress) -> Result<MovePlan, Error> {
@@ -113,8 +114,8 @@ impl MovePlan {
     /// # Errors
     /// Either side is not the one that was previewed, or the move was interrupted or canceled. The text says what was moved
     /// until then.
-    pub async fn apply(self, broker: &BrokerHandle, progress: Progress) -> Result<Finished, Error> {
-        broker.spawn(self.run(broker.clone(), progress)).await?
+    pub fn apply(self, broker: &BrokerHandle, progress: Progress) -> BoxFuture<'_, Result<Finished, Error>> {
+        Box::pin(async move { broker.spawn(self.run(broker.clone(), progress)).await? })
     }
 
     async fn run(self, broker: BrokerHandle, progress: Progress) -> Result<Finished, Error> {

@@ -3,6 +3,7 @@
 use super::Move;
 use crate::Error;
 use bytes::BytesMut;
+use onceover_backend::BoxFuture;
 use onceover_backend::Error as BackendError;
 use onceover_broker::Progress;
 use onceover_client::{Address, Client, Identity, ServerKind};
@@ -67,25 +68,34 @@ impl Server {
         Ok(responses.into_iter().map(|response| response.map_err(|rejection| rejection.reason)).collect())
     }
 
-    async fn exchange(&mut self, commands: &[BytesMut]) -> Result<Vec<onceover_client::Response>, Error> {
-        let mut responses = vec![None; commands.len()];
-        let mut first = 0;
-        loop {
-            let pending: Vec<usize> =
-                (first..commands.len()).filter(|index| responses[*index].is_none()).take(MAX_REQUESTS).collect();
-            let Some(&lowest) = pending.first() else { return Ok(responses.into_iter().flatten().collect()) };
-            first = lowest;
-            let encoded: Vec<&[u8]> = pending.iter().map(|index| &commands[*index][..]).collect();
-            let received =
-                self.client.connection().send_all(&encoded, &|| !self.progress.is_canceled()).await.map_err(failed)?;
-            let is_rate_limited = received.iter().any(Option::is_none);
-            for (index, response) in pending.into_iter().zip(received) {
-                responses[index] = response;
+    fn exchange<'a>(
+        &'a mut self,
+        commands: &'a [BytesMut],
+    ) -> BoxFuture<'a, Result<Vec<onceover_client::Response>, Error>> {
+        Box::pin(async move {
+            let mut responses = vec![None; commands.len()];
+            let mut first = 0;
+            loop {
+                let pending: Vec<usize> =
+                    (first..commands.len()).filter(|index| responses[*index].is_none()).take(MAX_REQUESTS).collect();
+                let Some(&lowest) = pending.first() else { return Ok(responses.into_iter().flatten().collect()) };
+                first = lowest;
+                let encoded: Vec<&[u8]> = pending.iter().map(|index| &commands[*index][..]).collect();
+                let received = self
+                    .client
+                    .connection()
+                    .send_all(&encoded, &|| !self.progress.is_canceled())
+                    .await
+                    .map_err(failed)?;
+                let is_rate_limited = received.iter().any(Option::is_none);
+                for (index, response) in pending.into_iter().zip(received) {
+                    responses[index] = response;
+                }
+                if is_rate_limited {
+                    self.reconnect_after_cancel().await?;
+                }
             }
-            if is_rate_limited {
-                self.reconnect_after_cancel().await?;
-            }
-        }
+        })
     }
 
     /// Lets a canceled move finish its batch and resume its queues without waiting a minute: the rate limit is per connection.
