@@ -1,4 +1,5 @@
 """`make run`, `make test` and plain Cargo share one build."""
+import os
 import subprocess
 import tomllib
 from pathlib import Path
@@ -35,3 +36,31 @@ def test_there_is_one_development_profile():
     assert "test" not in tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]
     for path in ("Makefile", ".ci/run"):
         assert "CARGO_PROFILE_" not in (ROOT / path).read_text(), path
+
+
+def test_crates_that_use_debug_assertions_have_them():
+    manifest = tomllib.loads((ROOT / "Cargo.toml").read_text())
+    enabled = {name for name, settings in manifest["profile"]["dev"]["package"].items() if settings.get("debug-assertions")}
+    pattern = r"debug_assert|allow\(unsafe_code|expect\(unsafe_code"
+    paths = subprocess.check_output(["git", "grep", "--untracked", "-lE", pattern, "--", "crates/*/src/*.rs", "src-tauri"], cwd=ROOT, text=True)
+    needed = {f"onceover-{path.split('/')[1]}" if path.startswith("crates/") else "onceover" for path in paths.splitlines()}
+    assert enabled == needed, "set debug-assertions for these crates in the dev profile of Cargo.toml"
+
+
+def test_clippy_in_ci_reuses_built_dependencies_and_still_finds_lints(tmp_path):
+    (tmp_path / "src").mkdir()
+    (tmp_path / "Cargo.toml").write_text('[package]\nname = "sample"\nedition = "2024"\n[dependencies]\nform_urlencoded = "1"\n')
+    (tmp_path / "src/lib.rs").write_text("pub fn count(query: &[u8]) -> usize {\n    return form_urlencoded::parse(query).count();\n}\n")
+    env = {**os.environ, "RUSTC_WRAPPER": str(ROOT / ".ci/rustc_once.py"), "CARGO_TARGET_DIR": str(tmp_path / "target")}
+
+    def cargo(command, *args):
+        arguments = ["cargo", command, "--offline", "--manifest-path", tmp_path / "Cargo.toml", *args]
+        return subprocess.run(arguments, cwd=ROOT, env=env, capture_output=True, text=True)
+
+    built = cargo("build")
+    assert built.returncode == 0, built.stderr
+    linted = cargo("clippy", "--", "--deny", "warnings")
+    assert linted.returncode != 0
+    assert "needless_return" in linted.stderr
+    reused = {path.name.partition("-")[0] for path in (tmp_path / "target/debug/deps").glob("*.rmeta") if path.is_symlink()}
+    assert reused == {"libform_urlencoded", "libpercent_encoding"}
