@@ -35,6 +35,8 @@ class Tour:
         self.stage, self.page, self.snapshot, self.is_local = stage, stage.page, snapshot, address is None
         self.prefix = "#/" if self.is_local else f"#/at/{quote(address, safe='')}/"
         self.before, self.sent, self.triggered = snapshot(), set(), set()
+        # The palette, the shortcuts and the drawer's menu run the context menu's actions. On a connection, one test is enough for them.
+        self.is_thorough = self.is_local
         self.page.on("request", lambda request: request.url.endswith("/rpc") and self.sent.add(request.post_data_json["type"]))
 
     def show(self, route):
@@ -98,12 +100,13 @@ class Tour:
             return lambda: (stage.press(key), stage.see(opens))
 
         shortcuts = self.click_each("context menu", after_focus(press("Shift+F10", f"{screen}.menu")), MENU_ITEMS)
-        self.click_each("palette", after_focus(press("Control+k", "palette")), '[data-testid="palette.item"][data-key^="row."]')
-        for label, key in shortcuts.items():
-            if not self.is_covered("shortcut", label):
-                after_focus()()
-                stage.press(key.lower() if len(key) == 1 else key.replace(" ", "+"))
-                self.cancel("shortcut", label)
+        if self.is_thorough:
+            self.click_each("palette", after_focus(press("Control+k", "palette")), '[data-testid="palette.item"][data-key^="row."]')
+            for label, key in shortcuts.items():
+                if not self.is_covered("shortcut", label):
+                    after_focus()()
+                    stage.press(key.lower() if len(key) == 1 else key.replace(" ", "+"))
+                    self.cancel("shortcut", label)
         more = f"{screen}.actions"
         if screen in ("queues", "schedules"):
             self.click_each("row menu", after_focus(row.get_by_test_id(more).click), MENU_ITEMS)
@@ -111,7 +114,8 @@ class Tour:
         drawer = press("Enter", more)
         areas = '[aria-label="Actions"], [data-testid="keys.fixes"], [data-testid="keys.attention"]'
         self.click_each("drawer", after_focus(drawer), f".drawer :is({areas}) button:not([aria-haspopup])")
-        self.click_each("drawer menu", after_focus(drawer, stage.settle, stage.at(more).click), MENU_ITEMS)
+        if self.is_thorough:
+            self.click_each("drawer menu", after_focus(drawer, stage.settle, stage.at(more).click), MENU_ITEMS)
 
     def visit_selection(self, screen, query=""):
         def select():
@@ -124,8 +128,9 @@ class Tour:
         self.click_each("selection menu", lambda: (select(), self.stage.press("Shift+F10")), MENU_ITEMS)
 
     def labels(self, *entries):
-        """Returns the labels that were triggered from all of these entry points."""
-        return set.intersection(*({label for entry, label in self.triggered if entry == wanted} for wanted in entries))
+        """Returns the labels that were triggered from all of these entry points, as far as this tour visits them."""
+        visited = [entry for entry in entries if self.is_thorough or entry not in ("palette", "shortcut", "drawer menu")]
+        return set.intersection(*({label for entry, label in self.triggered if entry == wanted} for wanted in visited))
 
 
 def local_tour(stage):
@@ -223,6 +228,7 @@ def test_keys(tour):
 
 
 def test_job_ids(tour):
+    tour.is_thorough = True
     tour.visit_row("keys", tour.stage.at("keys.row", key="id-delayed" if tour.is_local else "id-failed"), "?chip=jobIds")
     tour.visit_selection("keys", "?chip=jobIds")
     assert "Remove job…" in tour.labels(*EVERYWHERE)
