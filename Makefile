@@ -62,9 +62,11 @@ test-programs: ui/dist/index.html
 
 simulate: ## Run randomized model tests, then simulate crashes and power failures; MINUTES=10, SEED=1
 	ONCEOVER_MODEL_SEQUENCES=100000 cargo test --quiet --test model
-	cargo run --quiet --release --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
+	cargo run --quiet --release --config profile.release.package.onceover-sim.opt-level=3 --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
-BENCH := cargo run --quiet --release --package onceover-bench --bin onceover-bench --
+# The load generator must not limit a benchmark. In Cargo.toml, this setting would make `cargo install` print a warning.
+FAST_BENCH := --config profile.release.package.onceover-bench.opt-level=3
+BENCH := cargo run --quiet --release $(FAST_BENCH) --package onceover-bench --bin onceover-bench --
 BENCH_EPHEMERAL := scripts/setup test && ONCEOVERD=$(TARGET)/release/onceoverd python3 tests/budget/ephemeral.py
 SDKS := tests/sdk/npm/node_modules
 BUNQUEUE := TCP_PORT={port} HTTP_PORT={http} BUNQUEUE_DATA_PATH={data}/bunqueue.db RATE_LIMIT_MAX_REQUESTS=1000000000 \
@@ -99,7 +101,7 @@ bench-history: setup-test ui/dist/index.html ## Measure the size and load time o
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/history.py
 
 bench-instructions: setup-test-all ## Count instructions per operation in an optimized build; ARGS=--renew updates the budget
-	cargo build --quiet --profile profiling --package onceover-bench --bin onceover-turns
+	cargo build --quiet --profile profiling $(FAST_BENCH) --package onceover-bench --bin onceover-turns
 	@$(PYTHON) tests/budget/instructions.py --optimised $(ARGS)
 
 bench-lists: setup-test ui/dist/index.html ## Measure how list queries scale with the number of jobs; ARGS=--full
