@@ -22,7 +22,7 @@ use std::time::Duration;
 
 /// Connects to a server. Tests replace it.
 type Opener = fn(ServerUrl) -> Opening;
-type Opening = std::pin::Pin<Box<dyn Future<Output = Result<Guarded, Error>> + Send>>;
+type Opening = BoxFuture<'static, Result<Guarded, Error>>;
 
 /// Placeholder for a startup address that cannot be parsed and may contain a password.
 const INVALID: &str = "(invalid address)";

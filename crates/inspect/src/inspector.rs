@@ -298,64 +298,56 @@ impl Inspector {
     }
 
     /// Answers for bunqueue's queues. The add log, the overview, the history and the alerts cover all queues.
-    pub(crate) fn query_core(&self, query: QueueQuery) -> BoxFuture<'_, Result<Reply, ApiError>> {
-        Box::pin(async move {
-            let broker = self.broker();
-            Ok(match query {
-                QueueQuery::Overview => Reply::Overview(Box::new(self.overview().await)),
-                QueueQuery::Adds(query) => Reply::Adds(adds::search::page(broker?, &query).await?),
-                QueueQuery::Add { seq } => Reply::Add(Box::new(adds::row::get_detail(broker?, seq).await?)),
-                QueueQuery::Keys(query) => Reply::Keys(keys::search::page(broker?, &query, &self.health).await?),
-                QueueQuery::Key { queue, key, job_id } => {
-                    Reply::Key(Box::new(keys::detail::get(broker?, queue, key, job_id == Some(true)).await?))
-                }
-                QueueQuery::KeyHistory(query) => Reply::KeyHistory(Box::new(playground::history::view(
-                    &crate::keys::history::read(broker?, query).await?,
-                ))),
-                QueueQuery::KeyScenario(query) => Reply::Scenario(Box::new(playground::history::scenario(
-                    &crate::keys::history::read(broker?, query).await?,
-                )?)),
-                QueueQuery::Why { queue, key } => Reply::Why(crate::why::search(broker?, queue, key).await?),
-                QueueQuery::ReleasePreview { queue, key } => {
-                    Reply::ReleasePreview(release::view(broker?, queue, key).await?)
-                }
-                QueueQuery::KeysPreview { keys } => {
-                    Reply::KeysPreview(ui::key_preview::preview(self.rows()?, keys).await?)
-                }
-                QueueQuery::Jobs(query) => Reply::Jobs(jobs::row::page(broker?, &query).await?),
-                QueueQuery::Job { id } => Reply::Job(Box::new(jobs::detail::get(broker?, id).await?)),
-                QueueQuery::JobData { id, part, plain } => {
-                    Reply::Text(jobs::detail::text(broker?, id, part, plain).await?)
-                }
-                QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
-                    Reply::JobsPreview(ui::purge::preview(self.rows()?, action, jobs).await?)
-                }
-                QueueQuery::JobsPreview { action: Action::Fail, jobs: JobSelection::Ids { mut ids }, .. }
-                    if ids.len() == 1 =>
-                {
-                    Reply::JobsPreview(single_job::preview_failure(self.rows()?, ids.remove(0)).await?)
-                }
-                QueueQuery::JobsPreview { action, jobs, .. } => {
-                    Reply::JobsPreview(ui::jobs::preview(self.rows()?, action, jobs).await?)
-                }
-                QueueQuery::ReadAdd { text, origin } => {
-                    Reply::AddRead(onceover_explain::compose::check::parse_command(&text, origin).into())
-                }
-                QueueQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker?, &new).await?)),
-                QueueQuery::CleanPreview(request) => {
-                    Reply::CleanPreview(ui::queues::clean_preview(self.rows()?, request).await?)
-                }
-                QueueQuery::Queues => Reply::Queues(read_core(broker?, queues::view).await?),
-                QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
-                QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
-                QueueQuery::History(query) => {
-                    Reply::History(Box::new(self.alerts.history(self.local_server()?, &self.health, query).await?))
-                }
-                QueueQuery::Alerts => {
-                    Reply::Alerts(Box::new(self.alerts.view(self.local_server()?, &self.health).await?))
-                }
-                QueueQuery::Hotspots(query) => Reply::Hotspots(hotspots::view(self.local_server()?, query).await?),
-            })
+    pub(crate) async fn query_core(&self, query: QueueQuery) -> Result<Reply, ApiError> {
+        let broker = self.broker();
+        Ok(match query {
+            QueueQuery::Overview => Reply::Overview(Box::new(self.overview().await)),
+            QueueQuery::Adds(query) => Reply::Adds(adds::search::page(broker?, &query).await?),
+            QueueQuery::Add { seq } => Reply::Add(Box::new(adds::row::get_detail(broker?, seq).await?)),
+            QueueQuery::Keys(query) => Reply::Keys(keys::search::page(broker?, &query, &self.health).await?),
+            QueueQuery::Key { queue, key, job_id } => {
+                Reply::Key(Box::new(keys::detail::get(broker?, queue, key, job_id == Some(true)).await?))
+            }
+            QueueQuery::KeyHistory(query) => Reply::KeyHistory(Box::new(playground::history::view(
+                &crate::keys::history::read(broker?, query).await?,
+            ))),
+            QueueQuery::KeyScenario(query) => Reply::Scenario(Box::new(playground::history::scenario(
+                &crate::keys::history::read(broker?, query).await?,
+            )?)),
+            QueueQuery::Why { queue, key } => Reply::Why(crate::why::search(broker?, queue, key).await?),
+            QueueQuery::ReleasePreview { queue, key } => {
+                Reply::ReleasePreview(release::view(broker?, queue, key).await?)
+            }
+            QueueQuery::KeysPreview { keys } => Reply::KeysPreview(ui::key_preview::preview(self.rows()?, keys).await?),
+            QueueQuery::Jobs(query) => Reply::Jobs(jobs::row::page(broker?, &query).await?),
+            QueueQuery::Job { id } => Reply::Job(Box::new(jobs::detail::get(broker?, id).await?)),
+            QueueQuery::JobData { id, part, plain } => Reply::Text(jobs::detail::text(broker?, id, part, plain).await?),
+            QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
+                Reply::JobsPreview(ui::purge::preview(self.rows()?, action, jobs).await?)
+            }
+            QueueQuery::JobsPreview { action: Action::Fail, jobs: JobSelection::Ids { mut ids }, .. }
+                if ids.len() == 1 =>
+            {
+                Reply::JobsPreview(single_job::preview_failure(self.rows()?, ids.remove(0)).await?)
+            }
+            QueueQuery::JobsPreview { action, jobs, .. } => {
+                Reply::JobsPreview(ui::jobs::preview(self.rows()?, action, jobs).await?)
+            }
+            QueueQuery::ReadAdd { text, origin } => {
+                Reply::AddRead(onceover_explain::compose::check::parse_command(&text, origin).into())
+            }
+            QueueQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker?, &new).await?)),
+            QueueQuery::CleanPreview(request) => {
+                Reply::CleanPreview(ui::queues::clean_preview(self.rows()?, request).await?)
+            }
+            QueueQuery::Queues => Reply::Queues(read_core(broker?, queues::view).await?),
+            QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
+            QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
+            QueueQuery::History(query) => {
+                Reply::History(Box::new(self.alerts.history(self.local_server()?, &self.health, query).await?))
+            }
+            QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts.view(self.local_server()?, &self.health).await?)),
+            QueueQuery::Hotspots(query) => Reply::Hotspots(hotspots::view(self.local_server()?, query).await?),
         })
     }
 
@@ -381,34 +373,32 @@ impl Inspector {
         })
     }
 
-    pub(crate) fn change_core<'a>(&'a self, action: QueueAction, plan: Option<&'a str>) -> BoxFuture<'a, Outcome> {
-        Box::pin(async move {
-            let (broker, rows) = (self.writable_broker()?, self.rows()?);
-            match action {
-                QueueAction::ReleaseKey(key) => ui::keys::release_one(rows, key).await,
-                QueueAction::ReleaseKeys { keys, leave_out_active } => {
-                    ui::keys::release_many(rows, keys, leave_out_active).await
-                }
-                QueueAction::RestoreKeys { keys } => ui::keys::restore(rows, keys).await,
-                QueueAction::RetryJob { id } => ui::jobs::apply_one(rows, plan, Action::Retry, id).await,
-                QueueAction::RemoveJob { id } => ui::jobs::apply_one(rows, plan, Action::Remove, id).await,
-                QueueAction::PromoteJob { id } => ui::jobs::apply_one(rows, plan, Action::Promote, id).await,
-                QueueAction::EditJobData { id, generation, data_mark, data_text } => {
-                    jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
-                }
-                QueueAction::PauseQueue { queue } => ui::queues::set_paused(rows, &queue, true).await,
-                QueueAction::ResumeQueue { queue } => ui::queues::set_paused(rows, &queue, false).await,
-                QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new, plan).await,
-                QueueAction::CleanQueue(request) => ui::queues::clean(rows, plan, request).await,
-                QueueAction::BulkJobs { action, jobs } => ui::jobs::apply(rows, plan, action, jobs).await,
-                QueueAction::MuteAlert { cause, muted } => {
-                    self.alerts.mute_cause(self.local_server()?, &self.health, cause, muted).await
-                }
-                QueueAction::MuteQueue { queue, muted, for_ms } => {
-                    self.alerts.mute_queue(self.local_server()?, &self.health, (queue, muted, for_ms)).await
-                }
+    pub(crate) async fn change_core(&self, action: QueueAction, plan: Option<&str>) -> Outcome {
+        let (broker, rows) = (self.writable_broker()?, self.rows()?);
+        match action {
+            QueueAction::ReleaseKey(key) => ui::keys::release_one(rows, key).await,
+            QueueAction::ReleaseKeys { keys, leave_out_active } => {
+                ui::keys::release_many(rows, keys, leave_out_active).await
             }
-        })
+            QueueAction::RestoreKeys { keys } => ui::keys::restore(rows, keys).await,
+            QueueAction::RetryJob { id } => ui::jobs::apply_one(rows, plan, Action::Retry, id).await,
+            QueueAction::RemoveJob { id } => ui::jobs::apply_one(rows, plan, Action::Remove, id).await,
+            QueueAction::PromoteJob { id } => ui::jobs::apply_one(rows, plan, Action::Promote, id).await,
+            QueueAction::EditJobData { id, generation, data_mark, data_text } => {
+                jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
+            }
+            QueueAction::PauseQueue { queue } => ui::queues::set_paused(rows, &queue, true).await,
+            QueueAction::ResumeQueue { queue } => ui::queues::set_paused(rows, &queue, false).await,
+            QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new, plan).await,
+            QueueAction::CleanQueue(request) => ui::queues::clean(rows, plan, request).await,
+            QueueAction::BulkJobs { action, jobs } => ui::jobs::apply(rows, plan, action, jobs).await,
+            QueueAction::MuteAlert { cause, muted } => {
+                self.alerts.mute_cause(self.local_server()?, &self.health, cause, muted).await
+            }
+            QueueAction::MuteQueue { queue, muted, for_ms } => {
+                self.alerts.mute_queue(self.local_server()?, &self.health, (queue, muted, for_ms)).await
+            }
+        }
     }
 
     async fn change_broker(&self, action: BrokerAction, plan: Option<&str>) -> Outcome {

@@ -83,7 +83,7 @@ impl Inspector {
 
     async fn change_database(&self, database: u8, request: Request, plan: Option<&str>) -> Outcome {
         let server = self.local_server()?;
-        let reply = Box::pin(server.database(database).await?.handle(request, plan)).await;
+        let reply = server.database(database).await?.handle(request, plan).await;
         server.invalidate();
         let Reply::Action(result) = reply? else { return Err(unexpected_reply()) };
         // Updates the handle's revision, which the result reports.

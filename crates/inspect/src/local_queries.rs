@@ -83,7 +83,7 @@ impl Inspector {
             read_core(server.broker(), |core| names.into_iter().filter(|name| core.engine.lists_queue(name)).collect())
                 .await?;
         connection.cache().names.bunqueue_names = shared;
-        let mut reply = Box::pin(connection.handle(Request::QueueQuery(query), None)).await?;
+        let mut reply = connection.handle(Request::QueueQuery(query), None).await?;
         if let Reply::Keys(page) = &mut reply {
             page.note = combine::join_notes([page.note.take(), connection.incomplete_keys_note()]);
         }

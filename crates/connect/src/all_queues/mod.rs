@@ -45,7 +45,7 @@ impl AllQueues {
                 None => (crate::open(url).await?, None),
             };
             if url.is_bare() && main.capabilities().supports(Capability::AddClient) && is_shared_port(url).await {
-                return Box::pin(AllQueues::open(&at_same_port(url, Protocol::Broker)?)).await;
+                return AllQueues::open(&at_same_port(url, Protocol::Broker)?).await;
             }
             AllQueues { url: url.clone(), main: Arc::new(main), client, redis: None, databases: Arc::default() }
                 .refreshed()
