@@ -51,7 +51,7 @@ def test_clippy_in_ci_reuses_built_dependencies_and_still_finds_lints(tmp_path):
     (tmp_path / "src").mkdir()
     (tmp_path / "Cargo.toml").write_text('[package]\nname = "sample"\nedition = "2024"\n[dependencies]\nform_urlencoded = "1"\n')
     (tmp_path / "src/lib.rs").write_text("pub fn count(query: &[u8]) -> usize {\n    return form_urlencoded::parse(query).count();\n}\n")
-    env = {**os.environ, "RUSTC_WRAPPER": str(ROOT / ".ci/rustc_once.py"), "CARGO_TARGET_DIR": str(tmp_path / "target")}
+    env = {**os.environ, "RUSTC_WRAPPER": str(ROOT / ".ci/rustc-once"), "CARGO_TARGET_DIR": str(tmp_path / "target")}
 
     def cargo(command, *args):
         arguments = ["cargo", command, "--offline", "--manifest-path", tmp_path / "Cargo.toml", *args]
