@@ -35,7 +35,7 @@ class Tour:
         self.stage, self.page, self.snapshot, self.is_local = stage, stage.page, snapshot, address is None
         self.prefix = "#/" if self.is_local else f"#/at/{quote(address, safe='')}/"
         self.before, self.sent, self.triggered = snapshot(), set(), set()
-        # The palette, the shortcuts and the drawer's menu run the context menu's actions. On a connection, one test is enough for them.
+        # The palette, the shortcuts and the drawer's menu run the context menu's actions. On a connection, two tests cover them.
         self.is_thorough = self.is_local
         self.page.on("request", lambda request: request.url.endswith("/rpc") and self.sent.add(request.post_data_json["type"]))
 
@@ -249,6 +249,7 @@ def test_queues(tour):
 
 
 def test_schedules(tour):
+    tour.is_thorough = True
     tour.visit_row("schedules", tour.stage.at("schedules.row"))
     same(tour.labels(*EVERYWHERE, "row menu"), {"Run now…", "Delete…"} if tour.is_local else set())
 
