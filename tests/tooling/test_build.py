@@ -62,5 +62,6 @@ def test_clippy_in_ci_reuses_built_dependencies_and_still_finds_lints(tmp_path):
     linted = cargo("clippy", "--", "--deny", "warnings")
     assert linted.returncode != 0
     assert "needless_return" in linted.stderr
-    reused = {path.name.partition("-")[0] for path in (tmp_path / "target/debug/deps").glob("*.rmeta") if path.is_symlink()}
+    reused = {path.name.partition("-")[0] for path in (tmp_path / "target/debug/deps").glob("*.origin")}
     assert reused == {"libform_urlencoded", "libpercent_encoding"}
+    assert "Compiling" not in cargo("build").stderr
