@@ -87,9 +87,10 @@ def clean(t):
 @case
 def change_matching(t):
     """--all changes only the jobs that match --state and --find"""
-    failed = [t.server.add_in_state(t.queue, "failed", data={"to": name}) for name in ("ada", "bob")]
-    delayed = [t.server.add(t.queue, data={"to": name}, delay=HOUR) for name in ("ada", "bob", "eve")]
+    # Each name has a letter beyond f, so that it cannot occur in a generated ID.
+    failed = [t.server.add_in_state(t.queue, "failed", data={"to": name}) for name in ("ann", "bob")]
+    delayed = [t.server.add(t.queue, data={"to": name}, delay=HOUR) for name in ("ann", "bob", "eve")]
     same([row["id"] for row in t.cli("retry", "--all", "--find", "bob", "--yes")], [failed[1]])
     same([row["id"] for row in t.cli("promote", "--all", "--find", "eve", "--yes")], [delayed[2]])
-    same([row["id"] for row in t.cli("remove", "--all", "--state", "delayed", "--find", "ada", "--yes")], [delayed[0]])
+    same([row["id"] for row in t.cli("remove", "--all", "--state", "delayed", "--find", "ann", "--yes")], [delayed[0]])
     same([t.server.state(t.queue, job) for job in failed + delayed], ["failed", "waiting", None, "delayed", "waiting"])
